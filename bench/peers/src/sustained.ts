@@ -11,7 +11,7 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { clients, type ServerKind } from "./clients.js";
 import { diskMegabytesPerSecond } from "./disk.js";
-import { kafkaClassPath, prepare } from "./fetch.js";
+import { fetchNewestNode, kafkaClassPath, newestNode, prepare } from "./fetch.js";
 import { Medians } from "./medians.js";
 import { createPayloads } from "./payload.js";
 import { builtDirectory, checkout } from "./places.js";
@@ -29,6 +29,8 @@ interface Contender {
   readonly load: "millrace" | "java" | "nats";
   /** The built checkout that has Millrace's broker and SDK. Default: this one. */
   readonly root?: string;
+  /** The Node.js that runs broker and SDK. Default: this process' own. */
+  readonly node?: string;
 }
 
 const contenders: readonly Contender[] = [
@@ -37,15 +39,24 @@ const contenders: readonly Contender[] = [
   { name: "kafka-synced", server: "kafka", durability: "strict", load: "java" },
   { name: "millrace-java", server: "millrace", durability: "sync", load: "java" },
   { name: "millrace-os", server: "millrace", durability: "os", load: "millrace" },
+  {
+    name: "millrace-newest",
+    server: "millrace",
+    durability: "sync",
+    load: "millrace",
+    node: newestNode(),
+  },
   { name: "nats", server: "nats", durability: "default", load: "nats" },
 ];
+/** The contenders that `--against` also runs from the other checkout. */
+const compared: ReadonlySet<string> = new Set(["millrace", "millrace-java"]);
 
 const shape = { topic: "orders", recordBytes: 1024, keys: 100_000, window: 20_000 };
 /** A JVM's rate can rest on a plateau while its compiler is busy. */
 const LEAST_WARM_UP_SECONDS = { java: 60, other: 30 };
 /** Small batches take other paths than a saturated warm-up, and those need compiling too. */
 const PACED_WARM_UP_SECONDS = { first: 15, later: 2 };
-const BARE_DISK_SECONDS = 5;
+const BARE_DISK_SECONDS = 3;
 
 const { values } = parseArgs({
   options: {
@@ -59,7 +70,7 @@ const { values } = parseArgs({
     only: { type: "string", default: contenders.map(({ name }) => name).join() },
     /** 0 stands for saturation. A repeated rate is reported with its range. */
     rates: { type: "string", default: "0,5000,500" },
-    /** Each Millrace contender takes turns with the same of this checkout. */
+    /** Another built checkout, which takes turns with this one. */
     against: { type: "string" },
     /** Skips the warm-up, to see whether the benchmark works here. */
     quick: { type: "boolean", default: false },
@@ -76,7 +87,7 @@ const chosen = values.only.split(",").flatMap((wanted): Contender[] => {
     say(`--only takes ${contenders.map(({ name }) => name).join(", ")}, not ${wanted}`);
     process.exit(64);
   }
-  return values.against === undefined || contender.server !== "millrace"
+  return values.against === undefined || !compared.has(wanted)
     ? [contender]
     : [contender, { ...contender, name: `${wanted}, before`, root: resolve(values.against) }];
 });
@@ -125,10 +136,10 @@ async function measureStretch(
 }
 
 async function measure(contender: Contender, brokers: number, medians: Medians): Promise<void> {
-  const { durability, name, root = checkout, server: kind } = contender;
+  const { durability, name, node = process.execPath, root = checkout, server: kind } = contender;
   const directory = mkdtempSync(join(values["data-dir"], "millrace-sustained-"));
   const logFile = join(directory, "server.log");
-  const server = await startServer({ kind, durability, brokers, directory, logFile, root });
+  const server = await startServer({ kind, durability, brokers, directory, logFile, node, root });
   const isJava = contender.load === "java";
   const payloadFile = join(directory, "payloads");
   const payloads = createPayloads(values.lz4 ? "json" : "random", shape.recordBytes);
@@ -136,7 +147,7 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
   const load = startLoad(
     isJava
       ? ["java", ...clientJvm, "-cp", kafkaClassPath(), "Load"]
-      : [process.execPath, join(builtDirectory, "sustained", `${contender.load}.js`)],
+      : [node, join(builtDirectory, "sustained", `${contender.load}.js`)],
     {
       ...shape,
       partitions: Number(values.partitions),
@@ -171,14 +182,17 @@ const needed = new Set<string>(chosen.map(({ load }) => (load === "java" ? "kafk
 for (const client of clients.filter(({ name }) => needed.has(name))) {
   prepare(client, say);
 }
+if (chosen.some(({ node }) => node !== undefined)) {
+  fetchNewestNode(say);
+}
 const medians = new Medians();
 for (let round = 1; round <= Number(values.rounds); round++) {
-  const bare = { "MB/s": diskMegabytesPerSecond(values["data-dir"], BARE_DISK_SECONDS) };
-  say(`round ${round}: the bare disk, with a sync for each MiB: ${JSON.stringify(bare)}`);
-  medians.add("bare disk", bare);
   for (const brokers of values.brokers.split(",").map(Number)) {
     for (const contender of chosen) {
       say(`round ${round}: ${contender.name} ×${brokers}`);
+      const bare = { "MB/s": diskMegabytesPerSecond(values["data-dir"], BARE_DISK_SECONDS) };
+      say(`  the bare disk, with a sync for each MiB: ${JSON.stringify(bare)}`);
+      medians.add("bare disk", bare);
       await measure(contender, brokers, medians).catch((error: unknown) => {
         say(`  it failed: ${error instanceof Error ? error.message : String(error)}`);
         process.exitCode = 1;

@@ -21,7 +21,7 @@ export async function startMillrace(request: ServerRequest): Promise<RunningServ
     const data = join(directory, `broker-${index}`);
     const flags = ["--port", String(port), "--data-dir", data, "--log-level", "warn"];
     const cluster = brokers === 1 ? [] : ["--join", urls.join(",")];
-    return ServerProcess.spawn([process.execPath, main, ...flags, ...cluster], {
+    return ServerProcess.spawn([request.node ?? process.execPath, main, ...flags, ...cluster], {
       logFile,
       ...(brokers === 1 ? {} : { env: secret }),
     });

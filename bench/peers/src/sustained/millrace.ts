@@ -10,7 +10,10 @@ await serveLoad(async (task, onValue) => {
   const { Millrace } = createRequire(join(root, "package.json"))("millrace") as typeof Sdk;
   const client = new Millrace(address);
   const admin = client.admin();
-  while ((await admin.describeCluster()).brokers.length < replicas) {
+  // A broker that is still joining would get replicas, but lead none of them.
+  const running = async (): Promise<number> =>
+    (await admin.describeCluster()).brokers.filter(({ state }) => state === "running").length;
+  while ((await running()) < replicas) {
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
   await admin.createTopic(topic, { partitions, replicationFactor: replicas, config: topicConfig });
