@@ -1,4 +1,4 @@
-// What `--all-features` adds to a round: the workloads on tiered topics, a mirror, backups and a hurried balancer.
+// The parts of a round with `--all-features`: workloads on tiered topics, a mirror, backups and a hurried balancer.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";

@@ -46,12 +46,11 @@ export class IdlePartitions {
         partition.readableEnd(this.#isolation) > highWatermark;
       const hasMoved =
         partition.highWatermark !== highWatermark || partition.logStartOffset !== logStartOffset;
-      if (isDue || hasMoved || !partition.isLeading) {
-        this.#idle.delete(entry);
-      }
       if (isDue) {
         this.delete(entry);
         this.#endWait();
+      } else if (hasMoved || !partition.isLeading) {
+        this.#idle.delete(entry);
       }
     };
     this.#unwatchers.get(entry)?.();
