@@ -1,7 +1,8 @@
 import { loadMirrors } from "@millrace/broker/internal";
 import { Consumer, QueueConsumer } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
-import { describe, expect, it } from "vitest";
+import { Log } from "@millrace/storage";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { numbered, World } from "../backups/world.js";
 import { withSites } from "./sites.js";
 
@@ -70,4 +71,27 @@ it("omits the trimmed records of the first batch", () =>
     await eu.admin.deleteRecords("orders", [{ partition: 0, beforeOffset: 3 }]);
     await us.admin.mirrors.create("orders", { from: eu.address, once: true });
     expect(await us.read("orders")).toEqual(await eu.read("orders"));
+  }));
+
+it("shows no trimmed record to a reader that waits for the topic", () =>
+  withSites(async ({ eu, us }) => {
+    const producer = new Producer({ client: eu.client });
+    await producer.send(numbered(5).map((value) => ({ topic: "orders", value })));
+    await eu.admin.deleteRecords("orders", [{ partition: 0, beforeOffset: 3 }]);
+    const { clock } = us.client.runtime;
+    const { value: trim } = Object.getOwnPropertyDescriptor(Log.prototype, "deleteRecordsBefore");
+    const slowTrim = vi
+      .spyOn(Log.prototype, "deleteRecordsBefore")
+      .mockImplementation(async function (...given) {
+        await clock.sleep(1_000);
+        return await trim.apply(this, given);
+      });
+    onTestFinished(() => slowTrim.mockRestore());
+    const copying = us.admin.mirrors.create("orders", { from: eu.address, once: true });
+    while (!(await us.admin.listTopics()).some(({ name }) => name === "orders")) {
+      await clock.sleep(10);
+    }
+    const { partitions } = await us.admin.describeTopic("orders");
+    await copying;
+    expect(partitions[0].logStartOffset).toBe(3);
   }));

@@ -1,6 +1,6 @@
 // Deleting the head of a log: its start moves, segments that lie before it go.
 
-import { readOnlyReason } from "@millrace/controller/internal";
+import { mirroredTopics, mirrorsOf, readOnlyReason } from "@millrace/controller/internal";
 import {
   errorCode,
   MillraceError,
@@ -50,7 +50,7 @@ async function remove(broker: Services, wanted: Wanted, timeoutMs: number): Prom
     return refuse(wanted, lookup.error, null);
   }
   const readOnly = readOnlyReason(broker.controller.image, wanted.topicId);
-  if (readOnly !== undefined) {
+  if (readOnly !== undefined && !isLastTrimOfCopy(broker, wanted)) {
     return refuse(wanted, "POLICY_VIOLATION", readOnly);
   }
   const { partition } = lookup;
@@ -73,6 +73,17 @@ async function remove(broker: Services, wanted: Wanted, timeoutMs: number): Prom
     lowWatermark: partition.logStartOffset,
     errorMessage: null,
   };
+}
+
+/** A single copy drops the records before its start while its topic is still read-only. */
+function isLastTrimOfCopy({ controller: { image } }: Services, wanted: Wanted): boolean {
+  const entry = mirroredTopics(image).get(wanted.topicId);
+  const mirror = entry && mirrorsOf(image).get(entry.mirror);
+  return (
+    mirror?.isOnce === true &&
+    mirror.state === "deleting" &&
+    wanted.beforeOffset === entry?.starts[wanted.partition]
+  );
 }
 
 /** Gives a backup or a mirror a little time to copy the records that its cut needs. */

@@ -9,7 +9,7 @@ import type { Source, SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
 import { promotionKind } from "./follow-history.js";
 import { allPartitions } from "./follow-topics.js";
-import { trimToStarts, withSourceStarts } from "./last-trim.js";
+import { trimBeforeReveal, trimToStarts, withSourceStarts } from "./last-trim.js";
 import type { Round } from "./round.js";
 
 /** A source that cannot be blocked counts as idle when its ends have not moved for this long. */
@@ -154,6 +154,9 @@ export async function finishPromotion(round: Round): Promise<void> {
   });
   await round.forEachTopic("copying", async (own) => {
     const partitions = round.settled(own.topic);
+    if (round.mirror.isOnce) {
+      await trimBeforeReveal(round, own);
+    }
     const open = partitions.flatMap(({ openTransactions, partition }) =>
       openTransactions.map((each) => ({ ...each, partition })),
     );
