@@ -1,15 +1,12 @@
-// npm run bench:peers -- --sustained [--rounds 1] [--seconds 30] [--brokers 1,3] [--only millrace,kafka]
-//   [--rates 0,5000,500] [--partitions 48] [--lz4] [--against CHECKOUT] [--json]
+// npm run bench:peers -- --sustained [--help]
 //
 // The shape of a service: keyed records of 1 KiB over 48 partitions, acks=all, with a producer and a group member at once.
 // Each server is warmed up until its rate stops rising, and then runs saturated, and paced at two rates.
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { parseArgs } from "node:util";
-import { clients, type ServerKind } from "./clients.js";
+import { join } from "node:path";
+import { clients } from "./clients.js";
 import { diskMegabytesPerSecond } from "./disk.js";
 import { fetchNewestNode, kafkaClassPath, newestNode, prepare } from "./fetch.js";
 import { Medians } from "./medians.js";
@@ -18,38 +15,10 @@ import { builtDirectory, checkout } from "./places.js";
 import { cpuSeconds, deviceWrittenBytes, peakBytes } from "./proc.js";
 import { clientJvm } from "./run-process.js";
 import { startServer } from "./servers/start.js";
+import type { Contender } from "./sustained/contenders.js";
 import { type LoadProcess, startLoad } from "./sustained/load-process.js";
+import { type Options, parseOptions, usage } from "./sustained/options.js";
 import { isWarm, WINDOW_SECONDS } from "./sustained/warm-up.js";
-
-interface Contender {
-  readonly name: string;
-  readonly server: ServerKind;
-  readonly durability: string;
-  /** The client that makes the load. */
-  readonly load: "millrace" | "java" | "nats";
-  /** The built checkout that has Millrace's broker and SDK. Default: this one. */
-  readonly root?: string;
-  /** The Node.js that runs broker and SDK. Default: this process' own. */
-  readonly node?: string;
-}
-
-const contenders: readonly Contender[] = [
-  { name: "millrace", server: "millrace", durability: "sync", load: "millrace" },
-  { name: "kafka", server: "kafka", durability: "default", load: "java" },
-  { name: "kafka-synced", server: "kafka", durability: "strict", load: "java" },
-  { name: "millrace-java", server: "millrace", durability: "sync", load: "java" },
-  { name: "millrace-os", server: "millrace", durability: "os", load: "millrace" },
-  {
-    name: "millrace-newest",
-    server: "millrace",
-    durability: "sync",
-    load: "millrace",
-    node: newestNode(),
-  },
-  { name: "nats", server: "nats", durability: "default", load: "nats" },
-];
-/** The contenders that `--against` also runs from the other checkout. */
-const compared: ReadonlySet<string> = new Set(["millrace", "millrace-java"]);
 
 const shape = { topic: "orders", recordBytes: 1024, keys: 100_000, window: 20_000 };
 /** A JVM's rate can rest on a plateau while its compiler is busy. */
@@ -58,50 +27,31 @@ const LEAST_WARM_UP_SECONDS = { java: 60, other: 30 };
 const PACED_WARM_UP_SECONDS = { first: 15, later: 2 };
 const BARE_DISK_SECONDS = 3;
 
-const { values } = parseArgs({
-  options: {
-    sustained: { type: "boolean" },
-    partitions: { type: "string", default: "48" },
-    /** Sends JSON-like records with lz4, in place of random ones. */
-    lz4: { type: "boolean", default: false },
-    rounds: { type: "string", default: "1" },
-    seconds: { type: "string", default: "30" },
-    brokers: { type: "string", default: "1,3" },
-    only: { type: "string", default: contenders.map(({ name }) => name).join() },
-    /** 0 stands for saturation. A repeated rate is reported with its range. */
-    rates: { type: "string", default: "0,5000,500" },
-    /** Another built checkout, which takes turns with this one. */
-    against: { type: "string" },
-    /** Skips the warm-up, to see whether the benchmark works here. */
-    quick: { type: "boolean", default: false },
-    "data-dir": { type: "string", default: tmpdir() },
-    json: { type: "boolean", default: false },
-  },
-});
-
 const say = (message: string): void => void process.stderr.write(`${message}\n`);
 
-const chosen = values.only.split(",").flatMap((wanted): Contender[] => {
-  const contender = contenders.find(({ name }) => name === wanted);
-  if (contender === undefined) {
-    say(`--only takes ${contenders.map(({ name }) => name).join(", ")}, not ${wanted}`);
+function optionsOrExit(): Options {
+  if (process.argv.includes("--help")) {
+    console.log(usage);
+    process.exit(0);
+  }
+  try {
+    return parseOptions(process.argv.slice(2));
+  } catch (error) {
+    say(`${(error as Error).message}\n\n${usage}`);
     process.exit(64);
   }
-  return values.against === undefined || !compared.has(wanted)
-    ? [contender]
-    : [contender, { ...contender, name: `${wanted}, before`, root: resolve(values.against) }];
-});
+}
+
+const options = optionsOrExit();
 
 async function warmUp(load: LoadProcess, leastSeconds: number): Promise<void> {
   const rates: number[] = [];
+  const windowSeconds = options.quick ? 1 : WINDOW_SECONDS;
   do {
-    const { records, seconds } = await load.run({
-      rate: 0,
-      seconds: values.quick ? 1 : WINDOW_SECONDS,
-    });
+    const { records, seconds } = await load.run({ rate: 0, seconds: windowSeconds });
     rates.push(Math.round(records / seconds));
-  } while (!values.quick && !isWarm(rates, leastSeconds));
-  say(`  warm-up, records/s in each ${WINDOW_SECONDS} s: ${rates.join(" ")}`);
+  } while (!options.quick && !isWarm(rates, leastSeconds));
+  say(`  warm-up, records/s in each ${windowSeconds} s: ${rates.join(" ")}`);
 }
 
 async function measureStretch(
@@ -111,19 +61,19 @@ async function measureStretch(
 ): Promise<Record<string, number>> {
   if (rate > 0) {
     spawnSync("sync");
-    await load.run({ rate, seconds: values.quick ? 1 : warmUpSeconds });
+    await load.run({ rate, seconds: options.quick ? 1 : warmUpSeconds });
   }
   // Bytes count for the stretch that wrote them, whenever they reach the disk.
   spawnSync("sync");
   const before = {
     cpu: cpuSeconds(pids),
     client: cpuSeconds([load.pid]),
-    disk: deviceWrittenBytes(values["data-dir"]),
+    disk: deviceWrittenBytes(options.dataDirectory),
   };
-  const { p50, p99, records, seconds } = await load.run({ rate, seconds: Number(values.seconds) });
+  const { p50, p99, records, seconds } = await load.run({ rate, seconds: options.seconds });
   const cpu = { brokers: cpuSeconds(pids), client: cpuSeconds([load.pid]) };
   spawnSync("sync");
-  const diskBytes = deviceWrittenBytes(values["data-dir"]) - before.disk;
+  const diskBytes = deviceWrittenBytes(options.dataDirectory) - before.disk;
   const replicatedBytes = records * shape.recordBytes * pids.length;
   return {
     "records/s": Math.round(records / seconds),
@@ -137,12 +87,12 @@ async function measureStretch(
 
 async function measure(contender: Contender, brokers: number, medians: Medians): Promise<void> {
   const { durability, name, node = process.execPath, root = checkout, server: kind } = contender;
-  const directory = mkdtempSync(join(values["data-dir"], "millrace-sustained-"));
+  const directory = mkdtempSync(join(options.dataDirectory, "millrace-sustained-"));
   const logFile = join(directory, "server.log");
   const server = await startServer({ kind, durability, brokers, directory, logFile, node, root });
   const isJava = contender.load === "java";
   const payloadFile = join(directory, "payloads");
-  const payloads = createPayloads(values.lz4 ? "json" : "random", shape.recordBytes);
+  const payloads = createPayloads(options.lz4 ? "json" : "random", shape.recordBytes);
   writeFileSync(payloadFile, Buffer.concat(payloads));
   const load = startLoad(
     isJava
@@ -150,10 +100,10 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
       : [node, join(builtDirectory, "sustained", `${contender.load}.js`)],
     {
       ...shape,
-      partitions: Number(values.partitions),
+      partitions: options.partitions,
       address: isJava ? server.address.replace("ws://", "") : server.address,
       payloadFile,
-      compression: values.lz4 ? "lz4" : "none",
+      compression: options.lz4 ? "lz4" : "none",
       replicas: brokers,
       root,
       topicConfig: server.topicConfig,
@@ -161,7 +111,7 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
   );
   try {
     await warmUp(load, LEAST_WARM_UP_SECONDS[isJava ? "java" : "other"]);
-    const rates = values.rates.split(",").map(Number);
+    const { rates } = options;
     const firstPaced = rates.findIndex((rate) => rate > 0);
     for (const [index, rate] of rates.entries()) {
       const warmUpSeconds = PACED_WARM_UP_SECONDS[index === firstPaced ? "first" : "later"];
@@ -178,19 +128,23 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
   }
 }
 
-const needed = new Set<string>(chosen.map(({ load }) => (load === "java" ? "kafka-java" : load)));
+const needed = new Set<string>(
+  options.contenders.map(({ load }) => (load === "java" ? "kafka-java" : load)),
+);
 for (const client of clients.filter(({ name }) => needed.has(name))) {
   prepare(client, say);
 }
-if (chosen.some(({ node }) => node !== undefined)) {
+if (options.contenders.some(({ node }) => node !== undefined)) {
   fetchNewestNode(say);
+  const { stdout } = spawnSync(newestNode(), ["--version"], { encoding: "utf8" });
+  say(`the newest Node.js is ${stdout.trim()}; the others run on ${process.version}`);
 }
 const medians = new Medians();
-for (let round = 1; round <= Number(values.rounds); round++) {
-  for (const brokers of values.brokers.split(",").map(Number)) {
-    for (const contender of chosen) {
+for (let round = 1; round <= options.rounds; round++) {
+  for (const brokers of options.brokers) {
+    for (const contender of options.contenders) {
       say(`round ${round}: ${contender.name} ×${brokers}`);
-      const bare = { "MB/s": diskMegabytesPerSecond(values["data-dir"], BARE_DISK_SECONDS) };
+      const bare = { "MB/s": diskMegabytesPerSecond(options.dataDirectory, BARE_DISK_SECONDS) };
       say(`  the bare disk, with a sync for each MiB: ${JSON.stringify(bare)}`);
       medians.add("bare disk", bare);
       await measure(contender, brokers, medians).catch((error: unknown) => {
@@ -200,4 +154,4 @@ for (let round = 1; round <= Number(values.rounds); round++) {
     }
   }
 }
-medians.print(values);
+medians.print(options);

@@ -231,6 +231,6 @@ export function benchConsumeCommand(context: CommandContext): Command {
   addBenchOptions(command, context);
   return addExamples(command, [
     "millrace bench consume --records 1000000 --size 100",
-    "millrace bench consume --topic orders --consumers 3 --interval 1s --json",
+    "millrace bench consume -b ws://127.0.0.1:9092 --topic orders --consumers 3",
   ]);
 }

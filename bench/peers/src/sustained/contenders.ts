@@ -1,0 +1,34 @@
+// The servers of the sustained benchmark, each with its client.
+
+import type { ServerKind } from "../clients.js";
+import { newestNode } from "../fetch.js";
+
+export interface Contender {
+  readonly name: string;
+  readonly server: ServerKind;
+  readonly durability: string;
+  /** The client that makes the load. */
+  readonly load: "millrace" | "java" | "nats";
+  /** The built checkout that has Millrace's broker and SDK. Default: this one. */
+  readonly root?: string;
+  /** The Node.js that runs broker and SDK. Default: this process' own. */
+  readonly node?: string;
+}
+
+export const contenders: readonly Contender[] = [
+  { name: "millrace", server: "millrace", durability: "sync", load: "millrace" },
+  { name: "kafka", server: "kafka", durability: "default", load: "java" },
+  { name: "kafka-synced", server: "kafka", durability: "strict", load: "java" },
+  { name: "millrace-java", server: "millrace", durability: "sync", load: "java" },
+  { name: "millrace-os", server: "millrace", durability: "os", load: "millrace" },
+  {
+    name: "millrace-newest-node",
+    server: "millrace",
+    durability: "sync",
+    load: "millrace",
+    node: newestNode(),
+  },
+  { name: "nats", server: "nats", durability: "default", load: "nats" },
+];
+/** The contenders that `--against` also runs from the other checkout. */
+export const compared: ReadonlySet<string> = new Set(["millrace", "millrace-java"]);

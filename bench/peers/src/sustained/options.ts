@@ -1,0 +1,94 @@
+// The command line of the sustained benchmark. A mistake is refused before anything is measured.
+
+import { existsSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { type Contender, compared, contenders } from "./contenders.js";
+
+const names = contenders.map(({ name }) => name);
+
+export const usage: string = `npm run bench:peers -- --sustained [options]
+
+  --only NAMES        default: ${names.join()}
+  --brokers COUNTS    default: 1,3
+  --rates RATES       records/s of each stretch; 0 saturates, and a repeated rate
+                      is reported with its range (default: 0,5000,500)
+  --seconds N         the length of a stretch (default: 30)
+  --rounds N          default: 1
+  --partitions N      default: 48
+  --lz4               sends JSON-like records with lz4, in place of random ones
+  --against CHECKOUT  also runs ${[...compared].join(" and ")} from that built checkout
+  --quick             skips the warm-up, to see whether the benchmark works here
+  --data-dir DIR      selects the disk (default: the temporary directory)
+  --json              prints the medians as JSON`;
+
+export interface Options {
+  readonly contenders: readonly Contender[];
+  readonly brokers: readonly number[];
+  readonly rates: readonly number[];
+  readonly seconds: number;
+  readonly rounds: number;
+  readonly partitions: number;
+  readonly lz4: boolean;
+  readonly quick: boolean;
+  readonly dataDirectory: string;
+  readonly json: boolean;
+}
+
+/** @throws Error naming the flag */
+export function parseOptions(parameters: readonly string[]): Options {
+  const { values } = parseArgs({
+    args: [...parameters],
+    options: {
+      sustained: { type: "boolean" },
+      only: { type: "string", default: names.join() },
+      brokers: { type: "string", default: "1,3" },
+      rates: { type: "string", default: "0,5000,500" },
+      seconds: { type: "string", default: "30" },
+      rounds: { type: "string", default: "1" },
+      partitions: { type: "string", default: "48" },
+      lz4: { type: "boolean", default: false },
+      against: { type: "string" },
+      quick: { type: "boolean", default: false },
+      "data-dir": { type: "string", default: tmpdir() },
+      json: { type: "boolean", default: false },
+    },
+  });
+  const { against, "data-dir": dataDirectory, json, lz4, quick } = values;
+  if (against !== undefined && !existsSync(join(against, "apps", "broker", "dist", "main.cjs"))) {
+    throw new Error(`--against: ${against} is not a built checkout`);
+  }
+  if (!existsSync(dataDirectory)) {
+    throw new Error(`--data-dir: ${dataDirectory} does not exist`);
+  }
+  return {
+    contenders: values.only.split(",").flatMap((name) => choose(name, against)),
+    brokers: values.brokers.split(",").map((text) => wholeNumber("--brokers", text, 1)),
+    rates: values.rates.split(",").map((text) => wholeNumber("--rates", text, 0)),
+    seconds: wholeNumber("--seconds", values.seconds, 1),
+    rounds: wholeNumber("--rounds", values.rounds, 1),
+    partitions: wholeNumber("--partitions", values.partitions, 1),
+    lz4,
+    quick,
+    dataDirectory,
+    json,
+  };
+}
+
+function wholeNumber(flag: string, text: string, least: number): number {
+  if (!/^\d+$/.test(text) || Number(text) < least) {
+    throw new Error(`${flag}: expected a whole number of at least ${least}, got "${text}"`);
+  }
+  return Number(text);
+}
+
+function choose(wanted: string, against: string | undefined): Contender[] {
+  const contender = contenders.find(({ name }) => name === wanted);
+  if (contender === undefined) {
+    throw new Error(`--only: expected one of ${names.join(", ")}, got "${wanted}"`);
+  }
+  return against === undefined || !compared.has(wanted)
+    ? [contender]
+    : [contender, { ...contender, name: `${wanted}, before`, root: resolve(against) }];
+}
