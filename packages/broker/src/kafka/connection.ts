@@ -1,7 +1,7 @@
 // A connection of Kafka's protocol. Responses leave in request order, so requests are served one at
 // a time. Consecutive produce requests are the exception: they are appended at once and become
 // durable together. A waiting request pauses reading, which bounds the queue to one read. There is
-// no hello: the first request in a served version raises the frame limit.
+// no hello: a client that needs no login may begin with a request of the full size.
 
 import { type ApiName, apis, type RequestHeader } from "@millrace/kafka-protocol";
 import { apiName } from "@millrace/protocol";
@@ -64,7 +64,6 @@ export class KafkaConnection extends BaseConnection {
   /** The pauses of a throttled client that have yet to end. */
   #pauses = 0;
   #isClosing = false;
-  #isKnown = false;
   #hasLoggedRefusal = false;
   #expectsBareTokens = false;
 
@@ -78,6 +77,7 @@ export class KafkaConnection extends BaseConnection {
         this.#refuse("no login in time: give the client SASL credentials"),
       );
     }
+    this.raiseFrameLimit();
   }
 
   onMessage(message: Uint8Array): void {
@@ -142,7 +142,7 @@ export class KafkaConnection extends BaseConnection {
 
   /** A request of a Kafka client holds batches of many partitions; the client learns no limit. */
   raiseFrameLimit(): void {
-    if (this.#isKnown && !this.credentials.mustAuthenticate) {
+    if (!this.credentials.mustAuthenticate) {
       this.socket.setMaxFrameBytes(this.options.broker.config["connection.max.in.flight.bytes"]);
     }
   }
@@ -191,7 +191,7 @@ export class KafkaConnection extends BaseConnection {
     };
     try {
       const createCall = (clientId: string | null): Omit<KafkaCall, "access"> => {
-        this.#know(clientId);
+        this.clientId = clientId && cut(clientId, NAME_LENGTH_MAX);
         return this.#callOf(received);
       };
       const answer =
@@ -229,14 +229,6 @@ export class KafkaConnection extends BaseConnection {
     } catch (error) {
       this.#refuse(wireErrorOf(error).message, "saslAuthenticate");
       return { chunks: undefined };
-    }
-  }
-
-  #know(clientId: string | null): void {
-    this.clientId = clientId && cut(clientId, NAME_LENGTH_MAX);
-    if (!this.#isKnown) {
-      this.#isKnown = true;
-      this.raiseFrameLimit();
     }
   }
 

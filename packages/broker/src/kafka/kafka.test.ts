@@ -63,6 +63,15 @@ describe("a client that speaks Kafka's protocol", () => {
       });
     }));
 
+  it("may begin a connection with a large produce request, as kafkajs does", () =>
+    withKafka(async ({ kafka, world }) => {
+      await kafka.request("metadata", metadataRequest("orders"));
+      const second = await KafkaClient.open(world.clientRuntime.network);
+      const request = produceRequest(world, ["x".repeat(500_000)]);
+      const { responses } = await second.request("produce", request, NAMED);
+      expect(responses[0]?.partitionResponses).toMatchObject([{ errorCode: 0, baseOffset: 0 }]);
+    }));
+
   it("creates a topic by asking for it, and finds its way by the address it used", () =>
     withKafka(async ({ kafka }) => {
       const { brokers, controllerId, topics } = await kafka.request(

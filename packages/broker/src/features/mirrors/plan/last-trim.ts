@@ -1,5 +1,6 @@
 // A copy deletes the source's trimmed records only after the next cut. A promotion can come first,
 // so it stores the source's log starts, and applies them once the topics are writable.
+// A single copy applies them before its topic appears.
 
 import type { AlterMirrorRequest } from "@millrace/controller/internal";
 import { errorName, isMillraceError, MillraceError } from "@millrace/protocol";
