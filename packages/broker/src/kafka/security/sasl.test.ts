@@ -55,29 +55,26 @@ async function alter(world: World, changes: { upsertions?: object[]; deletions?:
   return results.map((result) => result.errorCode);
 }
 
-it("takes a request above 16 KiB only after the login", () => {
+const withLogin = (body: (world: World) => Promise<void>) => {
   const world = new World();
-  const large = { clientSoftwareName: "x".repeat(20_000), clientSoftwareVersion: "1" };
   return world.simulation.run(async () => {
-    await createUsers(world, await world.start({}, { requiresLogin: true }), { names: ["alice"] });
-    const stranger = await KafkaClient.open(world.clientRuntime.network);
-    await expect(stranger.request("apiVersions", large, 3)).rejects.toThrow("closed");
+    await createUsers(world, await world.start({}, { requiresLogin: true }), {
+      names: ["alice"],
+    });
+    await body(world);
+  });
+};
+
+it("takes a request above 16 KiB only after the login", () =>
+  withLogin(async (world) => {
+    const large = { clientSoftwareName: "x".repeat(20_000), clientSoftwareVersion: "1" };
+    const unauthenticated = await KafkaClient.open(world.clientRuntime.network);
+    await expect(unauthenticated.request("apiVersions", large, 3)).rejects.toThrow("closed");
     const alice = await scram(world, {});
     await expect(alice.request("apiVersions", large, 3)).resolves.toHaveProperty("apiKeys");
-  });
-});
+  }));
 
 describe("after SaslHandshake 0", () => {
-  const withLogin = (body: (world: World) => Promise<void>) => {
-    const world = new World();
-    return world.simulation.run(async () => {
-      await createUsers(world, await world.start({}, { requiresLogin: true }), {
-        names: ["alice"],
-      });
-      await body(world);
-    });
-  };
-
   it("a client logs in with bare tokens, and goes on with requests", () =>
     withLogin(async (world) => {
       const kafka = await scram(world, { version: 0 });
