@@ -6,7 +6,7 @@ import { MillraceError, type NodeId, type Offset, RecordBatchBuilder } from "@mi
 import type { ServerRuntime } from "@millrace/runtime";
 import { CLEAN_SHUTDOWN_FILE, LogManager } from "@millrace/storage";
 import { encodeMetadataRecord, type MetadataRecord } from "./image/metadata-record.js";
-import { VOTERS_VERSION, versionRecords } from "./image/metadata-version.js";
+import { versionOf, versionRecords } from "./image/metadata-version.js";
 import { MetadataStore } from "./log/metadata-store.js";
 
 export interface RecoverQuorumOptions {
@@ -77,7 +77,9 @@ async function recover(
       await votes.store({ term, votedFor: self });
       const records: readonly MetadataRecord[] = [
         { kind: "newLeader", body: { nodeId } },
-        ...versionRecords(view.image, VOTERS_VERSION, self).filter(({ kind }) => kind !== "voters"),
+        ...versionRecords(view.image, versionOf.voters, self).filter(
+          ({ kind }) => kind !== "voters",
+        ),
         { kind: "voters", body: { voters: [self] } },
       ];
       const batch = new RecordBatchBuilder();

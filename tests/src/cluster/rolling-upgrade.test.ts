@@ -47,7 +47,7 @@ it(
       console.log(
         `rolling upgrade: a partition stood still for ${application.takeLongestGap()} ms`,
       );
-      expect(await quorum.upgrade()).toEqual({ from: 2, to: 12, olderBrokers: [] });
+      expect(await quorum.upgrade()).toEqual({ from: 2, to: 13, olderBrokers: [] });
       while ((await quorum.describe()).voters.length < 3) {
         await sleep(50);
       }

@@ -3,7 +3,7 @@
 // by a record outside it.
 
 import type { MetadataImage } from "@millrace/controller";
-import { commonVersion, readBarrier, withTopics } from "@millrace/controller/internal";
+import { allBrokersSupport, readBarrier, withTopics } from "@millrace/controller/internal";
 import type { NodeId, RequestOf, TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import type { Needs } from "../broker-services.js";
@@ -23,12 +23,10 @@ export interface CutOptions {
   readonly mayLackLeaders: boolean;
 }
 
-/** Brokers that know this `metadata.version` take part in cuts. */
-const CUTS_VERSION = 10;
 const RESPONSE_MS = 2_000;
 
-export const canTakeCuts = ({ brokers }: MetadataImage): boolean =>
-  brokers.size === 1 || commonVersion(brokers.values()) >= CUTS_VERSION;
+export const canTakeCuts = (image: MetadataImage): boolean =>
+  image.brokers.size === 1 || allBrokersSupport(image, "cuts");
 
 export const keyOf = ({ partition, topicId }: Place): string => `${topicId}/${partition}`;
 

@@ -2,7 +2,11 @@
 // branch of this cluster's own promotion follows from the entry's cuts.
 
 import type { MetadataImage } from "@millrace/controller";
-import { commonVersion, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
+import {
+  allBrokersSupport,
+  type MirroredTopic,
+  mirroredTopics,
+} from "@millrace/controller/internal";
 import type { TopicId } from "@millrace/protocol";
 import { BRANCHES_MAX, type Stamp, shortId } from "./stamp.js";
 
@@ -16,12 +20,10 @@ export interface Cluster {
 
 export const NO_HISTORY: TopicHistory = { topicIds: [], branches: [] };
 
-/** Brokers that know this `metadata.version` read and write stamps. */
-const STAMPS_VERSION = 10;
 const PROMOTED: readonly MirroredTopic["phase"][] = ["sealing", "writable", "blocked"];
 
-export const allBrokersStamp = ({ brokers }: MetadataImage): boolean =>
-  commonVersion(brokers.values()) >= STAMPS_VERSION;
+export const allBrokersStamp = (image: MetadataImage): boolean =>
+  allBrokersSupport(image, "historyStamps");
 
 export const logIdOf = (clusterId: string, topicId: TopicId): string => shortId(clusterId, topicId);
 

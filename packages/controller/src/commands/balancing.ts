@@ -4,6 +4,7 @@
 import type { NodeId, TopicId } from "@millrace/protocol";
 import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { brokerWithout } from "../image/metadata-version.js";
 import { isRebalanceRequested, rebalanceRecord } from "../partitions/balancer-mode.js";
 import {
   changedPartition,
@@ -19,7 +20,6 @@ import {
 import { isPinned, type PartitionId, pinnedPartitions, unpinRecords } from "../partitions/pins.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 import { balanceTimer } from "./elect-leaders.js";
-import { OPERATIONS_VERSION } from "./required-version.js";
 
 export interface Move extends PartitionId {
   /** The replicas that the plan saw, or the goal of the reassignment that it saw. */
@@ -84,9 +84,8 @@ export function mayStart(image: MetadataImage, move: Move, isWhole = false): boo
 }
 
 /** Returns a broker that can neither report its disk nor continue a plan as the controller. */
-export const brokerWithoutBalancer = ({ brokers }: MetadataImage): NodeId | undefined =>
-  [...brokers.values()].find(({ maxMetadataVersion }) => maxMetadataVersion < OPERATIONS_VERSION)
-    ?.nodeId;
+export const brokerWithoutBalancer = (image: MetadataImage): NodeId | undefined =>
+  brokerWithout(image, "balancer")?.nodeId;
 
 /** Stores or withdraws the request for a rebalance, so that it outlasts this controller. */
 export function requestRebalance(

@@ -17,7 +17,7 @@ import {
   commonVersion,
   metadataVersion,
   UNSAID_VERSION,
-  VOTERS_VERSION,
+  versionOf,
   versionRecords,
 } from "../image/metadata-version.js";
 import {
@@ -218,7 +218,7 @@ function joinedVersion(
   { controllerId: nodeId, controllerDirectoryId: directoryId }: CommandContext,
 ): readonly MetadataRecord[] {
   const common = commonVersion([...image.brokers.values(), { maxMetadataVersion }]);
-  const level = Math.min(common, VOTERS_VERSION);
+  const level = Math.min(common, versionOf.voters);
   const wasAlone = metadataVersion(image) === 1 || image.brokers.size === 1;
   return wasAlone ? versionRecords(image, level, { nodeId, directoryId }) : [];
 }

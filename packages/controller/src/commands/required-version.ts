@@ -19,25 +19,18 @@ import {
   MIRROR_CUTS_TOPIC,
   SCHEMAS_TOPIC,
 } from "../image/metadata-topic.js";
-import { firstReleaseBarrier, metadataVersion, versionRecord } from "../image/metadata-version.js";
+import {
+  firstReleaseBarrier,
+  metadataVersion,
+  versionOf,
+  versionRecord,
+} from "../image/metadata-version.js";
 import { isMirrorRecord, mirrorIn } from "../mirrors/mirror-entries.js";
 import { storedAclType } from "../security/acls.js";
 import { storedTokenRights } from "../security/tokens.js";
 import { DEDUPLICATION_KEY } from "./record-ids.js";
 import { SCHEDULES_RESOURCE } from "./schedules.js";
 import { TIERING_KEY } from "./tiering.js";
-
-/** Releases that know this version also know users, ACLs, quotas, groups and transactions. */
-const SECURITY_AND_TRANSACTIONS = 2;
-const KAFKA_TOPIC_SETTINGS = 4;
-const SCHEMA_REGISTRY = 5;
-export const MIRRORS_VERSION = 6;
-export const QUEUES_VERSION = 7;
-const BACKUPS = 8;
-const TIERING = 9;
-const ONE_HISTORY = 10;
-export const JOBS_VERSION = 11;
-export const OPERATIONS_VERSION = 12;
 
 const SCHEMA_VALIDATION_KEY = /^confluent\.(key|value)\.schema\.validation$/;
 
@@ -94,40 +87,40 @@ function needsQueues({ kind, body }: MetadataRecord): boolean {
 
 const mirrorRequirementOf = (record: MetadataRecord): Requirement =>
   mirrorIn(record)?.sealedSecrets
-    ? { level: OPERATIONS_VERSION, subject: "a mirror's encrypted login" }
-    : { level: MIRRORS_VERSION, subject: "a mirror" };
+    ? { level: versionOf.sealedSecrets, subject: "a mirror's encrypted login" }
+    : { level: versionOf.mirrors, subject: "a mirror" };
 
 function requirementOf(record: MetadataRecord): Requirement | undefined {
   const { kind, body } = record;
   if (kind === "topic" && body.isInternal && body.name === SCHEMAS_TOPIC) {
-    return { level: SCHEMA_REGISTRY, subject: "the schema registry" };
+    return { level: versionOf.schemaRegistry, subject: "the schema registry" };
   }
   if (kind === "topic" && body.isInternal && body.name === MIRROR_CUTS_TOPIC) {
-    return { level: ONE_HISTORY, subject: "a mirror's cut" };
+    return { level: versionOf.cuts, subject: "a mirror's cut" };
   }
   if (isMirrorRecord(record)) {
     return mirrorRequirementOf(record);
   }
   if (isRestoreRecord(record)) {
-    return { level: ONE_HISTORY, subject: "the restore of a topic" };
+    return { level: versionOf.topicRestore, subject: "the restore of a topic" };
   }
   if (isBackupRecord(record)) {
-    return { level: BACKUPS, subject: "a backup" };
+    return { level: versionOf.backups, subject: "a backup" };
   }
   if (controlsQueue(record)) {
-    return { level: JOBS_VERSION, subject: "the pause or rate limit of a queue" };
+    return { level: versionOf.queueControl, subject: "the pause or rate limit of a queue" };
   }
   if (needsQueues(record)) {
     return {
-      level: QUEUES_VERSION,
+      level: versionOf.queues,
       subject: "a queue (share group), a delayed record or a stream application",
     };
   }
   if (namesSubject(record)) {
-    return { level: SCHEMA_REGISTRY, subject: "a right on a subject" };
+    return { level: versionOf.schemaRegistry, subject: "a right on a subject" };
   }
   if (kind === "topic" && body.isInternal && body.name === CONSUMER_OFFSETS_TOPIC) {
-    return { level: SECURITY_AND_TRANSACTIONS, subject: "a group or a transaction" };
+    return { level: versionOf.coordinators, subject: "a group or a transaction" };
   }
   return settingRequirementOf(record);
 }
@@ -138,28 +131,34 @@ function settingRequirementOf(record: MetadataRecord): Requirement | undefined {
     return undefined;
   }
   if (isSettingRecord(record)) {
-    return { level: OPERATIONS_VERSION, subject: `the cluster setting ${body.key}` };
+    return { level: versionOf.clusterSettings, subject: `the cluster setting ${body.key}` };
   }
   if (body.resourceType === "cluster" && body.resourceName === SCHEDULES_RESOURCE) {
-    return { level: JOBS_VERSION, subject: "a schedule, rescheduling, or a delayed record's id" };
+    return {
+      level: versionOf.schedules,
+      subject: "a schedule, rescheduling, or a delayed record's id",
+    };
   }
   if (body.resourceType !== "topic") {
-    return { level: SECURITY_AND_TRANSACTIONS, subject: "a user, an ACL or a quota" };
+    return { level: versionOf.security, subject: "a user, an ACL or a quota" };
   }
   if (body.key === TIERING_KEY && body.value === "true") {
-    return { level: TIERING, subject: `tiered storage for topic ${body.resourceName}` };
+    return { level: versionOf.tiering, subject: `tiered storage for topic ${body.resourceName}` };
   }
   if (body.key === DEDUPLICATION_KEY) {
-    return { level: JOBS_VERSION, subject: `deduplication in topic ${body.resourceName}` };
+    return { level: versionOf.recordIds, subject: `deduplication in topic ${body.resourceName}` };
   }
   if (SCHEMA_VALIDATION_KEY.test(body.key)) {
     // An earlier release does not know the key, whatever its value is.
-    return { level: ONE_HISTORY, subject: `${body.key} of topic ${body.resourceName}` };
+    return {
+      level: versionOf.schemaValidation,
+      subject: `${body.key} of topic ${body.resourceName}`,
+    };
   }
   return version3Settings[body.key]?.(body.value) === true
     ? undefined
     : {
-        level: KAFKA_TOPIC_SETTINGS,
+        level: versionOf.kafkaTopicSettings,
         subject: `${body.key}=${body.value} of topic ${body.resourceName}`,
       };
 }
@@ -192,8 +191,8 @@ export function withRequiredVersion(
 export function missingVersionRecords(image: MetadataImage): readonly MetadataRecord[] {
   const topicPrefix = configResourceKey("topic", "");
   const isRequired =
-    metadataVersion(image) < SECURITY_AND_TRANSACTIONS &&
+    metadataVersion(image) < versionOf.security &&
     (image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.isInternal === true ||
       [...image.configs.keys()].some((resource) => !resource.startsWith(topicPrefix)));
-  return isRequired ? [versionRecord(SECURITY_AND_TRANSACTIONS), firstReleaseBarrier] : [];
+  return isRequired ? [versionRecord(versionOf.security), firstReleaseBarrier] : [];
 }

@@ -16,29 +16,62 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * keep a feature that they do not know, so the mark needs no version.
  */
 export const BALANCER_FEATURE = "balancer";
+
 /**
- * New optional fields need no new version: releases that do not know them skip them.
+ * The `metadata.version` that brought each feature. A release that knows a version has all features
+ * up to it. New optional fields need no version, because releases that do not know them skip them.
  *
- * 1: one node. 2: several brokers, which may be fenced, drained and removed. 3: several nodes vote
- * on the metadata log, and any of them may decide. 4: topics may have every setting of Kafka 4.
- * 5: the schema registry has a topic, and ACLs and tokens may name subjects.
- * 6: mirrors, whose topics are read-only.
- * 7: share groups, group configurations, delayed records and the assignor `copartitioned`.
- * 8: backups in object storage. 9: tiered topics.
- * 10: one history through restores and switch-overs, and topics that enforce their schemas.
- * 11: record ids, schedules, and the pause and rate limit of queues.
- * 12: cluster settings, the balancer, and sealed passwords of mirrors.
- *
- * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
+ * Stored data can raise the version (required-version.ts). A single node at 4 has no voters.
  */
-export const NEWEST_KNOWN = 12;
+export const versionOf = {
+  /** Several brokers, which may be fenced, drained and removed. */
+  brokers: 2,
+  /** Users, tokens, ACLs and quotas. */
+  security: 2,
+  /** Groups and transactions. */
+  coordinators: 2,
+  /** The log names its voters, any of them may decide, and each term begins with a record. */
+  voters: 3,
+  /** Topics may have every setting of Kafka 4. */
+  kafkaTopicSettings: 4,
+  /** Followers tell their leader when they have deleted records. */
+  followerStarts: 4,
+  /** The schema registry has a topic, and ACLs and tokens may name subjects. */
+  schemaRegistry: 5,
+  mirrors: 6,
+  /** Share groups, group configurations, delayed records and the assignor `copartitioned`. */
+  queues: 7,
+  backups: 8,
+  tiering: 9,
+  /** Brokers take part in consistent cuts. */
+  cuts: 10,
+  hiddenTopics: 10,
+  /** Brokers read and write the stamps of a topic's history. */
+  historyStamps: 10,
+  topicRestore: 10,
+  schemaValidation: 10,
+  /** A leader recognizes a repeated batch before it applies any rule. */
+  repeatsBeforeRules: 10,
+  recordIds: 11,
+  schedules: 11,
+  /** The pause and the rate limit of queues. */
+  queueControl: 11,
+  clusterSettings: 12,
+  balancer: 12,
+  /** Mirrors' logins are stored encrypted. */
+  sealedSecrets: 12,
+  /** Brokers report their configuration and capabilities, and follow the values in force. */
+  sharedConfiguration: 13,
+} as const;
+
+export type VersionedFeature = keyof typeof versionOf;
+
+export const NEWEST_KNOWN = 13;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.
  */
 export const UNSAID_VERSION = 2;
-/** From here on the log names its voters, and each term begins with a record. */
-export const VOTERS_VERSION = 3;
 /**
  * The version of new clusters, which the previous release also reads. A second node raises it when
  * it joins.
@@ -50,7 +83,7 @@ export const metadataVersion = ({ features }: Pick<MetadataImage, "features">): 
 
 /** Whether the log names its voters. Without them the first broker is the only controller. */
 export const hasVoters = (image: Pick<MetadataImage, "features" | "voters">): boolean =>
-  metadataVersion(image) >= VOTERS_VERSION && image.voters.length > 0;
+  metadataVersion(image) >= versionOf.voters && image.voters.length > 0;
 
 /** The record that sets the version. */
 export const versionRecord = (level: number): MetadataRecord => ({
@@ -72,6 +105,24 @@ export function commonVersion(brokers: Iterable<Pick<BrokerImage, "maxMetadataVe
   return Math.min(NEWEST_KNOWN, ...Array.from(brokers, (broker) => broker.maxMetadataVersion));
 }
 
+/** Whether the broker's release has the feature. */
+export const supports = (
+  broker: Pick<BrokerImage, "maxMetadataVersion">,
+  feature: VersionedFeature,
+): boolean => broker.maxMetadataVersion >= versionOf[feature];
+
+/** Returns a registered broker whose release lacks the feature. */
+export const brokerWithout = (
+  { brokers }: Pick<MetadataImage, "brokers">,
+  feature: VersionedFeature,
+): BrokerImage | undefined => [...brokers.values()].find((broker) => !supports(broker, feature));
+
+/** Whether the release of every registered broker, running or not, has the feature. */
+export const allBrokersSupport = (
+  image: Pick<MetadataImage, "brokers">,
+  feature: VersionedFeature,
+): boolean => brokerWithout(image, feature) === undefined;
+
 /** Returns the brokers whose release does not know the newest version. */
 export const olderBrokers = ({ brokers }: Pick<MetadataImage, "brokers">): number[] =>
   [...brokers.values()]
@@ -86,7 +137,7 @@ export function versionRecords(
 ): readonly MetadataRecord[] {
   return [
     ...(level > metadataVersion(image) ? [versionRecord(level)] : []),
-    ...(level >= VOTERS_VERSION && !hasVoters(image)
+    ...(level >= versionOf.voters && !hasVoters(image)
       ? [{ kind: "voters", body: { voters: [controller] } } as const]
       : []),
   ];

@@ -34,7 +34,6 @@ export type { StartMovesRequest } from "../commands/balancing.js";
 export { commands } from "../commands/index.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
-export { JOBS_VERSION, OPERATIONS_VERSION, QUEUES_VERSION } from "../commands/required-version.js";
 export { areSchedulesEnabled } from "../commands/schedules.js";
 export { applyRecord } from "../image/apply.js";
 export {
@@ -65,7 +64,13 @@ export {
 } from "../image/group-config.js";
 export { emptyImage, storedSettings } from "../image/metadata-image.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
-export { commonVersion, olderBrokers } from "../image/metadata-version.js";
+export {
+  allBrokersSupport,
+  brokerWithout,
+  olderBrokers,
+  supports,
+  versionOf,
+} from "../image/metadata-version.js";
 export { topicDefaultKeys, topicDefaultMeaning } from "../image/topic-default-keys.js";
 export { isHidden, revealedTopicOf, visibleTopic } from "../mirrors/hidden-topics.js";
 export {

@@ -5,8 +5,7 @@
 import type { AbortSignalLike } from "@millrace/runtime";
 import { retry, stallReport } from "@millrace/runtime/internal";
 import type { ControllerRuntime } from "../cluster-metadata.js";
-import { MIRRORS_VERSION } from "../commands/required-version.js";
-import { metadataVersion } from "../image/metadata-version.js";
+import { metadataVersion, versionOf } from "../image/metadata-version.js";
 import { isMirrorRecord, mirrorsOf } from "../mirrors/mirror-entries.js";
 import {
   filesHavePlainSecrets,
@@ -42,7 +41,7 @@ export class SecretEraser {
         this.#enqueue(() => this.#erase());
       }
     });
-    if (metadataVersion(store.view.image) >= MIRRORS_VERSION) {
+    if (metadataVersion(store.view.image) >= versionOf.mirrors) {
       this.#enqueue(async () => {
         if (await filesHavePlainSecrets(runtime.fileSystem, store.log.directory)) {
           this.#foundCount++;

@@ -5,7 +5,7 @@ import type { NodeId } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
 import { hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
-import { hasVoters, VOTERS_VERSION } from "../image/metadata-version.js";
+import { hasVoters, supports } from "../image/metadata-version.js";
 
 /**
  * The voters after the next step towards what they should be; undefined: they are. One comes or
@@ -143,5 +143,5 @@ const isReady = (broker: BrokerImage): boolean =>
   !broker.isShuttingDown &&
   !broker.isDraining &&
   !broker.isDiskFull &&
-  broker.maxMetadataVersion >= VOTERS_VERSION &&
+  supports(broker, "voters") &&
   broker.heardBrokerEpoch === broker.brokerEpoch;

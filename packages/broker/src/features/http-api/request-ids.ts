@@ -2,7 +2,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import { base64Of } from "@millrace/client-core/internal";
-import { JOBS_VERSION } from "@millrace/controller/internal";
+import { brokerWithout } from "@millrace/controller/internal";
 import { MillraceError, type RecordHeader } from "@millrace/protocol";
 import {
   headersOfCopy,
@@ -35,8 +35,7 @@ export class RequestIds {
 
   constructor({ controller, runtime }: HttpApiBroker, request: SendRequest) {
     const { hasLines, idempotencyKey: key } = request;
-    const brokers = [...controller.image.brokers.values()];
-    const older = brokers.find(({ maxMetadataVersion }) => maxMetadataVersion < JOBS_VERSION);
+    const older = brokerWithout(controller.image, "recordIds");
     this.#obstacle = older && `broker ${older.nodeId} runs an older release: upgrade all brokers`;
     if (key !== undefined && older !== undefined) {
       // Earlier releases ignored the header, so a rolling upgrade must not refuse it.

@@ -1,12 +1,7 @@
 // A mirror's password, token and private key. The metadata has them sealed, and a broker opens
 // them in memory to log in.
 
-import {
-  commonVersion,
-  hasPlainSecrets,
-  type Mirror,
-  OPERATIONS_VERSION,
-} from "@millrace/controller/internal";
+import { allBrokersSupport, hasPlainSecrets, type Mirror } from "@millrace/controller/internal";
 import type { Keyring } from "../../security/keyring.js";
 import type { MirrorBroker } from "./services.js";
 
@@ -64,8 +59,10 @@ export class MirrorSecrets {
 
   get #canSeal(): boolean {
     const { controller, runtime } = this.#broker;
-    const version = commonVersion(controller.image.brokers.values());
-    return version >= OPERATIONS_VERSION && runtime.compute.aes256Gcm !== undefined;
+    return (
+      allBrokersSupport(controller.image, "sealedSecrets") &&
+      runtime.compute.aes256Gcm !== undefined
+    );
   }
 
   #open({ address, sealedSecrets }: Mirror): ReturnType<Keyring["open"]> {

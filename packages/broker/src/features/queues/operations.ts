@@ -1,7 +1,7 @@
 // Queues (share groups) in the native protocol. Heartbeats go to the group's coordinator; fetches
 // and acknowledgements go to the leaders of the partitions.
 
-import { commonVersion, isHidden, JOBS_VERSION } from "@millrace/controller/internal";
+import { allBrokersSupport, isHidden } from "@millrace/controller/internal";
 import { mirroredDefaults } from "@millrace/groups/internal";
 import { EARLIEST_TIMESTAMP, errorCode, type RequestOf } from "@millrace/protocol";
 import { queueActions, queueStateSteps } from "@millrace/protocol/internal";
@@ -72,7 +72,7 @@ export const queueFetch: ConnectionOperation<"queueFetch", QueueBroker> = {
       const recordsLength = batches.reduce((sum, { length }) => sum + length, 0);
       return { topicId, partition, recordsLength, acquired, ...resultOf(error) };
     });
-    const hasJobControl = commonVersion(broker.controller.image.brokers.values()) >= JOBS_VERSION;
+    const hasJobControl = allBrokersSupport(broker.controller.image, "queueControl");
     const waitingRank = ranks?.waitingFor(holder) ?? -1;
     return {
       body: { lockMs, deliveryLimit, partitions, hasJobControl, waitingRank },

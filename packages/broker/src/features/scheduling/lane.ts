@@ -2,7 +2,12 @@
 // announces each batch in the schedule before it sends it as an idempotent producer. A new leader
 // repeats an announced batch that has no tombstones, and the target recognizes the repetition.
 
-import { mirroredTopics, readBarrier, readOnlyReason } from "@millrace/controller/internal";
+import {
+  allBrokersSupport,
+  mirroredTopics,
+  readBarrier,
+  readOnlyReason,
+} from "@millrace/controller/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -58,8 +63,6 @@ const refusals: ReadonlySet<string> = new Set([
   "MESSAGE_TOO_LARGE",
   "RECORD_LIST_TOO_LARGE",
 ]);
-/** A broker of this `metadata.version` recognizes a repeated batch before it applies any rule. */
-const RECOGNIZES_FIRST_VERSION = 10;
 
 /** The partitions of the lanes that only count a topic's entries, and deliver nothing. */
 const SCHEDULES = -1;
@@ -271,11 +274,11 @@ export class Lane implements Target {
 
   /** Whether the target has refused the batch, and has not stored it in an earlier attempt. */
   #provesUnstored(error: unknown, isRepeated: boolean): error is MillraceError {
-    const brokers = [...this.#context.services.controller.image.brokers.values()];
+    const { image } = this.#context.services.controller;
     return (
       isMillraceError(error) &&
       refusals.has(error.code) &&
-      (!isRepeated || brokers.every((each) => each.maxMetadataVersion >= RECOGNIZES_FIRST_VERSION))
+      (!isRepeated || allBrokersSupport(image, "repeatsBeforeRules"))
     );
   }
 

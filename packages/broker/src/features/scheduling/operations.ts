@@ -1,6 +1,6 @@
 // Preparing, finding and changing delayed records. The records themselves arrive by `produce`.
 
-import { QUEUES_VERSION } from "@millrace/controller/internal";
+import { versionOf } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
@@ -25,7 +25,7 @@ export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroke
     const { requiresKey } = await targetTopic(broker, topicId, access);
     await broker.schedulers.prepare();
     // A controller of an earlier release may have created the schedule without raising the version.
-    if (broker.controller.quorum.metadataVersion < QUEUES_VERSION) {
+    if (broker.controller.quorum.metadataVersion < versionOf.queues) {
       await enableQueuesAndStreams(broker);
     }
     await (hasLabels && enableLabels(broker));

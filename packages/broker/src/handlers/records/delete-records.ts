@@ -1,6 +1,6 @@
 // Deleting the head of a log: its start moves, segments that lie before it go.
 
-import { mirroredTopics, mirrorsOf, readOnlyReason } from "@millrace/controller/internal";
+import { mirroredTopics, mirrorsOf, readOnlyReason, supports } from "@millrace/controller/internal";
 import {
   errorCode,
   MillraceError,
@@ -23,8 +23,6 @@ type Deleted = ResponseOf<"deleteRecords">["partitions"][number];
 
 /** `beforeOffset` of a request that means the high watermark. */
 const HIGH_WATERMARK = -1;
-/** Brokers that know this `metadata.version` tell their leader when they have deleted records. */
-const REPORTS_START_VERSION = 4;
 const HOLD_WAIT_MS = 10_000;
 
 export const deleteRecords: NativeOperation<"deleteRecords", Services> = {
@@ -108,8 +106,10 @@ async function trim({ controller }: Services, partition: Partition, offset: numb
     partition.holds.breakAll();
   }
   await wholeLog.deleteBefore(offset);
-  const reports = (nodeId: number): boolean =>
-    (controller.image.brokers.get(nodeId)?.maxMetadataVersion ?? 0) >= REPORTS_START_VERSION;
+  const reports = (nodeId: number): boolean => {
+    const follower = controller.image.brokers.get(nodeId);
+    return follower !== undefined && supports(follower, "followerStarts");
+  };
   await leader?.followerStarts.reached({ offset, reports });
 }
 

@@ -2,10 +2,9 @@
 
 import { topicConfig } from "@millrace/controller";
 import {
-  commonVersion,
+  allBrokersSupport,
   groupConfig,
   isClusterSetting,
-  OPERATIONS_VERSION,
   storedSettings,
 } from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/kafka-protocol";
@@ -89,7 +88,7 @@ function nativeChange(
     }
     case resourceTypes.broker: {
       // Tools clear throttles by deleting keys that cannot be set here, also during an upgrade.
-      const hasSettings = commonVersion(controller.image.brokers.values()) >= OPERATIONS_VERSION;
+      const hasSettings = allBrokersSupport(controller.image, "clusterSettings");
       const wanted = all.filter(
         ({ key, operation }) => operation !== "delete" || (hasSettings && isClusterSetting(key)),
       );

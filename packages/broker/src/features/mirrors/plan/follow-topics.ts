@@ -1,6 +1,6 @@
 // Keeps the mirror's topics, partitions and settings equal to the source's.
 
-import { commonVersion, mirroredTopics } from "@millrace/controller/internal";
+import { allBrokersSupport, mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { checkSourceTopic } from "../copy/partition-copy.js";
 import { fault, isRefusal } from "../problems.js";
@@ -11,9 +11,6 @@ import { followHistory } from "./follow-history.js";
 import type { Round } from "./round.js";
 import { isUnusedId } from "./topic-id.js";
 import { configChanges } from "./topic-settings.js";
-
-/** The releases that know this `metadata.version` can hide a topic. */
-const HIDING_VERSION = 10;
 
 /** Returns whether all topics follow. */
 export async function followTopics(round: Round, view: SourceView): Promise<boolean> {
@@ -77,9 +74,7 @@ async function createTopic(round: Round, source: SourceTopic, clusterId: string)
     starts: partitions.map(({ endOffset, startOffset }) => Math.max(startOffset, endOffset - last)),
     // An earlier release would show the topic, and refuse its positions.
     startsHidden:
-      mirror.isOnce &&
-      mirror.copiesGroups &&
-      commonVersion(round.image.brokers.values()) >= HIDING_VERSION,
+      mirror.isOnce && mirror.copiesGroups && allBrokersSupport(round.image, "hiddenTopics"),
     stops: mirror.isOnce ? partitions.map(({ endOffset }) => endOffset) : [],
   };
   const keepsId = isUnusedId(broker.controller, mirror, source);

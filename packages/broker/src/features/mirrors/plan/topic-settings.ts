@@ -2,7 +2,7 @@
 // sides, but a default does not.
 
 import { topicConfig } from "@millrace/controller";
-import { commonVersion, DEDUPLICATION_KEY, JOBS_VERSION } from "@millrace/controller/internal";
+import { allBrokersSupport, DEDUPLICATION_KEY } from "@millrace/controller/internal";
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { remoteStorageUrl } from "../../../config/remote-storage-url.js";
 import type { MirrorBroker } from "../services.js";
@@ -39,7 +39,7 @@ export function configChanges(broker: MirrorBroker, source: SourceTopic): [strin
       return isEqual ? [] : [[key, value]];
     });
   // The source's first record id must not stop a mirror whose cluster is still being upgraded.
-  const knowsIds = commonVersion(broker.controller.image.brokers.values()) >= JOBS_VERSION;
+  const knowsIds = allBrokersSupport(broker.controller.image, "recordIds");
   const window = knowsIds ? source.config[DEDUPLICATION_KEY] : undefined;
   return window === undefined || window === own.get(DEDUPLICATION_KEY)
     ? changes

@@ -2,6 +2,7 @@
 
 import { CONSUMER_OFFSETS_TOPIC, goalOf, type TopicImage } from "@millrace/controller";
 import {
+  brokerWithout,
   isRestoring,
   type MirroredTopic,
   restoresOf,
@@ -24,7 +25,6 @@ import { restoredConfig } from "./restored-config.js";
 type Request = RequestOf<"restoreTopic">;
 type Response = ResponseOf<"restoreTopic">;
 
-const REQUIRED_VERSION = 10;
 /** Clusters draw their producer ids from ranges of this size. */
 const PRODUCER_RANGE = 2 ** 32;
 const PRODUCER_RANGES = 2 ** 21;
@@ -143,9 +143,8 @@ function repeatedBy({ controller: { image } }: StorageBroker, request: Request) 
 }
 
 function assertUpgraded({ controller }: StorageBroker): void {
-  const { brokers } = controller.image;
-  const older = [...brokers.values()].find((it) => it.maxMetadataVersion < REQUIRED_VERSION);
-  if (older !== undefined && brokers.size > 1) {
+  const older = brokerWithout(controller.image, "topicRestore");
+  if (older !== undefined && controller.image.brokers.size > 1) {
     const message = `cannot restore a topic while broker ${older.nodeId} runs an older release: upgrade all brokers first`;
     throw new MillraceError("POLICY_VIOLATION", message);
   }
