@@ -7,6 +7,7 @@ import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
 import { isRestoreRecord } from "./backups/restore-entries.js";
 import { noteCopiedIds } from "./commands/record-ids.js";
+import { tableOf } from "./commands/stored-tables.js";
 import { applyRecord, type NewConfigs } from "./image/apply.js";
 import { isSettingRecord } from "./image/cluster-settings.js";
 import { freezeImage, imageRecords } from "./image/image-records.js";
@@ -20,17 +21,13 @@ import { foundingRecords } from "./image/metadata-version.js";
 import { openMetadataLog } from "./log/metadata-log.js";
 import { visibleTopic } from "./mirrors/hidden-topics.js";
 import {
-  isMirroredTopicRecord,
-  isMirrorRecord,
   type MirroredTopic,
   mirroredTopicRecord,
   mirroredTopics,
   withoutLogin,
 } from "./mirrors/mirror-entries.js";
 import { schemaIdRangeRecord } from "./mirrors/schema-id-range.js";
-import { isRebalanceRecord } from "./partitions/balancer-mode.js";
-import { isPinRecord } from "./partitions/pins.js";
-import { isTokenRecord } from "./security/tokens.js";
+import { tokenTables } from "./security/tokens.js";
 
 /** The old cluster's epochs after the backup stay below the new ones, so that clients notice. */
 export const RESTORED_EPOCH_STEP = 1_000_000;
@@ -49,7 +46,7 @@ export function exportMetadata(image: MetadataImage): Uint8Array[] {
   const whole = withTopics(image, (name) => visibleTopic(image, name) !== undefined);
   return [...imageRecords(freezeImage(whole))]
     .filter(
-      (record) => !isBackupRecord(record) && !isRestoreRecord(record) && !isTokenRecord(record),
+      (record) => !isBackupRecord(record) && !isRestoreRecord(record) && !tokenTables.owns(record),
     )
     .map(withoutLogin)
     .map(encodeMetadataRecord);
@@ -91,14 +88,12 @@ function restoredRecord(record: MetadataRecord, nodeId: NodeId): MetadataRecord 
       return { kind: "partition", body };
     }
     case "config": {
-      // The only replica would refuse writes, and a mirror in a drill would act on other clusters.
+      // The only replica would refuse writes.
       const { key, resourceType } = record.body;
       const isSetting = resourceType === "topic" || isSettingRecord(record);
       const needsReplicas = isSetting && REPLICATION_KEYS.includes(key);
-      const isMirror = isMirrorRecord(record) || isMirroredTopicRecord(record);
-      const isPlacement =
-        resourceType === "broker" || isPinRecord(record) || isRebalanceRecord(record);
-      return needsReplicas || isPlacement || isMirror ? undefined : record;
+      const staysBehind = resourceType === "broker" || tableOf(record)?.isRestored === false;
+      return needsReplicas || staysBehind ? undefined : record;
     }
     default:
       return record;

@@ -11,13 +11,12 @@ import {
   sparse,
   type TopicId,
 } from "@millrace/protocol";
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { anyText, parseEntry } from "../security/stored-entry.js";
+import { anyText } from "../image/stored-entry.js";
+import { json, storedTable, storedTables } from "../image/stored-table.js";
 
-const ROUNDS = "backups";
-const ROUNDS_ENTRY = "rounds";
-const COPIES_PREFIX = "backup:";
+const ROUNDS_KEY = "rounds";
 
 /** Names an object, with what is needed to detect its damage. */
 export const objectRefFields = { name: anyText, sizeBytes: integer(0), crc: integer(0) } as const;
@@ -108,54 +107,47 @@ const noRounds: BackupRounds = {
   problem: null,
 };
 
-const entriesOf = (image: MetadataImage, name: string): ReadonlyMap<string, string> | undefined =>
-  image.configs.get(configResourceKey("cluster", name));
-
-export function roundsOf(image: MetadataImage): BackupRounds {
-  const stored = entriesOf(image, ROUNDS)?.get(ROUNDS_ENTRY);
-  return stored === undefined ? noRounds : parseEntry(backupRounds, stored, "the backup rounds");
-}
-
-export function copyOf(
-  image: MetadataImage,
-  { partition, topicId }: { readonly topicId: TopicId; readonly partition: number },
-): PartitionCopy | undefined {
-  const stored = entriesOf(image, COPIES_PREFIX + topicId)?.get(String(partition));
-  return stored === undefined ? undefined : parseEntry(partitionCopy, stored, "a backup");
-}
-
-const entryRecord = (resourceName: string, key: string, entry: object | null): MetadataRecord => ({
-  kind: "config",
-  body: { resourceType: "cluster", resourceName, key, value: entry && JSON.stringify(entry) },
+const backup = { needs: "backups", subject: "a backup", isRestored: false } as const;
+export const backupRoundsTable = storedTable({
+  ...backup,
+  resource: "backups",
+  rows: json(backupRounds),
+});
+/** By topic id and partition. */
+export const backupCopies = storedTables({
+  ...backup,
+  prefix: "backup:",
+  rows: json(partitionCopy),
 });
 
+export const roundsOf = (image: MetadataImage): BackupRounds =>
+  backupRoundsTable.get(image, ROUNDS_KEY) ?? noRounds;
+
+export const copyOf = (
+  image: MetadataImage,
+  { partition, topicId }: { readonly topicId: TopicId; readonly partition: number },
+): PartitionCopy | undefined => backupCopies.of(topicId).get(image, String(partition));
+
 export const roundsRecord = (rounds: BackupRounds): MetadataRecord =>
-  entryRecord(ROUNDS, ROUNDS_ENTRY, rounds);
+  backupRoundsTable.record(ROUNDS_KEY, rounds);
 
 export const copyRecord = (topicId: TopicId, partition: number, copy: PartitionCopy) =>
-  entryRecord(COPIES_PREFIX + topicId, String(partition), copy);
+  backupCopies.of(topicId).record(String(partition), copy);
 
 /** Returns the records that remove the entries of deleted topics. */
-export function staleCopyRecords(image: MetadataImage): MetadataRecord[] {
-  const prefix = configResourceKey("cluster", COPIES_PREFIX);
-  return [...image.configs].flatMap(([resource, entries]) => {
-    const topicId = resource.slice(prefix.length);
-    return resource.startsWith(prefix) && !image.topicsById.has(topicId)
-      ? Array.from(entries.keys(), (key) => entryRecord(COPIES_PREFIX + topicId, key, null))
-      : [];
-  });
-}
+export const staleCopyRecords = (image: MetadataImage): MetadataRecord[] =>
+  backupCopies
+    .ids(image)
+    .filter((topicId) => !image.topicsById.has(topicId))
+    .flatMap((topicId) => backupCopies.of(topicId).removals(image));
 
 /** Returns the partition whose copy a record changes. */
-export function copiedPartition({ kind, body }: MetadataRecord) {
-  return kind === "config" &&
-    body.resourceType === "cluster" &&
-    body.resourceName.startsWith(COPIES_PREFIX)
-    ? { topicId: body.resourceName.slice(COPIES_PREFIX.length), partition: Number(body.key) }
+export function copiedPartition(record: MetadataRecord) {
+  const topicId = backupCopies.idOf(record);
+  return record.kind === "config" && topicId !== undefined
+    ? { topicId, partition: Number(record.body.key) }
     : undefined;
 }
 
-export const isBackupRecord = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" &&
-  body.resourceType === "cluster" &&
-  (body.resourceName === ROUNDS || body.resourceName.startsWith(COPIES_PREFIX));
+export const isBackupRecord = (record: MetadataRecord): boolean =>
+  backupRoundsTable.owns(record) || backupCopies.owns(record);

@@ -13,13 +13,10 @@ import {
   optional,
   type TopicId,
 } from "@millrace/protocol";
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { anyText, parseEntry } from "../security/stored-entry.js";
-
-const RESTORES = "restores";
-const RESTORES_KEY = configResourceKey("cluster", RESTORES);
-const PARTS_PREFIX = "restore:";
+import { anyText } from "../image/stored-entry.js";
+import { json, storedTable, storedTables } from "../image/stored-table.js";
 
 const restoreSchema = map({
   /** The name of the new topic. */
@@ -61,24 +58,26 @@ export interface PartName {
   readonly partition: number;
 }
 
-const none: ReadonlyMap<TopicId, TopicRestore> = new Map();
-const parsed = new WeakMap<object, ReadonlyMap<TopicId, TopicRestore>>();
+const restore = {
+  needs: "topicRestore",
+  subject: "the restore of a topic",
+  isRestored: false,
+} as const;
+export const restores = storedTable({
+  ...restore,
+  resource: "restores",
+  rows: json(restoreSchema),
+});
+/** By the new topic's id, and by part. */
+export const restoreParts = storedTables({
+  ...restore,
+  prefix: "restore:",
+  rows: json(partSchema),
+});
 
-/** Returns the restores by the new topic's id. It parses once per change: producers consult it. */
-export function restoresOf(image: MetadataImage): ReadonlyMap<TopicId, TopicRestore> {
-  const stored = image.configs.get(RESTORES_KEY);
-  if (stored === undefined) {
-    return none;
-  }
-  let restores = parsed.get(stored);
-  if (restores === undefined) {
-    restores = new Map(
-      Array.from(stored, ([id, text]) => [id, parseEntry(restoreSchema, text, "a restore")]),
-    );
-    parsed.set(stored, restores);
-  }
-  return restores;
-}
+/** Returns the restores by the new topic's id. */
+export const restoresOf: (image: MetadataImage) => ReadonlyMap<TopicId, TopicRestore> =
+  restores.all;
 
 export const isRestoring = (image: MetadataImage, topicId: TopicId | undefined): boolean =>
   topicId !== undefined &&
@@ -89,48 +88,30 @@ export const isRestoring = (image: MetadataImage, topicId: TopicId | undefined):
 export const runningRestores = (image: MetadataImage): [TopicId, TopicRestore][] =>
   [...restoresOf(image)].filter(([topicId]) => isRestoring(image, topicId));
 
-const partsOf = (image: MetadataImage, restoreId: TopicId) =>
-  image.configs.get(configResourceKey("cluster", PARTS_PREFIX + restoreId));
-
 const partKey = ({ partition, topicId }: PartName): string => `${topicId}/${partition}`;
-const parsePart = (text: string): RestorePart => parseEntry(partSchema, text, "a restore's part");
 
-export function restorePartOf(
+export const restorePartOf = (
   image: MetadataImage,
   restoreId: TopicId,
   name: PartName,
-): RestorePart | undefined {
-  const stored = partsOf(image, restoreId)?.get(partKey(name));
-  return stored === undefined ? undefined : parsePart(stored);
-}
+): RestorePart | undefined => restoreParts.of(restoreId).get(image, partKey(name));
 
-export const restorePartsOf = (image: MetadataImage, restoreId: TopicId): RestorePart[] =>
-  Array.from(partsOf(image, restoreId)?.values() ?? [], parsePart);
+export const restorePartsOf = (image: MetadataImage, restoreId: TopicId): RestorePart[] => [
+  ...restoreParts.of(restoreId).all(image).values(),
+];
 
-const entryRecord = (resourceName: string, key: string, entry: object | null): MetadataRecord => ({
-  kind: "config",
-  body: { resourceType: "cluster", resourceName, key, value: entry && JSON.stringify(entry) },
-});
-
-export const restoreRecord = (restoreId: TopicId, restore: TopicRestore | null): MetadataRecord =>
-  entryRecord(RESTORES, restoreId, restore);
+export const restoreRecord = restores.record;
 
 export const restorePartRecord = (restoreId: TopicId, name: PartName, part: RestorePart) =>
-  entryRecord(PARTS_PREFIX + restoreId, partKey(name), part);
+  restoreParts.of(restoreId).record(partKey(name), part);
 
 /** Returns the records that remove the entries of a restore's parts. */
 export const partRemovals = (image: MetadataImage, restoreId: TopicId): MetadataRecord[] =>
-  Array.from(partsOf(image, restoreId)?.keys() ?? [], (key) =>
-    entryRecord(PARTS_PREFIX + restoreId, key, null),
-  );
+  restoreParts.of(restoreId).removals(image);
 
 /** Returns the new topic's id if the record changes a restore itself. */
-export const restoredTopicOf = ({ kind, body }: MetadataRecord): TopicId | undefined =>
-  kind === "config" && body.resourceType === "cluster" && body.resourceName === RESTORES
-    ? body.key
-    : undefined;
+export const restoredTopicOf = (record: MetadataRecord): TopicId | undefined =>
+  record.kind === "config" && restores.owns(record) ? record.body.key : undefined;
 
-export const isRestoreRecord = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" &&
-  body.resourceType === "cluster" &&
-  (body.resourceName === RESTORES || body.resourceName.startsWith(PARTS_PREFIX));
+export const isRestoreRecord = (record: MetadataRecord): boolean =>
+  restores.owns(record) || restoreParts.owns(record);

@@ -9,11 +9,11 @@ import { clusterSetting, isSettingRecord } from "../image/cluster-settings.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   balancerMode,
-  isRebalanceRecord,
   isRebalanceRequested,
+  rebalanceRequest,
 } from "../partitions/balancer-mode.js";
 import { goalOf, isActive, isEqual, isMoving } from "../partitions/partition-state.js";
-import { isPinRecord } from "../partitions/pins.js";
+import { pins } from "../partitions/pins.js";
 import { votersReplacing } from "../quorum/voters.js";
 import { type BalanceDescription, balanceFigures } from "./balance-figures.js";
 import { BrokerHistory, type BrokerStates, type Wait } from "./broker-states.js";
@@ -297,7 +297,7 @@ export class Balancer {
 }
 
 const changesRules = (record: MetadataRecord): boolean =>
-  isSettingRecord(record) || isPinRecord(record) || isRebalanceRecord(record);
+  isSettingRecord(record) || pins.owns(record) || rebalanceRequest.owns(record);
 
 const changesReplicas = ({ body, kind }: MetadataRecord): boolean =>
   kind === "partition" ||

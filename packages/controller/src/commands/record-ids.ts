@@ -1,14 +1,22 @@
 // The metadata of record ids: which topics have them, and when a topic last got partitions.
 
 import { topicConfigKeys } from "@millrace/storage";
-import { configResourceKey, type MetadataImage, topicConfig } from "../image/metadata-image.js";
+import { type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { plainText, storedTable } from "../image/stored-table.js";
 import { mirroredTopics } from "../mirrors/mirror-entries.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 
 export const DEDUPLICATION_KEY = "deduplication.window.ms";
-/** The resource of the cluster's configuration that has a time for each topic id. */
-const GROWTH_RESOURCE = "partitions-added";
+
+/** The time at which a topic last got partitions, by topic id. An earlier release may ignore it. */
+export const partitionsAdded = storedTable({
+  resource: "partitions-added",
+  rows: plainText,
+  needs: "brokers",
+  subject: "the time of added partitions",
+  isRestored: true,
+});
 
 /**
  * Gives the topic its own window before its first record id. The entry raises `metadata.version`,
@@ -37,18 +45,13 @@ export function enableRecordIds(
 
 /** Returns when a topic last got partitions; undefined if it never did. */
 export function partitionsAddedAtMs(image: MetadataImage, topicId: string): number | undefined {
-  const time = image.configs.get(configResourceKey("cluster", GROWTH_RESOURCE))?.get(topicId);
+  const time = partitionsAdded.get(image, topicId);
   return time === undefined ? undefined : Number(time);
 }
 
-const growthEntry = (key: string, value: string | null): MetadataRecord => ({
-  kind: "config",
-  body: { resourceType: "cluster", resourceName: GROWTH_RESOURCE, key, value },
-});
-
 /** A topic without ids needs the entry too: its first id may be placed by the former count. */
 export const notePartitionsAdded = (topicId: string, nowMs: number): MetadataRecord =>
-  growthEntry(topicId, String(nowMs));
+  partitionsAdded.record(topicId, String(nowMs));
 
 /**
  * Returns the records for a copy or a restored topic that begins to take writes. Its source may have
@@ -65,4 +68,4 @@ export function noteCopiedIds(
 }
 
 export const forgetPartitionsAdded = (image: MetadataImage, topicId: string): MetadataRecord[] =>
-  partitionsAddedAtMs(image, topicId) === undefined ? [] : [growthEntry(topicId, null)];
+  partitionsAddedAtMs(image, topicId) === undefined ? [] : [partitionsAdded.record(topicId, null)];

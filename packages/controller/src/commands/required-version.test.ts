@@ -41,7 +41,7 @@ const create = (controller: Controller, topic: object) =>
 
 const userRecord: MetadataRecord = {
   kind: "config",
-  body: { resourceType: "cluster", resourceName: "user:alice", key: "k", value: "v" },
+  body: { resourceType: "cluster", resourceName: "security", key: "user:alice", value: "v" },
 };
 
 describe("metadata.version rises with data that an older release would misread", () => {

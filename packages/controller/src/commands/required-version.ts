@@ -3,15 +3,7 @@
 // data directory instead.
 
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { isBackupRecord } from "../backups/backup-entries.js";
-import { isRestoreRecord } from "../backups/restore-entries.js";
-import { isSettingRecord } from "../image/cluster-settings.js";
-import {
-  GROUP_RESOURCE_PREFIX,
-  PAUSED_KEY,
-  QUEUES_RESOURCE,
-  RATE_LIMIT_KEY,
-} from "../image/group-config.js";
+import { clusterSettings } from "../image/cluster-settings.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import {
@@ -20,16 +12,15 @@ import {
   SCHEMAS_TOPIC,
 } from "../image/metadata-topic.js";
 import {
+  brokerWithout,
   firstReleaseBarrier,
   metadataVersion,
   versionOf,
   versionRecord,
 } from "../image/metadata-version.js";
-import { isMirrorRecord, mirrorIn } from "../mirrors/mirror-entries.js";
-import { storedAclType } from "../security/acls.js";
-import { storedTokenRights } from "../security/tokens.js";
+import type { Requirement } from "../image/stored-table.js";
 import { DEDUPLICATION_KEY } from "./record-ids.js";
-import { SCHEDULES_RESOURCE } from "./schedules.js";
+import { tableOf } from "./stored-tables.js";
 import { TIERING_KEY } from "./tiering.js";
 
 const SCHEMA_VALIDATION_KEY = /^confluent\.(key|value)\.schema\.validation$/;
@@ -62,105 +53,46 @@ const version3Settings: Readonly<Record<string, (value: string) => boolean>> = {
   "unclean.leader.election.enable": any,
 };
 
-interface Requirement {
-  readonly level: number;
-  /** The data that needs the level, for an error message. */
-  readonly subject: string;
-}
-
-const namesSubject = (record: MetadataRecord): boolean =>
-  storedAclType(record) === "subject" ||
-  storedTokenRights(record).some(({ resourceType }) => resourceType === "subject");
-
-const controlsQueue = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" &&
-  body.resourceName.startsWith(GROUP_RESOURCE_PREFIX) &&
-  (body.key === PAUSED_KEY || body.key === RATE_LIMIT_KEY);
-
-function needsQueues({ kind, body }: MetadataRecord): boolean {
-  if (kind === "config" && body.resourceType === "cluster") {
-    const { resourceName: name } = body;
-    return name === QUEUES_RESOURCE || name.startsWith(GROUP_RESOURCE_PREFIX);
-  }
-  return kind === "topic" && body.isInternal && body.name === SCHEDULED_TOPIC;
-}
-
-const mirrorRequirementOf = (record: MetadataRecord): Requirement =>
-  mirrorIn(record)?.sealedSecrets
-    ? { level: versionOf.sealedSecrets, subject: "a mirror's encrypted login" }
-    : { level: versionOf.mirrors, subject: "a mirror" };
+const internalTopics: ReadonlyMap<string, Requirement> = new Map([
+  [CONSUMER_OFFSETS_TOPIC, { needs: "coordinators", subject: "a group or a transaction" }],
+  [SCHEMAS_TOPIC, { needs: "schemaRegistry", subject: "the schema registry" }],
+  [SCHEDULED_TOPIC, { needs: "queues", subject: "a delayed record" }],
+  [MIRROR_CUTS_TOPIC, { needs: "cuts", subject: "a mirror's cut" }],
+]);
 
 function requirementOf(record: MetadataRecord): Requirement | undefined {
   const { kind, body } = record;
-  if (kind === "topic" && body.isInternal && body.name === SCHEMAS_TOPIC) {
-    return { level: versionOf.schemaRegistry, subject: "the schema registry" };
+  if (kind === "topic") {
+    return body.isInternal ? internalTopics.get(body.name) : undefined;
   }
-  if (kind === "topic" && body.isInternal && body.name === MIRROR_CUTS_TOPIC) {
-    return { level: versionOf.cuts, subject: "a mirror's cut" };
-  }
-  if (isMirrorRecord(record)) {
-    return mirrorRequirementOf(record);
-  }
-  if (isRestoreRecord(record)) {
-    return { level: versionOf.topicRestore, subject: "the restore of a topic" };
-  }
-  if (isBackupRecord(record)) {
-    return { level: versionOf.backups, subject: "a backup" };
-  }
-  if (controlsQueue(record)) {
-    return { level: versionOf.queueControl, subject: "the pause or rate limit of a queue" };
-  }
-  if (needsQueues(record)) {
-    return {
-      level: versionOf.queues,
-      subject: "a queue (share group), a delayed record or a stream application",
-    };
-  }
-  if (namesSubject(record)) {
-    return { level: versionOf.schemaRegistry, subject: "a right on a subject" };
-  }
-  if (kind === "topic" && body.isInternal && body.name === CONSUMER_OFFSETS_TOPIC) {
-    return { level: versionOf.coordinators, subject: "a group or a transaction" };
-  }
-  return settingRequirementOf(record);
-}
-
-function settingRequirementOf(record: MetadataRecord): Requirement | undefined {
-  const { kind, body } = record;
   if (kind !== "config" || body.value === null) {
     return undefined;
   }
-  if (isSettingRecord(record)) {
-    return { level: versionOf.clusterSettings, subject: `the cluster setting ${body.key}` };
+  const { key, resourceName, resourceType, value } = body;
+  if (resourceType === "topic") {
+    return topicRequirementOf(resourceName, key, value);
   }
-  if (body.resourceType === "cluster" && body.resourceName === SCHEDULES_RESOURCE) {
-    return {
-      level: versionOf.schedules,
-      subject: "a schedule, rescheduling, or a delayed record's id",
-    };
+  const table = resourceType === "broker" ? clusterSettings : tableOf(record);
+  if (table === undefined) {
+    throw new Error(`the table ${resourceName} is missing in stored-tables.ts`);
   }
-  if (body.resourceType !== "topic") {
-    return { level: versionOf.security, subject: "a user, an ACL or a quota" };
+  return table.requirementOf(key, value);
+}
+
+function topicRequirementOf(topic: string, key: string, value: string): Requirement | undefined {
+  if (key === TIERING_KEY && value === "true") {
+    return { needs: "tiering", subject: `tiered storage for topic ${topic}` };
   }
-  if (body.key === TIERING_KEY && body.value === "true") {
-    return { level: versionOf.tiering, subject: `tiered storage for topic ${body.resourceName}` };
+  if (key === DEDUPLICATION_KEY) {
+    return { needs: "recordIds", subject: `deduplication in topic ${topic}` };
   }
-  if (body.key === DEDUPLICATION_KEY) {
-    return { level: versionOf.recordIds, subject: `deduplication in topic ${body.resourceName}` };
-  }
-  if (SCHEMA_VALIDATION_KEY.test(body.key)) {
+  if (SCHEMA_VALIDATION_KEY.test(key)) {
     // An earlier release does not know the key, whatever its value is.
-    return {
-      level: versionOf.schemaValidation,
-      subject: `${body.key} of topic ${body.resourceName}`,
-    };
+    return { needs: "schemaValidation", subject: `${key} of topic ${topic}` };
   }
-  return version3Settings[body.key]?.(body.value) === true
+  return version3Settings[key]?.(value) === true
     ? undefined
-    : {
-        level: versionOf.kafkaTopicSettings,
-        subject: `${body.key}=${body.value} of topic ${body.resourceName}`,
-      };
+    : { needs: "kafkaTopicSettings", subject: `${key}=${value} of topic ${topic}` };
 }
 
 /** Puts the version that the records need in front of them, or refuses while a broker lacks it. */
@@ -168,18 +100,20 @@ export function withRequiredVersion(
   image: MetadataImage,
   records: readonly MetadataRecord[],
 ): readonly MetadataRecord[] | { readonly error: "POLICY_VIOLATION"; readonly message: string } {
+  let level = metadataVersion(image);
   let highest: Requirement | undefined;
   for (const record of records) {
     const requirement = requirementOf(record);
-    if ((requirement?.level ?? 0) > (highest?.level ?? metadataVersion(image))) {
+    if (requirement !== undefined && versionOf[requirement.needs] > level) {
+      level = versionOf[requirement.needs];
       highest = requirement;
     }
   }
   if (highest === undefined) {
     return records;
   }
-  const { level, subject } = highest;
-  const older = [...image.brokers.values()].find((broker) => broker.maxMetadataVersion < level);
+  const { needs, subject } = highest;
+  const older = brokerWithout(image, needs);
   if (older !== undefined && image.brokers.size > 1) {
     const message = `${subject} needs metadata.version ${level}, and broker ${older.nodeId} runs an older release: upgrade all brokers first`;
     return { error: "POLICY_VIOLATION", message };

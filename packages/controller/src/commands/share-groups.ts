@@ -3,11 +3,11 @@
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import {
   areQueuesAndStreamsEnabled,
-  GROUP_RESOURCE_PREFIX,
   type GroupConfigKey,
   groupConfig,
   groupConfigKeys,
-  QUEUES_RESOURCE,
+  groupConfigs,
+  queuesMark,
 } from "../image/group-config.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -20,16 +20,9 @@ const RESOURCES_MAX = 200_000;
 
 const keys: ReadonlyMap<string, GroupConfigKey> = new Map(Object.entries(groupConfigKeys));
 
-const entry = (resourceName: string, key: string, value: string | null): MetadataRecord => ({
-  kind: "config",
-  body: { resourceType: "cluster", resourceName, key, value },
-});
-
 /** Raises `metadata.version` before the first record that a release without them would misread. */
 export function enableQueuesAndStreams(image: MetadataImage, _: Record<string, never>): Done {
-  const records = areQueuesAndStreamsEnabled(image)
-    ? []
-    : [entry(QUEUES_RESOURCE, "enabled", "true")];
+  const records = areQueuesAndStreamsEnabled(image) ? [] : [queuesMark.record("enabled", "true")];
   return { ok: true, records, response: {} };
 }
 
@@ -63,7 +56,7 @@ export function alterGroupConfig(
       return refusal("INVALID_CONFIG", `${key}: expected ${known.expected}, not "${value}"`);
     }
     if (value !== (before?.get(key) ?? null)) {
-      records.push(entry(GROUP_RESOURCE_PREFIX + groupId, key, value));
+      records.push(groupConfigs.of(groupId).record(key, value));
     }
   }
   return { ok: true, records: validateOnly ? [] : records, response: {} };

@@ -6,6 +6,7 @@ import type { NodeId } from "@millrace/protocol";
 import { type TopicConfigKey, topicConfigKeys } from "@millrace/storage";
 import { type MetadataImage, SETTINGS_RESOURCE, storedSettings } from "./metadata-image.js";
 import type { MetadataRecord } from "./metadata-record.js";
+import { plainText, storedTable } from "./stored-table.js";
 import { topicDefaultKeys, topicDefaultMeaning } from "./topic-default-keys.js";
 
 export type ClusterSettingKey = TopicConfigKey & {
@@ -163,23 +164,31 @@ export function topicDefaultsOf(settings: Iterable<readonly [string, string]>): 
 export const clusterTopicDefaults = (image: MetadataImage, topic: string): TopicDefaults =>
   image.topicsByName.get(topic)?.isInternal === true ? {} : topicDefaultsOf(storedSettings(image));
 
+export const clusterSettings = storedTable({
+  resource: SETTINGS_RESOURCE,
+  rows: plainText,
+  needs: "clusterSettings",
+  subject: "a cluster setting",
+  isRestored: true,
+  needsMore: (key) => ({ needs: "clusterSettings", subject: `the cluster setting ${key}` }),
+});
+
 /** A `value` of null removes the setting. */
 export const settingRecord = (
   key: string,
   value: string | null,
   nodeId?: NodeId,
-): MetadataRecord => ({
-  kind: "config",
-  body:
-    nodeId === undefined
-      ? { resourceType: "cluster", resourceName: SETTINGS_RESOURCE, key, value }
-      : { resourceType: "broker", resourceName: String(nodeId), key, value },
-});
+): MetadataRecord =>
+  nodeId === undefined
+    ? clusterSettings.record(key, value)
+    : {
+        kind: "config",
+        body: { resourceType: "broker", resourceName: String(nodeId), key, value },
+      };
 
-export const isSettingRecord = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" &&
-  (body.resourceType === "broker" ||
-    (body.resourceType === "cluster" && body.resourceName === SETTINGS_RESOURCE));
+export const isSettingRecord = (record: MetadataRecord): boolean =>
+  clusterSettings.owns(record) ||
+  (record.kind === "config" && record.body.resourceType === "broker");
 
 export const isTopicDefaultRecord = (record: MetadataRecord): boolean =>
   record.kind === "config" &&

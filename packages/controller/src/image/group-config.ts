@@ -2,11 +2,28 @@
 // exist independently of their groups, as in Kafka.
 
 import { RATE_PERIOD_MS_MIN } from "@millrace/protocol/internal";
-import { configResourceKey, type MetadataImage } from "./metadata-image.js";
+import type { MetadataImage } from "./metadata-image.js";
+import { plainText, storedTable, storedTables } from "./stored-table.js";
 
-export const GROUP_RESOURCE_PREFIX = "group:";
-/** The resource whose only entry records that the cluster has had a queue or a stream application. */
-export const QUEUES_RESOURCE = "queues";
+const queues = {
+  rows: plainText,
+  needs: "queues",
+  subject: "a queue (share group), a delayed record or a stream application",
+  isRestored: true,
+} as const;
+
+/** By group id. */
+export const groupConfigs = storedTables({
+  ...queues,
+  prefix: "group:",
+  needsMore: (key) =>
+    key === PAUSED_KEY || key === RATE_LIMIT_KEY
+      ? { needs: "queueControl", subject: "the pause or rate limit of a queue" }
+      : undefined,
+});
+
+/** Its only row records that the cluster has had a queue or a stream application. */
+export const queuesMark = storedTable({ ...queues, resource: "queues" });
 
 export interface GroupConfigKey {
   /** The accepted values, for an error message. */
@@ -97,16 +114,10 @@ export type GroupConfigKeyName = keyof typeof groupConfigKeys;
 export const groupConfig = (
   image: MetadataImage,
   groupId: string,
-): ReadonlyMap<string, string> | undefined =>
-  image.configs.get(configResourceKey("cluster", GROUP_RESOURCE_PREFIX + groupId));
+): ReadonlyMap<string, string> | undefined => groupConfigs.of(groupId).stored(image);
 
 /** Returns the ids of the groups that have entries. */
-export function configuredGroups({ configs }: MetadataImage): string[] {
-  const prefix = configResourceKey("cluster", GROUP_RESOURCE_PREFIX);
-  return [...configs.keys()].flatMap((key) =>
-    key.startsWith(prefix) ? key.slice(prefix.length) : [],
-  );
-}
+export const configuredGroups = groupConfigs.ids;
 
 export const areQueuesAndStreamsEnabled = (image: MetadataImage): boolean =>
-  image.configs.has(configResourceKey("cluster", QUEUES_RESOURCE));
+  queuesMark.has(image, "enabled");

@@ -10,7 +10,6 @@ import {
   nullable,
   oneOf,
   optional,
-  type Schema,
   type TopicId,
 } from "@millrace/protocol";
 import {
@@ -20,18 +19,14 @@ import {
   topicHistory,
 } from "@millrace/protocol/internal";
 import { isRestoring } from "../backups/restore-entries.js";
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import {
   decodeMetadataRecord,
   encodeMetadataRecord,
   type MetadataRecord,
 } from "../image/metadata-record.js";
-import { anyText, parseEntry } from "../security/stored-entry.js";
-
-const MIRRORS = "mirrors";
-const TOPICS = "mirrored-topics";
-const MIRRORS_KEY = configResourceKey("cluster", MIRRORS);
-const TOPICS_KEY = configResourceKey("cluster", TOPICS);
+import { anyText, parseEntry } from "../image/stored-entry.js";
+import { json, storedTable } from "../image/stored-table.js";
 
 const mirrorSchema = map({
   name: anyText,
@@ -131,39 +126,31 @@ export type Mirror = Infer<typeof mirrorSchema>;
 /** A topic's part in a mirror. The entry outlives the topic, so that its id is never used again. */
 export type MirroredTopic = Infer<typeof topicSchema>;
 
-const nothing: ReadonlyMap<string, never> = new Map<string, never>();
+/** A restore drops mirrors, because a mirror in a drill would act on other clusters. */
+export const mirrorsTable = storedTable({
+  resource: "mirrors",
+  rows: json(mirrorSchema),
+  needs: "mirrors",
+  subject: "a mirror",
+  isRestored: false,
+  needsMore: (_name, { sealedSecrets }) =>
+    sealedSecrets ? { needs: "sealedSecrets", subject: "a mirror's encrypted login" } : undefined,
+});
 
-/** Returns a reader that parses a resource once per change, because producers consult it. */
-function entriesOf<T>(key: string, schema: Schema<T>, what: string) {
-  const parsed = new WeakMap<object, ReadonlyMap<string, T>>();
-  /** The entries of the last change by their text: the next change leaves most of them alone. */
-  let known = new Map<string, T>();
-  return (image: MetadataImage): ReadonlyMap<string, T> => {
-    const stored = image.configs.get(key);
-    if (stored === undefined) {
-      return nothing;
-    }
-    let entries = parsed.get(stored);
-    if (entries === undefined) {
-      const parse = (text: string): T => known.get(text) ?? parseEntry(schema, text, what);
-      known = new Map(Array.from(stored.values(), (text) => [text, parse(text)]));
-      entries = new Map(Array.from(stored, ([id, text]) => [id, parse(text)]));
-      parsed.set(stored, entries);
-    }
-    return entries;
-  };
-}
+export const mirroredTopicsTable = storedTable({
+  resource: "mirrored-topics",
+  rows: json(topicSchema),
+  needs: "mirrors",
+  subject: "a mirrored topic",
+  isRestored: false,
+});
 
 /** Returns the mirrors by name. */
-export const mirrorsOf: (image: MetadataImage) => ReadonlyMap<string, Mirror> = entriesOf(
-  MIRRORS_KEY,
-  mirrorSchema,
-  "a mirror",
-);
+export const mirrorsOf: (image: MetadataImage) => ReadonlyMap<string, Mirror> = mirrorsTable.all;
 
 /** Returns the topics' entries by topic id. */
 export const mirroredTopics: (image: MetadataImage) => ReadonlyMap<TopicId, MirroredTopic> =
-  entriesOf(TOPICS_KEY, topicSchema, "a mirrored topic");
+  mirroredTopicsTable.all;
 
 /** The metadata keeps the entries of this many deleted topics. */
 export const DELETED_ENTRIES_MAX = 10_000;
@@ -193,26 +180,9 @@ export function takesMarkers(image: MetadataImage, topicId: TopicId): boolean {
   return phase === "writable" || phase === "blocked" || phase === "saving";
 }
 
-/** Reads the entry back first, because no broker can start with one that it cannot read. */
-function entryRecord(resourceName: string, key: string, entry: object | null): MetadataRecord {
-  const value = entry && JSON.stringify(entry);
-  if (value !== null) {
-    const schema: Schema<unknown> = resourceName === MIRRORS ? mirrorSchema : topicSchema;
-    parseEntry(schema, value, `the new entry ${key}`);
-  }
-  return { kind: "config", body: { resourceType: "cluster", resourceName, key, value } };
-}
-
-export const mirrorRecord = (name: string, mirror: Mirror | null): MetadataRecord =>
-  entryRecord(MIRRORS, name, mirror);
-
-export const mirroredTopicRecord = (
-  topicId: TopicId,
-  entry: MirroredTopic | null,
-): MetadataRecord => entryRecord(TOPICS, topicId, entry);
-
-export const isMirrorRecord = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" && body.resourceType === "cluster" && body.resourceName === MIRRORS;
+export const mirrorRecord = mirrorsTable.record;
+export const mirroredTopicRecord = mirroredTopicsTable.record;
+export const isMirrorRecord = mirrorsTable.owns;
 
 /** Returns the mirror that a record stores. */
 export const mirrorIn = (record: MetadataRecord): Mirror | undefined =>
@@ -240,5 +210,4 @@ export function withoutCredentials(value: Uint8Array): Uint8Array {
   return isMirrorRecord(record) ? encodeMetadataRecord(withoutLogin(record)) : value;
 }
 
-export const isMirroredTopicRecord = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" && body.resourceType === "cluster" && body.resourceName === TOPICS;
+export const isMirroredTopicRecord = mirroredTopicsTable.owns;

@@ -1,11 +1,19 @@
 // Whether the balancer works: always, never, or until a requested rebalance is complete.
 
 import { clusterSetting } from "../image/cluster-settings.js";
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { BALANCER_FEATURE } from "../image/metadata-version.js";
+import { plainText, storedTable } from "../image/stored-table.js";
 
-const RESOURCE = "rebalance";
+/** An earlier release ignores the request, which does no harm. */
+export const rebalanceRequest = storedTable({
+  resource: "rebalance",
+  rows: plainText,
+  needs: "brokers",
+  subject: "a rebalance",
+  isRestored: false,
+});
 
 export type BalancerMode = "on" | "off" | "once";
 
@@ -18,17 +26,7 @@ export function balancerMode(image: MetadataImage): BalancerMode {
 }
 
 export const isRebalanceRequested = (image: MetadataImage): boolean =>
-  image.configs.has(configResourceKey("cluster", RESOURCE));
+  rebalanceRequest.has(image, "requested");
 
-export const rebalanceRecord = (isWanted: boolean): MetadataRecord => ({
-  kind: "config",
-  body: {
-    resourceType: "cluster",
-    resourceName: RESOURCE,
-    key: "requested",
-    value: isWanted ? "true" : null,
-  },
-});
-
-export const isRebalanceRecord = ({ body, kind }: MetadataRecord): boolean =>
-  kind === "config" && body.resourceType === "cluster" && body.resourceName === RESOURCE;
+export const rebalanceRecord = (isWanted: boolean): MetadataRecord =>
+  rebalanceRequest.record("requested", isWanted ? "true" : null);

@@ -3,16 +3,30 @@
 // and readers see by the map's identity that there was one.
 
 import { type AclOperation, type AclResourceType, type AclRule, tuple } from "@millrace/protocol";
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { anyText, openEnum, parseEntry } from "./stored-entry.js";
+import { anyText, openEnum, parseEntry } from "../image/stored-entry.js";
+import { plainText, type Requirement, storedTable, storedTables } from "../image/stored-table.js";
 import { storedVerifier } from "./users.js";
 
-const RESOURCE = "acls";
 const ENFORCED_KEY = "enforced";
-const PREFIX = `${RESOURCE}:`;
-const KEY_PREFIX = configResourceKey("cluster", PREFIX);
-const RESOURCE_KEY = configResourceKey("cluster", RESOURCE);
+const acl = { rows: plainText, needs: "security", subject: "an ACL", isRestored: true } as const;
+
+export const aclEnforcement = storedTable({ ...acl, resource: "acls" });
+/** By principal. A row is the `aclText` of a rule. */
+export const acls = storedTables({
+  ...acl,
+  prefix: "acls:",
+  needsMore: (_key, text) => subjectRights([parseEntry(ruleSchema, text, "an ACL")]),
+});
+
+/** Returns the requirement of rights that name a subject of the schema registry. */
+export const subjectRights = (
+  rights: readonly Pick<AclRule, "resourceType">[],
+): Requirement | undefined =>
+  rights.some(({ resourceType }) => resourceType === "subject")
+    ? { needs: "schemaRegistry", subject: "a right on a subject" }
+    : undefined;
 
 /** Clients that have not logged in, as Kafka calls them. */
 export const ANONYMOUS = "ANONYMOUS";
@@ -33,13 +47,13 @@ export const operationsOn: { readonly [T in AclResourceType]: readonly AclOperat
 
 /** Whether rules count. If not, every client may do everything. */
 export const areAclsEnforced = (image: MetadataImage): boolean =>
-  image.configs.get(RESOURCE_KEY)?.has(ENFORCED_KEY) === true;
+  aclEnforcement.has(image, ENFORCED_KEY);
 
 /** A principal's rules as they are stored: another map after each change of them. */
 export const storedAcls = (
   image: MetadataImage,
   principal: string,
-): ReadonlyMap<string, string> | undefined => image.configs.get(KEY_PREFIX + principal);
+): ReadonlyMap<string, string> | undefined => acls.of(principal).stored(image);
 
 export const parseAcls = (
   principal: string,
@@ -48,10 +62,10 @@ export const parseAcls = (
 
 /** By principal, in alphabetical order. */
 export function allAcls(image: MetadataImage): readonly AclRule[] {
-  const principals = [...image.configs.keys()]
-    .filter((key) => key.startsWith(KEY_PREFIX))
-    .map((key) => key.slice(KEY_PREFIX.length));
-  return principals.sort().flatMap((name) => parseAcls(name, storedAcls(image, name)));
+  return acls
+    .ids(image)
+    .sort()
+    .flatMap((name) => parseAcls(name, storedAcls(image, name)));
 }
 
 export const isForEverything = ({ resourceType }: Pick<AclRule, "resourceType">): boolean =>
@@ -85,31 +99,13 @@ const parse = (principal: string, text: string): AclRule => ({
   ...parseEntry(ruleSchema, text, `an ACL of ${principal}`),
 });
 
-/** Returns the resource type of the ACL that a record stores, if it stores one. */
-export const storedAclType = ({ kind, body }: MetadataRecord): AclResourceType | undefined =>
-  kind === "config" &&
-  body.value !== null &&
-  body.resourceType === "cluster" &&
-  body.resourceName.startsWith(PREFIX)
-    ? parse(body.resourceName.slice(PREFIX.length), body.value).resourceType
-    : undefined;
-
 /** `text` null: the rule goes. */
-export const aclRecord = (principal: string, key: string, text: string | null): MetadataRecord => ({
-  kind: "config",
-  body: { resourceType: "cluster", resourceName: PREFIX + principal, key, value: text },
-});
+export const aclRecord = (principal: string, key: string, text: string | null): MetadataRecord =>
+  acls.of(principal).record(key, text);
 
-export const enforcementRecord = (isEnforced: boolean): MetadataRecord => ({
-  kind: "config",
-  body: {
-    resourceType: "cluster",
-    resourceName: RESOURCE,
-    key: ENFORCED_KEY,
-    value: isEnforced ? "true" : null,
-  },
-});
+export const enforcementRecord = (isEnforced: boolean): MetadataRecord =>
+  aclEnforcement.record(ENFORCED_KEY, isEnforced ? "true" : null);
 
 /** All rules of one that is gone: who gets the name later shall not get the rights. */
 export const forgottenAcls = (image: MetadataImage, principal: string): MetadataRecord[] =>
-  [...(storedAcls(image, principal)?.keys() ?? [])].map((key) => aclRecord(principal, key, null));
+  acls.of(principal).removals(image);

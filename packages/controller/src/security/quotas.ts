@@ -3,12 +3,9 @@
 // map's identity that there was a change.
 
 import { integer, map, nullable, type QuotaKey, type Schema } from "@millrace/protocol";
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
-import type { MetadataRecord } from "../image/metadata-record.js";
-import { anyText, parseEntry } from "./stored-entry.js";
-
-const RESOURCE = { resourceType: "cluster", resourceName: "quotas" } as const;
-const RESOURCE_KEY = configResourceKey(RESOURCE.resourceType, RESOURCE.resourceName);
+import type { MetadataImage } from "../image/metadata-image.js";
+import { anyText, parseEntry } from "../image/stored-entry.js";
+import { json, storedTable } from "../image/stored-table.js";
 
 /** In a quota's entity: each that has none of its own. */
 export const EACH = "*";
@@ -41,17 +38,21 @@ const quotaSchema: Schema<Quota> = map({
   limits: limitsSchema,
 });
 
+export const quotas = storedTable({
+  resource: "quotas",
+  rows: json(quotaSchema),
+  needs: "security",
+  subject: "a quota",
+  isRestored: true,
+});
+
 export type StoredQuotas = ReadonlyMap<string, string>;
 
 /** As they are stored: another map after each change; undefined: there are none. */
 export const storedQuotas = (image: MetadataImage): StoredQuotas | undefined =>
-  image.configs.get(RESOURCE_KEY);
+  quotas.stored(image);
 
 export const parseQuotas = (stored: StoredQuotas | undefined): readonly Quota[] =>
   Array.from(stored?.values() ?? [], (text) => parseEntry(quotaSchema, text, "a quota"));
 
-/** @param quota null: it goes */
-export const quotaRecord = (key: string, quota: Quota | null): MetadataRecord => ({
-  kind: "config",
-  body: { ...RESOURCE, key, value: quota && JSON.stringify(quota) },
-});
+export const quotaRecord = quotas.record;

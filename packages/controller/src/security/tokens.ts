@@ -10,9 +10,11 @@ import {
   type Schema,
   type TokenRight,
 } from "@millrace/protocol";
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { anyText, openEnum, parseEntry } from "./stored-entry.js";
+import { anyText, openEnum } from "../image/stored-entry.js";
+import { json, storedTables } from "../image/stored-table.js";
+import { subjectRights } from "./acls.js";
 import { type PasswordVerifier, verifierSchema } from "./users.js";
 
 export interface Token {
@@ -43,64 +45,33 @@ const tokenSchema: Schema<Token> = map({
   rights: nullable(array(rightSchema)),
 });
 
-const RESOURCE_TYPE = "cluster";
-const NAME_PREFIX = "token:";
-const KEY_PREFIX = configResourceKey(RESOURCE_TYPE, NAME_PREFIX);
 const KEY = "token";
 
-type Entries = ReadonlyMap<string, string>;
-/** Entries never change: a change replaces them. */
-const parsed = new WeakMap<Entries, Token>();
+/** By token id. A restore must not revive a revoked token. */
+export const tokenTables = storedTables({
+  prefix: "token:",
+  rows: json(tokenSchema),
+  needs: "security",
+  subject: "a token",
+  isRestored: false,
+  needsMore: (_key, { rights }) => subjectRights(rights ?? []),
+});
 
-function tokenIn(entries: Entries | undefined): Token | undefined {
-  const text = entries?.get(KEY);
-  if (entries === undefined || text === undefined) {
-    return undefined;
-  }
-  const token = parsed.get(entries) ?? parseEntry(tokenSchema, text, "a token");
-  parsed.set(entries, token);
-  return token;
-}
+const tokenOf = (image: MetadataImage, tokenId: string): Token | undefined =>
+  tokenTables.of(tokenId).all(image).get(KEY);
 
 /** Also one that has ended. */
 export const findToken = (image: MetadataImage, tokenId: string): Token | undefined =>
-  isTokenId(tokenId) ? tokenIn(image.configs.get(KEY_PREFIX + tokenId)) : undefined;
+  isTokenId(tokenId) ? tokenOf(image, tokenId) : undefined;
 
 /** All, also those that have ended. */
-export function tokens(image: MetadataImage): Token[] {
-  const all: Token[] = [];
-  for (const [resource, entries] of image.configs) {
-    const token = resource.startsWith(KEY_PREFIX) ? tokenIn(entries) : undefined;
-    if (token !== undefined) {
-      all.push(token);
-    }
-  }
-  return all;
-}
+export const tokens = (image: MetadataImage): Token[] =>
+  tokenTables.ids(image).flatMap((tokenId) => tokenOf(image, tokenId) ?? []);
 
 /** Whether a token is gone because of it. */
-export const endsToken = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" && body.value === null && body.resourceName.startsWith(NAME_PREFIX);
+export const endsToken = (record: MetadataRecord): boolean =>
+  record.kind === "config" && record.body.value === null && tokenTables.owns(record);
 
 /** `token` null: it goes. */
-export const tokenRecord = (tokenId: string, token: Token | null): MetadataRecord => ({
-  kind: "config",
-  body: {
-    resourceType: RESOURCE_TYPE,
-    resourceName: NAME_PREFIX + tokenId,
-    key: KEY,
-    value: token && JSON.stringify(token),
-  },
-});
-
-/** Returns the rights of the token that a record stores; none for another record. */
-export const storedTokenRights = ({ kind, body }: MetadataRecord): readonly TokenRight[] =>
-  kind === "config" &&
-  body.value !== null &&
-  body.resourceType === RESOURCE_TYPE &&
-  body.resourceName.startsWith(NAME_PREFIX)
-    ? (parseEntry(tokenSchema, body.value, "a token").rights ?? [])
-    : [];
-
-export const isTokenRecord = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" && body.resourceType === "cluster" && body.resourceName.startsWith(NAME_PREFIX);
+export const tokenRecord = (tokenId: string, token: Token | null): MetadataRecord =>
+  tokenTables.of(tokenId).record(KEY, token);

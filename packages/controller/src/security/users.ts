@@ -3,9 +3,10 @@
 // that configuration.
 
 import { integer, map, type Schema, sparse } from "@millrace/protocol";
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { anyText, parseEntry } from "./stored-entry.js";
+import { anyText, parseEntry } from "../image/stored-entry.js";
+import { plainText, storedTable } from "../image/stored-table.js";
 
 /**
  * The verifier that checks a password without revealing it (RFC 5802, section 3). All in base64.
@@ -29,12 +30,17 @@ export const verifierSchema: Schema<PasswordVerifier> = map({
   sha512: sparse<PasswordVerifier["sha512"]>(map(keys), undefined),
 });
 
-const RESOURCE = { resourceType: "cluster", resourceName: "security" } as const;
 const USER_PREFIX = "user:";
 const SECRET_KEY = "secret";
 
-const entriesOf = (image: MetadataImage): ReadonlyMap<string, string> | undefined =>
-  image.configs.get(configResourceKey(RESOURCE.resourceType, RESOURCE.resourceName));
+/** The users' verifiers, and the security secret. */
+export const users = storedTable({
+  resource: "security",
+  rows: plainText,
+  needs: "security",
+  subject: "a user",
+  isRestored: true,
+});
 
 /** Names that need no quotes anywhere: in SCRAM, in ACLs, in a shell. */
 export const isUserName = (name: string): boolean =>
@@ -42,8 +48,8 @@ export const isUserName = (name: string): boolean =>
 
 /** In alphabetical order. */
 export function userNames(image: MetadataImage): readonly string[] {
-  const keys = [...(entriesOf(image)?.keys() ?? [])];
-  return keys
+  return users
+    .keys(image)
     .filter((key) => key.startsWith(USER_PREFIX))
     .map((key) => key.slice(USER_PREFIX.length))
     .sort();
@@ -54,7 +60,7 @@ export function userNames(image: MetadataImage): readonly string[] {
  * user.
  */
 export const storedVerifier = (image: MetadataImage, name: string): string | undefined =>
-  entriesOf(image)?.get(USER_PREFIX + name);
+  users.get(image, USER_PREFIX + name);
 
 export const parseVerifier = (text: string): PasswordVerifier =>
   parseEntry(verifierSchema, text, "a user's password verifier");
@@ -64,22 +70,15 @@ export const parseVerifier = (text: string): PasswordVerifier =>
  * before the first user.
  */
 export const securitySecret = (image: MetadataImage): string | undefined =>
-  entriesOf(image)?.get(SECRET_KEY);
-
-const entry = (key: string, value: string | null): MetadataRecord => ({
-  kind: "config",
-  body: { ...RESOURCE, key, value },
-});
+  users.get(image, SECRET_KEY);
 
 /** `verifier` null: the user goes. */
 export function userRecord(name: string, verifier: PasswordVerifier | null): MetadataRecord {
-  return entry(USER_PREFIX + name, verifier && JSON.stringify(verifier));
+  return users.record(USER_PREFIX + name, verifier && JSON.stringify(verifier));
 }
 
 /** Whether a login may not hold any more because of it: a user has another password or is gone. */
-export const changesUser = ({ kind, body }: MetadataRecord): boolean =>
-  kind === "config" &&
-  body.resourceName === RESOURCE.resourceName &&
-  body.key.startsWith(USER_PREFIX);
+export const changesUser = (record: MetadataRecord): boolean =>
+  record.kind === "config" && users.owns(record) && record.body.key.startsWith(USER_PREFIX);
 
-export const secretRecord = (secret: string): MetadataRecord => entry(SECRET_KEY, secret);
+export const secretRecord = (secret: string): MetadataRecord => users.record(SECRET_KEY, secret);

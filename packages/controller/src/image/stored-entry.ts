@@ -1,5 +1,5 @@
-// Users, tokens, ACLs and quotas are stored as JSON text in `config` records. Their schemas check
-// the structure only: limits belong to requests, and a stored entry must stay readable.
+// Most rows of the metadata's tables are JSON text. Their schemas check the structure only: limits
+// belong to requests, and a stored entry must stay readable.
 
 import { ProtocolError, reasonOf, type Schema, text } from "@millrace/protocol";
 

@@ -1,0 +1,45 @@
+// All tables in the metadata. The controller refuses to write a row of a table that is not listed,
+// because it could not tell which `metadata.version` the row needs.
+
+import { backupCopies, backupRoundsTable } from "../backups/backup-entries.js";
+import { restoreParts, restores } from "../backups/restore-entries.js";
+import { clusterSettings } from "../image/cluster-settings.js";
+import { groupConfigs, queuesMark } from "../image/group-config.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import type { DeclaredTable } from "../image/stored-table.js";
+import { mirroredTopicsTable, mirrorsTable } from "../mirrors/mirror-entries.js";
+import { schemaIds } from "../mirrors/schema-id-range.js";
+import { rebalanceRequest } from "../partitions/balancer-mode.js";
+import { pins } from "../partitions/pins.js";
+import { aclEnforcement, acls } from "../security/acls.js";
+import { quotas } from "../security/quotas.js";
+import { tokenTables } from "../security/tokens.js";
+import { users } from "../security/users.js";
+import { partitionsAdded } from "./record-ids.js";
+import { schedulesMark } from "./schedules.js";
+
+const tables: readonly DeclaredTable[] = [
+  aclEnforcement,
+  acls,
+  backupCopies,
+  backupRoundsTable,
+  clusterSettings,
+  groupConfigs,
+  mirroredTopicsTable,
+  mirrorsTable,
+  partitionsAdded,
+  pins,
+  queuesMark,
+  quotas,
+  rebalanceRequest,
+  restoreParts,
+  restores,
+  schedulesMark,
+  schemaIds,
+  tokenTables,
+  users,
+];
+
+/** Returns the table whose row the record changes. */
+export const tableOf = (record: MetadataRecord): DeclaredTable | undefined =>
+  tables.find((table) => table.owns(record));
