@@ -135,6 +135,28 @@ describe("a table", () => {
     expect(table.get("moved")).toBe(2);
   });
 
+  it("deletes a moved key in its former partition too, where compaction would keep it", async () => {
+    const topic = await newTopic(1);
+    const keys = [..."abcdefgh"];
+    await using table = client.table(topic);
+    await Promise.all(keys.map((key) => table.set(key, 1)));
+    await client.admin().createPartitions(topic, 3);
+    await using other = broker.client();
+    await using writer = other.table(topic);
+    await Promise.all(keys.slice(0, 4).map((key) => writer.set(key, 2)));
+    await Promise.all(keys.map((key) => writer.delete(key)));
+    const latest = new Map();
+    await using consumer = client.consumer({ topics: topic, from: "earliest" });
+    for await (const record of consumer.records({ until: "end" })) {
+      latest.set(`${record.partition} ${record.keyText()}`, record.value);
+    }
+    expect(latest.size).toBeGreaterThan(keys.length);
+    expect(new Set(latest.values())).toEqual(new Set([null]));
+    await Promise.all(keys.map((key) => writer.set(key, 3)));
+    await table.ready();
+    expect(keys.map((key) => table.get(key))).toEqual(keys.map(() => 3));
+  });
+
   it("tells binary keys apart, and from text", async () => {
     await using table = client.table(await newTopic(), { key: bytes(), value: text() });
     const keys = [[0xff], [0xfe], [0x32, 0x35, 0x35], [0xef, 0xbf, 0xbd]];

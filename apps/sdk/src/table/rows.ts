@@ -35,26 +35,7 @@ export function idOf(key: Uint8Array | string): string {
   }
 }
 
-/**
- * Adds a row while a table loads. Partitions load in any order, and a key moves to another one when
- * partitions are added, so the later timestamp wins between partitions. Tombstones therefore stay
- * until `dropTombstones`.
- */
-export function loadRow<Key, Value>(
-  rows: Map<string, Row<Key, Value>>,
-  id: string,
-  row: Row<Key, Value>,
-): void {
-  const known = rows.get(id);
-  if (
-    known === undefined ||
-    known.partition === row.partition ||
-    known.timestamp <= row.timestamp
-  ) {
-    rows.set(id, row);
-  }
-}
-
+/** Removes the tombstones, which a load keeps because it reads the partitions in any order. */
 export function dropTombstones(rows: Map<string, Row<unknown, unknown>>): void {
   for (const [id, { isTombstone }] of rows) {
     if (isTombstone) {

@@ -6,9 +6,10 @@ import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
+import { MovedKeys } from "./moved-keys.js";
 import { OffsetWaits } from "./offset-waits.js";
 import type { IdentifiedRow } from "./row-decoder.js";
-import { dropTombstones, loadRow, type Row } from "./rows.js";
+import { dropTombstones, type Row } from "./rows.js";
 
 export interface TableContent<Key, Value> {
   readonly rows: ReadonlyMap<string, Row<Key, Value>>;
@@ -33,6 +34,7 @@ export class TableReader<Key, Value> {
   readonly loaded: Promise<void>;
   /** False while the load will still cover every record that is committed now. */
   hasAskedForEnds = false;
+  readonly movedKeys = new MovedKeys();
   readonly #waits = new OffsetWaits();
   readonly #consumer: Consumer;
   readonly #runtime: ClientRuntime;
@@ -148,8 +150,19 @@ export class TableReader<Key, Value> {
   }
 
   #apply(id: string, row: Row<Key, Value>): void {
+    const known = this.#rows.get(id);
+    const isLeftBehind = this.movedKeys.replace(id, row);
+    if (known !== undefined && known.partition !== row.partition) {
+      // Between partitions the later timestamp wins. A running table trusts the order of arrival,
+      // except in a partition that the key has left.
+      const isOutdated = (isLeftBehind || !this.#isLoaded) && row.timestamp < known.timestamp;
+      this.movedKeys.add(id, isOutdated ? row : known);
+      if (isOutdated) {
+        return;
+      }
+    }
     if (!this.#isLoaded) {
-      loadRow(this.#rows, id, row);
+      this.#rows.set(id, row);
       return;
     }
     this.#noteError(id, row);

@@ -181,12 +181,24 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     if (value === null || value === undefined) {
       throw this.#invalid(`a value cannot be ${String(value)}; delete() removes a key`);
     }
-    await this.#write(key, value, options);
+    await this.#write(this.#recordOf(key, value), options);
   }
 
   /** Deletes a key by a tombstone, and resolves as `set` does. @throws MillraceError as `set` */
-  delete(key: KeyIn, options: TableWaitOptions = {}): Promise<void> {
-    return this.#write(key, null, options);
+  async delete(key: KeyIn, options: TableWaitOptions = {}): Promise<void> {
+    await this.#write(this.#recordOf(key, null), options);
+    // A value in the key's former partition would return once compaction has removed the tombstone.
+    for (const { partition, timestamp } of this.#reader.movedKeys.outdatedValues(this.#idOf(key))) {
+      try {
+        // With the value's own timestamp, this tombstone loses to a concurrent `set`.
+        await this.#write(this.#recordOf(key, null, { partition, timestamp }), options);
+      } catch (error) {
+        if (!isMillraceError(error) || error.code !== "INVALID_TIMESTAMP") {
+          throw error;
+        }
+        await this.#write(this.#recordOf(key, null, { partition }), options);
+      }
+    }
   }
 
   /**
@@ -225,10 +237,12 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     return this.close();
   }
 
-  async #write(key: KeyIn, value: ValueIn | null, options: TableWaitOptions): Promise<void> {
+  async #write(
+    record: TypedProducerRecord<KeyIn, ValueIn | null, Duration>,
+    options: TableWaitOptions,
+  ): Promise<void> {
     const { signal } = readOptions(options, waitOptions);
     this.#assertRunning();
-    const record = this.#recordOf(key, value);
     const { serdes } = this.#types;
     this.#producer ??= new TypedProducer(this.name, serdes, this.#client.producer(), this.#ids);
     const sentWith = this.#reader;
@@ -367,8 +381,9 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   #recordOf(
     key: KeyIn,
     value: ValueIn | null,
+    place?: { readonly partition: number; readonly timestamp?: number },
   ): TypedProducerRecord<KeyIn, ValueIn | null, Duration> {
-    return { key, value } as TypedProducerRecord<KeyIn, ValueIn | null, Duration>;
+    return { key, value, ...place } as TypedProducerRecord<KeyIn, ValueIn | null, Duration>;
   }
 
   #invalid(problem: string): MillraceError {

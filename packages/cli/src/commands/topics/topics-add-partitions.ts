@@ -36,12 +36,18 @@ async function addPartitions(
         "Partitions can only be added: --to takes the number there shall be in all.",
       );
     }
+    const admin = new Admin({ client });
+    const { config } = await admin.describeTopic(topic, { signal });
+    if (config.some(({ key, value }) => key === "cleanup.policy" && value?.includes("compact"))) {
+      terminal.note(
+        `Topic ${topic} is compacted. A key that moves keeps its old value in its former partition, so a deleted key returns unless its tombstone goes there too, as that of table.delete does.`,
+      );
+    }
     const question = `Extend ${topic} from ${before} to ${options.to} partitions? Keyed records may go elsewhere, and partitions cannot be removed.`;
     if (!isDryRun && options.yes !== true && !(await confirm(context, question))) {
       terminal.note("Nothing was changed.");
       return;
     }
-    const admin = new Admin({ client });
     await admin.createPartitions(topic, options.to, { validateOnly: isDryRun, signal });
     const result = { topic, before, after: options.to, applied: !isDryRun };
     const text = isDryRun
