@@ -52,7 +52,7 @@ const places = {
 describe.each(Object.entries(places))("an id in %s", (_, recordOf) => {
   it("arrives before its record, from any subject and with its references", () =>
     withSites(async ({ eu, us }) => {
-      await us.admin.mirrors.create("orders", { from: eu.address });
+      await us.admin.mirrors.create("orders", { from: eu.address, schemas: "used" });
       await us.caughtUp();
       await register(eu, "unused-value", avro("Unused"));
       await register(eu, "money-value", avro("Money"));
@@ -68,12 +68,15 @@ describe.each(Object.entries(places))("an id in %s", (_, recordOf) => {
     }));
 });
 
+const used = ["com.shop.Order", "orders-com.shop.Order", "orders-key"];
+const all = ["bills-com.shop.Bill", "bills-value", ...used];
+
 it.each([
-  [{}, ["com.shop.Order", "orders-com.shop.Order", "orders-key"]],
-  [
-    { allSchemas: true },
-    ["bills-com.shop.Bill", "bills-value", "com.shop.Order", "orders-com.shop.Order", "orders-key"],
-  ],
+  [{}, all],
+  [{ schemas: true }, all],
+  [{ allSchemas: true }, all],
+  [{ schemas: "used" }, used],
+  [{ allSchemas: false }, used],
 ])("with %o copies the subjects %o", (options, expected) =>
   withSites(async ({ eu, us }) => {
     const subjects = ["orders-key", "com.shop.Order", "orders-com.shop.Order"];

@@ -31,9 +31,12 @@ export interface AlterMirrorOptions<Time = number> extends CallOptions<Time> {
 export interface ChangeMirrorOptions<Time = number> extends AlterMirrorOptions<Time> {
   /** Copies the state and the settings of groups and queues. Default true. */
   readonly groups?: boolean | undefined;
-  /** Copies the schemas that the topics use, from a Millrace source. Default true. */
-  readonly schemas?: boolean | undefined;
-  /** Copies the subjects of other topics too. Default false. */
+  /**
+   * Copies the schemas of a Millrace source; `"used"`: only those of the mirror's topics. Default
+   * true, which gives a new mirror all subjects. In `alter`, true means `"used"`.
+   */
+  readonly schemas?: boolean | "used" | undefined;
+  /** Copies the subjects of other topics too. False means `schemas: "used"`. */
   readonly allSchemas?: boolean | undefined;
 }
 
@@ -70,6 +73,11 @@ export interface ReverseMirrorOptions<Time = number>
     MirrorWaitOptions<Time> {
   /** The cluster whose mirror was promoted. */
   readonly from: string;
+  /**
+   * Receives each topic of the pattern that stays as it is, such as one that the promoted cluster
+   * lacks. Default: the client's logger.
+   */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 /** A mirror, without its credentials. */
@@ -132,6 +140,8 @@ export interface MirrorDescription {
   readonly notes?: readonly string[] | undefined;
   /** The source's time to which a consistent promotion would return, or has; absent: it cannot. */
   readonly cutTimeMs?: number | undefined;
+  /** The option `last`: the source's earlier records are not copied. */
+  readonly last?: number | undefined;
 }
 
 /** The result of a promotion. */

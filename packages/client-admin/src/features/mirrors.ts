@@ -91,10 +91,17 @@ const waitOptions = {
   onProgress: optional(callback<NonNullable<MirrorWaitOptions<Duration>["onProgress"]>>()),
 };
 
+const onWarning = optional(callback<(message: string) => void>());
+
 const changeOptions = {
   ...alterOptions,
   groups: optional(trueOrFalse),
-  schemas: optional(trueOrFalse),
+  schemas: optional(
+    rule<boolean | "used">(
+      'true, false or "used"',
+      (it) => typeof it === "boolean" || it === "used",
+    ),
+  ),
   allSchemas: optional(trueOrFalse),
 };
 const createOptions = {
@@ -105,14 +112,14 @@ const createOptions = {
   topics: optional(textOf("a topic or a pattern")),
   last: count,
   once: optional(trueOrFalse),
-  onWarning: optional(callback<NonNullable<CreateMirrorOptions<Duration>["onWarning"]>>()),
+  onWarning,
 };
 const promoteOptions = {
   ...waitOptions,
   now: optional(trueOrFalse),
   consistent: optional(trueOrFalse),
 };
-const reverseOptions = { ...alterOptions, ...waitOptions, from: address };
+const reverseOptions = { ...alterOptions, ...waitOptions, from: address, onWarning };
 
 function connectionOf({
   auth,
@@ -128,14 +135,22 @@ function connectionOf({
   };
 }
 
-function scopeOf({ allSchemas, schemas }: ChangeMirrorOptions<Duration>): Change["schemas"] {
-  if (schemas === false && allSchemas === true) {
-    throw refusal("a mirror copies either no schemas or all: give one of the two options");
+/** @param ofTrue the scope of `schemas: true`, which each call has from its first release */
+function scopeOf(
+  { allSchemas, schemas }: ChangeMirrorOptions<Duration>,
+  ofTrue: "all" | "used",
+): Change["schemas"] {
+  if (allSchemas === true && (schemas === false || schemas === "used")) {
+    const some = schemas === false ? "no schemas" : "the used schemas";
+    throw refusal(`a mirror copies either ${some} or all: give one of the two options`);
   }
-  if (schemas === undefined && allSchemas === undefined) {
-    return undefined;
+  if (schemas === false) {
+    return "none";
   }
-  return schemas === false ? "none" : allSchemas ? "all" : "used";
+  if (allSchemas !== undefined) {
+    return allSchemas ? "all" : "used";
+  }
+  return schemas === true ? ofTrue : schemas;
 }
 
 /** Manages mirrors. Changes need the permission `alter` on the cluster. */
@@ -166,7 +181,7 @@ export class MirrorAdmin {
     if ((from === undefined) === (to === undefined)) {
       throw refusal('a mirror needs either its source, { from: "wss://..." }, or a target in "to"');
     }
-    const { warnings = [] } = await this.#change(name, given, {
+    await this.#change(name, given, {
       ...connectionOf(given),
       action: "create",
       address: from ?? to ?? null,
@@ -175,14 +190,9 @@ export class MirrorAdmin {
       last,
       isOnce: once,
       copiesGroups: groups,
-      copiesSchemas: schemas,
-      schemas: scopeOf(given) ?? "used",
+      copiesSchemas: schemas !== false,
+      schemas: scopeOf(given, "all") ?? "all",
     });
-    const { logger } = this.#context().client.runtime;
-    const { onWarning = (message) => logger.warn({ mirror: name }, message) } = given;
-    for (const message of warnings) {
-      onWarning(message);
-    }
     const left = once && (await this.#waitWhile(name, given, ({ failure }) => !failure));
     if (left) {
       const message = `the copy is incomplete: ${left.failure}. The mirror ${name} continues when that is done, or can be deleted`;
@@ -193,7 +203,7 @@ export class MirrorAdmin {
   /** Changes the bandwidth limit or what follows, or replaces the login and the TLS settings together. */
   async alter(name: string, options: ChangeMirrorOptions<Duration>): Promise<void> {
     const given = readCallOptions(this.#context(), options, changeOptions);
-    const [{ groups }, schemas] = [given, scopeOf(given)];
+    const [{ groups }, schemas] = [given, scopeOf(given, "used")];
     const mirror = (groups ?? schemas) === undefined ? undefined : await this.#find(name, given);
     if (mirror !== undefined && mirror.schemas === undefined) {
       const message = `cannot change what the mirror ${name} copies: upgrade the brokers first`;
@@ -244,7 +254,7 @@ export class MirrorAdmin {
         "consistent needs now: a planned promotion loses nothing, so it is consistent";
       throw new MillraceError("INVALID_ARGUMENT", message);
     }
-    const topics = now ? ((await this.#find(name, given))?.topics ?? []) : [];
+    const { problems = [], topics = [] } = (now ? await this.#find(name, given) : undefined) ?? {};
     await this.#change(name, given, {
       action: consistent ? "promoteConsistent" : now ? "promoteNow" : "promote",
     });
@@ -261,11 +271,15 @@ export class MirrorAdmin {
       const message = `the mirror ${name} was promoted as with now alone, because it had just lost its cut`;
       throw new MillraceError("POLICY_VIOLATION", message);
     }
-    const isKnown = (field: "lagRecords" | "lagMs") => topics.every((it) => it[field] !== null);
+    // A conflict can keep a whole topic away, whose lag no broker measures.
+    const conflicts = problems.filter(({ cause }) => cause === "conflict");
+    const notes = conflicts.map(({ message }) => `the copy is incomplete, because ${message}`);
+    const isKnown = (field: "lagRecords" | "lagMs") =>
+      conflicts.length === 0 && topics.every((it) => it[field] !== null);
     const lagRecords = topics.reduce((sum, topic) => sum + (topic.lagRecords ?? 0), 0);
     const lagMs = topics.reduce((longest, topic) => Math.max(longest, topic.lagMs ?? 0), 0);
     return {
-      mirror,
+      mirror: { ...mirror, notes: [...(mirror.notes ?? []), ...notes] },
       missingRecords: isKnown("lagRecords") ? lagRecords : null,
       missingMs: isKnown("lagMs") ? lagMs : null,
     };
@@ -274,6 +288,7 @@ export class MirrorAdmin {
   /**
    * Makes this cluster, the old source, follow the cluster whose mirror `name` was promoted. The
    * records that never arrived there are cut off, and kept in each topic's `lostTopic`.
+   * `onWarning` receives each topic of the pattern that stays as it is.
    * @throws MillraceError `POLICY_VIOLATION` if that cluster has no such promoted mirror
    */
   async reverse(name: string, options: ReverseMirrorOptions<Duration>): Promise<MirrorDescription> {
@@ -292,9 +307,9 @@ export class MirrorAdmin {
 
   async #change(
     name: string,
-    options: CallOptions<Duration>,
+    options: CallOptions<Duration> & Pick<CreateMirrorOptions<Duration>, "onWarning">,
     change: Change,
-  ): Promise<ResponseOf<"alterMirror">> {
+  ): Promise<void> {
     const request = {
       name: readArgument(name, "name", mirrorName),
       address: null,
@@ -309,17 +324,26 @@ export class MirrorAdmin {
       ...change,
     };
     const context = this.#context();
-    return await call(context, options, async (attempt) => {
-      try {
-        return (await context.client.request("any", "alterMirror", request, attempt)).body;
-      } catch (error) {
-        const isGone = isMillraceError(error) && error.code === "RESOURCE_NOT_FOUND";
-        if (!(isGone && attempt.isRepeated && change.action === "delete")) {
-          throw error;
+    const { warnings = [] } = await call<ResponseOf<"alterMirror">>(
+      context,
+      options,
+      async (attempt) => {
+        try {
+          return (await context.client.request("any", "alterMirror", request, attempt)).body;
+        } catch (error) {
+          const isGone = isMillraceError(error) && error.code === "RESOURCE_NOT_FOUND";
+          if (!(isGone && attempt.isRepeated && change.action === "delete")) {
+            throw error;
+          }
+          return {};
         }
-        return {};
-      }
-    });
+      },
+    );
+    const { logger } = context.client.runtime;
+    const warn = options.onWarning ?? ((message) => logger.warn({ mirror: name }, message));
+    for (const message of warnings) {
+      warn(message);
+    }
   }
 
   async #find(

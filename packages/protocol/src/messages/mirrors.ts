@@ -84,7 +84,7 @@ export const alterMirrorRequest = withOptional(mirrorChange, "schemas", "groups"
 
 export const alterMirrorResponse = withOptional(
   map({
-    /** For a new single copy, whose mirror ends too soon for notes: its differences from the source. */
+    /** The differences of a new single copy from its source, or the topics that a reversal leaves. */
     warnings: sparse<readonly string[] | undefined>(array(text()), undefined),
   }),
   "warnings",
@@ -140,6 +140,8 @@ export const describeMirrorsResponse = map({
       notes: sparse<readonly string[] | undefined>(array(text()), undefined),
       /** The source's time at the cut that "promoteConsistent" would return to, or has. */
       cutTimeMs: sparse<number | undefined>(safeInteger, undefined),
+      /** The copy began this many offsets before each partition's end; absent: at its start. */
+      last: sparse<number | undefined>(integer(0), undefined),
     }),
   ),
 });

@@ -9,9 +9,10 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { removeMirror } from "./as-source.js";
-import { createMirror, describeRemote, reverseMirror } from "./begin-mirror.js";
+import { createMirror, describeRemote } from "./begin-mirror.js";
 import { rewindableCut } from "./cuts/stored-cut.js";
 import { emptySelection } from "./notes.js";
+import { reverseMirror } from "./reverse-mirror.js";
 import { isKafka } from "./sources/settings.js";
 import { isReversing, topicsOf, withSchemaScope } from "./topics.js";
 import type { MirrorServices } from "./worker.js";
@@ -150,7 +151,8 @@ function nextState(image: MetadataImage, mirror: Mirror, action: Request["action
   }
   // A planned promotion asks the source for new topics first.
   if (state === "promoting" && state !== mirror.state && topicsOf(image, mirror).length === 0) {
-    throw refusal(`empty: ${emptySelection(mirror)}`);
+    const reason = emptySelection(mirror);
+    throw refusal(`empty: ${mirror.notes.includes(reason) ? reason : "no topic has arrived yet"}`);
   }
   return state;
 }

@@ -1,7 +1,7 @@
-// The two ways to begin a mirror: creation and reversal. Both ask the other cluster first, so that
-// a wrong address, a refused login or a loop fails the request.
+// Creates a mirror. The request asks the other cluster first, so that a wrong address, a refused
+// login or a loop fails it.
 
-import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
+import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
 import { topicPatternProblem } from "@millrace/groups/internal";
 import {
   isMillraceError,
@@ -10,25 +10,15 @@ import {
   type ResponseOf,
   reasonOf,
 } from "@millrace/protocol";
-import { copyWarnings, storedNotes, tieringNotes } from "./notes.js";
-import { reversedHistory } from "./plan/follow-history.js";
-import { allPartitions, checkNewTopic } from "./plan/follow-topics.js";
+import { copyWarnings, sourceNotes, storedNotes } from "./notes.js";
+import { checkNewTopic } from "./plan/follow-topics.js";
 import { causeOf } from "./problems.js";
 import type { MirrorBroker } from "./services.js";
 import { KafkaCluster } from "./sources/kafka-cluster.js";
 import { openSource } from "./sources/open-source.js";
 import { checkRemote, invalid, isKafka } from "./sources/settings.js";
 import type { SourceView } from "./sources/source.js";
-import {
-  blankEntry,
-  blankMirror,
-  checkNoLoop,
-  isPattern,
-  matchingTopics,
-  type SchemaScope,
-  schemaScope,
-  withSchemaScope,
-} from "./topics.js";
+import { blankMirror, checkNoLoop, isPattern, matchingTopics, withSchemaScope } from "./topics.js";
 import type { MirrorServices } from "./worker.js";
 
 type Request = RequestOf<"alterMirror">;
@@ -36,7 +26,8 @@ type Request = RequestOf<"alterMirror">;
 const CREATION_WAIT_MS = 5_000;
 const CREATION_POLL_MS = 20;
 
-const refusal = (message: string): MillraceError => new MillraceError("POLICY_VIOLATION", message);
+export const refusal = (message: string): MillraceError =>
+  new MillraceError("POLICY_VIOLATION", message);
 
 /**
  * Describes the other cluster. An outbound mirror gets no topics.
@@ -77,7 +68,7 @@ export async function describeRemote(broker: MirrorBroker, mirror: Mirror): Prom
   return view;
 }
 
-function requested(request: Request): Mirror {
+export function requested(request: Request): Mirror {
   const { address, copiesGroups, copiesSchemas, credentials, isOnce, isOutbound, last, name } =
     request;
   const pattern = request.topics ?? name;
@@ -110,7 +101,7 @@ function requested(request: Request): Mirror {
 }
 
 /** A repeated request finds its own mirror. */
-const isRepeated = (existing: Mirror | undefined, wanted: Mirror): boolean =>
+export const isRepeated = (existing: Mirror | undefined, wanted: Mirror): boolean =>
   existing?.state === "running" &&
   Object.entries(wanted).every(
     ([key, value]) =>
@@ -148,7 +139,7 @@ export async function createMirror(
   for (const topic of topics.values()) {
     checkNewTopic(broker, topic);
   }
-  const notes = storedNotes(tieringNotes(broker, view));
+  const notes = isOutbound ? [] : storedNotes(sourceNotes(broker, mirror, view));
   await own.store(await secrets.sealed({ ...mirror, remoteClusterId: clusterId, notes }));
   // The planner creates the topics. If it fails, the listing has the reason.
   const { clock } = broker.runtime;
@@ -158,77 +149,4 @@ export async function createMirror(
     await clock.sleep(CREATION_POLL_MS);
   }
   return mirror.isOnce ? { warnings: copyWarnings(broker, view) } : {};
-}
-
-/** Runs on the old source. The request's address is the promoted mirror's cluster. */
-export async function reverseMirror(
-  { broker, own, secrets }: MirrorServices,
-  request: Request,
-): Promise<void> {
-  const { image } = broker.controller;
-  const wanted = requested(request);
-  const { address, name } = wanted;
-  if (isKafka(address) || wanted.isOnce || wanted.last !== null) {
-    throw invalid("a reversal follows all records of another Millrace cluster");
-  }
-  const existing = mirrorsOf(image).get(name);
-  if (
-    existing &&
-    isRepeated(
-      secrets.opened(existing),
-      withSchemaScope({ ...wanted, pattern: existing.pattern }, schemaScope(existing)),
-    )
-  ) {
-    return;
-  }
-  if (existing !== undefined && existing.state !== "promoted" && existing.state !== "blocked") {
-    throw refusal(`cannot reverse the mirror ${name}: it is ${existing.state} in this cluster`);
-  }
-  const view = await describeRemote(broker, { ...wanted, pattern: "*" });
-  let { pattern } = wanted;
-  let schemas: SchemaScope | undefined;
-  const topics = [...view.topics.values()].flatMap((source) => {
-    const { generation, lineage, promotion } = source;
-    const topic = image.topicsByName.get(source.name);
-    if (promotion?.mirror !== name || topic?.topicId !== promotion.sourceTopicId) {
-      return [];
-    }
-    const before = mirroredTopics(image).get(topic.topicId) ?? { ...blankEntry, phase: "writable" };
-    if (before.generation >= generation || !["writable", "blocked"].includes(before.phase)) {
-      throw refusal(`cannot reverse topic ${topic.name}: it is a mirror, or was promoted later`);
-    }
-    ({ pattern, schemas } = promotion);
-    const entry = {
-      ...blankEntry,
-      mirror: name,
-      phase: "saving" as const,
-      sourceTopicId: source.topicId,
-      generation,
-      lineage: [...lineage.filter((id) => id !== broker.clusterId), view.clusterId],
-      starts: allPartitions(source).map(({ startOffset }) => startOffset),
-      cuts: promotion.cuts,
-      aborted: promotion.aborted,
-      handOver: promotion.handOver,
-      ...reversedHistory(
-        broker,
-        { topicId: topic.topicId, before },
-        { ...source, clusterId: view.clusterId },
-      ),
-    };
-    return lineage.at(-1) === broker.clusterId ? [{ topicId: topic.topicId, entry }] : [];
-  });
-  if (topics.length === 0) {
-    throw refusal(
-      `${address} has no promoted mirror ${name} with a complete copy of this cluster's topics`,
-    );
-  }
-  const revision = existing?.revision ?? -1;
-  const mirror = await secrets.sealed({
-    ...wanted,
-    pattern,
-    revision,
-    remoteClusterId: view.clusterId,
-  });
-  // The promoted cluster may have continued in this cluster's range of schema ids.
-  await own.store(withSchemaScope(mirror, schemas), { topics, leavesSchemaGap: true });
 }

@@ -33,7 +33,10 @@ export function describeMirror(
   const byTopic = new Map(groupBy(reported, ({ topicId }) => topicId));
   const own = isOutbound
     ? matchingTopics(image, pattern).map((topic) => ({ topic, entry: blankEntry }))
-    : topicsOf(image, mirror).filter(({ entry }) => entry.phase !== "receiving");
+    : topicsOf(image, mirror).filter(
+        ({ entry }) =>
+          entry.phase !== "receiving" && (entry.phase !== "blocked" || state === "blocked"),
+      );
   const topics = own.map(({ entry: { lostRecords, lostTopic }, topic }) => {
     const partitions = byTopic.get(topic.topicId) ?? [];
     const isKnown = (field: "lagRecords" | "lagMs"): boolean =>
@@ -44,7 +47,9 @@ export function describeMirror(
   });
   const problems = reports.flatMap((report) => report.problems);
   const isEnding = state === "promoting" || state === "deleting";
-  const isEmpty = topics.length === 0 && state !== "promoted" && state !== "blocked";
+  // Only the planner knows whether a source has matching topics.
+  const emptyNote = emptySelection(mirror);
+  const notes = isOutbound ? [emptyNote] : mirror.notes;
   return {
     name,
     pattern,
@@ -59,7 +64,8 @@ export function describeMirror(
     schemas: schemaScope(mirror),
     cutTimeMs: mirror.cutTimeMs ?? rewindableCut(cut, image, mirror)?.timeMs,
     failure: mirror.failure ?? undefined,
-    notes: isEmpty && problems.length === 0 ? [emptySelection(mirror)] : mirror.notes,
+    notes: notes.filter((note) => note !== emptyNote || topics.length === 0),
+    last: mirror.last ?? undefined,
   };
 }
 

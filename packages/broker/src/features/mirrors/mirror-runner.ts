@@ -90,7 +90,7 @@ export class MirrorRunner {
       : topicsOf(image, mirror).map(({ topic }) => topic);
     const partitions = topics
       .flatMap((topic) => ledPartitions(broker, topic))
-      .map((partition) => this.#progressOf(partition));
+      .map((partition) => this.#progressOf(partition, mirror));
     const { name, revision } = mirror;
     return { name, revision, partitions, problems: this.#problems(mirror) };
   }
@@ -119,14 +119,15 @@ export class MirrorRunner {
     }
   }
 
-  #progressOf(partition: Partition): PartitionProgress {
+  #progressOf(partition: Partition, mirror: Mirror): PartitionProgress {
     const open = partition.log.producers.transactions.open;
     const [lag = unknownLag] = this.#workers.flatMap((worker) => worker.lagOf?.(partition) ?? []);
     return {
       topicId: partition.topicId,
       partition: partition.partition,
       endOffset: partition.highWatermark,
-      isSettled: partition.isSettled,
+      isSettled:
+        partition.isSettled && !this.#workers.some((it) => it.isChanging?.(partition, mirror)),
       openTransactions: Array.from(open, ([producerId, { firstOffset }]) => ({
         producerId,
         firstOffset,

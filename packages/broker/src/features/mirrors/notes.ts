@@ -5,6 +5,7 @@ import { remoteStorageUrl } from "../../config/remote-storage-url.js";
 import { isTieredSource } from "./plan/topic-settings.js";
 import type { MirrorBroker } from "./services.js";
 import type { SourceView } from "./sources/source.js";
+import { topicsOf } from "./topics.js";
 
 const NOTES_MAX = 20;
 
@@ -16,13 +17,31 @@ export function emptySelection({ isOutbound, pattern }: Mirror): string {
   return `${topics} matches ${pattern}, so nothing is copied${hint}`;
 }
 
-export const tieringNotes = (broker: MirrorBroker, { topics }: SourceView): string[] =>
+const tieringNotes = (broker: MirrorBroker, { topics }: SourceView): string[] =>
   [...topics.values()]
     .filter((topic) => isTieredSource(topic) && remoteStorageUrl(broker.config) === undefined)
     .map(
       ({ name }) =>
         `topic ${name} is tiered at the source, but this cluster has no remote.storage.url, so its disks must hold the whole history`,
     );
+
+/** Names the records that `--last` leaves at the source. */
+const partialNotes = (broker: MirrorBroker, mirror: Mirror, { topics }: SourceView): string[] =>
+  topicsOf(broker.controller.image, mirror, "copying").flatMap(({ entry, topic: { name } }) => {
+    const isPartial = topics
+      .get(name)
+      ?.partitions.some((it) => it && it.startOffset < (entry.starts[it.partition] ?? 0));
+    return mirror.last !== null && !mirror.isOnce && isPartial
+      ? [`only the source has the earlier records of topic ${name}, which --last has left out`]
+      : [];
+  });
+
+/** Returns the notes that follow from a description of the source. */
+export const sourceNotes = (broker: MirrorBroker, mirror: Mirror, view: SourceView): string[] => [
+  ...(view.topics.size === 0 ? [emptySelection(mirror)] : []),
+  ...partialNotes(broker, mirror, view),
+  ...tieringNotes(broker, view),
+];
 
 /** Returns the ways in which a single copy differs from its source. */
 export function copyWarnings(broker: MirrorBroker, view: SourceView): string[] {

@@ -70,24 +70,30 @@ export class OwnCluster {
     return answers.flatMap((each) => (each.status === "fulfilled" ? each.value.body.mirrors : []));
   }
 
+  /** Asks the partition's leader for its log's start. */
+  async startOffset({ partitions, topicId }: TopicImage, partition: number): Promise<number> {
+    const { body } = await this.request(partitions[partition]?.leader ?? -1, "listOffsets", {
+      isolationLevel: 0,
+      partitions: [{ topicId, partition, currentLeaderEpoch: -1, timestamp: EARLIEST_TIMESTAMP }],
+    });
+    demandSuccess(body.partitions);
+    return body.partitions[0]?.offset ?? 0;
+  }
+
   /**
    * Reads batches from the partition's leader, from `offset` or from the log's later start.
    * @throws Error if the leader has nothing there yet
    */
   async read(
-    { name, partitions, topicId }: TopicImage,
+    topic: TopicImage,
     partition: number,
     offset: number,
     isolationLevel: Isolation,
   ): Promise<{ readonly records: Uint8Array; readonly nextOffset: number }> {
+    const { name, partitions, topicId } = topic;
     const leader = partitions[partition]?.leader ?? -1;
     const place = { topicId, partition, currentLeaderEpoch: -1 };
-    const listed = await this.request(leader, "listOffsets", {
-      isolationLevel: 0,
-      partitions: [{ ...place, timestamp: EARLIEST_TIMESTAMP }],
-    });
-    demandSuccess(listed.body.partitions);
-    const fetchOffset = Math.max(offset, listed.body.partitions[0]?.offset ?? 0);
+    const fetchOffset = Math.max(offset, await this.startOffset(topic, partition));
     const unused = { lastFetchedEpoch: -1, flushedOffset: -1, logStartOffset: -1 };
     const { body, records } = await this.request(leader, "fetch", {
       replicaId: -1,

@@ -33,7 +33,7 @@ export const fault = (cause: Cause, message: string): MillraceError =>
 
 /** Returns the remedy for a topic that cannot follow its source any further. */
 export const startOver = (topic: string): string =>
-  `promote the mirror with --now to keep this copy, or copy the topic again: millrace topics delete ${topic}`;
+  `promote the mirror with --now to keep this copy, or save the records that only this copy has, and then copy the topic again: millrace topics delete ${topic}`;
 
 /** Returns whether this cluster refuses what the source has, whatever the number of attempts. */
 export const isRefusal = (error: unknown): boolean =>

@@ -1,6 +1,6 @@
 // Deleting the head of a log: its start moves, segments that lie before it go.
 
-import { mirroredTopics, mirrorsOf, readOnlyReason, supports } from "@millrace/controller/internal";
+import { readOnlyReason, supports } from "@millrace/controller/internal";
 import {
   errorCode,
   MillraceError,
@@ -48,7 +48,7 @@ async function remove(broker: Services, wanted: Wanted, timeoutMs: number): Prom
     return refuse(wanted, lookup.error, null);
   }
   const readOnly = readOnlyReason(broker.controller.image, wanted.topicId);
-  if (readOnly !== undefined && !isLastTrimOfCopy(broker, wanted)) {
+  if (readOnly !== undefined) {
     return refuse(wanted, "POLICY_VIOLATION", readOnly);
   }
   const { partition } = lookup;
@@ -73,17 +73,6 @@ async function remove(broker: Services, wanted: Wanted, timeoutMs: number): Prom
   };
 }
 
-/** A single copy drops the records before its start while its topic is still read-only. */
-function isLastTrimOfCopy({ controller: { image } }: Services, wanted: Wanted): boolean {
-  const entry = mirroredTopics(image).get(wanted.topicId);
-  const mirror = entry && mirrorsOf(image).get(entry.mirror);
-  return (
-    mirror?.isOnce === true &&
-    mirror.state === "deleting" &&
-    wanted.beforeOffset === entry?.starts[wanted.partition]
-  );
-}
-
 /** Gives a backup or a mirror a little time to copy the records that its cut needs. */
 async function makeWay(
   { runtime }: Services,
@@ -100,7 +89,11 @@ async function makeWay(
 }
 
 /** Resolves when the leader and its in-sync followers have no records before the offset. */
-async function trim({ controller }: Services, partition: Partition, offset: number): Promise<void> {
+export async function trim(
+  { controller }: Needs<"controller">,
+  partition: Partition,
+  offset: number,
+): Promise<void> {
   const { leader, wholeLog } = partition;
   if (offset > partition.logStartOffset) {
     partition.holds.breakAll();

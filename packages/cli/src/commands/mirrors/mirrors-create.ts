@@ -1,6 +1,6 @@
 // `millrace mirrors create TOPICS --from URL`.
 
-import { Argument, Command } from "commander";
+import { Argument, Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import { addClientOptions, addExamples } from "../../options.js";
@@ -23,6 +23,7 @@ interface CreateOptions extends Options, RemoteOptions {
   readonly groups: boolean;
   readonly schemas: boolean;
   readonly allSchemas?: boolean;
+  readonly usedSchemas?: boolean;
 }
 
 async function create(
@@ -30,7 +31,8 @@ async function create(
   topics: string,
   options: CreateOptions,
 ): Promise<void> {
-  const { allSchemas, from, groups, last, name = topics, once, schemas, to } = options;
+  const { allSchemas, from, groups, last, name = topics, once, to } = options;
+  const schemas = options.usedSchemas === true ? ("used" as const) : options.schemas;
   if ((from === undefined) === (to === undefined)) {
     throw usageError("A mirror needs either --from URL or --to kafka://HOST:PORT.");
   }
@@ -65,7 +67,12 @@ export function mirrorsCreateCommand(context: CommandContext): Command {
     .option("--once", "copy the present records into writable topics, and end")
     .option("--no-groups", "leave the offsets of consumer groups out")
     .option("--no-schemas", "leave the schemas out")
-    .option("--all-schemas", "copy the subjects of other topics too")
+    .addOption(
+      new Option("--used-schemas", "copy only the schemas that the topics use").conflicts(
+        "schemas",
+      ),
+    )
+    .option("--all-schemas", "copy the subjects of other topics too (the default)")
     .action((topics: string, options: CreateOptions) => create(context, topics, options));
   addClientOptions(addRemoteOptions(command), context);
   return addExamples(command, [

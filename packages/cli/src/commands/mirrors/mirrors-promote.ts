@@ -15,13 +15,23 @@ function lossText({ missingMs, missingRecords }: MirrorPromotion): string {
       ? "The source's latest records"
       : `The source's last ${counted(Math.max(1, Math.ceil(missingMs / 1000)), "second")}`;
   const known = missingRecords ? `, at least ${counted(missingRecords, "record")}` : "";
-  return `${period} may be missing${known}.`;
+  return `${period} may be missing${known}, and so may its newest topics.`;
 }
 
-const completenessText = ({ mirror: { delayedRecords } }: MirrorPromotion): string =>
-  delayedRecords === 0
-    ? "No record is missing."
-    : `The source keeps ${counted(delayedRecords, "delayed record")}, which will not arrive here: run \`millrace scheduled list\` there.`;
+function completenessLines({ mirror: { delayedRecords, last } }: MirrorPromotion): string[] {
+  const lines = [];
+  if (last !== undefined) {
+    lines.push(
+      `The copy began with the last ${counted(last, "offset")} of each partition. Only the source has the earlier records.`,
+    );
+  }
+  if (delayedRecords > 0) {
+    lines.push(
+      `The source keeps ${counted(delayedRecords, "delayed record")}, which will not arrive here: run \`millrace scheduled list\` there.`,
+    );
+  }
+  return lines.length > 0 ? lines : ["No record is missing."];
+}
 
 const rewindLines = ({ mirror: { cutTimeMs = 0, topics } }: MirrorPromotion): string[] => [
   `They are as the source was at ${new Date(cutTimeMs).toISOString()}. Its later records are missing.`,
@@ -51,7 +61,7 @@ async function promote(
   wait.onProgress(result.mirror);
   const lines = [
     `Promoted mirror ${name}: its topics are writable.`,
-    ...(consistent ? rewindLines(result) : [now ? lossText(result) : completenessText(result)]),
+    ...(consistent ? rewindLines(result) : now ? [lossText(result)] : completenessLines(result)),
     result.mirror.isSourceBlocked
       ? "The source's topics are read-only."
       : "The source is not blocked: keep producers away from it.",

@@ -14,7 +14,7 @@ import {
   remoteSettings,
   withEitherPassword,
 } from "./remote-options.js";
-import { nameArgument, type Options, waiting, withMirrors } from "./with-mirrors.js";
+import { nameArgument, noteText, type Options, waiting, withMirrors } from "./with-mirrors.js";
 
 interface ReverseOptions extends Options, RemoteOptions {
   readonly from?: string;
@@ -47,7 +47,9 @@ async function reverse(
   options: ReverseOptions,
 ): Promise<void> {
   const { from = options.bootstrap } = options;
-  const settings = { ...remoteSettings(options), ...waiting(context), from };
+  const warnings: string[] = [];
+  const onWarning = (message: string): void => void warnings.push(message);
+  const settings = { ...remoteSettings(options), ...waiting(context), from, onWarning };
   const bootstrap = options.from ? options.bootstrap : await oldSource(context, name, options);
   const mirror = await withMirrors(context, { ...options, bootstrap }, (all) =>
     withEitherPassword(settings, (tried) => all.reverse(name, tried)),
@@ -73,9 +75,12 @@ async function reverse(
     );
   const lines = [
     `${bootstrap} now mirrors ${mirror.pattern} from ${from}.`,
-    ...(losses.length > 0 ? losses : ["No record was lost."]),
+    ...losses,
+    ...warnings.map(noteText),
+    ...(losses.length + warnings.length === 0 ? ["No record was lost."] : []),
   ];
-  context.terminal.out(options.json ? jsonText(mirror) : lines.join("\n"));
+  const notes = [...warnings, ...(mirror.notes ?? [])];
+  context.terminal.out(options.json ? jsonText({ ...mirror, notes }) : lines.join("\n"));
 }
 
 export function mirrorsReverseCommand(context: CommandContext): Command {

@@ -2,11 +2,40 @@
 
 import type { TopicImage } from "@millrace/controller";
 import type { MirroredTopic } from "@millrace/controller/internal";
-import { type BatchHeader, batchHeaders } from "@millrace/protocol";
-import { COMMITTED, type Isolation } from "../../../partitions/partition.js";
+import { type BatchHeader, batchHeaders, isCommitMarker, readBatch } from "@millrace/protocol";
+import type { Compute } from "@millrace/runtime";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { COMMITTED, type Isolation, STORED } from "../../../partitions/partition.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
 
-const UNCOMMITTED: Isolation = 0;
+export interface Loss {
+  /** The number of records that a reader of the lost topic gets. */
+  readonly committed: number;
+  /** No record of an open transaction is lost either. */
+  readonly isEmpty: boolean;
+  /** The log's start if a trim has deleted lost records, and otherwise 0. */
+  readonly startOffset: number;
+}
+
+class Tally {
+  committed = 0;
+  /** The records of each producer's open transaction. */
+  readonly undecided = new Map<number, number>();
+
+  /** @param producerId the producer whose next marker decides; undefined: they are committed */
+  add(count: number, producerId: number | undefined): void {
+    if (producerId === undefined) {
+      this.committed += count;
+    } else {
+      this.undecided.set(producerId, (this.undecided.get(producerId) ?? 0) + count);
+    }
+  }
+
+  end(producerId: number, isCommit: boolean): void {
+    this.committed += isCommit ? (this.undecided.get(producerId) ?? 0) : 0;
+    this.undecided.delete(producerId);
+  }
+}
 
 /** One partition's lost records: those from the cut on, and those that the promotion aborted. */
 export class LostRecords {
@@ -35,21 +64,40 @@ export class LostRecords {
     return baseOffset >= (abortedFrom ?? this.#cut);
   }
 
-  /** Counts the lost records that were not aborted. Behind an open transaction all count. */
-  async count({ endOffset, openTransactions }: PartitionProgress): Promise<number> {
+  /** Reads the lost records. The log may begin inside a batch, whose earlier records are deleted. */
+  async measure(
+    { endOffset, openTransactions }: PartitionProgress,
+    compute: Compute,
+  ): Promise<Loss> {
+    const startOffset = await this.#own.startOffset(this.#topic, this.#partition);
     const stableOffset = Math.min(endOffset, ...openTransactions.map((it) => it.firstOffset));
-    let count = 0;
-    for (let offset = this.firstOffset; offset < endOffset; ) {
-      const { nextOffset, records } = await this.read(
-        offset,
-        offset < stableOffset ? COMMITTED : UNCOMMITTED,
+    const limits = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+    const tally = new Tally();
+    for (let offset = Math.max(this.firstOffset, startOffset); offset < endOffset; ) {
+      const isStable = offset < stableOffset;
+      const { nextOffset, records } = await this.read(offset, isStable ? COMMITTED : STORED);
+      const lost = [...batchHeaders(records)].filter(
+        ({ header }) => header.recordCount > 0 && this.includes(header),
       );
-      for (const { header } of batchHeaders(records)) {
-        count += this.includes(header) ? header.recordCount : 0;
+      for (const { header, position } of lost) {
+        const { baseOffset, isControl, isTransactional, producerId, recordCount } = header;
+        if (isControl) {
+          tally.end(producerId, isCommitMarker(records, position, header));
+          continue;
+        }
+        const head = baseOffset < startOffset ? await readBatch(records, position, limits) : [];
+        const count = recordCount - [...head].filter((it) => it.offset < startOffset).length;
+        // A read behind an open transaction hides nothing, so the markers decide there.
+        tally.add(count, isTransactional && !isStable ? producerId : undefined);
       }
       offset = nextOffset;
     }
-    return count;
+    const { committed, undecided } = tally;
+    return {
+      committed,
+      isEmpty: committed === 0 && undecided.size === 0,
+      startOffset: startOffset > this.firstOffset ? startOffset : 0,
+    };
   }
 
   /** Reads batches from `offset`, or from the log's later start. */

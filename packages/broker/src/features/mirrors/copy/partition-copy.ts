@@ -224,7 +224,7 @@ export function checkSourceTopic(
   if (source === undefined) {
     throw fault(
       "deleted",
-      `the source has no topic ${name}, or the mirror's login may not read it; the copy stays until you delete it`,
+      `the source has no topic ${name}, or the mirror's login may not read it; the copy stays, and may be the only one of its records`,
     );
   }
   if (entry !== undefined && source.topicId !== entry.sourceTopicId) {

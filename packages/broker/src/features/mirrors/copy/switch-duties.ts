@@ -2,7 +2,10 @@
 // topic's phase and the log alone, so that a new leader can repeat it.
 
 import { type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
+import type { Offset } from "@millrace/protocol";
+import { trim } from "../../../handlers/records/delete-records.js";
 import { type Partition, STORED } from "../../../partitions/partition.js";
+import { within } from "../../../util/within.js";
 import { Problems } from "../problems.js";
 import { ledPartitions, partitionName, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
@@ -11,9 +14,15 @@ import { assertSaved } from "./end-rules.js";
 import { endTransactions } from "./end-transactions.js";
 import { LostRecords } from "./lost-records.js";
 
+const TRIM_MS_MAX = 4_000;
+
+const isEndingCopy = ({ isOnce, state }: Mirror): boolean => isOnce && state === "deleting";
+
 export class SwitchDuties implements Worker {
   readonly problems: Problems;
   readonly #context: WorkerContext;
+  /** The partition whose trim has yet to reach its followers. */
+  #trimming: Partition | undefined;
 
   constructor(context: WorkerContext) {
     this.problems = new Problems(context.broker.runtime.clock);
@@ -22,11 +31,49 @@ export class SwitchDuties implements Worker {
 
   async step(mirror: Mirror): Promise<void> {
     const { broker } = this.#context;
-    const topics = topicsOf(broker.controller.image, mirror, "sealing", "receiving", "cutting");
+    const topics = topicsOf(
+      broker.controller.image,
+      mirror,
+      "sealing",
+      "receiving",
+      "cutting",
+      ...(isEndingCopy(mirror) ? ["copying" as const] : []),
+    );
     for (const partition of topics.flatMap(({ topic }) => ledPartitions(broker, topic))) {
       await this.problems.attempt(partitionName(partition), () => this.#serve(partition, mirror));
     }
     this.problems.endRound();
+  }
+
+  isChanging(partition: Partition, mirror: Mirror): boolean {
+    return partition === this.#trimming || this.#dueStart(partition, mirror) !== undefined;
+  }
+
+  /**
+   * A log gets whole batches, so it can begin with records before its start. They go before a lost
+   * topic or a single copy is released. Returns the start if such records are left.
+   */
+  #dueStart(partition: Partition, mirror: Mirror): Offset | undefined {
+    const entry = this.#entryOf(partition);
+    const isDue =
+      entry?.phase === "receiving" || (entry?.phase === "copying" && isEndingCopy(mirror));
+    const start = isDue ? (entry.starts[partition.partition] ?? 0) : 0;
+    return start > partition.logStartOffset && start <= partition.log.logEndOffset
+      ? start
+      : undefined;
+  }
+
+  async #trimToStart(partition: Partition, mirror: Mirror): Promise<void> {
+    const { broker } = this.#context;
+    const start = this.#dueStart(partition, mirror);
+    if (start !== undefined && start <= partition.highWatermark) {
+      this.#trimming = partition;
+      try {
+        await within(broker.runtime.clock, TRIM_MS_MAX, trim(broker, partition, start));
+      } finally {
+        this.#trimming = undefined;
+      }
+    }
   }
 
   /** Returns the topic's current entry, if this broker still leads the partition. */
@@ -36,7 +83,9 @@ export class SwitchDuties implements Worker {
     return mayWrite ? mirroredTopics(broker.controller.image).get(topicId) : undefined;
   }
 
-  async #serve(partition: Partition, { committing, cutStep }: Mirror): Promise<void> {
+  async #serve(partition: Partition, mirror: Mirror): Promise<void> {
+    const { committing, cutStep } = mirror;
+    await this.#trimToStart(partition, mirror);
     const entry = this.#entryOf(partition);
     const stop = entry?.stops[partition.partition] ?? 0;
     if (entry?.phase === "sealing") {

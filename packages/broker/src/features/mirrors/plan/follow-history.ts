@@ -2,10 +2,12 @@
 
 import type { MirroredTopic } from "@millrace/controller/internal";
 import type { TopicId } from "@millrace/protocol";
+import { shortId } from "../../../history/stamp.js";
 import {
   allBrokersStamp,
   historyOf,
   logIdOf,
+  NO_HISTORY,
   promotionBranch,
 } from "../../../history/topic-history.js";
 import type { MirrorBroker } from "../services.js";
@@ -19,9 +21,8 @@ export async function followHistory(
   own: OwnTopic,
   { history }: SourceTopic,
 ): Promise<void> {
-  const ids = ({ branches }: MirroredTopic["history"]): string =>
-    branches.map(({ id }) => id).join();
-  if (history !== null && ids(history) !== ids(own.entry.history)) {
+  const known = new Set(own.entry.history.branches.map(({ id }) => id));
+  if (history?.branches.some(({ id }) => !known.has(id)) === true) {
     await round.storeTopic(own, { history });
   }
 }
@@ -31,6 +32,20 @@ export function promotionKind({ image, mirror }: Round): MirroredTopic["promotio
     return "planned";
   }
   return allBrokersStamp(image) ? "forced" : "unknown";
+}
+
+/**
+ * Returns the history of a topic whose records give way to those of an unrelated topic. Its newest
+ * branch begins at offset 0, so that no position in the former records passes for a valid one.
+ */
+export function replacedHistory(
+  { clusterId }: MirrorBroker,
+  topicId: TopicId,
+  source: SourceTopic,
+): MirroredTopic["history"] {
+  const { branches, topicIds } = source.history ?? NO_HISTORY;
+  const id = shortId(logIdOf(clusterId, topicId), source.topicId);
+  return { topicIds, branches: [...branches, { id, starts: [], ends: [], kind: "forced" }] };
 }
 
 /** Returns the history of an old source that begins to follow its promoted mirror. */

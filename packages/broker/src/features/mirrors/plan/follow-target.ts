@@ -1,5 +1,6 @@
 // Creates an outbound mirror's topics in Kafka, and adds their partitions.
 
+import { isMillraceError } from "@millrace/protocol";
 import { demandSuccess } from "../own-cluster.js";
 import type { MirrorBroker } from "../services.js";
 import type { KafkaCluster } from "../sources/kafka-cluster.js";
@@ -12,6 +13,12 @@ import { keepingAll } from "./topic-settings.js";
 const HEADROOM_BYTES = 1024;
 /** The settings that every release of Kafka knows, and that decide which records stay. */
 const sentKeys = /^(cleanup\.policy|(delete\.)?retention\.\w+|min\.compaction\.lag\.ms)$/;
+
+/** The source has judged each timestamp, by its limit and its clock of that day. */
+const anyTimestamp = {
+  "message.timestamp.after.max.ms": "9223372036854775807",
+  "message.timestamp.before.max.ms": "9223372036854775807",
+};
 
 function kafkaSettings(broker: MirrorBroker, topic: string): Record<string, string> {
   const config = copiedConfig(broker, topic);
@@ -26,6 +33,29 @@ function kafkaSettings(broker: MirrorBroker, topic: string): Record<string, stri
   };
 }
 
+async function createTopic(
+  broker: MirrorBroker,
+  target: KafkaCluster,
+  { controllerId, count, name }: { controllerId: number; count: number; name: string },
+): Promise<void> {
+  const create = async (settings: Readonly<Record<string, string>>): Promise<void> => {
+    const configs = Object.entries(settings).map(([key, value]) => ({ name: key, value }));
+    const topic = { name, numPartitions: count, replicationFactor: -1, assignments: [], configs };
+    const request = { topics: [topic], timeoutMs: REQUEST_TIMEOUT_MS };
+    demandSuccess((await target.request(controllerId, "createTopics", request)).topics);
+  };
+  const settings = kafkaSettings(broker, name);
+  try {
+    await create({ ...settings, ...anyTimestamp });
+  } catch (error) {
+    if (!isMillraceError(error) || error.code !== "INVALID_CONFIG") {
+      throw error;
+    }
+    // Kafka before 3.6 lacks these keys, and limits no timestamp by default.
+    await create(settings);
+  }
+}
+
 export async function followTarget(round: Round, target: KafkaCluster): Promise<void> {
   const { broker, image, mirror, problems } = round;
   if (mirror.state !== "running") {
@@ -38,13 +68,7 @@ export async function followTarget(round: Round, target: KafkaCluster): Promise<
     const count = counts.get(name);
     await problems.attempt(name, async () => {
       if (count === undefined) {
-        const configs = Object.entries(kafkaSettings(broker, name)).map(([key, value]) => ({
-          name: key,
-          value,
-        }));
-        const shape = { numPartitions: partitions.length, replicationFactor: -1, assignments: [] };
-        const request = { topics: [{ name, ...shape, configs }], timeoutMs };
-        demandSuccess((await target.request(controllerId, "createTopics", request)).topics);
+        await createTopic(broker, target, { controllerId, name, count: partitions.length });
       } else if (count < partitions.length) {
         const grown = [{ name, count: partitions.length, assignments: null }];
         const request = { topics: grown, timeoutMs, validateOnly: false };

@@ -14,9 +14,7 @@ import { configChanges } from "./topic-settings.js";
 
 /** Returns whether all topics follow. */
 export async function followTopics(round: Round, view: SourceView): Promise<boolean> {
-  const known = new Set(
-    round.topics().flatMap(({ entry, topic }) => (entry.phase === "writable" ? [] : [topic.name])),
-  );
+  const known = new Set(round.topics("copying").map(({ topic }) => topic.name));
   let isComplete = true;
   for (const source of [...view.topics.values()].filter(({ name }) => !known.has(name))) {
     const create = (): Promise<void> => createTopic(round, source, view.clusterId);
@@ -43,7 +41,7 @@ export function checkNewTopic({ clusterId, controller }: MirrorBroker, source: S
       ? `follow its promoted mirror: millrace mirrors reverse '${source.promotion.mirror}'`
       : entry?.phase === "copying"
         ? `it belongs to the mirror ${entry.mirror}`
-        : "delete it, or choose a pattern without it";
+        : "deleting it destroys its records, of which the source may have no copy. Choose a pattern without it. On an old source, millrace mirrors reverse keeps its records in a lost topic, and follows";
     throw fault("conflict", `topic ${name} exists in this cluster already; ${remedy}`);
   }
 }

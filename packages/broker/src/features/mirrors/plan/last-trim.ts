@@ -1,9 +1,8 @@
 // A copy deletes the source's trimmed records only after the next cut. A promotion can come first,
 // so it stores the source's log starts, and applies them once the topics are writable.
-// A single copy applies them before its topic appears.
 
 import type { AlterMirrorRequest } from "@millrace/controller/internal";
-import { errorName, isMillraceError, MillraceError } from "@millrace/protocol";
+import { errorName, MillraceError } from "@millrace/protocol";
 import { groupBy } from "../../../util/group-by.js";
 import type { SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
@@ -39,18 +38,6 @@ export async function trimToStarts({ own }: Round, { entry, topic }: OwnTopic): 
       if (errorCode !== 0 && errorName(errorCode) !== "OFFSET_OUT_OF_RANGE") {
         throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
       }
-    }
-  }
-}
-
-/** Trims a single copy before waiting readers see its topic. @throws MillraceError */
-export async function trimBeforeReveal(round: Round, own: OwnTopic): Promise<void> {
-  try {
-    await trimToStarts(round, own);
-  } catch (error) {
-    // A leader of an older release trims only once the topic is writable.
-    if (!isMillraceError(error) || error.code !== "POLICY_VIOLATION") {
-      throw error;
     }
   }
 }

@@ -4,7 +4,7 @@
 import type { Mirror } from "@millrace/controller/internal";
 import { applyCut } from "../cuts/apply-cut.js";
 import type { CutFollower } from "../cuts/cut-follower.js";
-import { storedNotes, tieringNotes } from "../notes.js";
+import { sourceNotes, storedNotes } from "../notes.js";
 import { Problems } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { Source } from "../sources/source.js";
@@ -87,7 +87,7 @@ export function inboundPlan(
         isFinal ||= await drain.isFinal(round, view);
       });
     }
-    const notes = storedNotes([...round.notes, ...tieringNotes(round.broker, view)]);
+    const notes = storedNotes([...round.notes, ...sourceNotes(round.broker, round.mirror, view)]);
     if (isFinal && hasArrived(round, view)) {
       // The last cut brings the delayed records that wait at the source.
       await stopCopying(round, view, {

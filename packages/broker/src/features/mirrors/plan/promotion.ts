@@ -4,12 +4,13 @@ import { isMillraceError } from "@millrace/protocol";
 import { removeMirror } from "../as-source.js";
 import { assertDrained } from "../copy/end-rules.js";
 import { forgetCut } from "../cuts/apply-cut.js";
+import { storedNotes } from "../notes.js";
 import { isKafka } from "../sources/settings.js";
 import type { Source, SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
 import { promotionKind } from "./follow-history.js";
 import { allPartitions } from "./follow-topics.js";
-import { trimBeforeReveal, trimToStarts, withSourceStarts } from "./last-trim.js";
+import { trimToStarts, withSourceStarts } from "./last-trim.js";
 import type { Round } from "./round.js";
 
 /** A source that cannot be blocked counts as idle when its ends have not moved for this long. */
@@ -144,6 +145,13 @@ export async function stopCopying(
   await round.store({ state, delayedRecords, notes }, { leavesSchemaGap, topics });
 }
 
+/** Ends the block of a topic that a reversal has left out, because the other cluster deleted it. */
+function release(round: Round, { entry, topic: { name, topicId } }: OwnTopic): Promise<void> {
+  const note = `topic ${name} is writable again, with the records that it had before the switch-over`;
+  const topics = [{ topicId, entry: { ...entry, mirror: "", phase: "writable" } } as const];
+  return round.store({ notes: storedNotes([...round.mirror.notes, note]) }, { topics });
+}
+
 /** Makes the topics of a stopped mirror writable, and ends the mirror when all are. */
 export async function finishPromotion(round: Round): Promise<void> {
   await round.readProgress();
@@ -154,9 +162,6 @@ export async function finishPromotion(round: Round): Promise<void> {
   });
   await round.forEachTopic("copying", async (own) => {
     const partitions = round.settled(own.topic);
-    if (round.mirror.isOnce) {
-      await trimBeforeReveal(round, own);
-    }
     const open = partitions.flatMap(({ openTransactions, partition }) =>
       openTransactions.map((each) => ({ ...each, partition })),
     );
@@ -171,7 +176,8 @@ export async function finishPromotion(round: Round): Promise<void> {
       divergence: null,
     });
   });
-  if (round.topics("copying", "sealing").length > 0) {
+  await round.forEachTopic("blocked", (own) => release(round, own));
+  if (round.topics("copying", "sealing", "blocked").length > 0) {
     return;
   }
   const trim = (own: OwnTopic): Promise<void> => trimToStarts(round, own);

@@ -19,7 +19,8 @@ export async function advanceReversal(round: Round, source?: Source): Promise<vo
   await handOver(round);
   await round.readProgress();
   await round.forEachTopic("cutting", (own) => finishCut(round, own));
-  await round.forEachTopic("saving", (own) => save(round, own, source));
+  const view = round.topics("saving").length > 0 ? await source?.describe() : undefined;
+  await round.forEachTopic("saving", (own) => save(round, own, view));
 }
 
 /** Removes the delayed records that the promoted mirror has taken over. It copies them back. */
@@ -45,7 +46,7 @@ export async function releaseOrphans(round: Round): Promise<void> {
   });
 }
 
-async function save(round: Round, own: OwnTopic, source: Source | undefined): Promise<void> {
+async function save(round: Round, own: OwnTopic, view: SourceView | undefined): Promise<void> {
   const { entry, topic } = own;
   const partitions = round.settled(topic);
   // A rewind cuts a copy, whose open transactions never end, and whose compaction was held.
@@ -57,7 +58,7 @@ async function save(round: Round, own: OwnTopic, source: Source | undefined): Pr
   const lostEntry = lostTopic && mirroredTopics(round.image).get(lostTopic.topicId);
   const released = [];
   if (lostTopic === undefined || lostEntry?.phase !== "receiving") {
-    if (await createLostTopic(round, own, partitions, source)) {
+    if (await createLostTopic(round, own, partitions, view)) {
       return;
     }
   } else {
@@ -67,17 +68,24 @@ async function save(round: Round, own: OwnTopic, source: Source | undefined): Pr
     if (saved.some(isUnfinished)) {
       return;
     }
-    const free = { ...lostEntry, phase: "writable", mirror: "", cuts: [] } as const;
+    const free = { ...lostEntry, phase: "writable", mirror: "", starts: [], cuts: [] } as const;
     released.push({ topicId: lostTopic.topicId, entry: free });
   }
-  // Compaction may have removed values in favour of lost ones, so such a log is copied again.
-  const isCompacting = !isRewind && isCompacted(round.broker.partitions.config(topic.name));
-  const isCopiedAgain = ({ endOffset, partition }: PartitionProgress): boolean =>
-    isCompacting && endOffset > (entry.cuts[partition] ?? 0);
+  const startOf = (partition: number): number =>
+    view?.topics.get(topic.name)?.partitions[partition]?.startOffset ??
+    entry.starts[partition] ??
+    0;
+  // A log is copied again if the promoted cluster has trimmed beyond the cut, or if compaction may
+  // have removed values in favour of lost ones.
+  const isCompacting = isCompacted(round.broker.partitions.config(topic.name));
+  const isCopiedAgain = ({ endOffset, partition }: PartitionProgress): boolean => {
+    const cut = entry.cuts[partition] ?? 0;
+    return !isRewind && (startOf(partition) > cut || (isCompacting && endOffset > cut));
+  };
   const cutting = {
     ...entry,
     phase: "cutting" as const,
-    starts: partitions.map((it) => (isCopiedAgain(it) ? (entry.starts[it.partition] ?? 0) : 0)),
+    starts: partitions.map((it) => (isCopiedAgain(it) ? startOf(it.partition) : 0)),
     stops: partitions.map((it) => (isCopiedAgain(it) ? 0 : (entry.cuts[it.partition] ?? 0))),
   };
   await round.store({}, { topics: [{ topicId: topic.topicId, entry: cutting }, ...released] });
@@ -88,23 +96,24 @@ async function createLostTopic(
   round: Round,
   { entry, topic }: OwnTopic,
   partitions: readonly PartitionProgress[],
-  source: Source | undefined,
+  view: SourceView | undefined,
 ): Promise<boolean> {
+  const starts = [];
   const stops = [];
   let lostRecords = 0;
   for (const progress of partitions) {
-    const count = await new LostRecords(round.own, topic, progress.partition, entry).count(
-      progress,
-    );
-    stops.push(count > 0 ? progress.endOffset : 0);
-    lostRecords += count;
+    const lost = new LostRecords(round.own, topic, progress.partition, entry);
+    const loss = await lost.measure(progress, round.broker.runtime.compute);
+    starts.push(loss.isEmpty ? 0 : loss.startOffset);
+    stops.push(loss.isEmpty ? 0 : progress.endOffset);
+    lostRecords += loss.committed;
   }
-  if (lostRecords === 0) {
+  if (stops.every((stop) => stop === 0)) {
     return false;
   }
   const { topicId } = topic;
   const { aborted, cuts, mirror } = entry;
-  const name = lostTopicName(round, topic.name, await source?.describe());
+  const name = lostTopicName(round, topic.name, view);
   const maxMessageBytes = String(round.broker.partitions.maxMessageBytes(topic.name));
   await round.store(
     {},
@@ -125,6 +134,7 @@ async function createLostTopic(
           mirror,
           phase: "receiving",
           sourceTopicId: topicId,
+          starts,
           stops,
           cuts,
           aborted,
