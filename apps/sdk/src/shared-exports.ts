@@ -93,6 +93,7 @@ export {
   type ScheduledRecord,
   type ScheduledRecords,
   type ScheduleListing,
+  type StopSafety,
   type TokenAdmin,
   type TokenListing,
   type TokenOptions,

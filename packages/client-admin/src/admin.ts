@@ -18,6 +18,7 @@ import * as balance from "./cluster/balance.js";
 import { type ClusterDescription, describeCluster } from "./cluster/cluster.js";
 import { Quorum } from "./cluster/quorum.js";
 import { describeStats, type NodeStats, type NodeStatsOptions } from "./cluster/stats.js";
+import { checkBrokers, type StopSafety } from "./cluster/stop-safety.js";
 import { TransactionAdmin } from "./cluster/transactions.js";
 import type { ClusterPort } from "./cluster-port.js";
 import { BackupAdmin } from "./features/backups.js";
@@ -557,6 +558,33 @@ export class Admin implements AsyncDisposable {
       takes.drainOptions,
     );
     return replicas.drainBroker(this.#open, { nodeId: node, isDraining }, given);
+  }
+
+  /**
+   * Returns whether these brokers can stop together while all partitions, groups and the controller
+   * keep working. The answer reserves nothing, so stop brokers from one place.
+   * @throws MillraceError `BROKER_ID_NOT_REGISTERED`
+   */
+  async safeToStop(
+    nodeIds: readonly number[],
+    options: CallOptions<Duration> = {},
+  ): Promise<StopSafety> {
+    const nodes = readArgument(nodeIds, "nodeIds", takes.nodeIds);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
+    return checkBrokers(this.#open, { nodeIds: nodes, goal: "stop" }, given);
+  }
+
+  /**
+   * Returns whether the cluster needs neither the replicas nor the votes of these brokers.
+   * @throws MillraceError `BROKER_ID_NOT_REGISTERED`
+   */
+  async safeToRemove(
+    nodeIds: readonly number[],
+    options: CallOptions<Duration> = {},
+  ): Promise<StopSafety> {
+    const nodes = readArgument(nodeIds, "nodeIds", takes.nodeIds);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
+    return checkBrokers(this.#open, { nodeIds: nodes, goal: "remove" }, given);
   }
 
   /**

@@ -29,6 +29,7 @@ export type {
   NodeStatsOptions,
   TopicStats,
 } from "./cluster/stats.js";
+export type { StopSafety } from "./cluster/stop-safety.js";
 // Transactions
 export {
   type ListTransactionsOptions,

@@ -60,10 +60,10 @@ export {
   isCommandName,
 } from "./commands/index.js";
 export type {
-  PartitionsOfTopic,
   RegisterBrokerRequest,
   RegisterBrokerResponse,
 } from "./commands/register-broker.js";
+export type { PartitionsOfTopic } from "./commands/returning-replicas.js";
 export { Controller, type ControllerOptions } from "./controller.js";
 export {
   type BrokerImage,

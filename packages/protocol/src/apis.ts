@@ -181,6 +181,7 @@ export const apis = {
     balance.unpinPartitionsRequest,
     balance.unpinPartitionsResponse,
   ),
+  checkBrokers: forClients(1135, replicas.checkBrokersRequest, replicas.checkBrokersResponse),
   describeDisk: forNodes(1134, balance.describeDiskRequest, balance.describeDiskResponse),
   replicaProgress: forNodes(
     1001,

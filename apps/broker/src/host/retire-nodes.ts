@@ -2,7 +2,8 @@
 // an interrupted removal.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ClusterMetadata, MetadataImage } from "@millrace/controller";
+import type { ClusterMetadata } from "@millrace/controller";
+import { stopObstacles } from "@millrace/controller/internal";
 import type { NodeId } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { deleteNodeDirectory, isMarkedLeaving, markLeaving } from "./host-directory.js";
@@ -88,11 +89,6 @@ async function drain(options: RetireOptions, { index, nodeId }: FurtherNode): Pr
   return true;
 }
 
-const hasReplicas = ({ topicsById }: MetadataImage, nodeId: NodeId): boolean =>
-  [...topicsById.values()].some(({ partitions }) =>
-    partitions.some(({ replicas }) => replicas.includes(nodeId)),
-  );
-
 /** Returns whether the cluster needs neither the node's replicas nor its vote. */
 async function release(options: RetireOptions, { nodeId }: FurtherNode): Promise<boolean> {
   const { controller, nodes } = options;
@@ -104,14 +100,24 @@ async function release(options: RetireOptions, { nodeId }: FurtherNode): Promise
   }
   const voters = image.voters.map((voter) => voter.nodeId);
   const first = image.brokers.get(controller.nodeId);
-  // The controller replaces a drained voter by itself, unless that is the only one.
+  // A single vote belongs to the first node, which stays whatever --nodes is.
   if (first && voters.length === 1 && nodes.some((node) => voters.includes(node.nodeId))) {
     const voter = { nodeId: first.nodeId, directoryId: first.directoryId };
     await controller.submit("alterVoters", { voters: [voter] });
     return false;
   }
+  const question = {
+    nodeIds: [nodeId],
+    goal: "remove",
+    controllerId: controller.controllerId,
+  } as const;
+  const obstacles = stopObstacles(image, question);
+  const stopped = obstacles.find(({ code }) => code === "drain-stopped");
+  if (stopped !== undefined) {
+    throw new Error(stopped.message);
+  }
   // Two voters are a step on the way to one or three.
-  return voters.length !== 2 && !voters.includes(nodeId) && !hasReplicas(image, nodeId);
+  return voters.length !== 2 && obstacles.length === 0;
 }
 
 /** Returns whether the cluster has forgotten the node. It refuses that for a node with replicas. */

@@ -80,7 +80,11 @@ describe("a node's connections to others", () => {
     inWorld(async ({ world, node }) => {
       const other = nodeOf(world, "another");
       const asked = other.request(0, "describeCluster", {}, { channel });
-      await expect(asked).rejects.toMatchObject({ code: "INCONSISTENT_CLUSTER_ID" });
+      await expect(asked).rejects.toMatchObject({
+        code: "BROKER_NOT_AVAILABLE",
+        retriable: true,
+        cause: { code: "INCONSISTENT_CLUSTER_ID" },
+      });
       await other.close();
       const unknown = node.request(7, "describeCluster", {}, { channel });
       await expect(unknown).rejects.toMatchObject({ code: "BROKER_NOT_AVAILABLE" });

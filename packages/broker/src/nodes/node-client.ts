@@ -12,6 +12,7 @@ import {
   linkSignals,
   openRequest,
 } from "@millrace/client-core";
+import type { ErrorName } from "@millrace/protocol";
 import {
   type ApiName,
   isMillraceError,
@@ -103,7 +104,9 @@ export class NodeClient implements NodeRequests {
         timeoutMs,
         send: (request) => this.#pool.toNode(nodeId, request),
       },
-    );
+    ).catch((error: unknown) => {
+      throw asAbsence(nodeId, error);
+    });
   }
 
   onLost(listener: (nodeId: NodeId) => void): () => void {
@@ -135,6 +138,36 @@ export class NodeClient implements NodeRequests {
       listener(nodeId);
     }
   }
+}
+
+/** The refusals of a node that has no cluster yet, or runs with another directory or secret. */
+const linkErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  "INCONSISTENT_CLUSTER_ID",
+  "ILLEGAL_SASL_STATE",
+  "SASL_AUTHENTICATION_FAILED",
+  "UNSUPPORTED_SASL_MECHANISM",
+]);
+
+/**
+ * Such a node counts as absent. Its refusal concerns the link between two brokers, and a client that
+ * got it as its own error would give up.
+ */
+function asAbsence(nodeId: NodeId, error: unknown): unknown {
+  if (!isMillraceError(error) || !linkErrors.has(error.code)) {
+    return error;
+  }
+  const reason =
+    error.code === "INCONSISTENT_CLUSTER_ID"
+      ? "the node at its address has not joined this cluster"
+      : error.reason;
+  return new MillraceError(
+    "BROKER_NOT_AVAILABLE",
+    `broker ${nodeId} cannot be reached: ${reason}`,
+    {
+      cause: error,
+      details: { ...error.details, nodeId },
+    },
+  );
 }
 
 export interface AskOptions<Name extends ApiName> {

@@ -4,7 +4,13 @@
 // had, takes no records (its partitions have no epoch of this start yet), and repeats the
 // registration until it is written.
 
-import type { ClusterMetadata, CommandRequest, PartitionsOfTopic } from "@millrace/controller";
+import type {
+  ClusterMetadata,
+  CommandRequest,
+  PartitionImage,
+  PartitionsOfTopic,
+} from "@millrace/controller";
+import { isStrandedOn } from "@millrace/controller/internal";
 import type { MillraceError } from "@millrace/protocol";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
@@ -248,13 +254,15 @@ export class Registration {
 /** Returns the partitions that the controller assigns to this node and whose logs are missing. */
 export function missingLogs(
   { image, nodeId }: ClusterMetadata,
-  logs: Pick<LogManager, "getLog">,
+  logs: Pick<LogManager, "directoryId" | "getLog">,
 ): readonly PartitionsOfTopic[] {
+  const disk = { nodeId, directoryId: logs.directoryId };
+  const isExpected = (partition: PartitionImage): boolean =>
+    partition.replicasWithLog.includes(nodeId) || isStrandedOn(image, disk, partition);
   const missing: PartitionsOfTopic[] = [];
   for (const { name, topicId, partitions } of image.topicsById.values()) {
     const gone = partitions.filter(
-      ({ partition, replicasWithLog }) =>
-        replicasWithLog.includes(nodeId) && logs.getLog(name, partition) === undefined,
+      (partition) => isExpected(partition) && logs.getLog(name, partition.partition) === undefined,
     );
     if (gone.length > 0) {
       missing.push({ topicId, partitions: gone.map(({ partition }) => partition) });

@@ -268,6 +268,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   rebalance: () => ({ isWanted: false, timeoutMs }),
   spreadTopic: () => ({ topic: "none", timeoutMs }),
   unpinPartitions: () => ({ topic: "none", partitions: null, timeoutMs }),
+  checkBrokers: () => ({ nodeIds: [0], goal: "stop", timeoutMs }),
   drainBroker: () => ({ nodeId: 0, isDraining: false, timeoutMs }),
   unregisterBroker: () => ({ nodeId: 9, timeoutMs }),
   alterVoters: () => ({ voters: [9], timeoutMs }),

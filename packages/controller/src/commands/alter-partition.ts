@@ -20,7 +20,7 @@ import {
   success,
 } from "./command.js";
 import { balanceTimer } from "./elect-leaders.js";
-import type { PartitionsOfTopic } from "./register-broker.js";
+import type { PartitionsOfTopic } from "./returning-replicas.js";
 
 /** The leader's own incarnation, and what it wants. */
 export interface AlterPartitionRequest extends BrokerIncarnation {

@@ -4,14 +4,7 @@
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId } from "@millrace/protocol";
-import { parseLogConfig } from "@millrace/storage";
-import { clusterTopicDefaults } from "../image/cluster-settings.js";
-import {
-  type BrokerImage,
-  type MetadataImage,
-  type PartitionImage,
-  topicConfig,
-} from "../image/metadata-image.js";
+import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   commonVersion,
@@ -20,13 +13,8 @@ import {
   versionOf,
   versionRecords,
 } from "../image/metadata-version.js";
-import {
-  changePartitions,
-  isActive,
-  type PartitionWish,
-  replicationRules,
-  without,
-} from "../partitions/partition-state.js";
+import { removedBrokers } from "../partitions/former-disks.js";
+import { isActive } from "../partitions/partition-state.js";
 import { sessionTimer } from "./broker-session.js";
 import {
   type CommandContext,
@@ -35,10 +23,11 @@ import {
   refusal,
 } from "./command.js";
 import { missingVersionRecords } from "./required-version.js";
+import { type DiskState, returnRecords } from "./returning-replicas.js";
 
 const GROWTH_DELAY_MS = 1000;
 
-export interface RegisterBrokerRequest {
+export interface RegisterBrokerRequest extends DiskState {
   /**
    * -1: a node that joins asks for an id. It gets back its former one if its `nodeUrl` is known.
    */
@@ -62,27 +51,8 @@ export interface RegisterBrokerRequest {
    * did not say.
    */
   readonly maxMetadataVersion?: number;
-  /**
-   * The epoch that the node had when it last ran, as its own disk knows it. If the controller knows
-   * a newer incarnation, the disk is stale. Default: it was not.
-   */
-  readonly previousBrokerEpoch?: number;
-  /**
-   * The end of the disk's metadata log at the start. An offset below the last reported one also
-   * means a stale disk.
-   */
-  readonly metadataOffset?: number;
-  /** The node stopped without a word. Its unflushed records may be lost. Default false. */
-  readonly isAfterUncleanStop?: boolean;
   /** It takes no records for want of space. Default false. */
   readonly isDiskFull?: boolean;
-  /** Partitions of `replicasWithLog` whose logs are not there. Default none. */
-  readonly missingLogs?: readonly PartitionsOfTopic[];
-}
-
-export interface PartitionsOfTopic {
-  readonly topicId: string;
-  readonly partitions: readonly number[];
 }
 
 export interface RegisterBrokerResponse {
@@ -111,10 +81,11 @@ export function registerBroker(
     ? joinedVersion(image, maxMetadataVersion, context)
     : missingVersionRecords(image);
   const brokerEpoch = context.offset + versions.length;
+  const { directoryId } = request;
   const broker: BrokerImage = {
     nodeId,
     incarnationId: request.incarnationId,
-    directoryId: request.directoryId,
+    directoryId,
     brokerEpoch,
     url: request.url,
     rack: request.rack,
@@ -141,7 +112,8 @@ export function registerBroker(
     records: [
       ...versions,
       { kind: "registerBroker", body: broker },
-      ...returnRecords(image, broker, lossOf(image, request, { nodeId, context })),
+      ...(removedBrokers.has(image, directoryId) ? [removedBrokers.record(directoryId, null)] : []),
+      ...returnRecords(image, { broker, disk: request, policy: context.policy }),
     ],
     response: { nodeId, brokerEpoch },
     // A million partitions are more than one batch can hold. Those that a failure leaves out are
@@ -162,6 +134,7 @@ function growthTimer(
   return joins ? [{ timer: "internal topics", atMs: monotonicMs + GROWTH_DELAY_MS, command }] : [];
 }
 
+/** The id of a removed broker is not free, because its machine may be switched on again. */
 function freeNodeId(image: MetadataImage, { nodeUrl = null }: RegisterBrokerRequest): NodeId {
   let next = 0;
   for (const broker of image.brokers.values()) {
@@ -169,6 +142,9 @@ function freeNodeId(image: MetadataImage, { nodeUrl = null }: RegisterBrokerRequ
       return broker.nodeId;
     }
     next = Math.max(next, broker.nodeId + 1);
+  }
+  for (const { nodeId } of removedBrokers.all(image).values()) {
+    next = Math.max(next, nodeId + 1);
   }
   return next;
 }
@@ -184,6 +160,16 @@ function registrationProblem(
     return refusal(
       "UNSUPPORTED_VERSION",
       `the cluster's metadata has version ${version}, and node ${nodeId} knows versions up to ${maxMetadataVersion}: start a newer release there`,
+    );
+  }
+  if (
+    known !== undefined &&
+    known.directoryId !== directoryId &&
+    removedBrokers.has(image, directoryId)
+  ) {
+    return refusal(
+      "DUPLICATE_BROKER_REGISTRATION",
+      `broker ${nodeId} was removed with this data directory, and another node has its id now: start this node on an empty directory, without --node-id`,
     );
   }
   if (known === undefined || !isActive(known) || image.brokers.size === 1) {
@@ -222,70 +208,3 @@ function joinedVersion(
   const wasAlone = metadataVersion(image) === 1 || image.brokers.size === 1;
   return wasAlone ? versionRecords(image, level, { nodeId, directoryId }) : [];
 }
-
-/**
- * Returns the records for the partitions that the new incarnation leads, and the ISRs that it
- * leaves.
- */
-function returnRecords(
-  image: MetadataImage,
-  broker: BrokerImage,
-  hasLost: (partition: PartitionImage) => boolean,
-): Iterable<MetadataRecord> {
-  const { nodeId } = broker;
-  const rules = replicationRules(image, broker);
-  return changePartitions(image, rules, (partition): PartitionWish | undefined => {
-    const { replicas, isr, leader, replicasWithLog } = partition;
-    if (!replicas.includes(nodeId)) {
-      return undefined;
-    }
-    if (hasLost(partition)) {
-      return { lost: [nodeId], replicasWithLog: without(replicasWithLog, [nodeId]) };
-    }
-    if (broker.isFenced) {
-      return { isr: without(isr, [nodeId]) };
-    }
-    return leader === nodeId ? { isNewLeadership: true } : leader === -1 ? {} : undefined;
-  });
-}
-
-/**
- * Whether the node may lack records that it was counted for. A node that is alone goes on with what
- * it has.
- */
-function lossOf(
-  image: MetadataImage,
-  request: RegisterBrokerRequest,
-  { nodeId, context }: { readonly nodeId: NodeId; readonly context: CommandContext },
-): (partition: PartitionImage) => boolean {
-  const known = image.brokers.get(nodeId);
-  const isAlone = image.brokers.size === (known === undefined ? 0 : 1);
-  if (isAlone) {
-    return () => false;
-  }
-  if (known?.directoryId !== request.directoryId) {
-    return () => true;
-  }
-  const { previousBrokerEpoch = known.brokerEpoch, isAfterUncleanStop = false } = request;
-  const wasSetBack =
-    previousBrokerEpoch < known.heardBrokerEpoch ||
-    (request.metadataOffset ?? known.heardMetadataOffset) < known.heardMetadataOffset;
-  const missing = new Map(
-    request.missingLogs?.map(({ topicId, partitions }) => [topicId, new Set(partitions)]),
-  );
-  return (partition) =>
-    missing.get(partition.topicId)?.has(partition.partition) === true ||
-    ((wasSetBack || (isAfterUncleanStop && isFlushedByOs(partition))) &&
-      isReplaceable(partition, nodeId));
-
-  function isFlushedByOs({ topicId }: PartitionImage): boolean {
-    const name = image.topicsById.get(topicId)?.name ?? "";
-    const own = Object.fromEntries(topicConfig(image, name));
-    const defaults = { ...context.policy.topicDefaults, ...clusterTopicDefaults(image, name) };
-    return parseLogConfig({ ...defaults, ...own }).flush === "os";
-  }
-}
-
-/** The last replica must do, whatever it lacks: after a power cut everywhere, say. */
-const isReplaceable = (partition: PartitionImage, nodeId: NodeId): boolean =>
-  [...partition.isr, ...partition.eligibleLeaderReplicas].some((node) => node !== nodeId);

@@ -10,6 +10,7 @@ import type { DeclaredTable } from "../image/stored-table.js";
 import { mirroredTopicsTable, mirrorsTable } from "../mirrors/mirror-entries.js";
 import { schemaIds } from "../mirrors/schema-id-range.js";
 import { rebalanceRequest } from "../partitions/balancer-mode.js";
+import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
 import { pins } from "../partitions/pins.js";
 import { aclEnforcement, acls } from "../security/acls.js";
 import { quotas } from "../security/quotas.js";
@@ -32,10 +33,12 @@ const tables: readonly DeclaredTable[] = [
   queuesMark,
   quotas,
   rebalanceRequest,
+  removedBrokers,
   restoreParts,
   restores,
   schedulesMark,
   schemaIds,
+  strandedReplicas,
   tokenTables,
   users,
 ];

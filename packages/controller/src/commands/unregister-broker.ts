@@ -3,6 +3,7 @@
 import type { NodeId } from "@millrace/protocol";
 import { settingRecord } from "../image/cluster-settings.js";
 import { type MetadataImage, storedSettings } from "../image/metadata-image.js";
+import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
 import { type CommandOutcome, refusal } from "./command.js";
 
 export interface UnregisterBrokerRequest {
@@ -29,11 +30,13 @@ export function unregisterBroker(
   if (!broker.isFenced) {
     return refusal("POLICY_VIOLATION", `broker ${nodeId} is running: stop it first`);
   }
-  const { brokerEpoch } = broker;
+  const { brokerEpoch, directoryId } = broker;
   return {
     ok: true,
     records: [
       { kind: "unregisterBroker", body: { nodeId, brokerEpoch } },
+      removedBrokers.record(directoryId, { nodeId }),
+      ...strandedReplicas.of(String(nodeId)).removals(image),
       ...Array.from(storedSettings(image, nodeId), ([key]) => settingRecord(key, null, nodeId)),
     ],
     response: null,

@@ -104,7 +104,7 @@ export const recordKinds = {
       ...brokerState,
     }),
   ),
-  /** From `metadata.version` 2 on. The broker is forgotten; its id may be given to another node. */
+  /** From `metadata.version` 2 on. The broker is forgotten. */
   unregisterBroker: kind(1, map({ nodeId: int32, brokerEpoch: integer() })),
   topic: kind(2, map({ name: text(249), topicId: uuid, isInternal: optional(boolean, false) })),
   /** A new partition. */

@@ -86,6 +86,8 @@ export {
 } from "../mirrors/mirror-entries.js";
 export { hasPlainSecrets } from "../mirrors/plain-secrets.js";
 export { schemaIdRange } from "../mirrors/schema-id-range.js";
+export { isStrandedOn } from "../partitions/former-disks.js";
+export { stopObstacles } from "../partitions/stop-obstacles.js";
 export {
   exportMetadata,
   importMetadata,

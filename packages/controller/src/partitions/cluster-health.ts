@@ -8,9 +8,10 @@ import {
   minInsyncReplicas,
 } from "../image/metadata-image.js";
 import { brokersDown } from "./brokers-down.js";
-import { brokerNames, counted, examples, type Found } from "./health-text.js";
+import { allPartitions, brokerNames, counted, examples, type Found } from "./health-text.js";
 import { goalOf, takesRecords } from "./partition-state.js";
 import { replicasMax } from "./placement.js";
+import { stoppedDrain } from "./stop-obstacles.js";
 
 export interface ClusterProblem {
   /**
@@ -50,15 +51,7 @@ export function clusterProblems(
     readonly hasBackups?: boolean;
   } = {},
 ): readonly ClusterProblem[] {
-  const partitions = [...image.topicsById.values()].flatMap((topic) =>
-    topic.partitions.map(
-      (partition): Found => ({
-        name: `${topic.name}-${partition.partition}`,
-        topic: topic.name,
-        partition,
-      }),
-    ),
-  );
+  const partitions = allPartitions(image);
   // Every command that changes the metadata needs a controller.
   const takesCommands = outage === undefined;
   return [
@@ -72,6 +65,7 @@ export function clusterProblems(
     ...catchingUp(image, partitions, outage),
     ...missingListeners(image),
     ...(takesCommands ? withoutSpare(image, partitions) : []),
+    ...(takesCommands ? stoppedDrains(image, partitions) : []),
     ...moving(partitions, stalls.length > 0),
     ...(takesCommands ? single(image, partitions, hasBackups) : []),
   ];
@@ -249,6 +243,18 @@ function* withoutSpare(
         : "add a host for one more";
     const message = `${subject} no records with acks=all as soon as one of ${whose} brokers stops, because min.insync.replicas asks for all replicas: ${more}, or ask for one less (millrace topics alter ${first.topic} --set min.insync.replicas=${count - 1}).`;
     yield { severity: "warning", message };
+  }
+}
+
+function* stoppedDrains(
+  image: MetadataImage,
+  partitions: readonly Found[],
+): Iterable<ClusterProblem> {
+  for (const { isDraining, nodeId } of image.brokers.values()) {
+    const message = isDraining ? stoppedDrain(partitions, nodeId) : undefined;
+    if (message !== undefined) {
+      yield { severity: "notice", message };
+    }
   }
 }
 

@@ -1,7 +1,7 @@
 // Names partitions and brokers in the messages of health.
 
 import type { NodeId } from "@millrace/protocol";
-import type { PartitionImage } from "../image/metadata-image.js";
+import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 
 export interface Found {
   /** `orders-0` */
@@ -9,6 +9,15 @@ export interface Found {
   readonly topic: string;
   readonly partition: PartitionImage;
 }
+
+export const allPartitions = (image: MetadataImage): Found[] =>
+  [...image.topicsById.values()].flatMap(({ name, partitions }) =>
+    partitions.map((partition) => ({
+      name: `${name}-${partition.partition}`,
+      topic: name,
+      partition,
+    })),
+  );
 
 /** Names that a message has room for. */
 const EXAMPLES_MAX = 3;

@@ -24,6 +24,8 @@ export interface PartitionWish {
   readonly isr?: readonly NodeId[];
   /** Replicas that lack committed records from now on: out of sync, and not eligible either. */
   readonly lost?: readonly NodeId[];
+  /** Replicas that counted as lost, and have returned with every committed record. */
+  readonly regained?: readonly NodeId[];
   /** It leads if it may. */
   readonly leader?: NodeId;
   /** The leader gets a new epoch even if it stays: it is a new incarnation. */
@@ -143,7 +145,7 @@ export function changedPartition(
     next.isr = next.isr.filter(isReplica);
   }
   finishReassignment(rules, next);
-  const members = [...before.isr, ...before.eligibleLeaderReplicas];
+  const members = [...before.isr, ...before.eligibleLeaderReplicas, ...(wish.regained ?? none)];
   next.eligibleLeaderReplicas = without(eligibleReplicas(rules, members, next), lost);
   elect(rules, next, wish);
   // An unclean election may have made the last of the new replicas the only one in sync.

@@ -50,9 +50,18 @@ describe("the next voters", () => {
     expect(next(onHosts(9, [0]))).toEqual([0, 3, 6]);
     expect(next(onHosts(3, [0, 1, 2]))).toBeUndefined();
     expect(next(onHosts(6, [0, 1, 3]))).toBeUndefined();
-    const steps = [[0, 1, 2], [0, 1], [0, 1, 3], [0, 3], [0, 3, 6], undefined];
+    const steps = [[0, 1, 2], [0, 1, 3], [0, 3, 6], undefined];
     expect(steps.slice(0, -1).map((voters) => next(onHosts(9, voters)))).toEqual(steps.slice(1));
     expect(next(onHosts(9, [0, 1, 2]), 0, new Set([2, 3, 6]))).toBeUndefined();
+  });
+
+  it("hand over the only vote of a draining broker", () => {
+    const draining = (voters: number[]) => {
+      const cluster = clusterOf(2, voters);
+      change(cluster, 0, { isDraining: true });
+      return next(cluster);
+    };
+    expect([[0], [0, 1], [1]].map(draining)).toEqual([[0, 1], [1], undefined]);
   });
 
   it("are none but the first one's before the version that knows them", () => {

@@ -8,8 +8,8 @@ import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { hasVoters, supports } from "../image/metadata-version.js";
 
 /**
- * The voters after the next step towards what they should be; undefined: they are. One comes or
- * goes at a time, but the first one gets all its companions at once.
+ * The voters after the next change towards what they should be; undefined: they are. A working
+ * voter leaves only after its successor has joined. The first voter gets its companions at once.
  * @param heard brokers that gave a heartbeat to this controller. An earlier controller's
  *   knowledge may be outdated, and without a working majority nothing could remove the new voters
  *   again.
@@ -27,15 +27,18 @@ export function nextVoters(
     (broker) => isReady(broker) && heard.has(broker.nodeId) && broker.nodeId !== controllerId,
   );
   const candidate = bestCandidate(image, voters, ready);
+  const draining = voters.find(({ nodeId }) => image.brokers.get(nodeId)?.isDraining);
   if (voters.length === 1) {
     const third = candidate && bestCandidate(image, [...voters, candidate], ready);
-    return candidate && third && [...voters, candidate, third];
+    if (candidate !== undefined && third !== undefined) {
+      return [...voters, candidate, third];
+    }
+    return candidate !== undefined && draining !== undefined ? [...voters, candidate] : undefined;
   }
   const gone = voters.find((voter) => isGone(image, voter));
   if (gone !== undefined) {
     return voters.filter((voter) => voter !== gone);
   }
-  const draining = voters.find(({ nodeId }) => image.brokers.get(nodeId)?.isDraining);
   if (draining !== undefined) {
     // A draining broker still votes, so its successor comes first: another voter may fail meanwhile.
     return candidate !== undefined && voters.length % 2 === 1
@@ -43,7 +46,6 @@ export function nextVoters(
       : voters.filter((voter) => voter !== draining);
   }
   if (voters.length % 2 === 1) {
-    // The step after this one adds the candidate. Meanwhile the quorum bears one failure less.
     const followers = voters.filter(({ nodeId }) => nodeId !== controllerId);
     const areAllReady = followers.every((voter) =>
       ready.some(({ nodeId }) => nodeId === voter.nodeId),
@@ -53,7 +55,9 @@ export function nextVoters(
         candidate &&
         votersBeside(image, voters, voter) > votersBeside(image, voters, candidate) + 1,
     );
-    return areAllReady && crowded ? voters.filter((voter) => voter !== crowded) : undefined;
+    return areAllReady && candidate && crowded
+      ? [...voters.filter((voter) => voter !== crowded), candidate]
+      : undefined;
   }
   // An even number bears no more failures than one less.
   const spare = voters.findLast(({ nodeId }) => nodeId !== controllerId);

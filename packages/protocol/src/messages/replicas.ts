@@ -1,7 +1,7 @@
 // Where replicas are, and who leads: what operators change.
 
 import { NAMES_MAX } from "../limits.js";
-import { boolean, oneOf } from "../schema.js";
+import { boolean, oneOf, text } from "../schema.js";
 import {
   array,
   count,
@@ -85,6 +85,18 @@ export const drainBrokerRequest = map({
 export const drainBrokerResponse = map({
   /** Partitions whose replicas are moving away from now on. */
   partitionCount: count,
+});
+
+export const checkBrokersRequest = map({
+  nodeIds: array(int32, NAMES_MAX),
+  /** "stop": the brokers will return with their disks. "remove": they will not. */
+  goal: oneOf("stop", "remove"),
+  timeoutMs: milliseconds,
+});
+
+export const checkBrokersResponse = map({
+  /** The reasons against the goal, each with its remedy. Empty: it is safe. */
+  obstacles: array(map({ code: text(64), message: text() })),
 });
 
 export const unregisterBrokerRequest = map({ nodeId: int32, timeoutMs: milliseconds });

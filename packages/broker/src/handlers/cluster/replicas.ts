@@ -1,6 +1,8 @@
 // Where replicas are, and who leads: what operators change. The controller decides; this node's
 // metadata shows it when the answer leaves.
 
+import { readBarrier, stopObstacles } from "@millrace/controller/internal";
+import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
@@ -71,6 +73,23 @@ export const drainBroker: NativeOperation<"drainBroker", Services> = {
     const work = broker.controller.submit("drainBroker", { nodeId, isDraining });
     const { partitions } = await within(broker.runtime.clock, timeoutMs, work);
     return { body: { partitionCount: partitions } };
+  },
+};
+
+export const checkBrokers: NativeOperation<"checkBrokers", Services> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  async handle({ controller, runtime }, { goal, nodeIds, timeoutMs }) {
+    // A broker that is cut off would answer from outdated metadata.
+    await within(runtime.clock, timeoutMs, readBarrier(controller));
+    const { controllerId, image } = controller;
+    const unknown = nodeIds.find((nodeId) => !image.brokers.has(nodeId));
+    if (unknown !== undefined) {
+      const message = `the cluster has no broker ${unknown}; millrace brokers list shows the ids`;
+      throw new MillraceError("BROKER_ID_NOT_REGISTERED", message);
+    }
+    return { body: { obstacles: stopObstacles(image, { controllerId, goal, nodeIds }) } };
   },
 };
 

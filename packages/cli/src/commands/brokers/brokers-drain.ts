@@ -1,9 +1,11 @@
 // `millrace brokers drain NODE`: moves everything away from a broker, so that it can be taken out.
 
-import { Admin } from "@millrace/client-admin";
+import { Admin, type StopSafety } from "@millrace/client-admin";
+import { isMillraceError } from "@millrace/protocol";
 import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
+import { exitCodes } from "../../exit-codes.js";
 import {
   addClientOptions,
   addExamples,
@@ -12,13 +14,13 @@ import {
 } from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
+import { escapeControls } from "../../terminal/text.js";
+import { waitUntilSafe } from "./wait-until-safe.js";
 
 interface DrainOptions extends ClientOptions, OutputOptions {
   readonly cancel?: boolean;
   readonly wait?: boolean;
 }
-
-const LOOK_EVERY_MS = 1000;
 
 async function drainBroker(
   context: CommandContext,
@@ -30,32 +32,57 @@ async function drainBroker(
     const admin = new Admin({ client });
     const isDraining = options.cancel !== true;
     const partitions = await admin.drainBroker(nodeId, { isDraining, signal });
-    const isWaiting = isDraining && options.wait === true;
-    for (let left = partitions; isWaiting && left > 0; ) {
-      await client.runtime.clock.sleep(LOOK_EVERY_MS, signal);
-      const { brokers } = await admin.describeCluster({ signal });
-      const now = brokers.find((broker) => broker.nodeId === nodeId)?.replicaCount ?? 0;
-      if (now !== left) {
-        terminal.note(`${now} partitions to go`);
-      }
-      left = now;
+    if (!isDraining) {
+      const text = `Broker ${nodeId} may get replicas again; what has left it stays where it is.`;
+      terminal.out(
+        options.json ? jsonText({ nodeId, isDraining, partitions, isDone: false }) : text,
+      );
+      return;
     }
-    const isDone = isDraining && (isWaiting || partitions === 0);
+    const ask = () => drainState(admin, nodeId, signal);
+    const isWaiting = options.wait === true;
+    const { isSafe, obstacles } = await (isWaiting ? waitUntilSafe(context, client, ask) : ask());
+    context.exitCode = isWaiting && !isSafe ? exitCodes.FAILURE : exitCodes.OK;
     const next = `stop it, then \`millrace brokers remove ${nodeId}\``;
-    const text = !isDraining
-      ? `Broker ${nodeId} may get replicas again; what has left it stays where it is.`
-      : isDone
-        ? `Broker ${nodeId} has no replicas: ${next}.`
-        : `${partitions} partitions are leaving broker ${nodeId}. When \`millrace brokers list\` shows none there, ${next}.`;
-    terminal.out(options.json ? jsonText({ nodeId, isDraining, partitions, isDone }) : text);
+    const lines = isSafe
+      ? [`Broker ${nodeId} has no replicas and no vote: ${next}.`]
+      : [
+          ...obstacles.map(({ message }) => escapeControls(message)),
+          `When \`millrace brokers safe-to-remove ${nodeId} --wait\` has succeeded, ${next}.`,
+        ];
+    const result = { nodeId, isDraining, partitions, isDone: isSafe, obstacles };
+    terminal.out(options.json ? jsonText(result) : lines.join("\n"));
   });
+}
+
+async function drainState(admin: Admin, nodeId: number, signal: AbortSignal): Promise<StopSafety> {
+  try {
+    return await admin.safeToRemove([nodeId], { signal });
+  } catch (error) {
+    if (!isMillraceError(error) || error.code !== "UNSUPPORTED_VERSION") {
+      throw error;
+    }
+  }
+  // The controller runs a release up to 0.4.0.
+  const { brokers, voters } = await admin.describeCluster({ signal });
+  const count = brokers.find((broker) => broker.nodeId === nodeId)?.replicaCount ?? 0;
+  const isVoter = voters.some((voter) => voter.nodeId === nodeId);
+  const obstacles = [
+    ...(count > 0
+      ? [{ code: "replicas", message: `Replicas on broker ${nodeId}: ${count}.` }]
+      : []),
+    ...(isVoter
+      ? [{ code: "voter", message: `Broker ${nodeId} still votes: see millrace cluster quorum.` }]
+      : []),
+  ];
+  return { isSafe: obstacles.length === 0, obstacles };
 }
 
 export function brokersDrainCommand(context: CommandContext): Command {
   const command = new Command("drain")
     .description("move all replicas of a broker to others, so that it can be removed")
     .addArgument(new Argument("<node>", "the broker's number").argParser(parseCount))
-    .option("--wait", "until none is left there")
+    .option("--wait", "until the broker has no replica and no vote")
     .option("--cancel", "let it have replicas again")
     .action((node: number, options: DrainOptions) => drainBroker(context, node, options));
   addClientOptions(command, context);

@@ -9,6 +9,16 @@ export const brokersEntries: readonly CatalogueEntry[] = [
     load: async () => (await import("./brokers-list.js")).brokersListCommand,
   },
   {
+    path: ["brokers", "safe-to-stop"],
+    summary: "check that the cluster keeps working while these brokers are down",
+    load: async () => (await import("./brokers-safe.js")).brokersSafeToStopCommand,
+  },
+  {
+    path: ["brokers", "safe-to-remove"],
+    summary: "check that the cluster needs no replica or vote of these brokers",
+    load: async () => (await import("./brokers-safe.js")).brokersSafeToRemoveCommand,
+  },
+  {
     path: ["brokers", "drain"],
     summary: "move all replicas of a broker to others, so that it can be removed",
     load: async () => (await import("./brokers-drain.js")).brokersDrainCommand,

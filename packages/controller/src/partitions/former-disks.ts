@@ -1,0 +1,68 @@
+// The data directories that brokers have left. A directory may return long after: that of a removed
+// broker must not displace its successor, and a broker's own must bring its partitions back.
+
+import { integer, map, type NodeId } from "@millrace/protocol";
+import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { anyText } from "../image/stored-entry.js";
+import { json, storedTable, storedTables } from "../image/stored-table.js";
+import type { PartitionId } from "./pins.js";
+
+/** An earlier release may ignore both tables. */
+const former = { needs: "brokers", subject: "a former data directory", isRestored: false } as const;
+
+/** The removed brokers, by the id of their data directory. */
+export const removedBrokers = storedTable({
+  ...former,
+  resource: "removed-brokers",
+  rows: json(map({ nodeId: integer() })),
+});
+
+/**
+ * By node id and partition: a complete replica that stayed on the former directory, when its broker
+ * started on another one and the partition had no leader left.
+ */
+export const strandedReplicas = storedTables({
+  ...former,
+  prefix: "stranded-replicas:",
+  rows: json(map({ directoryId: anyText, leaderEpoch: integer() })),
+});
+
+interface Disk {
+  readonly nodeId: NodeId;
+  readonly directoryId: string;
+}
+
+const keyOf = ({ partition, topicId }: PartitionId): string => `${topicId}/${partition}`;
+
+/** @param after the partition without that replica */
+export const strandedRecord = (
+  { directoryId, nodeId }: Disk,
+  after: PartitionImage,
+): MetadataRecord =>
+  strandedReplicas
+    .of(String(nodeId))
+    .record(keyOf(after), { directoryId, leaderEpoch: after.leaderEpoch });
+
+/** Whether the directory still has all committed records, because no replica has led since. */
+export function isStrandedOn(
+  image: MetadataImage,
+  { directoryId, nodeId }: Disk,
+  partition: PartitionImage,
+): boolean {
+  const row =
+    partition.leader === -1
+      ? strandedReplicas.of(String(nodeId)).get(image, keyOf(partition))
+      : undefined;
+  return row?.directoryId === directoryId && row.leaderEpoch === partition.leaderEpoch;
+}
+
+/** Returns the records that delete a broker's rows for partitions that had a leader since. */
+export function outdatedStrandings(image: MetadataImage, nodeId: NodeId): MetadataRecord[] {
+  const table = strandedReplicas.of(String(nodeId));
+  return [...table.all(image)].flatMap(([key, { leaderEpoch }]) => {
+    const [topicId = "", number] = key.split("/");
+    const partition = image.topicsById.get(topicId)?.partitions[Number(number)];
+    return partition?.leaderEpoch === leaderEpoch ? [] : [table.record(key, null)];
+  });
+}
