@@ -48,6 +48,25 @@ async function begun({ prod }: World, options = {}) {
 }
 
 describe("a restored topic", () => {
+  it("gets the delayed records of partitions that were added after its backup", () =>
+    World.run(async (world) => {
+      const { admin } = world.prod;
+      await admin.createTopic(TOPIC, { partitions: 1 });
+      await admin.backups.create();
+      await admin.createPartitions(TOPIC, 4);
+      const delayed = { topic: TOPIC, delayMs: 60_000 };
+      await clientOf(world)
+        .producer()
+        .send([
+          ...numbered(8).map((key) => ({ ...delayed, key, value: key })),
+          { ...delayed, partition: 3, value: "v8" },
+        ]);
+      await admin.deleteTopic(TOPIC);
+      await admin.restoreTopic(TOPIC);
+      await world.simulation.sleep(65_000);
+      expect(valuesOf(await world.prod.read(TOPIC)).sort()).toEqual(numbered(9));
+    }));
+
   it("has a new id, and its records, offsets, settings and groups", () =>
     World.run(
       async (world) => {

@@ -117,6 +117,54 @@ it("follows a group's settings", () => {
   );
 });
 
+it.each([true, false])(
+  "leaves the settings of this cluster's own queue alone (workers: %s)",
+  (works) =>
+    withSites(async ({ eu, us, simulation }) => {
+      await us.admin.createTopic("own", { partitions: 1 });
+      const [there, here] = await Promise.all(
+        (
+          [
+            [eu, "orders"],
+            [us, "own"],
+          ] as const
+        ).map(async ([site, topics]) => {
+          await site.write(topics, ["job"]);
+          const worker = new QueueConsumer({
+            client: site.client,
+            group: "mailers",
+            topics,
+            mode: "queue",
+          });
+          void worker.run(() => {});
+          return worker;
+        }),
+      );
+      await simulation.sleep(6_000);
+      await Promise.all([there.close(), works || here.close()]);
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      const isPaused = async () => (await us.admin.queues.settings("mailers")).paused;
+      await eu.admin.queues.pause("mailers");
+      await us.mirror(({ notes }) => notes.some((note) => note.includes("own settings")));
+      expect(await isPaused()).toBe(false);
+      await us.admin.queues.pause("mailers");
+      await eu.admin.queues.resume("mailers");
+      await simulation.sleep(12_000);
+      expect(await isPaused()).toBe(true);
+    }),
+);
+
+it("carries a pause that precedes the first worker, and keeps one of this cluster", () =>
+  withSites(async ({ eu, us }) => {
+    await eu.admin.queues.pause("early");
+    await eu.admin.queues.resume("namesake");
+    await us.admin.queues.pause("namesake");
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.admin.mirrors.promote("orders");
+    const isPaused = async (group: string) => (await us.admin.queues.settings(group)).paused;
+    expect([await isPaused("early"), await isPaused("namesake")]).toEqual([true, true]);
+  }));
+
 it("passes the records that a stream application has purged", () =>
   withSites(async ({ eu, us, simulation }) => {
     const config = { "retention.ms": -1 };

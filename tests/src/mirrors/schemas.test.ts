@@ -89,6 +89,45 @@ it.each([
   }),
 );
 
+it("brings the schema of a delayed record along", () =>
+  withSites(async ({ eu, us }) => {
+    const { id } = await register(eu, "billing-value", avro("Bill"));
+    await send(eu, { value: prefix(id), delayMs: 3_600_000 });
+    await us.admin.mirrors.create("orders", { from: eu.address, schemas: "used" });
+    await us.admin.mirrors.promote("orders");
+    expect(await textOf(us, id)).toBe(await textOf(eu, id));
+  }));
+
+it.each([0, 10_000])(
+  "fails a promotion whose delayed record's id means another schema, after %i ms",
+  (ms) =>
+    withSites(async ({ eu, simulation, us }) => {
+      await register(us, "staff-value", avro("User", "city"));
+      const { id } = await register(eu, "billing-value", avro("User", "name"));
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      await us.caughtUp();
+      await send(eu, { value: prefix(id), delayMs: 3_600_000 });
+      await simulation.sleep(ms);
+      await expect(us.admin.mirrors.promote("orders")).rejects.toThrow("staff-value");
+      await eu.write("orders", ["not blocked"]);
+      await us.admin.mirrors.alter("orders", { schemas: false });
+      expect((await us.admin.mirrors.promote("orders")).mirror.delayedRecords).toBe(0);
+    }),
+);
+
+it("gives a topic that is restored under another name the schemas that it enforces", () =>
+  World.run(async ({ prod, simulation }) => {
+    await prod.admin.createTopic("orders", {
+      config: { "confluent.value.schema.validation": true },
+    });
+    const { id } = await register(prod, "orders-value", avro("Order"));
+    await send(prod, { value: prefix(id), delayMs: 30_000 });
+    await prod.admin.backups.create();
+    await prod.admin.restoreTopic("orders", { as: "copy" });
+    await simulation.sleep(35_000);
+    expect(await prod.records("copy")).toHaveLength(1);
+  }));
+
 it.each(["orders-value", "com.shop.Order"])(
   "stops a topic whose id in %s has another meaning here, until the schemas are turned off",
   (subject) =>

@@ -61,7 +61,7 @@ export class MirrorRunner {
       const { registry } = source;
       const schemas =
         settings.copiesSchemas && registry ? new SchemaFollower(context, registry) : undefined;
-      const cutFollower = new CutFollower(context, source);
+      const cutFollower = new CutFollower(context, source, schemas);
       const planner = new Planner(context, inboundPlan(source, { cutFollower, schemas }));
       this.#remote = source;
       this.#workers = [

@@ -1,6 +1,10 @@
 // Copies the delayed records that the source got between two cuts. Finished ones are only listed:
 // they must wait here until the later cut is stored, because the earlier one still counts them.
 
+import { groupBy } from "../../../util/group-by.js";
+import type { WaitingCopy } from "../../scheduling/schedule-changes.js";
+import { addSchemaIds, type SchemaId } from "../schemas/record-ids.js";
+import type { SchemaFollower } from "../schemas/schema-follower.js";
 import { type Arrival, copyIdsOf } from "./arrival.js";
 import type { OwnSchedule } from "./own-schedule.js";
 import type { CutState, RemoteCut } from "./remote-cut.js";
@@ -15,12 +19,31 @@ export interface DelayedCopy {
   readonly previous: StoredCut | undefined;
   /** The topics of the previous cut. */
   readonly known: ReadonlyMap<string, StoredTopic>;
+  readonly schemas: SchemaFollower | undefined;
+}
+
+/** A delayed record needs its schemas here before it, as any record does. */
+async function admitSchemas(
+  { arrival, schemas }: DelayedCopy,
+  records: readonly WaitingCopy[],
+): Promise<void> {
+  for (const [topicId, own] of groupBy(records, (record) => record.topicId)) {
+    const ids = new Set<SchemaId>();
+    for (const record of own) {
+      addSchemaIds(ids, record);
+    }
+    const copy = arrival.find(({ sourceTopicId }) => sourceTopicId === topicId);
+    if (copy !== undefined && ids.size > 0) {
+      await schemas?.admitIds(copy.topic.name, ids);
+    }
+  }
 }
 
 export async function copyDelayed(
   own: OwnSchedule,
-  { arrival, known, number, previous, remote, state }: DelayedCopy,
+  copy: DelayedCopy,
 ): Promise<StoredCut["schedule"]> {
+  const { arrival, known, number, previous, remote, state } = copy;
   const copyIds = copyIdsOf(arrival);
   const topicIds = [...copyIds.keys()];
   const newIds = topicIds.filter((topicId) => !known.has(copyIds.get(topicId) ?? ""));
@@ -45,6 +68,7 @@ export async function copyDelayed(
       // The known topics' tombstones before `from` were applied by earlier cuts.
       const isUnread = pass.end === end;
       for await (const page of remote.changes({ ...pass, partition, knowsLabels: true })) {
+        await admitSchemas(copy, page.records);
         const records = page.records.map((it) => ({
           ...it,
           topicId: copyIds.get(it.topicId) ?? "",

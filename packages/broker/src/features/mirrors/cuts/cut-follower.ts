@@ -6,7 +6,8 @@ import { encodeCbor, isMillraceError, MillraceError, reasonOf } from "@millrace/
 import { canTakeCuts } from "../../../cuts/cut.js";
 import { pause } from "../pacing.js";
 import { Round } from "../plan/round.js";
-import { fault, Problems } from "../problems.js";
+import { causeOf, fault, Problems } from "../problems.js";
+import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { Source } from "../sources/source.js";
 import { isReversing, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
@@ -39,6 +40,9 @@ export class CutFollower implements Worker {
   readonly problems: Problems;
   readonly #context: WorkerContext;
   readonly #source: Source;
+  readonly #schemas: SchemaFollower | undefined;
+  /** The last cut has failed on a schema, which only an operator can resolve. */
+  #hasConflict = false;
   #dueMs = 0;
   #failingSinceMs: number | undefined;
   #drainFailingSinceMs: number | undefined;
@@ -49,16 +53,19 @@ export class CutFollower implements Worker {
   /** The revision of the stored cut with which the copies of delayed records agree. */
   #settledRevision = -1;
 
-  constructor(context: WorkerContext, source: Source) {
+  constructor(context: WorkerContext, source: Source, schemas: SchemaFollower | undefined) {
     this.problems = new Problems(context.broker.runtime.clock);
     this.#context = context;
     this.#source = source;
+    this.#schemas = schemas;
   }
 
   async step(): Promise<void> {
     const { broker, cuts, settings } = this.#context;
     const { clock } = broker.runtime;
-    if (this.#following()?.state !== "running") {
+    const state = this.#following()?.state;
+    // A planned promotion takes its own last cut, but it gives up only on a fault that lasts.
+    if (state !== "running" && !(state === "draining" && this.#hasConflict)) {
       this.#failingSinceMs = undefined;
       this.problems.clear("cuts");
     } else if (clock.monotonicMs() >= this.#dueMs) {
@@ -68,6 +75,7 @@ export class CutFollower implements Worker {
           const isStarting = cuts.known(settings.name)?.cut?.hold === "starting";
           this.#dueMs = clock.monotonicMs() + (isStarting ? HOLD_START_MS : INTERVAL_MS);
           this.#failingSinceMs = undefined;
+          this.#hasConflict = false;
           this.problems.clear("cuts");
         },
         (error: unknown) => this.#failed(error),
@@ -81,7 +89,10 @@ export class CutFollower implements Worker {
     this.#failingSinceMs ??= nowMs;
     // The planner and the copier report a source that is away.
     const isAway = isMillraceError(error) && AWAY.test(error.code);
-    if (isAway || nowMs - this.#failingSinceMs < PATIENCE_MS) {
+    this.#hasConflict = causeOf(error) === "conflict";
+    if (this.#hasConflict) {
+      this.problems.report("cuts", error);
+    } else if (isAway || nowMs - this.#failingSinceMs < PATIENCE_MS) {
       this.problems.clear("cuts");
     } else {
       const message = `delayed records and promote --consistent get no newer cut: ${reasonOf(error)}`;
@@ -98,6 +109,10 @@ export class CutFollower implements Worker {
     try {
       return await this.#inTurn(() => this.#follow());
     } catch (error) {
+      if (causeOf(error) === "conflict") {
+        this.#failed(error);
+        throw error;
+      }
       this.#drainFailingSinceMs ??= broker.runtime.clock.monotonicMs();
       if (broker.runtime.clock.monotonicMs() - this.#drainFailingSinceMs < PATIENCE_MS) {
         throw error;
@@ -164,7 +179,15 @@ export class CutFollower implements Worker {
     const number = (entry.cut?.number ?? 0) + 1;
     const known = topicsAtCut(entry.cut, broker.controller.image, settings);
     this.#settledRevision = -1;
-    const delayed = { remote, state, number, arrival, known, previous: entry.cut };
+    const delayed = {
+      remote,
+      state,
+      number,
+      arrival,
+      known,
+      previous: entry.cut,
+      schemas: this.#schemas,
+    };
     const schedule = await copyDelayed(this.#schedule, delayed);
     if (schedule.reduce((sum, { finished }) => sum + finished.length, 0) > FINISHED_MAX) {
       await this.#discard(entry);

@@ -1,21 +1,19 @@
 // Copies the state of the source's groups and queues: offsets, progress and settings. Offsets are
 // equal in both clusters, so none is translated.
 
-import { groupConfig, isHidden } from "@millrace/controller/internal";
-import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { isHidden } from "@millrace/controller/internal";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { cutProgress } from "../../queues/cut-progress.js";
 import type { QueueDefaults } from "../../queues/queue-settings.js";
 import type { GroupOffset } from "../own-cluster.js";
-import { fault, isRefusal } from "../problems.js";
 import type { Source, SourceGroup, SourceView } from "../sources/source.js";
+import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
 import type { Round } from "./round.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
 const REFRESH_MS = 86_400_000;
-
-type Settings = Readonly<Record<string, string>>;
 
 const positionOf = ({ metadata, offset, progress }: GroupOffset): string =>
   JSON.stringify([offset, metadata, progress?.join()]);
@@ -27,8 +25,7 @@ export class GroupFollower {
   readonly #source: Source;
   /** The last copied position by group, topic id and partition. */
   readonly #copied = new Map<string, string>();
-  /** The last copied settings by group. */
-  readonly #settings = new Map<string, Settings>();
+  readonly #settings = new SettingsFollower();
   /** The groups whose last copy was refused, because they had members here. */
   readonly #busy = new Set<string>();
   /** The refused positions that their group has not reached here, by the keys of `#copied`. */
@@ -57,19 +54,24 @@ export class GroupFollower {
     );
     const groups = await this.#source.groups();
     const configs = (await this.#source.groupConfigs?.()) ?? new Map<string, Settings>();
-    // Settings can precede their group, and name no topic.
-    const configured = new Set(round.mirror.pattern === "*" ? configs.keys() : []);
+    const followed = new Set<string>();
+    // Settings can precede their group's first position, and name no topic.
+    const unplaced = new Set(configs.keys());
     try {
       await inParallel(groups, async (group) => {
-        const offsets = (await group.offsets(view)).flatMap(({ topic, ...there }) => {
-          const here = round.progressOf(topicIds.get(topic) ?? "", there.partition);
+        const positions = await group.offsets(view);
+        if (positions.length > 0) {
+          unplaced.delete(group.groupId);
+        }
+        const offsets = positions.flatMap(({ topic, ...there }) => {
+          const here = round.progressOf(topicIds.get(topic ?? "") ?? "", there.partition);
           // A group beyond the copied records would skip those written after a promotion.
           return here === undefined || there.offset < 0
             ? []
             : [cutProgress({ ...there, topicId: here.topicId }, here.endOffset)];
         });
         if (offsets.length > 0) {
-          configured.add(group.groupId);
+          followed.add(group.groupId);
           await this.#copy(
             round,
             { ...group, groupId: idHere(round, group.groupId) },
@@ -84,9 +86,7 @@ export class GroupFollower {
         round.notes.push(`group ${groupId} has members here, so it keeps its own offsets`);
       }
     }
-    await inParallel([...new Set([...configured, ...this.#settings.keys()])], (groupId) =>
-      this.#copySettings(round, groupId, configs.get(groupId) ?? {}),
-    );
+    await this.#settings.follow(round, { configs, followed, unplaced });
   }
 
   async #copy(round: Round, group: SourceGroup, offsets: readonly GroupOffset[]): Promise<void> {
@@ -161,24 +161,6 @@ export class GroupFollower {
       this.#busy.delete(groupId);
     }
   }
-
-  /** Applies the source's changes. A key that only this cluster has set stays. */
-  async #copySettings(round: Round, groupId: string, settings: Settings): Promise<void> {
-    const before = this.#settings.get(groupId) ?? {};
-    const own = groupConfig(round.image, groupId);
-    // A single copy adds a topic to groups that may be older than it here.
-    const isKept = (key: string): boolean => round.mirror.isOnce && own?.has(key) === true;
-    const changes = Object.keys({ ...before, ...settings })
-      .filter((key) => before[key] !== settings[key] && !isKept(key))
-      .map((key) => ({ key, value: settings[key] ?? null }));
-    if (changes.length > 0) {
-      const request = { groupId, changes, validateOnly: false };
-      await round.broker.controller.submit("alterGroupConfig", request).catch((error: unknown) => {
-        throw explained(round, groupId, error);
-      });
-      this.#settings.set(groupId, settings);
-    }
-  }
 }
 
 /** Translates the topic ids in a queue's defaults. */
@@ -203,11 +185,3 @@ function idHere(round: Round, groupId: string): string {
     prefix && round.topics("copying").find(({ entry }) => entry.sourceTopicId === topicId);
   return own ? prefix + own.topic.topicId : groupId;
 }
-
-const explained = ({ mirror }: Round, groupId: string, error: unknown): unknown =>
-  isRefusal(error)
-    ? fault(
-        "conflict",
-        `group ${groupId.slice(0, 400)} cannot be copied: ${reasonOf(error)}. Delete the group at the source, or leave all groups out: millrace mirrors alter '${mirror.name}' --no-groups`,
-      )
-    : error;

@@ -1,7 +1,7 @@
 // Finds the schema ids that records carry. Other binary data can look the same, so an id counts only
 // if a registry knows it.
 
-import { batchHeaders, isMillraceError, readBatch } from "@millrace/protocol";
+import { batchHeaders, type DecodedRecord, isMillraceError, readBatch } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 
 import { idHeaders, idOf, type SchemaId } from "../../../partitions/schema-ids.js";
@@ -12,24 +12,32 @@ const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
 export const guidId = (guid: string): SchemaId => guid.replaceAll("-", "").toLowerCase();
 
-/** Returns the ids in whole batches. No reader decodes a batch that cannot be read here. */
-export async function schemaIdsOf(records: Uint8Array, compute: Compute): Promise<Set<SchemaId>> {
-  const ids = new Set<SchemaId>();
+/** Adds the ids in a record's key, value and headers. */
+export function addSchemaIds(
+  ids: Set<SchemaId>,
+  record: Pick<DecodedRecord, "headers" | "key" | "value">,
+): void {
   const note = (bytes: Uint8Array | null): void => {
     const id = idOf(bytes);
     if (id !== undefined) {
       ids.add(id);
     }
   };
+  note(record.key);
+  note(record.value);
+  for (const { key, value } of record.headers) {
+    note(key === idHeaders.key || key === idHeaders.value ? value : null);
+  }
+}
+
+/** Returns the ids in whole batches. No reader decodes a batch that cannot be read here. */
+export async function schemaIdsOf(records: Uint8Array, compute: Compute): Promise<Set<SchemaId>> {
+  const ids = new Set<SchemaId>();
   const limits = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
   for (const { header, position } of batchHeaders(records)) {
     try {
       for (const record of header.isControl ? [] : await readBatch(records, position, limits)) {
-        note(record.key);
-        note(record.value);
-        for (const { key, value } of record.headers) {
-          note(key === idHeaders.key || key === idHeaders.value ? value : null);
-        }
+        addSchemaIds(ids, record);
       }
     } catch (error) {
       if (!isMillraceError(error)) {

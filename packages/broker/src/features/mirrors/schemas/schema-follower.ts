@@ -96,7 +96,14 @@ export class SchemaFollower {
       this.#clearedTo.set(route, highWatermark);
       return;
     }
-    const carried = await schemaIdsOf(records, this.#context.broker.runtime.compute);
+    await this.admitIds(topic, await schemaIdsOf(records, this.#context.broker.runtime.compute));
+  }
+
+  /**
+   * Resolves when these ids of a topic's records mean the same here as at the source.
+   * @throws MillraceError a conflict, or the failure of either registry
+   */
+  async admitIds(topic: string, carried: ReadonlySet<SchemaId>): Promise<void> {
     const unknown = [...carried].filter((id) => this.#state?.shared.has(id) !== true);
     const state = unknown.length === 0 ? this.#state : await this.#updateNow(unknown);
     const conflict = unknown.reduce(

@@ -144,10 +144,7 @@ export class MillraceSource implements Source {
           .concat(pending.length > 0 ? await fetch(false, pending) : []);
         demandSuccess(partitions);
         const names = new Map([...view.topics].map(([name, { topicId }]) => [topicId, name]));
-        return partitions.flatMap((entry) => {
-          const topic = names.get(entry.topicId);
-          return topic === undefined ? [] : [{ ...entry, topic }];
-        });
+        return partitions.map((entry) => ({ ...entry, topic: names.get(entry.topicId) }));
       },
     });
     const lists = client.metadata.brokers.map(async ({ nodeId }) => {

@@ -41,12 +41,15 @@ export interface FetchedPartition {
   readonly records: Uint8Array;
 }
 
-export type SourceOffset = Omit<GroupOffset, "topicId"> & { readonly topic: string };
+export type SourceOffset = Omit<GroupOffset, "topicId"> & {
+  /** Undefined for a topic outside the view. */
+  readonly topic: string | undefined;
+};
 
 export interface SourceGroup {
   readonly groupId: string;
   readonly isQueue: boolean;
-  /** Fetches the group's offsets in the topics of `view`. */
+  /** Fetches the group's offsets. A source without settings omits those outside `view`. */
   offsets(view: SourceView): Promise<readonly SourceOffset[]>;
   /** Fetches the start and the isolation that a queue's first member chose, if the source tells. */
   queueDefaults?(): Promise<QueueDefaults | undefined>;

@@ -11,6 +11,7 @@ import {
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { ObjectStoreError, printable } from "@millrace/runtime";
+import { parseLogConfig } from "@millrace/storage";
 import { shortId } from "../../../history/stamp.js";
 import { historyOf } from "../../../history/topic-history.js";
 import { blankEntry } from "../../mirrors/topics.js";
@@ -219,12 +220,14 @@ export async function beginRestore(
       "The backup is no single moment: a transaction near its end may be restored in part, and groups may repeat work.",
     );
   }
-  await loadSchemas(backup, source.name, schemas).catch((error: unknown) => {
+  const { atMs, name, requestId } = request;
+  const config = restoredConfig(backup, source.name, controller.image);
+  const restored = { topic: source.name, name, config: parseLogConfig(config) };
+  await loadSchemas(backup, restored, schemas).catch((error: unknown) => {
     warnings.push(
       `The schemas of ${source.name} are not restored, in case the registry lacks them: ${reasonOf(error)}`,
     );
   });
-  const { atMs, name, requestId } = request;
   const topicId = await controller.submit("beginRestore", {
     restore: {
       name,
@@ -239,7 +242,7 @@ export async function beginRestore(
     },
     partitions: source.partitions.length,
     replicationFactor: source.partitions[0] === undefined ? 1 : goalOf(source.partitions[0]).length,
-    config: restoredConfig(backup, source.name, controller.image),
+    config,
     origin: originOf(broker, found, requestId),
   });
   return { topicId, timeMs: backup.name.timeMs, warnings };

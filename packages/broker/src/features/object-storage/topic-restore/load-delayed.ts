@@ -4,6 +4,7 @@
 import {
   type DecodedRecord,
   murmur2,
+  partitionForKey,
   RecordBatchBuilder,
   type TopicId,
   uuidToBytes,
@@ -50,6 +51,16 @@ function readdressed(entry: Entry, topicId: TopicId, keepsId: boolean): Entry {
   const token = tokenOf(keyOfCopy(firstKey, topicId, keepsId));
   const origin = { ...label.origin, token, isIdPlace: false };
   return { ...entry, topicId, envelopeKey, label: { ...label, origin } };
+}
+
+/** An entry that is newer than the backup may name a partition that the restored topic lacks. */
+function placed(entry: Entry, partitionCount: number): Entry {
+  const { key, partition } = entry;
+  if (partition < partitionCount) {
+    return entry;
+  }
+  const place = key === null ? partition % partitionCount : partitionForKey(key, partitionCount);
+  return { ...entry, partition: place };
 }
 
 /** Returns what an entry shares with its later versions. */
@@ -114,8 +125,9 @@ export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise
   const sourceId = restore.source.topicId;
   const isDeleted = !broker.controller.image.topicsById.has(sourceId);
   const keepsId = isDeleted && restore.name === restore.source.name;
+  const partitionCount = broker.controller.image.topicsById.get(restoreId)?.partitions.length ?? 1;
   const use = (envelope: DecodedRecord): Entry =>
-    readdressed(openEnvelope(envelope), restoreId, keepsId);
+    placed(readdressed(openEnvelope(envelope), restoreId, keepsId), partitionCount);
   const stored = await readWaiting(part, { isCommitted, use });
   // An open transaction hides the later records, among them those of an earlier attempt.
   for (const { logEndOffset } = partition.log; partition.lastStableOffset < logEndOffset; ) {

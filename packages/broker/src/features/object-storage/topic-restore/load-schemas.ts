@@ -1,9 +1,11 @@
 // Imports the schemas of a topic's subjects from a backup, in case they were deleted permanently.
 // The import keeps their ids, and never changes a version that the registry has.
 
+import { textBytes } from "@millrace/client-core";
 import { SCHEMAS_TOPIC } from "@millrace/controller/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import { SchemaImport } from "@millrace/schema-registry";
+import type { LogConfig } from "@millrace/storage";
 import type { Caller } from "../../../requests/caller.js";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { RegistryHost } from "../../registry/registry-host.js";
@@ -14,6 +16,13 @@ import { readCommitted, recordsOf } from "./stored-records.js";
 export interface SchemaTarget {
   readonly registry: RegistryHost | undefined;
   readonly caller: Caller;
+}
+
+interface RestoredTopic {
+  /** Its name in the backup. */
+  readonly topic: string;
+  readonly name: string;
+  readonly config: LogConfig;
 }
 
 interface VersionName {
@@ -57,15 +66,27 @@ async function versionsOf(backup: Backup, topic: string): Promise<Set<StoredVers
   return needed;
 }
 
+/** Returns a version's key or value under another subject. */
+const renamed = (bytes: Uint8Array, subject: string): Uint8Array =>
+  textBytes(JSON.stringify({ ...parsed<object>(bytes), subject }));
+
 /** @throws MillraceError the registry's refusal, or the backup's damage */
 export async function loadSchemas(
   backup: Backup,
-  topic: string,
+  { config, name, topic }: RestoredTopic,
   { caller, registry }: SchemaTarget,
 ): Promise<void> {
   const collected = new SchemaImport(backup.archive.runtime.compute);
-  for (const { key, value } of await versionsOf(backup, topic)) {
+  // A topic that enforces its schemas takes only those of the subjects with its own name.
+  const { checksKeySchema, checksValueSchema } = config;
+  const enforced = [...(checksKeySchema ? ["key"] : []), ...(checksValueSchema ? ["value"] : [])];
+  const twins = new Map(enforced.map((part) => [`${topic}-${part}`, `${name}-${part}`]));
+  for (const { key, subject, value } of await versionsOf(backup, topic)) {
     collected.add(0, key, value);
+    const twin = twins.get(subject) ?? subject;
+    if (twin !== subject) {
+      collected.add(0, renamed(key, twin), renamed(value, twin));
+    }
   }
   for (const body of collected.parts()) {
     const parameters = new Map<string, string>();

@@ -1,0 +1,82 @@
+// Copies the settings of the source's groups and queues, such as a pause. Settings hold for all topics
+// of a group, so a group that works in this cluster keeps its own.
+
+import { groupConfig, readOnlyReason } from "@millrace/controller/internal";
+import { reasonOf } from "@millrace/protocol";
+import { inParallel } from "../../../partitions/in-parallel.js";
+import { fault, isRefusal } from "../problems.js";
+import type { Round } from "./round.js";
+
+export type Settings = Readonly<Record<string, string>>;
+
+export interface SourceSettings {
+  readonly configs: ReadonlyMap<string, Settings>;
+  /** The groups with positions in the mirror's topics. */
+  readonly followed: ReadonlySet<string>;
+  /** The groups with settings but without any position, which may be meant for those topics. */
+  readonly unplaced: ReadonlySet<string>;
+}
+
+export class SettingsFollower {
+  /** The last copied settings by group. */
+  readonly #copied = new Map<string, Settings>();
+
+  /** Applies the source's changes. A key that only this cluster has set stays. */
+  async follow(round: Round, { configs, followed, unplaced }: SourceSettings): Promise<void> {
+    const { isOnce, pattern } = round.mirror;
+    const isWanted = (groupId: string): boolean =>
+      followed.has(groupId) || pattern === "*" || (!isOnce && unplaced.has(groupId));
+    let listed: ReturnType<Round["own"]["groups"]> | undefined;
+    const copy = async (groupId: string): Promise<void> => {
+      const before = this.#copied.get(groupId) ?? {};
+      const settings = (isWanted(groupId) ? configs.get(groupId) : undefined) ?? {};
+      const here = groupConfig(round.image, groupId);
+      // A single copy adds a topic to groups that may be older than it here, and a group without
+      // positions may share only its name with the one here.
+      const mayReplace = !isOnce && (followed.has(groupId) || pattern === "*");
+      const isKept = (key: string): boolean =>
+        !mayReplace && here?.has(key) === true && here.get(key) !== before[key];
+      const changes = Object.keys({ ...before, ...settings })
+        .filter((key) => before[key] !== settings[key] && here?.get(key) !== settings[key])
+        .filter((key) => !isKept(key))
+        .map((key) => ({ key, value: settings[key] ?? null }));
+      if (changes.length > 0) {
+        listed ??= round.own.groups();
+        const group = (await listed).find((each) => each.groupId === groupId);
+        if (group !== undefined && (group.memberCount > 0 || (await readsOthers(round, groupId)))) {
+          const reason =
+            group.memberCount > 0 ? "has members here" : "reads a topic of this cluster";
+          round.notes.push(`group ${groupId} ${reason}, so it keeps its own settings`);
+          return;
+        }
+        const request = { groupId, changes, validateOnly: false };
+        await round.broker.controller.submit("alterGroupConfig", request);
+      }
+      this.#copied.set(groupId, settings);
+      if (Object.keys(settings).length === 0) {
+        this.#copied.delete(groupId);
+      }
+    };
+    await inParallel([...new Set([...configs.keys(), ...this.#copied.keys()])], (groupId) =>
+      copy(groupId).catch((error: unknown) => {
+        throw explained(round, groupId, error);
+      }),
+    );
+  }
+}
+
+/** Returns whether the group has a position in a topic that clients write in this cluster. */
+async function readsOthers({ image, own }: Round, groupId: string): Promise<boolean> {
+  const isOwn = (topicId: string): boolean =>
+    image.topicsById.has(topicId) && readOnlyReason(image, topicId) === undefined;
+  return (await own.offsets(groupId)).some(({ topicId }) => isOwn(topicId));
+}
+
+/** Returns the fault for a group that this cluster refuses, and any other error itself. */
+export const explained = ({ mirror }: Round, groupId: string, error: unknown): unknown =>
+  isRefusal(error)
+    ? fault(
+        "conflict",
+        `group ${groupId.slice(0, 400)} cannot be copied: ${reasonOf(error)}. Delete the group at the source, or leave all groups out: millrace mirrors alter '${mirror.name}' --no-groups`,
+      )
+    : error;
