@@ -9,12 +9,11 @@ import {
   type Offset,
   type ResponseOf,
 } from "@millrace/protocol";
-import { GROUP_ID_LENGTH_MAX, usualLengths } from "@millrace/protocol/internal";
+import { deadLetterMarksGroup, usualLengths } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { entryOf, inRequests } from "./groups/committer.js";
 import { CoordinatorLink } from "./groups/coordinator-link.js";
 
-const GROUP_PREFIX = "millrace-dead-letters-";
 /** The protocol's limit for the progress beside one offset. */
 const PROGRESS_BYTES_MAX = usualLengths.bytes;
 const TIMEOUT_MS = 30_000;
@@ -35,14 +34,6 @@ interface Topic {
   readonly topicId: string;
 }
 
-/** A name that is too long is cut, and the topic's id keeps it unique. No topic name has a "~". */
-function groupOf({ name, topicId }: Topic): string {
-  const whole = GROUP_PREFIX + name;
-  return whole.length <= GROUP_ID_LENGTH_MAX
-    ? whole
-    : `${whole.slice(0, GROUP_ID_LENGTH_MAX - topicId.length - 1)}~${topicId}`;
-}
-
 export class DeadLetterMarks {
   readonly #client: ClusterClient;
   readonly #topic: Topic;
@@ -55,7 +46,7 @@ export class DeadLetterMarks {
   constructor(client: ClusterClient, topic: Topic) {
     this.#client = client;
     this.#topic = topic;
-    this.#link = new CoordinatorLink(client, groupOf(topic));
+    this.#link = new CoordinatorLink(client, deadLetterMarksGroup(topic));
   }
 
   /** Returns the offset below which all letters of the partition are finished. */
@@ -80,7 +71,11 @@ export class DeadLetterMarks {
 
   /** Takes in the stored marks, including those that other programs have added. */
   async load(signal?: AbortSignalLike): Promise<void> {
-    const request = { groupId: groupOf(this.#topic), partitions: null, withProgress: true };
+    const request = {
+      groupId: deadLetterMarksGroup(this.#topic),
+      partitions: null,
+      withProgress: true,
+    };
     const { partitions } = await this.#retry(
       () => this.#link.request("offsetFetch", request, { signal }).then(throwRefusal),
       signal,
@@ -101,7 +96,7 @@ export class DeadLetterMarks {
   /** Stores these marks beside all earlier ones. @throws MillraceError as `check`, ... */
   async add(added: Spans): Promise<void> {
     await this.load();
-    const groupId = groupOf(this.#topic);
+    const groupId = deadLetterMarksGroup(this.#topic);
     const plan = this.#plan(added);
     for (const some of inRequests(plan)) {
       const request = { groupId, memberId: null, partitions: some.map(entryOf) };

@@ -13,10 +13,10 @@ import { objectStorage } from "./object-storage/feature.js";
 import { queues } from "./queues/feature.js";
 import { registry } from "./registry/feature.js";
 import { scheduling } from "./scheduling/feature.js";
+import type { states } from "./states.js";
 
 /** Features start in this order and close in the reverse, so each may use those above it. */
-// biome-ignore format: one line for each feature
-export const features: readonly Feature[] = [
+const byName = {
   registry,
   scheduling,
   queues,
@@ -24,17 +24,11 @@ export const features: readonly Feature[] = [
   mirrors,
   objectStorage,
   balancing,
-];
+};
 
-type Known = ReturnType<
-  | typeof registry
-  | typeof scheduling
-  | typeof queues
-  | typeof httpApi
-  | typeof mirrors
-  | typeof objectStorage
-  | typeof balancing
->;
+export const features: readonly Feature[] = Object.values(byName);
+
+type Known = ReturnType<(typeof byName)[keyof typeof byName]>;
 type NamesIn<Table> = Table extends unknown ? keyof Table : never;
 type None<Names extends never> = Names;
 
@@ -43,3 +37,6 @@ export type ApisWithoutOperation = None<
   | Exclude<ApiName, CoreApiName | NamesIn<Known["operations"]>>
   | Exclude<KafkaApiName, CoreKafkaApiName | NamesIn<Known["kafkaOperations"]>>
 >;
+
+/** This type fails to compile, and names the feature, if `states.ts` says nothing about its state. */
+export type FeaturesWithoutState = None<Exclude<keyof typeof byName, keyof typeof states>>;

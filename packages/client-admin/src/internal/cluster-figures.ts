@@ -1,10 +1,10 @@
 // The headline figures and problems of a cluster, as `millrace top` and the dashboard show them.
 
+import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol/internal";
 import type { ClusterProblem } from "../cluster/cluster.js";
 import type { GroupStats, TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { connectedClients } from "./connected-clients.js";
-import { MARKS_GROUP_PREFIX } from "./work-sources.js";
 
 export interface ClusterFigures {
   /** Internal topics and groups are not counted. */
@@ -31,7 +31,7 @@ const DAMAGED_TOPICS_SHOWN = 5;
 export function userGroups<Group extends Pick<GroupStats, "groupId">>(
   groups: readonly Group[],
 ): readonly Group[] {
-  const own = groups.filter(({ groupId }) => !groupId.startsWith(MARKS_GROUP_PREFIX));
+  const own = groups.filter(({ groupId }) => !groupId.startsWith(DEAD_LETTER_MARKS_PREFIX));
   return [...new Map(own.map((group) => [group.groupId, group])).values()];
 }
 

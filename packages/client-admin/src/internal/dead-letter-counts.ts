@@ -1,15 +1,11 @@
 // Finds the dead-letter topics of a cluster, and counts their open letters.
 
 import { isMillraceError, reasonOf } from "@millrace/protocol";
+import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
-import {
-  MARKS_GROUP_PREFIX,
-  mapBounded,
-  type OffsetRange,
-  type WorkSources,
-} from "./work-sources.js";
+import { mapBounded, type OffsetRange, type WorkSources } from "./work-sources.js";
 
 export interface DeadLetterCount {
   readonly topic: string;
@@ -43,7 +39,8 @@ export class DeadLetterCounter {
     signal: AbortSignalLike,
   ): Promise<readonly DeadLetterCount[]> {
     const groupIds = new Set(groups.map(({ groupId }) => groupId));
-    const hasMarks = ({ name }: TopicStats): boolean => groupIds.has(MARKS_GROUP_PREFIX + name);
+    const hasMarks = ({ name }: TopicStats): boolean =>
+      groupIds.has(DEAD_LETTER_MARKS_PREFIX + name);
     const isLikely = (topic: TopicStats): boolean =>
       this.#verdicts.get(topic.topicId) ?? (hasMarks(topic) || likelyName.test(topic.name));
     // The statistics lack the records of partitions whose leader is down.
@@ -93,7 +90,7 @@ export class DeadLetterCounter {
       return [];
     }
     const marks = hasMarks
-      ? await admin.listGroupOffsets(MARKS_GROUP_PREFIX + topic, { signal })
+      ? await admin.listGroupOffsets(DEAD_LETTER_MARKS_PREFIX + topic, { signal })
       : [];
     const firstOpen = new Map(marks.map(({ offset, partition }) => [partition, offset]));
     const unmarked = ranges.reduce(

@@ -34,9 +34,6 @@ export interface WorkSources {
   readonly probe: RecordProbe;
 }
 
-/** The prefix of the groups that store which letters of a dead-letter topic are finished. */
-export const MARKS_GROUP_PREFIX = "millrace-dead-letters-";
-
 const CONCURRENCY = 8;
 
 /** Maps the items with a bounded number of calls in flight, and keeps their order. */

@@ -2,6 +2,7 @@
 // wall clock is to be trusted: it may jump, and be years off after a boot.
 
 import type { Moment } from "@millrace/coordinator";
+import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol/internal";
 import type { GroupDecision } from "../command.js";
 import type { StateRecord } from "../state/apply.js";
 import { type Group, type GroupState, memberCountOf } from "../state/group-state.js";
@@ -13,9 +14,6 @@ const INTERVAL_MS = 600_000;
 const STEADY_MS = 3_600_000;
 /** More than a clock is corrected by in `INTERVAL_MS` without a jump. */
 const JUMP_MS = 5_000;
-
-/** The offsets of these groups mark finished dead letters. They stay as long as their topic. */
-const DEAD_LETTER_MARKS_PREFIX = "millrace-dead-letters-";
 
 export function expireOffsets(
   { clock, config, groups }: GroupState,
@@ -51,6 +49,7 @@ function expired(groupId: string, group: Group, beforeMs: number): readonly Stat
   const offsetCount = [...group.offsets.values()].reduce((sum, { size }) => sum + size, 0);
   // A queue's offsets stay too: without them, finished jobs would return or waiting ones be
   // skipped.
+  // The marks of finished dead letters stay as long as their topic.
   const isKept = group.share !== undefined || groupId.startsWith(DEAD_LETTER_MARKS_PREFIX);
   if (offsetCount > 0 && isKept) {
     return [];

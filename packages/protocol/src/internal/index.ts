@@ -5,6 +5,7 @@
 
 export { writeInt64 } from "../big-endian.js";
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
+export { DEAD_LETTER_MARKS_PREFIX, deadLetterMarksGroup } from "../dead-letter-marks.js";
 export { provesNotAppended } from "../definite-errors.js";
 export {
   type Duplicates,

@@ -8,9 +8,9 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
+import { rewindableCut } from "../../cuts/stored-cut.js";
 import { removeMirror } from "./as-source.js";
 import { createMirror, describeRemote } from "./begin-mirror.js";
-import { rewindableCut } from "./cuts/stored-cut.js";
 import { emptySelection } from "./notes.js";
 import { reverseMirror } from "./reverse-mirror.js";
 import { isKafka } from "./sources/settings.js";

@@ -12,7 +12,7 @@ import {
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
-import { OwnSchedule } from "./cuts/own-schedule.js";
+import { OwnSchedule } from "../scheduling/own-schedule.js";
 import type { MirrorBroker } from "./services.js";
 import {
   blankEntry,

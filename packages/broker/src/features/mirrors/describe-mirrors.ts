@@ -3,9 +3,9 @@
 import type { MetadataImage } from "@millrace/controller";
 import type { Mirror } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
+import { rewindableCut, type StoredCut } from "../../cuts/stored-cut.js";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { groupBy } from "../../util/group-by.js";
-import { rewindableCut, type StoredCut } from "./cuts/stored-cut.js";
 import { emptySelection } from "./notes.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
 import { causes, type Problem } from "./problems.js";

@@ -9,10 +9,7 @@ import { clusterResource, onCluster, topicResource } from "../../requests/author
 import type { BackupService } from "./backup-service.js";
 import type { StorageBroker } from "./services.js";
 
-type Services = Pick<
-  StorageBroker,
-  "config" | "controller" | "freshMetadata" | "nodeId" | "registry"
-> & {
+type Services = Pick<StorageBroker, "config" | "controller" | "freshMetadata" | "nodeId"> & {
   /** Resolves when its code is loaded; undefined without `remote.storage.url`. */
   readonly backups: Promise<BackupService> | undefined;
 };
@@ -76,7 +73,7 @@ export const restoreTopic: NativeOperation<"restoreTopic", Services> = {
     if (forbidden !== undefined) {
       throw forbidden;
     }
-    return { body: await restores.begin(request, { caller, registry: broker.registry }) };
+    return { body: await restores.begin(request, caller) };
   },
 };
 

@@ -2,8 +2,10 @@
 // target would not recognize the repetition. The restore finishes those that had arrived.
 
 import type { Offset, RecordInput } from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
+import type { RestoredCluster } from "../feature-state.js";
 import { type EntryHead, enclose, newKey, receiptOf } from "./entry.js";
 import {
   type Delivery,
@@ -15,13 +17,20 @@ import {
 
 const READ_BYTES = 1024 * 1024;
 
+export async function finishArrived(cluster: RestoredCluster): Promise<void> {
+  const logOf = (target: Target): Log | undefined => cluster.logAt(target)?.log;
+  for (const schedule of cluster.partitionsOf(SCHEDULED_TOPIC)) {
+    await cluster.append(schedule, await deliveredTombstones(schedule.log, logOf, cluster.runtime));
+  }
+}
+
 /** Whether the target's log has the delivery's batch. */
-export const hasArrived = (target: Log | undefined, { baseSequence, producerId }: Delivery) =>
+const hasArrived = (target: Log | undefined, { baseSequence, producerId }: Delivery) =>
   target?.producers.get(producerId)?.batches.some((it) => it.baseSequence === baseSequence) ===
   true;
 
 /** Returns the tombstones and receipts of the records that wait although their target has them. */
-export async function deliveredTombstones(
+async function deliveredTombstones(
   schedule: Log,
   logOf: (target: Target) => Log | undefined,
   runtime: Pick<ServerRuntime, "compute" | "random">,

@@ -136,6 +136,14 @@ export class Scheduler {
     });
   }
 
+  /** Returns what `use` makes of the envelopes at these offsets. */
+  read<T>(
+    offsets: readonly Offset[],
+    use: (envelope: DecodedRecord) => T,
+  ): Promise<Map<Offset, T>> {
+    return this.#log.read(offsets, use);
+  }
+
   /** Returns the tokens of the envelopes at these offsets. */
   async tokensAt(offsets: readonly Offset[]): Promise<string[]> {
     return [...(await this.#log.read(offsets, ({ key }) => tokenOf(key as Uint8Array))).values()];

@@ -1,15 +1,13 @@
 // The first part of every promotion: it applies the stored cut while the topics are still
-// read-only. `--consistent` rewinds them to it, and every promotion settles the delayed records.
+// read-only. `--consistent` rewinds them to it, and every promotion settles the features' state.
 
 import { assertInvariant } from "@millrace/storage/internal";
+import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
+import { stepsOf } from "../../states.js";
 import { advanceReversal } from "../plan/reversal.js";
 import type { Round } from "../plan/round.js";
 import type { Source } from "../sources/source.js";
 import { isReversing } from "../topics.js";
-import { withLateDeliveries } from "./late-deliveries.js";
-import { OwnSchedule } from "./own-schedule.js";
-import { restoreGroups } from "./restore-groups.js";
-import { type StoredCut, topicsAtCut } from "./stored-cut.js";
 
 /** Returns whether the topics may become writable. */
 export async function applyCut(round: Round, source: Source): Promise<boolean> {
@@ -28,21 +26,16 @@ export async function applyCut(round: Round, source: Source): Promise<boolean> {
   for (const { topic } of topics) {
     round.settled(topic);
   }
-  const schedule = new OwnSchedule(
-    round,
-    topics.map(({ topic }) => topic.topicId),
-  );
   // The source of a deleted mirror goes on delivering its records.
   const isDeleted = state === "deleting" && cutStep !== "rewinding";
-  const cut = isDeleted ? undefined : await finalCut(round, schedule);
+  const cut = isDeleted ? undefined : await finalCut(round);
   if (cut !== undefined && cutStep === "rewind") {
     await beginRewind(round, cut);
     return false;
   }
-  if (cut !== undefined && cutStep === "rewinding") {
-    await restoreGroups(round, cut);
+  for (const steps of stepsOf("onPromotion")) {
+    await steps.promote(round, cut);
   }
-  await schedule.resetTo(cut);
   const atCut = topicsAtCut(cut, round.image, round.mirror);
   const handOver = cut?.schedule.map(({ end }) => end) ?? [];
   const handed = handOver.length > 0 ? topics.filter(({ topic }) => atCut.has(topic.topicId)) : [];
@@ -65,14 +58,16 @@ export async function applyCut(round: Round, source: Source): Promise<boolean> {
 }
 
 /** Writes the stored cut once more, so that a cut that is still on its way cannot replace it. */
-async function finalCut(round: Round, schedule: OwnSchedule): Promise<StoredCut | undefined> {
+async function finalCut(round: Round): Promise<StoredCut | undefined> {
   const { cuts, mirror } = round;
   const entry = await cuts.read(mirror.name);
   if (entry.cut?.isFinal !== false) {
     return entry.cut;
   }
-  const keepsLater = mirror.cutStep === "none" && entry.cut.schedule.length > 0;
-  const found = keepsLater ? await withLateDeliveries(round, schedule, entry.cut) : entry.cut;
+  let found = entry.cut;
+  for (const steps of mirror.cutStep === "none" ? stepsOf("onPromotion") : []) {
+    found = (await steps.extendCut?.(round, found)) ?? found;
+  }
   return (await cuts.write(mirror.name, { ...entry, cut: { ...found, isFinal: true } })).cut;
 }
 

@@ -1,14 +1,14 @@
 // Copies the delayed records that the source got between two cuts. Finished ones are only listed:
 // they must wait here until the later cut is stored, because the earlier one still counts them.
 
+import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
 import { groupBy } from "../../../util/group-by.js";
+import type { OwnSchedule } from "../../scheduling/own-schedule.js";
 import type { WaitingCopy } from "../../scheduling/schedule-changes.js";
 import { addSchemaIds, type SchemaId } from "../schemas/record-ids.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import { type Arrival, copyIdsOf } from "./arrival.js";
-import type { OwnSchedule } from "./own-schedule.js";
 import type { CutState, RemoteCut } from "./remote-cut.js";
-import type { StoredCut, StoredTopic } from "./stored-cut.js";
 
 export interface DelayedCopy {
   readonly remote: RemoteCut;

@@ -4,6 +4,8 @@
 import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
 import { encodeCbor, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { canTakeCuts } from "../../../cuts/cut.js";
+import { type StoredCut, storedCut, topicsAtCut } from "../../../cuts/stored-cut.js";
+import { OwnSchedule } from "../../scheduling/own-schedule.js";
 import { pause } from "../pacing.js";
 import { Round } from "../plan/round.js";
 import { causeOf, fault, Problems } from "../problems.js";
@@ -15,9 +17,7 @@ import { type Arrival, arrivalOf, describeCut } from "./arrival.js";
 import { copyDelayed } from "./copy-delayed.js";
 import { KEEPER_INTERVAL_MS } from "./cut-keeper.js";
 import type { CutEntry } from "./cut-store.js";
-import { OwnSchedule } from "./own-schedule.js";
 import type { RemoteCut } from "./remote-cut.js";
-import { type StoredCut, storedCut, topicsAtCut } from "./stored-cut.js";
 
 const INTERVAL_MS = 5_000;
 const RETRY_MS = 1_000;

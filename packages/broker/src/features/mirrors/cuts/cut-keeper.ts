@@ -1,12 +1,12 @@
 // Keeps every replica of a mirror's copies as the stored cut needs it, on every broker.
 
 import type { Mirror } from "@millrace/controller/internal";
+import { topicsAtCut } from "../../../cuts/stored-cut.js";
 import type { RewindPoint } from "../../../partitions/log-holds.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { Problems } from "../problems.js";
 import { topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
-import { topicsAtCut } from "./stored-cut.js";
 
 export const KEEPER_INTERVAL_MS = 1_000;
 /** Holds everything: the cut is not known yet, or the partition is younger. */

@@ -17,9 +17,9 @@ import {
   text,
 } from "@millrace/protocol";
 import type { ShardHost } from "../../../coordinators/shard-host.js";
+import { type StoredCut, storedCut } from "../../../cuts/stored-cut.js";
 import { decodeChecked } from "../../../nodes/command-codec.js";
 import type { MirrorBroker } from "../services.js";
-import { type StoredCut, storedCut } from "./stored-cut.js";
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const CUT_BYTES_MAX = BATCH_BYTES_MAX - 4096;

@@ -3,7 +3,11 @@
 
 import { isHidden } from "@millrace/controller/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
-import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
+import {
+  DEAD_LETTER_MARKS_PREFIX,
+  deadLetterMarksGroup,
+  GROUP_ID_LENGTH_MAX,
+} from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { cutProgress } from "../../queues/cut-progress.js";
 import type { QueueDefaults } from "../../queues/queue-settings.js";
@@ -180,8 +184,10 @@ function defaultsHere(round: Round, there: QueueDefaults | undefined): QueueDefa
 
 /** The group that marks the dead letters of a topic with a long name ends with the topic's id. */
 function idHere(round: Round, groupId: string): string {
-  const [, prefix, topicId] = /^(millrace-dead-letters-.*~)([\w-]+)$/.exec(groupId) ?? [];
-  const own =
-    prefix && round.topics("copying").find(({ entry }) => entry.sourceTopicId === topicId);
-  return own ? prefix + own.topic.topicId : groupId;
+  const isCut = groupId.startsWith(DEAD_LETTER_MARKS_PREFIX) && groupId.includes("~");
+  const own = (isCut ? round.topics("copying") : []).find(
+    ({ entry, topic: { name } }) =>
+      deadLetterMarksGroup({ name, topicId: entry.sourceTopicId }) === groupId,
+  );
+  return own ? deadLetterMarksGroup(own.topic) : groupId;
 }

@@ -2,11 +2,9 @@
 // A consistent promotion takes the same steps on its copies.
 
 import { mirroredTopics } from "@millrace/controller/internal";
-import { isMillraceError } from "@millrace/protocol";
 import { isCompacted } from "@millrace/storage";
-import { cutProgress } from "../../queues/cut-progress.js";
+import { stepsOf } from "../../states.js";
 import { LostRecords } from "../copy/lost-records.js";
-import { OwnSchedule } from "../cuts/own-schedule.js";
 import type { PartitionProgress } from "../own-cluster.js";
 import type { Source, SourceView } from "../sources/source.js";
 import { blankEntry, type OwnTopic } from "../topics.js";
@@ -23,12 +21,13 @@ export async function advanceReversal(round: Round, source?: Source): Promise<vo
   await round.forEachTopic("saving", (own) => save(round, own, view));
 }
 
-/** Removes the delayed records that the promoted mirror has taken over. It copies them back. */
+/** Gives up the state that the promoted mirror has taken over. */
 async function handOver(round: Round): Promise<void> {
   const topics = round.topics("saving").filter(({ entry }) => entry.handOver.length > 0);
-  if (topics[0] !== undefined) {
-    const topicIds = topics.map(({ topic }) => topic.topicId);
-    await new OwnSchedule(round, topicIds).handOver(topics[0].entry.handOver);
+  if (topics.length > 0) {
+    for (const steps of stepsOf("onPromotion")) {
+      await steps.handOver?.(round, topics);
+    }
     const done = topics.map(({ entry, topic }) => ({
       topicId: topic.topicId,
       entry: { ...entry, handOver: [] },
@@ -165,27 +164,9 @@ async function finishCut(round: Round, own: OwnTopic): Promise<void> {
   const { stops } = own.entry;
   const partitions = round.settled(own.topic);
   if (partitions.every(({ endOffset, partition }) => endOffset <= (stops[partition] ?? 0))) {
-    await rewindGroups(round, own);
-    await round.storeTopic(own, { phase: "copying", stops: [], cuts: [], aborted: [] });
-  }
-}
-
-/** A group that has read lost records would skip the records that replace them. */
-async function rewindGroups({ own }: Round, { entry, topic }: OwnTopic): Promise<void> {
-  for (const { groupId, type } of await own.groups()) {
-    const rewound = (await own.offsets(groupId)).flatMap((each) => {
-      const cut =
-        each.topicId === topic.topicId ? cutProgress(each, entry.cuts[each.partition] ?? 0) : each;
-      return cut === each ? [] : [cut];
-    });
-    if (rewound.length > 0) {
-      const stored =
-        type === "share" ? own.replaceQueue(groupId, rewound) : own.commit(groupId, rewound);
-      await stored.catch((error: unknown) => {
-        throw isMillraceError(error) && error.code === "NON_EMPTY_GROUP"
-          ? new Error(`group ${groupId} has read lost records: stop it, so that it can be rewound`)
-          : error;
-      });
+    for (const steps of stepsOf("onPromotion")) {
+      await steps.rewind?.(round, own);
     }
+    await round.storeTopic(own, { phase: "copying", stops: [], cuts: [], aborted: [] });
   }
 }

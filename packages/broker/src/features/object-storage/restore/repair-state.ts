@@ -6,33 +6,16 @@ import {
   encodeGroupRecord,
   encodeTransactionRecord,
   MillraceError,
-  type Offset,
   RecordBatchBuilder,
   type RecordInput,
   transactionMarker,
 } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { AppendOutcome, Log } from "@millrace/storage";
-import {
-  CoordinatorState,
-  type IsCommitted,
-  isAmong,
-  type OffsetRecord,
-} from "../../../cuts/coordinator-state.js";
-import { keyOf, type Place } from "../../../cuts/cut.js";
-import { cutProgress } from "../../queues/cut-progress.js";
-import { deliveredTombstones } from "../../scheduling/restored-schedule.js";
-
-export interface RestoredLog {
-  readonly log: Log;
-  readonly leaderEpoch: number;
-  readonly isInternal: boolean;
-  /** The end of the records from the backup. */
-  readonly endOffset: Offset;
-  /** The log ends at the backup's cut, so it has all its records of a committed transaction. */
-  readonly isAtCut: boolean;
-}
+import { CoordinatorState, type IsCommitted, isAmong } from "../../../cuts/coordinator-state.js";
+import { keyOf } from "../../../cuts/cut.js";
+import type { RestoredCluster, RestoredLog } from "../../feature-state.js";
+import { stepsOf } from "../../states.js";
 
 export interface Repairs {
   /** The transactions that were open, counted once in each of their partitions. */
@@ -68,17 +51,22 @@ export async function repairState(
   for (const each of restored) {
     abortedTransactions += await endTransactions(each, isCommitted, runtime);
   }
-  let loweredOffsets = 0;
+  const cluster: RestoredCluster = {
+    runtime,
+    shards,
+    isCommitted,
+    report: { loweredOffsets: 0 },
+    partitionsOf,
+    logAt: (place) => logs.get(keyOf(place)),
+    append: (target, records) => append(target, records, runtime),
+  };
+  for (const steps of stepsOf("onRestore")) {
+    await steps.repair(cluster);
+  }
   for (const { shard, state } of shards) {
-    const { lowered, records } = repairedShard(state, { isCommitted, logs });
-    await append(shard, records, runtime);
-    loweredOffsets += lowered;
+    await append(shard, forgottenProducers(state), runtime);
   }
-  for (const schedule of partitionsOf(SCHEDULED_TOPIC)) {
-    const logOf = (place: Place): Log | undefined => logs.get(keyOf(place))?.log;
-    await append(schedule, await deliveredTombstones(schedule.log, logOf, runtime), runtime);
-  }
-  return { abortedTransactions, loweredOffsets };
+  return { abortedTransactions, ...cluster.report };
 }
 
 async function readShard(shard: RestoredLog) {
@@ -106,41 +94,13 @@ async function endTransactions(
   return aborted;
 }
 
-/** Returns the records that settle the groups' positions, and forget all transactional producers. */
-function repairedShard(
-  state: CoordinatorState,
-  { isCommitted, logs }: { isCommitted: IsCommitted; logs: ReadonlyMap<string, RestoredLog> },
-): { readonly records: NewRecord[]; readonly lowered: number } {
-  const stored = new Set(state.offsets);
-  const records: NewRecord[] = [];
-  let lowered = 0;
-  for (const position of state.positions(isCommitted)) {
-    const body = withinLog(position.body, logs.get(keyOf(position)));
-    if (body !== position.body || !stored.has(position)) {
-      records.push(encodeGroupRecord({ ...position, body }));
-    }
-    lowered += Number(body !== null && body !== position.body);
-  }
-  for (const pending of state.pending) {
-    records.push(encodeGroupRecord({ ...pending, body: null }));
-  }
-  for (const producerId of state.producerIds) {
-    records.push(encodeTransactionRecord({ kind: "transaction", producerId, body: null }));
-  }
-  return { records, lowered };
-}
-
-/** New records get the offsets beyond the log's end, so a position must say nothing about those. */
-function withinLog(
-  position: OffsetRecord["body"],
-  target: RestoredLog | undefined,
-): OffsetRecord["body"] | null {
-  if (target === undefined) {
-    return null;
-  }
-  const cut = cutProgress(position, target.endOffset);
-  return cut.offset < position.offset ? { ...cut, leaderEpoch: -1 } : cut;
-}
+/** Returns the records that forget all transactional producers, none of which returns. */
+const forgottenProducers = ({ pending, producerIds }: CoordinatorState): NewRecord[] => [
+  ...Array.from(pending, (each) => encodeGroupRecord({ ...each, body: null })),
+  ...Array.from(producerIds, (producerId) =>
+    encodeTransactionRecord({ kind: "transaction", producerId, body: null }),
+  ),
+];
 
 async function append(
   { leaderEpoch, log }: RestoredLog,

@@ -24,6 +24,7 @@ import {
 import type { ServerRuntime } from "@millrace/runtime";
 import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
 import { inParallel } from "../../../partitions/in-parallel.js";
+import type { RestoredLog } from "../../feature-state.js";
 import { isDamage } from "../backups/archive.js";
 import {
   type Backup,
@@ -40,7 +41,7 @@ import { PARALLEL_TRANSFERS } from "../backups/uploader.js";
 import { beforeCut } from "./before-cut.js";
 import { GapFiller } from "./gap-filler.js";
 import { olderManifest } from "./older-manifest.js";
-import { flushed, type RestoredLog, repairState } from "./repair-state.js";
+import { flushed, repairState } from "./repair-state.js";
 import { RestoreDirectory } from "./restore-directory.js";
 import { RestoredHistory } from "./restored-history.js";
 

@@ -1,6 +1,6 @@
 // Begins the restore of a topic: it chooses the backup, and has the controller create the topic.
 
-import { CONSUMER_OFFSETS_TOPIC, goalOf, type TopicImage } from "@millrace/controller";
+import { goalOf, type TopicImage } from "@millrace/controller";
 import {
   brokerWithout,
   isRestoring,
@@ -9,19 +9,20 @@ import {
   type TopicRestore,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
-import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { ObjectStoreError, printable } from "@millrace/runtime";
 import { parseLogConfig } from "@millrace/storage";
 import { shortId } from "../../../history/stamp.js";
 import { historyOf } from "../../../history/topic-history.js";
+import type { Caller } from "../../../requests/caller.js";
 import { blankEntry } from "../../mirrors/topics.js";
+import { stepsOf } from "../../states.js";
 import { type Archive, isDamage } from "../backups/archive.js";
 import { type Backup, incompleteOf, isOneMoment, openBackup, sizeOf } from "../backups/backups.js";
 import type { BackupContext } from "../backups/uploader.js";
 import type { StorageBroker } from "../services.js";
-import { loadSchemas, type SchemaTarget } from "./load-schemas.js";
 import { entriesOf } from "./part.js";
 import { restoredConfig } from "./restored-config.js";
+import { internalReader } from "./stored-records.js";
 
 type Request = RequestOf<"restoreTopic">;
 type Response = ResponseOf<"restoreTopic">;
@@ -151,10 +152,11 @@ function assertUpgraded({ controller }: StorageBroker): void {
   }
 }
 
-/** Returns the partitions of the groups' log and of the schedule. */
+/** Returns the partitions of the internal topics that hold features' state. */
 const internalParts = ({ controller }: StorageBroker): TopicRestore["internalParts"] =>
-  [CONSUMER_OFFSETS_TOPIC, SCHEDULED_TOPIC].flatMap((name) => {
-    const topic = controller.image.topicsByName.get(name);
+  stepsOf("onTopicRestore").flatMap((steps) => {
+    const topic =
+      "load" in steps ? controller.image.topicsByName.get(steps.internalTopic) : undefined;
     const partitions = topic?.isInternal === true ? topic.partitions : [];
     return partitions.map(({ partition, topicId }) => ({ topicId, partition }));
   });
@@ -192,7 +194,7 @@ function shortfallsOf({ backup, source }: Found): string[] {
 export async function beginRestore(
   context: BackupContext,
   request: Request,
-  schemas: SchemaTarget,
+  caller: Caller,
 ): Promise<Response> {
   const { broker } = context;
   const { controller, freshMetadata, runtime } = broker;
@@ -222,12 +224,21 @@ export async function beginRestore(
   }
   const { atMs, name, requestId } = request;
   const config = restoredConfig(backup, source.name, controller.image);
-  const restored = { topic: source.name, name, config: parseLogConfig(config) };
-  await loadSchemas(backup, restored, schemas).catch((error: unknown) => {
-    warnings.push(
-      `The schemas of ${source.name} are not restored, in case the registry lacks them: ${reasonOf(error)}`,
-    );
-  });
+  const planned = {
+    broker,
+    caller,
+    name,
+    sourceName: source.name,
+    config: parseLogConfig(config),
+    readInternal: internalReader(backup),
+  };
+  for (const steps of stepsOf("onTopicRestore").filter((each) => "prepare" in each)) {
+    await steps.prepare(planned).catch((error: unknown) => {
+      warnings.push(
+        `The ${steps.subject} of ${source.name} are not restored, in case the cluster lacks them: ${reasonOf(error)}`,
+      );
+    });
+  }
   const topicId = await controller.submit("beginRestore", {
     restore: {
       name,

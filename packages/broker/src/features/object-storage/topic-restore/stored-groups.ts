@@ -2,22 +2,16 @@
 // outcomes of the transactions that have no markers yet.
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
-import type { GroupRecordBody, TopicId } from "@millrace/protocol";
+import type { TopicId } from "@millrace/protocol";
 import {
   CoordinatorState,
   type IsCommitted,
   isAmong,
   type TransactionName,
 } from "../../../cuts/coordinator-state.js";
+import type { StoredGroup } from "../../feature-state.js";
 import type { Backup } from "../backups/backups.js";
 import { entriesOf, isAtCut, readIntact } from "./part.js";
-
-export interface StoredGroup {
-  /** The settings of a queue. */
-  readonly share: GroupRecordBody<"group">["share"];
-  /** By partition. */
-  readonly offsets: Map<number, GroupRecordBody<"offset">>;
-}
 
 export interface StoredGroups {
   readonly groups: ReadonlyMap<string, StoredGroup>;

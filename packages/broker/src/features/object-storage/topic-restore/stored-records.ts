@@ -1,21 +1,18 @@
-// Reads the committed batches of an internal topic's partition from a backup.
+// Reads a backup's logs for the features whose state a topic's restore carries.
 
-import {
-  batchHeaders,
-  type DecodedRecord,
-  isCommitMarker,
-  type ProducerId,
-  readBatch,
-} from "@millrace/protocol";
+import { batchHeaders, isCommitMarker, type ProducerId } from "@millrace/protocol";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import type { ReadInternal } from "../../feature-state.js";
 import type { Backup } from "../backups/backups.js";
 import type { SnapshotPartition } from "../backups/formats.js";
-import { isAtCut, readIntact } from "./part.js";
+import { endOf, entriesOf, isAtCut, readIntact } from "./part.js";
 
-export interface CommittedReader {
+const FIRST_WINDOW_OFFSETS = 4_096;
+const WINDOW_GROWTH = 8;
+
+interface CommittedReader {
   /** Decides the transactions that have no marker. Default: they are aborted. */
-  readonly isCommitted?: IsCommitted;
+  readonly isCommitted: IsCommitted | undefined;
   /** Receives one batch, as a view of a whole chunk. */
   readonly use: (batch: Uint8Array) => Promise<void>;
 }
@@ -24,7 +21,7 @@ export interface CommittedReader {
  * Passes on the batches in order, those of a transaction at its commit.
  * @throws MillraceError `CORRUPT_MESSAGE`
  */
-export async function readCommitted(
+async function readCommitted(
   backup: Backup,
   entry: SnapshotPartition | undefined,
   { isCommitted, use }: CommittedReader,
@@ -59,10 +56,28 @@ export async function readCommitted(
   }
 }
 
-export async function recordsOf(
-  { archive }: Backup,
-  batch: Uint8Array,
-): Promise<Iterable<DecodedRecord>> {
-  const { compute } = archive.runtime;
-  return await readBatch(batch, 0, { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX });
+export const internalReader =
+  (backup: Backup, isCommitted?: IsCommitted): ReadInternal =>
+  ({ partition, topic }, use) =>
+    readCommitted(backup, entriesOf(backup, topic).get(partition), { isCommitted, use });
+
+/** Looks for the producer's last batch in growing parts of the log's end, where it usually is. */
+export async function lastSequenceOf(
+  backup: Backup,
+  entry: SnapshotPartition | undefined,
+  producerId: ProducerId,
+): Promise<number | undefined> {
+  for (let length = FIRST_WINDOW_OFFSETS; entry?.copy; length *= WINDOW_GROWTH) {
+    const startOffset = Math.max(entry.copy.startOffset, endOf(entry) - length);
+    let lastSequence: number | undefined;
+    await readIntact(backup, { ...entry, copy: { ...entry.copy, startOffset } }, (batches) => {
+      for (const { header } of batchHeaders(batches)) {
+        lastSequence = header.producerId === producerId ? header.baseSequence : lastSequence;
+      }
+    });
+    if (lastSequence !== undefined || startOffset === entry.copy.startOffset) {
+      return lastSequence;
+    }
+  }
+  return undefined;
 }

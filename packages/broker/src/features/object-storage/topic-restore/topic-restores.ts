@@ -1,7 +1,6 @@
 // Runs the parts of topic restores whose partitions this broker leads, and reports them to the
 // controller. The metadata is the only plan, so a new leader takes a part over by itself.
 
-import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import {
   isRestoring,
   type RestorePart,
@@ -11,17 +10,18 @@ import {
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
 import type { Partition } from "../../../partitions/partition.js";
+import type { Caller } from "../../../requests/caller.js";
+import type { TopicPart } from "../../feature-state.js";
+import { stepsOf } from "../../states.js";
 import { isDamage } from "../backups/archive.js";
 import { type Backup, openBackup } from "../backups/backups.js";
 import { hasSlept } from "../backups/has-slept.js";
 import { type BackupContext, PARALLEL_TRANSFERS, problemText } from "../backups/uploader.js";
 import { beginRestore } from "./begin.js";
-import { loadDelayed } from "./load-delayed.js";
-import { loadGroups } from "./load-groups.js";
 import { loadRecords } from "./load-records.js";
-import type { SchemaTarget } from "./load-schemas.js";
-import { entriesOf, type Part } from "./part.js";
+import { endOf, entriesOf, type Part } from "./part.js";
 import { readGroups, type StoredGroups } from "./stored-groups.js";
+import { internalReader, lastSequenceOf } from "./stored-records.js";
 
 const TICK_MS = 200;
 const RETRY_MS = 1_000;
@@ -53,11 +53,8 @@ export class TopicRestores {
   }
 
   /** Serves `restoreTopic`. The caller's permissions apply to the import of schemas. */
-  begin(
-    request: RequestOf<"restoreTopic">,
-    schemas: SchemaTarget,
-  ): Promise<ResponseOf<"restoreTopic">> {
-    return beginRestore(this.#context, request, schemas);
+  begin(request: RequestOf<"restoreTopic">, caller: Caller): Promise<ResponseOf<"restoreTopic">> {
+    return beginRestore(this.#context, request, caller);
   }
 
   async #run(): Promise<void> {
@@ -188,12 +185,22 @@ export class TopicRestores {
 /** Does a part's work, and returns the number of bytes that it counts for. */
 async function load(part: Part, { groups, isCommitted }: Source): Promise<number> {
   const { backup, partition, restore, restoreId } = part;
+  const entries = entriesOf(backup, restore.source.name);
   if (partition.topicId === restoreId) {
     await loadRecords(part, isCommitted);
-    return entriesOf(backup, restore.source.name).get(partition.partition)?.copy?.sizeBytes ?? 0;
+    return entries.get(partition.partition)?.copy?.sizeBytes ?? 0;
   }
-  await (partition.topic === CONSUMER_OFFSETS_TOPIC
-    ? loadGroups(part, groups)
-    : loadDelayed(part, isCommitted));
+  const internal: TopicPart = {
+    ...part,
+    groups,
+    readInternal: internalReader(backup, isCommitted),
+    endOffsetOf: (number) => endOf(entries.get(number)),
+    lastSequenceOf: (number, producerId) => lastSequenceOf(backup, entries.get(number), producerId),
+  };
+  for (const steps of stepsOf("onTopicRestore")) {
+    if ("load" in steps && steps.internalTopic === partition.topic) {
+      await steps.load(internal);
+    }
+  }
   return 0;
 }

@@ -2,20 +2,20 @@
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { demandFeature } from "../../../util/missing-feature.js";
-import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
-import type { MirrorServices } from "../worker.js";
-import type { StoredCut } from "./stored-cut.js";
+import type { StoredCut } from "../../cuts/stored-cut.js";
+import { demandFeature } from "../../util/missing-feature.js";
+import type { Switch } from "../feature-state.js";
+import type { ScheduleEnd } from "./schedule-changes.js";
 
 type Request = RequestOf<"followSchedule">;
 type Response = ResponseOf<"followSchedule">;
 
 export class OwnSchedule {
-  readonly #services: Pick<MirrorServices, "broker" | "own">;
+  readonly #services: Pick<Switch, "broker" | "own">;
   readonly #topicIds: readonly string[];
 
   /** @param topicIds the topics whose delayed records it changes */
-  constructor(services: Pick<MirrorServices, "broker" | "own">, topicIds: readonly string[]) {
+  constructor(services: Pick<Switch, "broker" | "own">, topicIds: readonly string[]) {
     this.#services = services;
     this.#topicIds = topicIds;
   }

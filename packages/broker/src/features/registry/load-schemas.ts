@@ -3,27 +3,12 @@
 
 import { textBytes } from "@millrace/client-core";
 import { SCHEMAS_TOPIC } from "@millrace/controller/internal";
+import { readBatch } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { SchemaImport } from "@millrace/schema-registry";
-import type { LogConfig } from "@millrace/storage";
-import type { Caller } from "../../../requests/caller.js";
-import { demandFeature } from "../../../util/missing-feature.js";
-import type { RegistryHost } from "../../registry/registry-host.js";
-import type { Backup } from "../backups/backups.js";
-import { entriesOf } from "./part.js";
-import { readCommitted, recordsOf } from "./stored-records.js";
-
-export interface SchemaTarget {
-  readonly registry: RegistryHost | undefined;
-  readonly caller: Caller;
-}
-
-interface RestoredTopic {
-  /** Its name in the backup. */
-  readonly topic: string;
-  readonly name: string;
-  readonly config: LogConfig;
-}
+import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
+import { demandFeature } from "../../util/missing-feature.js";
+import type { PlannedTopic } from "../feature-state.js";
 
 interface VersionName {
   readonly subject: string;
@@ -40,10 +25,15 @@ const parsed = <T>(bytes: Uint8Array): T => JSON.parse(decoder.decode(bytes)) as
 const nameOf = ({ subject, version }: VersionName): string => `${version}/${subject}`;
 
 /** Returns the versions of the subjects `TOPIC-key` and `TOPIC-value`, and those they refer to. */
-async function versionsOf(backup: Backup, topic: string): Promise<Set<StoredVersion>> {
+async function versionsOf({
+  broker,
+  readInternal,
+  sourceName: topic,
+}: PlannedTopic): Promise<Set<StoredVersion>> {
+  const limits = { compute: broker.runtime.compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
   const stored = new Map<string, StoredVersion>();
   const use = async (batch: Uint8Array): Promise<void> => {
-    for (const { key, value } of await recordsOf(backup, batch)) {
+    for (const { key, value } of await readBatch(batch, 0, limits)) {
       const name = key && parsed<VersionName & { readonly keytype: string }>(key);
       if (key !== null && name?.keytype === "SCHEMA") {
         stored.delete(nameOf(name));
@@ -54,7 +44,7 @@ async function versionsOf(backup: Backup, topic: string): Promise<Set<StoredVers
       }
     }
   };
-  await readCommitted(backup, entriesOf(backup, SCHEMAS_TOPIC).get(0), { use });
+  await readInternal({ topic: SCHEMAS_TOPIC, partition: 0 }, use);
   const subjects = [`${topic}-key`, `${topic}-value`];
   const needed = new Set([...stored.values()].filter((it) => subjects.includes(it.subject)));
   for (const { value } of needed) {
@@ -71,17 +61,14 @@ const renamed = (bytes: Uint8Array, subject: string): Uint8Array =>
   textBytes(JSON.stringify({ ...parsed<object>(bytes), subject }));
 
 /** @throws MillraceError the registry's refusal, or the backup's damage */
-export async function loadSchemas(
-  backup: Backup,
-  { config, name, topic }: RestoredTopic,
-  { caller, registry }: SchemaTarget,
-): Promise<void> {
-  const collected = new SchemaImport(backup.archive.runtime.compute);
+export async function loadSchemas(planned: PlannedTopic): Promise<void> {
+  const { broker, caller, config, name, sourceName: topic } = planned;
+  const collected = new SchemaImport(broker.runtime.compute);
   // A topic that enforces its schemas takes only those of the subjects with its own name.
   const { checksKeySchema, checksValueSchema } = config;
   const enforced = [...(checksKeySchema ? ["key"] : []), ...(checksValueSchema ? ["value"] : [])];
   const twins = new Map(enforced.map((part) => [`${topic}-${part}`, `${name}-${part}`]));
-  for (const { key, subject, value } of await versionsOf(backup, topic)) {
+  for (const { key, subject, value } of await versionsOf(planned)) {
     collected.add(0, key, value);
     const twin = twins.get(subject) ?? subject;
     if (twin !== subject) {
@@ -90,7 +77,7 @@ export async function loadSchemas(
   }
   for (const body of collected.parts()) {
     const parameters = new Map<string, string>();
-    await demandFeature(registry, "schemas").execute(
+    await demandFeature(broker.registry, "schemas").execute(
       { operation: "importRecords", subject: "", parameters, body },
       caller,
     );

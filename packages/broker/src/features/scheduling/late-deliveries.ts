@@ -11,12 +11,12 @@ import {
 } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
-import { STORED } from "../../../partitions/partition.js";
-import { digestOf } from "../../scheduling/schedule-copies.js";
-import type { Round } from "../plan/round.js";
+import { type StoredCut, topicsAtCut } from "../../cuts/stored-cut.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
+import { STORED } from "../../partitions/partition.js";
+import type { Switch } from "../feature-state.js";
 import type { OwnSchedule } from "./own-schedule.js";
-import { type StoredCut, topicsAtCut } from "./stored-cut.js";
+import { digestOf } from "./schedule-copies.js";
 
 interface Deliveries {
   /** The number of delivered records with each digest. */
@@ -30,10 +30,13 @@ const decoder = createTextDecoder();
 
 /** Returns the cut with those records among its finished ones. Needs the round's progress. */
 export async function withLateDeliveries(
-  round: Round,
+  round: Switch,
   own: OwnSchedule,
   cut: StoredCut,
 ): Promise<StoredCut> {
+  if (cut.schedule.length === 0) {
+    return cut;
+  }
   const { counts, newestMs, runs } = await findDeliveries(round, cut);
   const schedule = [...cut.schedule];
   for (const partition of counts.size > 0 ? own.partitions : []) {
@@ -55,7 +58,7 @@ export async function withLateDeliveries(
   return { ...cut, schedule };
 }
 
-async function findDeliveries(round: Round, cut: StoredCut): Promise<Deliveries> {
+async function findDeliveries(round: Switch, cut: StoredCut): Promise<Deliveries> {
   const atCut = topicsAtCut(cut, round.image, round.mirror);
   const found: Deliveries = { counts: new Map(), runs: new Map(), newestMs: -1 };
   for (const { topic } of round.topics("copying").filter((it) => atCut.has(it.topic.topicId))) {
@@ -87,7 +90,7 @@ function noteRun({ runs }: Deliveries, topicId: string, { headers }: DecodedReco
 }
 
 async function* deliveriesIn(
-  { broker, own }: Round,
+  { broker, own }: Switch,
   topic: TopicImage,
   range: { readonly partition: number; readonly offset: number; readonly endOffset: number },
 ): AsyncGenerator<DecodedRecord> {

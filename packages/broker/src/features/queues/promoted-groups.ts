@@ -1,16 +1,19 @@
-// Gives the followed groups their positions at the cut. A later position would skip inputs whose
-// outputs the rewind has removed.
+// Fits the positions of groups and queues to topics that a promotion or a reversal has cut back.
 
 import { isMillraceError } from "@millrace/protocol";
-import { keyOf } from "../../../cuts/cut.js";
-import { inParallel } from "../../../partitions/in-parallel.js";
-import { groupBy } from "../../../util/group-by.js";
-import type { GroupOffset } from "../own-cluster.js";
-import type { Round } from "../plan/round.js";
-import { type StoredCut, topicsAtCut } from "./stored-cut.js";
+import { keyOf, type Place } from "../../cuts/cut.js";
+import { type StoredCut, topicsAtCut } from "../../cuts/stored-cut.js";
+import { inParallel } from "../../partitions/in-parallel.js";
+import { groupBy } from "../../util/group-by.js";
+import type { Switch, SwitchedTopic } from "../feature-state.js";
+import { cutProgress } from "./cut-progress.js";
 
-export async function restoreGroups(round: Round, cut: StoredCut): Promise<void> {
-  if (!round.mirror.copiesGroups) {
+/**
+ * Gives the followed groups their positions at the cut of a consistent promotion. A later position
+ * would skip inputs whose outputs the rewind has removed.
+ */
+export async function restoreGroups(round: Switch, cut: StoredCut | undefined): Promise<void> {
+  if (cut === undefined || round.mirror.cutStep !== "rewinding" || !round.mirror.copiesGroups) {
     return;
   }
   const { own } = round;
@@ -31,7 +34,7 @@ export async function restoreGroups(round: Round, cut: StoredCut): Promise<void>
       // The group began after the cut, so its next start is its first.
       return await own.deleteGroup(groupId);
     }
-    const startOf = ({ partition, topicId }: GroupOffset): number =>
+    const startOf = ({ partition, topicId }: Place): number =>
       atCut.get(topicId)?.partitions[partition]?.startOffset ?? 0;
     const offsets = [
       ...wanted,
@@ -52,4 +55,27 @@ export async function restoreGroups(round: Round, cut: StoredCut): Promise<void>
         }
       }),
   );
+}
+
+/** A group that has read lost records would skip the records that replace them. */
+export async function rewindGroups(
+  { own }: Switch,
+  { entry, topic }: SwitchedTopic,
+): Promise<void> {
+  for (const { groupId, type } of await own.groups()) {
+    const rewound = (await own.offsets(groupId)).flatMap((each) => {
+      const cut =
+        each.topicId === topic.topicId ? cutProgress(each, entry.cuts[each.partition] ?? 0) : each;
+      return cut === each ? [] : [cut];
+    });
+    if (rewound.length > 0) {
+      const stored =
+        type === "share" ? own.replaceQueue(groupId, rewound) : own.commit(groupId, rewound);
+      await stored.catch((error: unknown) => {
+        throw isMillraceError(error) && error.code === "NON_EMPTY_GROUP"
+          ? new Error(`group ${groupId} has read lost records: stop it, so that it can be rewound`)
+          : error;
+      });
+    }
+  }
 }

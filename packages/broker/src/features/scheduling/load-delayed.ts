@@ -1,0 +1,200 @@
+// Schedules the topic's delayed records again, in one partition of the schedule. They wait until
+// the topic is visible, so a repetition finds all that an earlier attempt has written. The choice
+// needs only the entries' heads, and a second pass copies their records.
+
+import {
+  murmur2,
+  type Offset,
+  partitionForKey,
+  RecordBatchBuilder,
+  type TopicId,
+  uuidToBytes,
+} from "@millrace/protocol";
+import { copyKey, sentKey, tokenOf } from "@millrace/protocol/internal";
+import { inParallel } from "../../partitions/in-parallel.js";
+import { InternalProducer } from "../../partitions/internal-producer.js";
+import { demandFeature } from "../../util/missing-feature.js";
+import type { TopicPart } from "../feature-state.js";
+import { enableLabels } from "./enable-labels.js";
+import {
+  type Entry,
+  type EntryHead,
+  enclose,
+  headOf,
+  nameOf,
+  openEnvelope,
+  originOf,
+  ownNameOf,
+} from "./entry.js";
+import type { Scheduler } from "./scheduler.js";
+import { readSchedule, readWaiting } from "./stored-delays.js";
+
+const PAGE_RECORDS = 1_000;
+/** The records whose content is in memory at once. */
+const COPIED_RECORDS = 64;
+const POLL_MS = 100;
+
+/** The key derives from the original's. With `keepsId`, the original's id cancels the copy. */
+function keyOfCopy(original: Uint8Array, topicId: TopicId, keepsId: boolean): Uint8Array {
+  const id = uuidToBytes(topicId);
+  return keepsId
+    ? copyKey(tokenOf(original), { generation: 0, cutNumber: murmur2(id) })
+    : sentKey(id.map((byte, at) => byte ^ (original[at] ?? 0)));
+}
+
+/** Returns a copy of an entry for the new topic. */
+function readdressed(entry: EntryHead, topicId: TopicId, keepsId: boolean): EntryHead {
+  const envelopeKey = keyOfCopy(entry.envelopeKey, topicId, keepsId);
+  const { label } = entry;
+  if (!label?.origin) {
+    return { ...entry, topicId, envelopeKey };
+  }
+  const firstKey = copyKey(label.origin.token, { generation: 0, cutNumber: 0 });
+  const token = tokenOf(keyOfCopy(firstKey, topicId, keepsId));
+  const origin = { ...label.origin, token, isIdPlace: false };
+  return { ...entry, topicId, envelopeKey, label: { ...label, origin } };
+}
+
+/** An entry that is newer than the backup may name a partition that the restored topic lacks. */
+function placed(entry: Entry, partitionCount: number): Entry {
+  const { key, partition } = entry;
+  if (partition < partitionCount) {
+    return entry;
+  }
+  const place = key === null ? partition % partitionCount : partitionForKey(key, partitionCount);
+  return { ...entry, partition: place };
+}
+
+/** Returns what an entry shares with its later versions. */
+const identityOf = (entry: EntryHead): string =>
+  entry.label?.kind === "schedule" ? nameOf.schedule(entry.label.name) : originOf(entry).token;
+
+/** Returns the backup's entries that the running schedule has no later version of, and those. */
+function merged(stored: readonly EntryHead[], orphans: readonly EntryHead[]): EntryHead[] {
+  // The restored topic lacks the deliveries after the backup, so their receipts do not count.
+  const later = orphans.filter(({ label }) => label?.kind !== "receipt");
+  const records = later.filter(({ label }) => label?.kind === "record");
+  const replaced = new Set([
+    ...later.map(identityOf),
+    ...records.flatMap((it) => ownNameOf(it) ?? []),
+  ]);
+  const kept = stored.filter(
+    (it) => !replaced.has(identityOf(it)) && !replaced.has(ownNameOf(it) ?? ""),
+  );
+  // A cancellation concerns the sends before it.
+  const all = [...kept, ...later.sort((a, b) => a.offset - b.offset)];
+  return [...new Map(all.map((entry) => [identityOf(entry), entry])).values()];
+}
+
+/** A schedule's id is unique, so a schedule returns only to its topic's name, and if its id is free. */
+async function withoutTakenSchedules(
+  { broker, restore }: TopicPart,
+  scheduler: Scheduler,
+  entries: readonly EntryHead[],
+): Promise<readonly EntryHead[]> {
+  if (!entries.some(({ label }) => label?.kind === "schedule")) {
+    return entries;
+  }
+  const running = await scheduler.labelled.schedules.list();
+  const { topicsById } = broker.controller.image;
+  const taken = new Set(running.filter((it) => topicsById.has(it.topicId)).map(({ id }) => id));
+  const isRenamed = restore.name !== restore.source.name;
+  return entries.filter(
+    ({ label }) => label?.kind !== "schedule" || !(isRenamed || taken.has(label.name)),
+  );
+}
+
+/** Returns the entries that wait for a topic in the running schedule. */
+async function waitingFor(scheduler: Scheduler, topicId: TopicId): Promise<EntryHead[]> {
+  const query = { isWanted: (it: { topicId: TopicId }) => it.topicId === topicId };
+  const next = (after: Pick<EntryHead, "dueAtMs" | "offset"> | undefined) =>
+    scheduler.list({ ...query, limit: PAGE_RECORDS, after }, headOf);
+  const heads: EntryHead[] = [];
+  for (let page = await next(undefined); page.length > 0; page = await next(page.at(-1))) {
+    heads.push(...page.map(({ content }) => content));
+  }
+  return heads;
+}
+
+/** Stores the chosen entries among these envelopes, by their offsets, in the order of the log. */
+async function write(
+  { assertCurrent, broker, partition, restoreId }: TopicPart,
+  envelopes: Iterable<Entry>,
+  chosen: ReadonlyMap<Offset, EntryHead>,
+): Promise<void> {
+  const { clock, compute } = broker.runtime;
+  const partitionCount = broker.controller.image.topicsById.get(restoreId)?.partitions.length ?? 1;
+  await inParallel([...envelopes], async (envelope) => {
+    assertCurrent();
+    // The head of a receipt replaces the record too.
+    const entry = placed({ ...envelope, ...chosen.get(envelope.offset) }, partitionCount);
+    const builder = new RecordBatchBuilder({ initialBytes: 256 });
+    builder.append({ ...enclose(entry, entry.envelopeKey), timestamp: clock.nowMs() });
+    await InternalProducer.write(partition, builder.build({ compute }));
+  });
+}
+
+const byOffset = (entries: readonly EntryHead[]): Map<Offset, EntryHead> =>
+  new Map(entries.map((entry) => [entry.offset, entry]));
+
+async function copyStored(part: TopicPart, entries: readonly EntryHead[]): Promise<void> {
+  const chosen = byOffset(entries);
+  let page: Entry[] = [];
+  await readSchedule(part, async (_, records) => {
+    for (const record of await records()) {
+      if (chosen.has(record.offset) && page.push(openEnvelope(record)) === COPIED_RECORDS) {
+        await write(part, page, chosen);
+        page = [];
+      }
+    }
+  });
+  await write(part, page, chosen);
+}
+
+async function copyOrphans(
+  part: TopicPart,
+  scheduler: Scheduler,
+  entries: readonly EntryHead[],
+): Promise<void> {
+  const chosen = byOffset(entries);
+  const offsets = [...chosen.keys()].sort((one, other) => one - other);
+  for (let from = 0; from < offsets.length; from += COPIED_RECORDS) {
+    const page = await scheduler.read(offsets.slice(from, from + COPIED_RECORDS), openEnvelope);
+    await write(part, page.values(), chosen);
+  }
+}
+
+export async function loadDelayed(part: TopicPart): Promise<void> {
+  const { assertCurrent, broker, partition, restore, restoreId } = part;
+  const sourceId = restore.source.topicId;
+  const isDeleted = !broker.controller.image.topicsById.has(sourceId);
+  const keepsId = isDeleted && restore.name === restore.source.name;
+  const copyOf = (entry: EntryHead): EntryHead => readdressed(entry, restoreId, keepsId);
+  const stored = new Set((await readWaiting(part)).map(copyOf));
+  // An open transaction hides the later records, among them those of an earlier attempt.
+  for (const { logEndOffset } = partition.log; partition.lastStableOffset < logEndOffset; ) {
+    assertCurrent();
+    await broker.runtime.clock.sleep(POLL_MS);
+  }
+  const schedulers = demandFeature(broker.schedulers, "delayed records");
+  const scheduler = await schedulers.of(partition.partition);
+  // The records that still wait for a deleted topic move, including those that the backup lacks.
+  const orphans = isDeleted ? (await waitingFor(scheduler, sourceId)).map(copyOf) : [];
+  const present = new Set((await waitingFor(scheduler, restoreId)).map(identityOf));
+  const absent = merged([...stored], orphans).filter((entry) => !present.has(identityOf(entry)));
+  const missing = await withoutTakenSchedules(part, scheduler, absent);
+  if (missing.some(({ label }) => label !== undefined)) {
+    await enableLabels(broker);
+  }
+  const fromBackup = missing.filter((entry) => stored.has(entry));
+  if (fromBackup.length > 0) {
+    await copyStored(part, fromBackup);
+  }
+  await copyOrphans(
+    part,
+    scheduler,
+    missing.filter((entry) => !stored.has(entry)),
+  );
+  // The deleted topic's records have moved.
+  await inParallel(orphans, ({ offset }) => scheduler.records.cancelAt(offset));
+}

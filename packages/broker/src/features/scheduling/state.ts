@@ -1,0 +1,27 @@
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import type { FeatureState, Switch, SwitchedTopic } from "../feature-state.js";
+import { withLateDeliveries } from "./late-deliveries.js";
+import { loadDelayed } from "./load-delayed.js";
+import { OwnSchedule } from "./own-schedule.js";
+import { finishArrived } from "./restored-schedule.js";
+
+const scheduleOf = (
+  mirror: Switch,
+  topics: readonly SwitchedTopic[] = mirror.topics("copying"),
+): OwnSchedule =>
+  new OwnSchedule(
+    mirror,
+    topics.map(({ topic }) => topic.topicId),
+  );
+
+export const schedulingState: FeatureState = {
+  onRestore: { repair: finishArrived },
+  onTopicRestore: { internalTopic: SCHEDULED_TOPIC, load: loadDelayed },
+  onPromotion: {
+    extendCut: (mirror, cut) => withLateDeliveries(mirror, scheduleOf(mirror), cut),
+    promote: (mirror, cut) => scheduleOf(mirror).resetTo(cut),
+    // The topics of one promotion have the same ends. The mirror copies the records back.
+    handOver: (mirror, topics) =>
+      scheduleOf(mirror, topics).handOver(topics[0]?.entry.handOver ?? []),
+  },
+};
