@@ -129,7 +129,7 @@ it.each([true, false])(
             [us, "own"],
           ] as const
         ).map(async ([site, topics]) => {
-          await site.write(topics, ["job"]);
+          await site.write(topics, works && site === us ? [] : ["job"]);
           const worker = new QueueConsumer({
             client: site.client,
             group: "mailers",

@@ -7,6 +7,7 @@ import {
   type ApiName,
   batchHeaders,
   EARLIEST_TIMESTAMP,
+  errorCode,
   type NodeId,
   type RequestOf,
   type ResponseOf,
@@ -127,6 +128,15 @@ export class OwnCluster {
     demandSuccess(
       (await this.request(nodeId, "deleteGroups", { groupIds: [groupId] })).body.groups,
     );
+  }
+
+  /** Returns the topics that are assigned to a group's members; none for a missing group. */
+  async assigned(groupId: string): Promise<{ readonly topicId: TopicId }[]> {
+    const nodeId = await this.#broker.groups.locate(groupId);
+    const { body } = await this.request(nodeId, "consumerGroupDescribe", { groupIds: [groupId] });
+    const groups = body.groups.filter((it) => it.errorCode !== errorCode("GROUP_ID_NOT_FOUND"));
+    demandSuccess(groups);
+    return groups.flatMap(({ members }) => members.flatMap(({ target }) => target));
   }
 
   /** Returns all committed offsets of a group. */

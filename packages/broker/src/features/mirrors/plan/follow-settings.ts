@@ -1,5 +1,5 @@
 // Copies the settings of the source's groups and queues, such as a pause. Settings hold for all topics
-// of a group, so a group that works in this cluster keeps its own.
+// of a group, so a group that reads a topic of this cluster keeps its own.
 
 import { groupConfig, readOnlyReason } from "@millrace/controller/internal";
 import { reasonOf } from "@millrace/protocol";
@@ -26,7 +26,6 @@ export class SettingsFollower {
     const { isOnce, pattern } = round.mirror;
     const isWanted = (groupId: string): boolean =>
       followed.has(groupId) || pattern === "*" || (!isOnce && unplaced.has(groupId));
-    let listed: ReturnType<Round["own"]["groups"]> | undefined;
     const copy = async (groupId: string): Promise<void> => {
       const before = this.#copied.get(groupId) ?? {};
       const settings = (isWanted(groupId) ? configs.get(groupId) : undefined) ?? {};
@@ -36,21 +35,25 @@ export class SettingsFollower {
       const mayReplace = !isOnce && (followed.has(groupId) || pattern === "*");
       const isKept = (key: string): boolean =>
         !mayReplace && here?.has(key) === true && here.get(key) !== before[key];
-      const changes = Object.keys({ ...before, ...settings })
-        .filter((key) => before[key] !== settings[key] && here?.get(key) !== settings[key])
+      const changed = Object.keys({ ...before, ...settings }).filter(
+        (key) => before[key] !== settings[key] && here?.get(key) !== settings[key],
+      );
+      const changes = changed
         .filter((key) => !isKept(key))
         .map((key) => ({ key, value: settings[key] ?? null }));
+      if (changes.length > 0 && (await readsOwnTopic(round, groupId))) {
+        round.notes.push(
+          `group ${groupId} reads a topic of this cluster, so it keeps its own settings`,
+        );
+        return;
+      }
       if (changes.length > 0) {
-        listed ??= round.own.groups();
-        const group = (await listed).find((each) => each.groupId === groupId);
-        if (group !== undefined && (group.memberCount > 0 || (await readsOthers(round, groupId)))) {
-          const reason =
-            group.memberCount > 0 ? "has members here" : "reads a topic of this cluster";
-          round.notes.push(`group ${groupId} ${reason}, so it keeps its own settings`);
-          return;
-        }
         const request = { groupId, changes, validateOnly: false };
         await round.broker.controller.submit("alterGroupConfig", request);
+      }
+      if (changes.length < changed.length && !isOnce) {
+        round.notes.push(`group ${groupId} has other settings at the source, and keeps its own`);
+        return;
       }
       this.#copied.set(groupId, settings);
       if (Object.keys(settings).length === 0) {
@@ -65,11 +68,11 @@ export class SettingsFollower {
   }
 }
 
-/** Returns whether the group has a position in a topic that clients write in this cluster. */
-async function readsOthers({ image, own }: Round, groupId: string): Promise<boolean> {
-  const isOwn = (topicId: string): boolean =>
+/** Returns whether the group has a member or a position in a topic that clients write here. */
+async function readsOwnTopic({ image, own }: Round, groupId: string): Promise<boolean> {
+  const isOwn = ({ topicId }: { readonly topicId: string }): boolean =>
     image.topicsById.has(topicId) && readOnlyReason(image, topicId) === undefined;
-  return (await own.offsets(groupId)).some(({ topicId }) => isOwn(topicId));
+  return (await own.assigned(groupId)).some(isOwn) || (await own.offsets(groupId)).some(isOwn);
 }
 
 /** Returns the fault for a group that this cluster refuses, and any other error itself. */
