@@ -35,8 +35,8 @@ import {
   LateTransactions,
   Producer,
   type ProducerOptions,
+  type ReportingTransaction,
   type TransactionOptions,
-  type TransactionScope,
 } from "@millrace/client-producer";
 import { SchemaRegistry } from "@millrace/client-schemas";
 import { MillraceError, reasonOf } from "@millrace/protocol";
@@ -233,7 +233,7 @@ export abstract class Client implements AsyncDisposable {
    *   again. `isDefinite(error)` returns whether the transaction is surely rolled back. `CLOSED`
    */
   async transaction<T>(
-    callback: (transaction: TransactionScope) => T | Promise<T>,
+    callback: (transaction: ReportingTransaction) => T | Promise<T>,
     options?: TransactionOptions<Duration>,
   ): Promise<T> {
     const client = this.#open;

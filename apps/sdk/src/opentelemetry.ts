@@ -7,7 +7,7 @@
  */
 
 import type { Duration } from "@millrace/client-core";
-import { describeCauses } from "@millrace/client-core/internal";
+import { describeCauses, ownRecordId } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { reasonOf } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
@@ -248,10 +248,11 @@ function readable(input: RecordsToSend): ProducerRecord<Duration>[] | undefined 
     // Each member by name: a record may be an object of a class, with getters.
     const records = given.map((record) => {
       const { topic, key, value, partition, headers, timestamp } = record;
-      const { recordId, deliverAt, delayMs, ttlMs } = record;
+      const { deliverAt, delayMs, replace, ttlMs } = record;
+      const recordId = ownRecordId(record);
       const times = { timestamp, deliverAt, delayMs, ttlMs };
       const copy = headers && [...headers];
-      return { topic, key, value, partition, headers: copy, recordId, ...times };
+      return { topic, key, value, partition, headers: copy, recordId, replace, ...times };
     });
     const fits = records.every(
       ({ headers = [], topic }) =>

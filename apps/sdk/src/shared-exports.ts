@@ -177,10 +177,12 @@ export {
   type ProducerOptions,
   type ProducerRecord,
   type RecordMetadata,
+  type ReportingTransaction,
   type SendOptions,
   type SentRecords,
   type StalledDelivery,
   type Transaction,
+  type TransactionDuplicate,
   type TransactionOptions,
   type TransactionScope,
 } from "@millrace/client-producer";

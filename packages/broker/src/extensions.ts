@@ -6,16 +6,19 @@ import type { CutScheduler } from "./cuts/unfinished-work.js";
 import type { PartitionExtensions } from "./partitions/partition-set.js";
 import type { Access } from "./security/access.js";
 
-/** The delayed records, as `produce` and the cuts see them. */
-export interface Schedule {
-  /** The id of the schedule's topic; undefined while there is none. */
-  topicId(): TopicId | undefined;
-  /** @throws MillraceError why the batch of envelopes is refused as a whole */
-  check(batch: Uint8Array, access: Access, partition: number): Promise<void>;
-  /** Returns the schedulers that run on this broker. */
-  schedulers(): readonly CutScheduler[];
-}
+/**
+ * Checks a client's batch for an internal topic, in place of the topic's own permissions.
+ * @throws MillraceError why the batch is refused as a whole
+ */
+export type BatchAdmission = (
+  batch: Uint8Array,
+  access: Access,
+  partition: number,
+) => Promise<void>;
 
 export interface Extensions extends PartitionExtensions {
-  readonly schedule?: Schedule;
+  /** Returns the admission of an internal topic that clients may write; undefined for other topics. */
+  readonly admissionOf?: (topicId: TopicId) => BatchAdmission | undefined;
+  /** The delayed records, as the cuts see them. */
+  readonly schedule?: { schedulers(): readonly CutScheduler[] };
 }

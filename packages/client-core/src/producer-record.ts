@@ -34,8 +34,24 @@ export interface ProducerRecord<Time = number> {
   /** Like `deliverAt`, in milliseconds from when the broker has the record. */
   readonly delayMs?: Time | undefined;
   /**
-   * Consumers skip the record this many milliseconds after it was sent, or was due if it is
+   * Debounces a delayed record with a `recordId`. The record replaces the waiting one with that id,
+   * and is delivered whatever the topic has stored under that id before.
+   */
+  readonly replace?: boolean | undefined;
+  /**
+   * Consumers skip the record this many milliseconds after it was sent, or was delivered if it is
    * delayed.
    */
   readonly ttlMs?: Time | undefined;
+}
+
+/**
+ * Returns the record's `recordId`, unless it is a record that was read. Such a record has an
+ * offset, and its class gives it the id that another sender chose.
+ */
+export function ownRecordId(record: ProducerRecord<unknown>): string | undefined {
+  const { recordId } = record;
+  const isInherited =
+    recordId !== undefined && "offset" in record && !Object.hasOwn(record, "recordId");
+  return isInherited ? undefined : recordId;
 }

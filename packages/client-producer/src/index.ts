@@ -22,7 +22,9 @@ export type {
 export type { ProducerMetrics } from "./producer-metrics.js";
 export type { ProducerRecord, RecordMetadata } from "./producer-record.js";
 export type { ProducerHealth, StalledDelivery } from "./sending/delivery-health.js";
+export type { TransactionDuplicate } from "./transactions/transaction-duplicates.js";
 export type {
+  ReportingTransaction,
   Transaction,
   TransactionOptions,
   TransactionScope,

@@ -4,8 +4,8 @@ import type { Duration } from "@millrace/client-core";
 import type { ClusterPort } from "./cluster-port.js";
 import type { GroupReader, GroupResults } from "./transactions/group-results.js";
 import type {
+  ReportingTransaction,
   TransactionOptions,
-  TransactionScope,
   Transactions,
 } from "./transactions/transactions.js";
 
@@ -20,7 +20,7 @@ export class LateTransactions {
   }
 
   async run<T>(
-    callback: (transaction: TransactionScope) => T | Promise<T>,
+    callback: (transaction: ReportingTransaction) => T | Promise<T>,
     options?: TransactionOptions<Duration>,
   ): Promise<T> {
     return await (await this.#loaded).run(callback, options);

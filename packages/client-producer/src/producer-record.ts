@@ -28,6 +28,8 @@ export interface RecordMetadata {
    * `partition`, `offset` and `timestamp` are then the first record's. Absent with `acks: 0`.
    */
   readonly duplicate?: boolean | undefined;
+  /** True for a duplicate whose key or value differs from the first record's; else absent. */
+  readonly differs?: boolean | undefined;
   /** The id of a delayed record, for `admin.scheduled.cancel`. */
   readonly id?: string | undefined;
 }

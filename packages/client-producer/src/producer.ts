@@ -151,7 +151,7 @@ export class Producer implements AsyncDisposable {
   /**
    * Sends one record; resolves when it is acknowledged as `acks` asks. Waits, at most `maxBlockMs`,
    * while the buffer is full.
-   * @throws MillraceError `isDefinite(error)` returns whether the record may still be stored.
+   * @throws MillraceError `isDefinite(error)` is true when the record was certainly not stored.
    *   `RECORD_TOO_LARGE`, `INVALID_ARGUMENT`, `UNKNOWN_TOPIC_OR_PARTITION`, `BUFFER_FULL`,
    *   `DELIVERY_TIMEOUT`, `ABORTED`, `CLOSED`, or what the broker answered.
    */

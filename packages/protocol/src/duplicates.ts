@@ -2,6 +2,8 @@
 // more of them than a frame has items. Each entry has this layout (big-endian):
 //
 //    0  index  int32     4  partition  int32     8  offset  int64     16  timestamp  int64
+//
+// For a reader that has asked for it, the index's highest bit says that the duplicate differs.
 
 import { readInt32, readInt64, writeInt32, writeInt64 } from "./big-endian.js";
 import type { Offset, TimestampMs } from "./ids.js";
@@ -12,6 +14,8 @@ export interface FirstRecord {
   readonly partition: number;
   readonly offset: Offset;
   readonly timestamp: TimestampMs;
+  /** Whether its key or value differs from the duplicate's. */
+  readonly differs: boolean;
 }
 
 /** The first record with each duplicate's id, by the duplicate's index. */
@@ -21,14 +25,15 @@ const PARTITION_AT = 4;
 const OFFSET_AT = 8;
 const TIMESTAMP_AT = 16;
 const ENTRY_BYTES = 24;
+const DIFFERS_BIT = 1 << 31;
 
 export const DUPLICATES_BYTES_MAX = BATCH_RECORD_IDS_MAX * ENTRY_BYTES;
 
-export function encodeDuplicates(duplicates: Duplicates): Uint8Array {
+export function encodeDuplicates(duplicates: Duplicates, knowsDiffers: boolean): Uint8Array {
   const bytes = new Uint8Array(duplicates.size * ENTRY_BYTES);
   let at = 0;
-  for (const [index, { offset, partition, timestamp }] of duplicates) {
-    writeInt32(bytes, at, index);
+  for (const [index, { differs, offset, partition, timestamp }] of duplicates) {
+    writeInt32(bytes, at, differs && knowsDiffers ? index | DIFFERS_BIT : index);
     writeInt32(bytes, at + PARTITION_AT, partition);
     writeInt64(bytes, at + OFFSET_AT, offset);
     writeInt64(bytes, at + TIMESTAMP_AT, timestamp);
@@ -40,11 +45,17 @@ export function encodeDuplicates(duplicates: Duplicates): Uint8Array {
 export function decodeDuplicates(bytes: Uint8Array): Duplicates {
   const duplicates = new Map<number, FirstRecord>();
   for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
-    duplicates.set(readInt32(bytes, at), {
+    const index = readInt32(bytes, at);
+    duplicates.set(index & ~DIFFERS_BIT, {
       partition: readInt32(bytes, at + PARTITION_AT),
       offset: readInt64(bytes, at + OFFSET_AT),
       timestamp: readInt64(bytes, at + TIMESTAMP_AT),
+      differs: (index & DIFFERS_BIT) !== 0,
     });
   }
   return duplicates;
 }
+
+/** Returns the warning about a duplicate that differs. It names no record, so a client logs it once. */
+export const differingDuplicateWarning = (topic: string): string =>
+  `topic ${topic} dropped a record as a duplicate, although its key or value differs from the first record with its recordId: give each record its own id, or debounce with replace: true`;

@@ -2,6 +2,7 @@
 
 import { RECORD_ID_BYTES_MAX } from "./record-id.js";
 import {
+  array,
   boolean,
   type Infer,
   integer,
@@ -32,6 +33,9 @@ export const recurrence = map({
 });
 export type Recurrence = Infer<typeof recurrence>;
 
+/** The most periods without runs that a schedule remembers. */
+export const SKIPPED_PERIODS_MAX = 8;
+
 export const envelopeLabel = map({
   /** Only a record and a run are delivered. Clients send only records and cancellations. */
   kind: oneOf("record", "cancellation", "receipt", "schedule", "run"),
@@ -44,11 +48,29 @@ export const envelopeLabel = map({
   ),
   /** For a receipt: the time at which its record was due. */
   wasDueAt: sparse(integer(0), 0),
+  /** For a receipt: the checksum of its record's key and value. */
+  checksum: sparse(nullable(integer(0)), null),
   /** For a schedule. */
   recurrence: sparse(nullable(recurrence), null),
+  /** For a schedule: the latest periods whose runs did not take place. A clock that goes back may still run them. */
+  skipped: sparse(
+    array(tuple({ afterMs: integer(0), untilMs: integer(0) }), SKIPPED_PERIODS_MAX),
+    [],
+  ),
+  /** For a schedule whose next run lies in such a period: the first run behind all that took place. */
+  resumesAt: sparse(integer(0), 0),
 });
 export type EnvelopeLabel = Infer<typeof envelopeLabel>;
 
 export function labelOf(kind: EnvelopeLabel["kind"], name: string): EnvelopeLabel {
-  return { kind, name, origin: null, wasDueAt: 0, recurrence: null };
+  return {
+    kind,
+    name,
+    origin: null,
+    wasDueAt: 0,
+    checksum: null,
+    recurrence: null,
+    skipped: [],
+    resumesAt: 0,
+  };
 }

@@ -106,3 +106,9 @@ export const dueTimeOf = (
 
 /** The header that holds a record's expiry, as decimal milliseconds since 1970. */
 export const EXPIRY_HEADER = "__expires.at";
+
+/**
+ * The header of an envelope whose partition follows from its key or id. The broker places such a
+ * record again if its topic gets partitions, and removes the header at the delivery.
+ */
+export const PLACED_BY_KEY_HEADER = "__placed.by.key";

@@ -65,8 +65,10 @@ describe("the SDK", () => {
 
   it("refuses invalid ids", async () => {
     const invalid = { code: "INVALID_ARGUMENT" };
-    for (const recordId of ["", "ä".repeat(129), "\ud800", 17, null]) {
+    for (const recordId of ["", "ä".repeat(129), "\ud800"]) {
       await expect(send(recordId)).rejects.toMatchObject(invalid);
+    }
+    for (const recordId of ["", "ä".repeat(129), "\ud800", 17, null]) {
       await expect(client.admin().findRecord({ topic, recordId })).rejects.toMatchObject(invalid);
     }
   });
@@ -79,7 +81,9 @@ describe("HTTP", () => {
   };
 
   it("takes an Idempotency-Key of any length as the id", async () => {
-    const { offset, partition } = await send("a");
+    const { offset, partition } = await client
+      .producer()
+      .send({ topic, value: "x", recordId: "a" });
     expect(await post("a")).toEqual([{ partition, offset, duplicate: true }]);
     expect(await post('"a"')).toEqual([{ partition, offset, duplicate: true }]);
     for (const key of ["x".repeat(300), "x".repeat(301), "", ""]) {

@@ -25,7 +25,7 @@ it(
   scenario(async ({ prod, scheduled, send, simulation }) => {
     expect(await scheduled.get(name)).toBeUndefined();
     const first = await send("first", { delayMs: 5 * HOUR_MS });
-    const duplicate = { ...first, duplicate: true };
+    const duplicate = { ...first, duplicate: true, differs: true };
     expect(first.duplicate).toBe(false);
     jumpClocks(prod, 3 * HOUR_MS);
     await prod.admin.createPartitions(topic, 5);
@@ -39,8 +39,8 @@ it(
     await simulation.sleep(2_000);
     await powerCut(prod);
     expect([await scheduled.get(name), await scheduled.cancel(name)]).toEqual([undefined, false]);
-    expect(await prod.admin.findRecord(name)).toMatchObject({ offset: 0 });
-    expect(await send("within the window")).toEqual(duplicate);
+    expect(await prod.admin.findRecord(name)).toMatchObject({ partition: 1, offset: 0 });
+    expect(await send("within the window")).toEqual({ ...duplicate, partition: 1 });
     jumpClocks(prod, HOUR_MS);
     expect((await send("after the window")).duplicate).toBe(false);
     await simulation.sleep(10_000);

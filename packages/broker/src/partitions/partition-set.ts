@@ -26,18 +26,20 @@ import {
 } from "@millrace/storage";
 import type { MoveLimits } from "../replication/move-limits.js";
 import type { Replication } from "../replication/replication.js";
+import type { AppendServices } from "./appender.js";
 import { CompressedContents } from "./compressed-contents.js";
 import { ConfirmedLogs } from "./confirmed-logs.js";
 import { ExpiredBatches } from "./expired-batches.js";
 import { inParallel } from "./in-parallel.js";
 import { Leaderships, type LeaderWork } from "./leaderships.js";
 import { type LogProblem, LogRemovals, logProblem } from "./log-removals.js";
-import { type BatchChecks, Partition } from "./partition.js";
+import { Partition } from "./partition.js";
 import { ProducerOwners } from "./producer-owners.js";
 import { BrokerIds, type IdsRuntime } from "./record-ids/broker-ids.js";
 import type { SubjectLookup } from "./schema-check.js";
 import { hasStrayLogs, removeStrayLogs } from "./stray-logs.js";
 import { Traffic } from "./traffic.js";
+import { UndeliveredRecords } from "./undelivered-records.js";
 import type { Tiering } from "./whole-log.js";
 
 /** The calls from partitions into features. */
@@ -92,13 +94,12 @@ const SHARED_MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
   readonly traffic = new Traffic();
+  readonly undelivered = new UndeliveredRecords();
   readonly tiering: Tiering;
   readonly recordIds: BrokerIds;
-  readonly #expiredBatches: ExpiredBatches;
+  readonly #appendServices: AppendServices;
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
-  readonly #contents: CompressedContents;
-  readonly #producers: ProducerOwners;
   readonly #topics = new Map<string, HostedTopic>();
   readonly #removals: LogRemovals;
   readonly #confirmed: ConfirmedLogs;
@@ -118,11 +119,20 @@ export class PartitionSet {
         return extensions?.remoteLogs?.();
       },
     };
-    this.recordIds = new BrokerIds(runtime, controller, options.recordIdsMax);
+    this.recordIds = new BrokerIds(runtime, controller, {
+      idsMax: options.recordIdsMax,
+      undelivered: this.undelivered,
+    });
     this.#logger = options.runtime.logger.child({ component: "partitions" });
-    this.#expiredBatches = new ExpiredBatches(options.runtime.clock, this.#logger);
-    this.#contents = new CompressedContents(options.runtime);
-    this.#producers = new ProducerOwners(options.controller);
+    this.#appendServices = {
+      compute: runtime.compute,
+      contents: new CompressedContents(runtime),
+      producers: new ProducerOwners(controller),
+      schemas: extensions ?? {},
+      recordIds: this.recordIds,
+      expired: new ExpiredBatches(runtime.clock, this.#logger),
+      readOnlyReason: (topicId) => readOnlyReason(controller.image, topicId),
+    };
     this.#removals = new LogRemovals(options.logs, { ...options.runtime, logger: this.#logger });
     this.#confirmed = new ConfirmedLogs(
       options.controller,
@@ -459,19 +469,10 @@ export class PartitionSet {
       return;
     }
     log.updateConfig(this.config(name));
-    const checks: BatchChecks = {
-      compute: runtime.compute,
-      contents: this.#contents,
-      producers: this.#producers,
-      schemas: this.#options.extensions ?? {},
-      recordIds: this.recordIds,
-      expired: this.#expiredBatches,
-      readOnlyReason: (id) => readOnlyReason(controller.image, id),
-    };
     const { replication } = this.#options;
     const { traffic } = hosted;
     const partition = new Partition(log, current, {
-      checks,
+      services: this.#appendServices,
       replication,
       traffic,
       tiering: this.tiering,
@@ -492,6 +493,7 @@ export class PartitionSet {
   }
 
   #remove(topicId: string): void {
+    this.undelivered.delete(topicId);
     const topic = this.#topics.get(topicId);
     if (topic === undefined) {
       return;

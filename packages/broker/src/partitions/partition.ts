@@ -1,59 +1,24 @@
 // One partition on this node: a storage log, the part that this node has in it, and what consumers
-// may see. Decides whether an append or a read is in order and what an acknowledgement promises;
-// the log assigns offsets and keeps the bytes.
+// may see. Decides whether a read is in order and what an acknowledgement promises. The appender
+// admits batches, and the log assigns offsets and keeps the bytes.
 
 import type { PartitionImage } from "@millrace/controller";
-import {
-  type BatchHeader,
-  isMillraceError,
-  MillraceError,
-  type ProducedBatchLimits,
-  readBatchHeader,
-  reasonOf,
-  validateProducedBatch,
-  type WireErrorName,
-} from "@millrace/protocol";
-import { withMaxTimestamp, withPayload } from "@millrace/protocol/internal";
-import type { Compute, DiagnosticsChannel } from "@millrace/runtime";
-import {
-  type AppendOutcome,
-  type FlushWaiter,
-  isCompacted,
-  type Log,
-  type LogConfig,
-  type LogSlice,
-} from "@millrace/storage";
-import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { MillraceError, type WireErrorName } from "@millrace/protocol";
+import type { DiagnosticsChannel } from "@millrace/runtime";
+import type { FlushWaiter, Log, LogConfig, LogSlice } from "@millrace/storage";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
-import { NODE_PRINCIPAL } from "../security/access.js";
-import type { CompressedContents } from "./compressed-contents.js";
-import type { ExpiredBatches } from "./expired-batches.js";
+import { type Acks, Appender, type AppendServices } from "./appender.js";
 import { LogHolds } from "./log-holds.js";
 import { PartitionRole } from "./partition-role.js";
-import type { ProducerOwners } from "./producer-owners.js";
-import type { BrokerIds } from "./record-ids/broker-ids.js";
-import { type Deduplicated, Deduplicator } from "./record-ids/deduplicator.js";
-import { SentIds } from "./record-ids/id-batch.js";
-import { PartitionIds } from "./record-ids/partition-ids.js";
-import { checksSchemas, SchemaCheck, type SubjectLookup } from "./schema-check.js";
-import type { Sender } from "./sender.js";
 import { Traffic } from "./traffic.js";
 import { WatermarkPause } from "./watermark-pause.js";
 import { type Tiering, WholeLog } from "./whole-log.js";
 
-/**
- * The low byte of a batch's attributes, whose lowest three bits name the codec (RecordBatch v2).
- */
-const ATTRIBUTES_LOW_AT = 22;
-const CODEC_MASK = 0b111;
-
-export type Acks = 0 | 1 | -1;
-
 /** Kafka's isolation level: 1 for readers of committed records, 0 for those of all. */
 export type Isolation = number;
 export const COMMITTED: Isolation = 1;
-/** Millrace's own level for mirrors: all records, and the transaction markers. */
+/** Millrace's own level for exact copies: all records, and the transaction markers. */
 export const STORED: Isolation = 2;
 
 /** The durability of a record at its acknowledgement. */
@@ -65,31 +30,8 @@ export interface Durability {
 const onDisk: Durability = { replicas: 1, fsynced: true };
 const written: Durability = { replicas: 1, fsynced: false };
 
-/** How a client that asks for deduplication chooses the partition of a record without a key. */
-export type Deduplication = "placed by id" | "placed at random";
-
-export interface AppendRequest {
-  /**
-   * Exactly one batch. Looked at until the outcome is there; the log takes a copy if `isBorrowed`,
-   * else the bytes.
-   */
-  readonly batch: Uint8Array;
-  readonly isBorrowed: boolean;
-  readonly acks: Acks;
-  readonly nowMs: number;
-  readonly sender: Sender;
-  /** The writing principal, as `Access` names it. No other principal may use its producer ids. */
-  readonly writer: string;
-  /** As in `RecordLimits`. */
-  readonly keyPrefixes?: readonly Uint8Array[] | undefined;
-  /** The coordinator knows that the batch's transaction writes here. */
-  readonly hasJoined?: boolean;
-  /** Undefined: the batch is stored whole, whatever record ids it has. */
-  readonly deduplication?: Deduplication | undefined;
-}
-
 export interface PartitionOptions {
-  readonly checks: BatchChecks;
+  readonly services: AppendServices;
   /** Absent on a node that is alone. */
   readonly replication?: Replication | undefined;
   readonly traffic?: Traffic;
@@ -99,32 +41,6 @@ export interface PartitionOptions {
   /** Runs when a truncation suspends the role, and when it ends. */
   readonly onSuspension?: (partition: Partition) => void;
 }
-
-/** The dependencies that a partition needs to validate a batch. */
-export interface BatchChecks {
-  readonly compute: Compute;
-  readonly contents: CompressedContents;
-  readonly producers: Pick<ProducerOwners, "problem" | "keep">;
-  readonly schemas?: { readonly subjects?: SubjectLookup };
-  readonly recordIds: BrokerIds;
-  readonly expired?: ExpiredBatches;
-  /** Returns why a mirror keeps producers out of the topic. */
-  readonly readOnlyReason?: (topicId: string) => string | undefined;
-}
-
-/** The outcome of an append, with a warning for the sender of a stored batch. */
-export type Appended = Deduplicated;
-
-type Limits = ProducedBatchLimits & { readonly ids: SentIds | undefined };
-
-interface Validated {
-  readonly header: BatchHeader;
-  readonly limits: Limits;
-}
-
-type Refusal = Extract<AppendOutcome, { ok: false }>;
-
-const refuse = (error: WireErrorName, message: string): Refusal => ({ ok: false, error, message });
 
 export class Partition {
   readonly topic: string;
@@ -137,11 +53,9 @@ export class Partition {
   /** Counted for the whole topic. */
   readonly traffic: Traffic;
   readonly holds = new LogHolds();
-  readonly recordIds: PartitionIds;
-  readonly #deduplicator: Deduplicator;
+  readonly appender: Appender;
   /** Undefined on a node that is alone, which takes a cut within one turn of its event loop. */
   readonly #pause: WatermarkPause | undefined;
-  readonly #checks: BatchChecks;
   readonly #onSuspension: PartitionOptions["onSuspension"];
   #changes: DiagnosticsChannel | undefined;
   readonly #role: PartitionRole;
@@ -156,9 +70,9 @@ export class Partition {
     image: PartitionImage,
     {
       changes,
-      checks,
       onSuspension,
       replication,
+      services,
       tiering,
       traffic = new Traffic(),
     }: PartitionOptions,
@@ -169,13 +83,11 @@ export class Partition {
     this.log = log;
     this.traffic = traffic;
     this.#image = image;
-    this.#checks = checks;
     this.#onSuspension = onSuspension;
     this.#pause = replication && new WatermarkPause();
     const leaderEpoch = (): number => this.leaderEpoch;
     this.wholeLog = new WholeLog(log, { tiering, leaderEpoch, notify: () => this.#notify() });
-    this.recordIds = new PartitionIds(this, checks.recordIds);
-    this.#deduplicator = new Deduplicator(log, this.recordIds, checks.recordIds);
+    this.appender = new Appender(this, services);
     this.#role = new PartitionRole({
       log,
       image,
@@ -240,7 +152,7 @@ export class Partition {
     return Math.min(this.highWatermark, Math.max(firstOpenOffset, this.logStartOffset));
   }
 
-  /** Below it no transaction can change its outcome, not even by the rewind of a mirror. */
+  /** Below it no transaction can change its outcome, not even by a rewind of the log. */
   get finalOffset(): number {
     const { lastStableOffset } = this;
     return Math.min(lastStableOffset, this.holds.rewindPoint?.stableOffset ?? lastStableOffset);
@@ -282,7 +194,7 @@ export class Partition {
 
   async #whileSuspended(truncate: () => Promise<void>): Promise<void> {
     this.#role.suspend();
-    this.recordIds.reset();
+    this.appender.reset();
     this.#onSuspension?.(this);
     try {
       await truncate();
@@ -303,7 +215,7 @@ export class Partition {
 
   update(image: PartitionImage): void {
     if (image.leaderEpoch !== this.leaderEpoch) {
-      this.recordIds.reset();
+      this.appender.reset();
     }
     this.#image = image;
     this.wholeLog.refresh();
@@ -325,9 +237,7 @@ export class Partition {
   }
 
   updateConfig(config: LogConfig): void {
-    if (config.deduplicationWindowMs !== this.log.config.deduplicationWindowMs) {
-      this.recordIds.reset();
-    }
+    this.appender.reconfigure(config);
     this.log.updateConfig(config);
     this.wholeLog.refresh();
     this.#role.update(this.#image);
@@ -343,7 +253,7 @@ export class Partition {
     this.#image = moved ?? this.#image;
     this.#wasRemoved = true;
     this.#role.end();
-    this.recordIds.reset();
+    this.appender.reset();
     this.#unsubscribe();
     this.#notify();
     this.#watchers.clear();
@@ -366,167 +276,14 @@ export class Partition {
     return currentLeaderEpoch < this.leaderEpoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH";
   }
 
-  /**
-   * Validates the batch and appends it. A sender's appends take effect in the order of the calls:
-   * synchronously, except for a batch that is compressed or needs its schemas checked, and the
-   * appends queued behind one. A batch with record ids may wait too; `inAppendOrder` covers that.
-   */
-  append(request: AppendRequest): Appended | Promise<Appended> {
-    const { batch, sender } = request;
-    const repeated = request.writer === NODE_PRINCIPAL ? this.#repeatedDelivery(batch) : undefined;
-    if (repeated !== undefined) {
-      return repeated;
-    }
-    return sender.isWaiting || isCompressed(batch) || checksSchemas(this.log.config)
-      ? sender.queue(() => this.#appendChecked(request))
-      : this.#appendNow(request);
-  }
-
-  /**
-   * Recognizes a stored batch of delayed records before the topic's rules apply, which may have
-   * changed since. A refusal thus proves to the scheduler that the batch is not stored.
-   */
-  #repeatedDelivery(batch: Uint8Array): Appended | undefined {
-    const header = readBatchHeader(batch, 0);
-    const isDelivery = this.isLeading && header.producerEpoch === LASTING_PRODUCER_EPOCH;
-    const verdict = isDelivery ? this.log.producers.check(header) : undefined;
-    if (verdict?.kind !== "duplicate") {
-      return undefined;
-    }
-    const { baseOffset, lastOffset } = verdict.original;
-    return { ok: true, baseOffset, lastOffset, logAppendTime: -1, isDuplicate: true };
-  }
-
-  async #appendChecked(request: AppendRequest): Promise<Appended> {
-    const { acks, batch, sender } = request;
-    const { config } = this.log;
-    const schemas = checksSchemas(config) ? new SchemaCheck(this.topic, config) : undefined;
-    if (!isCompressed(batch) && schemas === undefined) {
-      return this.#appendNow(request);
-    }
-    // A producer with acks=0 may disconnect and still have its records written.
-    const isUnwanted = (): boolean => sender.isGone && acks !== 0;
-    const limits = { visit: schemas?.visit, ...this.#limits(request) };
-    const { client } = sender;
-    try {
-      let header = validateProducedBatch(batch, 0, limits);
-      let stored = batch;
-      if (isCompressed(batch)) {
-        const maxBytes = config.maxDecompressedBytes;
-        const check = { batch, header, isUnwanted, limits, maxBytes, client };
-        const { commonPayload, maxTimestamp } = await this.#checks.contents.check(check);
-        header = withMaxTimestamp(batch, { header, maxTimestamp }, limits);
-        if (commonPayload !== undefined && header.sizeBytes === batch.length) {
-          stored = withPayload(batch, commonPayload, limits.compute);
-          header = readBatchHeader(stored, 0);
-        }
-      }
-      if (schemas !== undefined) {
-        await schemas.confirm(this.#checks.schemas?.subjects);
-      }
-      return this.#appendNow({ ...request, batch: stored }, { header, limits });
-    } catch (error) {
-      return refusalOf(error);
-    }
-  }
-
-  /** @param validated the result for a batch that needs no further validation */
-  #appendNow(request: AppendRequest, validated?: Validated): Appended | Promise<Appended> {
-    const obstacle = this.#obstacle(request);
-    if (obstacle !== undefined) {
-      return obstacle;
-    }
-    try {
-      const limits = validated?.limits ?? this.#limits(request);
-      const header = validated?.header ?? validateProducedBatch(request.batch, 0, limits);
-      if (header.sizeBytes !== request.batch.length) {
-        return refuse("INVALID_RECORD", "a request carries exactly one batch per partition");
-      }
-      const problem = this.#checks.producers.problem(header.producerId, request.writer);
-      if (problem !== undefined) {
-        return refuse("UNKNOWN_PRODUCER_ID", problem);
-      }
-      return limits.ids?.hashes === undefined
-        ? this.#store(request, header, limits.oldest?.timestamp)
-        : this.#storeOnce(request, { header, limits }, limits.ids.hashes);
-    } catch (error) {
-      return refusalOf(error);
-    }
-  }
-
-  #storeOnce(
-    request: AppendRequest,
-    { header, limits }: Validated,
-    hashes: ReadonlyMap<number, number>,
-  ): Appended | Promise<Appended> {
-    const outcome = this.#deduplicator.append({
-      bytes: request.batch,
-      header,
-      hashes,
-      isPlacedAtRandom:
-        request.deduplication === "placed at random" && limits.ids?.hasKeyless === true,
-      // Retention counts from the append of such a batch, so old records need no warning.
-      store: (batch, stored) =>
-        this.#obstacle(request) ?? this.#store({ ...request, batch }, stored, undefined),
-    });
-    return outcome instanceof Promise ? outcome.catch(refusalOf) : outcome;
-  }
-
-  #store(request: AppendRequest, header: BatchHeader, oldestMs: number | undefined): Appended {
-    const outcome = this.log.append(request.batch, {
-      leaderEpoch: this.leaderEpoch,
-      headers: [header],
-      isBorrowed: request.isBorrowed,
-    });
-    if (outcome.ok && !outcome.isDuplicate) {
-      this.#checks.producers.keep(header.producerId, request.writer);
-      this.traffic.appended(header.recordCount, request.batch.length, request.nowMs);
-    }
-    const warning = outcome.ok
-      ? this.#checks.expired?.warningFor(this.log, oldestMs, request.nowMs)
-      : undefined;
-    return warning === undefined ? outcome : { ...outcome, warning };
-  }
-
-  #obstacle(request: AppendRequest): Refusal | undefined {
-    // Another broker may lead by now: the request waited for a coordinator, or to be unpacked.
-    if (!this.isLeading) {
-      return refuse("NOT_LEADER_OR_FOLLOWER", "another broker leads the partition by now");
-    }
-    const readOnly = this.#checks.readOnlyReason?.(this.topicId);
-    if (readOnly !== undefined) {
-      return refuse("POLICY_VIOLATION", readOnly);
-    }
-    if (request.acks === -1 && !this.#hasEnoughReplicas) {
-      const least = this.leader?.minInsyncReplicas ?? this.log.config.minInsyncReplicas;
-      const message = `${this.#image.isr.length} in-sync replicas, min.insync.replicas is ${least}`;
-      return refuse("NOT_ENOUGH_REPLICAS", message);
-    }
-    return undefined;
-  }
-
-  get #hasEnoughReplicas(): boolean {
-    const isEnough = this.#image.isr.length >= this.log.config.minInsyncReplicas;
-    return this.leader?.hasEnoughReplicas ?? isEnough;
-  }
-
-  #limits({ deduplication, hasJoined, keyPrefixes, nowMs }: AppendRequest): Limits {
-    const { config } = this.log;
-    const isStamped = config.messageTimestampType === "LogAppendTime";
-    return {
-      compute: this.#checks.compute,
-      maxMessageBytes: config.maxMessageBytes,
-      mayBeTransactional: hasJoined,
-      keyPrefixes,
-      ids: deduplication && new SentIds(this.#checks.recordIds),
-      requireKeys: isCompacted(config),
-      oldest: isStamped ? undefined : { timestamp: nowMs },
-      logAppendTimeMs: isStamped ? nowMs : undefined,
-      minTimestampMs: isStamped
-        ? undefined
-        : Math.max(0, nowMs - config.messageTimestampBeforeMaxMs),
-      maxTimestampMs: isStamped ? undefined : nowMs + config.messageTimestampAfterMaxMs,
-    };
+  /** Why an append with `acks=all` must be refused; undefined if enough replicas are in sync. */
+  get replicaProblem(): string | undefined {
+    const { isr } = this.#image;
+    const { leader } = this;
+    const least = leader?.minInsyncReplicas ?? this.log.config.minInsyncReplicas;
+    return (leader?.hasEnoughReplicas ?? isr.length >= least)
+      ? undefined
+      : `${isr.length} in-sync replicas, min.insync.replicas is ${least}`;
   }
 
   /**
@@ -628,15 +385,4 @@ export class Partition {
       watcher();
     }
   }
-}
-
-const isCompressed = (batch: Uint8Array): boolean =>
-  ((batch[ATTRIBUTES_LOW_AT] ?? 0) & CODEC_MASK) !== 0;
-
-/** A refused batch; anything unexpected goes on as an exception. */
-function refusalOf(error: unknown): Refusal {
-  if (!isMillraceError(error)) {
-    throw error;
-  }
-  return refuse(error.code as WireErrorName, reasonOf(error));
 }

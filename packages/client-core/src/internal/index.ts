@@ -11,6 +11,7 @@ export {
   warnOfUnknown,
 } from "../options/unknown-options.js";
 export { printableName } from "../options/wording.js";
+export { ownRecordId } from "../producer-record.js";
 export { LASTING_MS, logRetry, type RetriedWork, retryLog } from "../retry-log.js";
 export { formatMoment } from "./calendar-time.js";
 export { parseDuration, tryParseDuration } from "./duration.js";

@@ -12,5 +12,7 @@ export function withDuplicate(
   const first = duplicates.get(delta);
   const { offset, partition, timestamp } = first ?? metadata;
   const { fsynced, replicas, topic } = metadata;
-  return { topic, partition, offset, timestamp, replicas, fsynced, duplicate: first !== undefined };
+  const duplicate = first !== undefined;
+  const result = { topic, partition, offset, timestamp, replicas, fsynced, duplicate };
+  return first?.differs === true ? { ...result, differs: true } : result;
 }

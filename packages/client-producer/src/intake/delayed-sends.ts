@@ -67,14 +67,22 @@ export class DelayedSends {
     { sent, stored }: Record<"sent" | "stored", RecordMetadata>,
   ): Promise<void> {
     try {
-      const holder = await this.#envelopes.holderOf(enclosed, call.delayed.recordId as string);
-      const isOwn = holder?.token === tokenOf(enclosed.envelope.key as Uint8Array);
-      if (holder === null || isOwn || (stored.offset >= 0 && holder.offset > stored.offset)) {
+      const first = await this.#envelopes.firstOf(enclosed, stored.offset);
+      if (first === undefined) {
         call.resolve({ ...sent, duplicate: false });
       } else {
-        const { deliverAt: timestamp, partition } = holder;
-        const id = scheduleIdOf({ ...holder, partition: stored.partition });
-        call.resolve({ ...sent, partition, timestamp, id, duplicate: true });
+        const { deliverAt: timestamp, differs, partition } = first;
+        // The broker hides a record whose key the sender's token excludes.
+        const id =
+          timestamp < 0 ? undefined : scheduleIdOf({ ...first, partition: stored.partition });
+        call.resolve({
+          ...sent,
+          partition,
+          timestamp,
+          id,
+          duplicate: true,
+          ...(differs && { differs }),
+        });
       }
     } catch (cause) {
       const code = isMillraceError(cause) ? cause.code : "CLOSED";

@@ -3,25 +3,33 @@
 
 import type { TopicMetadata } from "@millrace/client-core";
 import {
+  MillraceError,
   murmur2,
   partitionForKey,
   RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
   type RecordInput,
+  type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
 import {
+  contentChecksum,
+  differingDuplicateWarning,
   ENVELOPE_KEY_BYTES,
   encodeEnvelope,
   labelOf,
+  PLACED_BY_KEY_HEADER,
   SCHEDULED_TOPIC,
   sentKey,
+  tokenOf,
 } from "@millrace/protocol/internal";
 import { type AbortSignalLike, createTextEncoder } from "@millrace/runtime";
+import { BrokerWarnings } from "../batches/broker-warnings.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
 import { Confirmations, type Holder } from "./confirmations.js";
-import { choosePartition, type Partitioner } from "./partitioner.js";
+import { choosePartition, isPlacedByKey, type Partitioner } from "./partitioner.js";
+import { dropMark } from "./record-id.js";
 import type { Schedule } from "./record-times.js";
 import { exceedsMetadata } from "./stale-metadata.js";
 import type { TakenRecord } from "./taken-record.js";
@@ -34,22 +42,33 @@ export interface EnvelopesOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
-interface Target {
+type Approval = ResponseOf<"prepareSchedule">;
+
+interface Target extends Approval {
   readonly topic: TopicMetadata;
   readonly schedule: TopicMetadata;
-  readonly requiresKey: boolean;
 }
 
 /** Random key, fixed fields and their lengths. */
 const ENVELOPE_BYTES_MAX = 64;
+const placedByKey = { key: PLACED_BY_KEY_HEADER, value: null };
+const PLACED_BY_KEY_BYTES = 32;
 /** The label with the longest record id, and the room that the broker needs to reschedule. */
 const LABEL_BYTES_MAX = 640;
 
 export interface Enclosed {
   readonly envelope: TakenRecord;
   /** The place to which the record will be delivered. */
+  readonly topic: string;
   readonly topicId: TopicId;
   readonly partition: number;
+  /** Present for a record that the schedule drops if another one has its id. */
+  readonly claim: { readonly recordId: string; readonly checksum: number } | undefined;
+}
+
+/** The earlier record that has a delayed record's id. */
+export interface FirstDelayed extends NonNullable<Holder> {
+  readonly differs: boolean;
 }
 
 const encoder = createTextEncoder();
@@ -59,13 +78,14 @@ const bytesOf = (content: RecordInput["value"]): Uint8Array | null =>
 
 export class Envelopes {
   readonly #options: EnvelopesOptions;
-  /** The topics that the broker has approved, each with whether it needs keys. */
-  readonly #prepared = new Map<TopicId, boolean>();
+  /** The topics that the broker has approved, with its response. */
+  readonly #prepared = new Map<TopicId, Approval>();
   /** Records that share a look-up keep their order. */
   readonly #lookUps = new Map<string, Promise<Target>>();
   readonly #confirmations: Confirmations;
-  /** Resolves when the cluster takes record ids in envelopes. */
-  #labelsEnabled: Promise<unknown> | undefined;
+  readonly #warnings = new BrokerWarnings();
+  /** Each resolves when the cluster takes such envelopes. */
+  readonly #enabled = new Map<"ids" | "replace", Promise<void>>();
 
   constructor(options: EnvelopesOptions) {
     this.#options = options;
@@ -88,19 +108,23 @@ export class Envelopes {
       target = await this.#target(record.topic);
     }
     const { recordId } = record;
-    const kind = schedule.isCancellation ? "cancellation" : "record";
+    const kind = schedule.effect === "cancel" ? "cancellation" : "record";
     const label = recordId === undefined ? undefined : labelOf(kind, recordId);
     if (kind === "record") {
       check(encoded, target);
     }
     if (label !== undefined) {
-      await this.#enableLabels(target.topic.topicId);
+      await this.#enable(schedule.effect === "replace" ? "replace" : "ids", target.topic.topicId);
     }
     const { name, partitions, topicId } = target.topic;
     const partition = choosePartition(record, partitions.length, partitioner);
     // No batch of the topic fills, so records without a key would all stick to one partition.
     partitioner.onNewBatch?.(name, partitions.length, partition);
     const { length } = target.schedule.partitions;
+    const followsKey =
+      target.canReplace &&
+      isPlacedByKey(record, partitioner) &&
+      sizeOf(encoded) + PLACED_BY_KEY_BYTES <= envelopeRoom(encoded, target);
     const envelope = {
       topic: SCHEDULED_TOPIC,
       // One partition of the schedule has all records of a target, which keeps them in order.
@@ -111,15 +135,42 @@ export class Envelopes {
           : partitionForKey(encoder.encode(recordId), length),
       key: sentKey(client.runtime.random.fill(new Uint8Array(ENVELOPE_KEY_BYTES))),
       value: encodeEnvelope({ topicId, partition, ...schedule, key, value, label }),
-      headers,
+      headers: followsKey ? [...(headers ?? []), placedByKey] : headers,
       timestamp: record.timestamp,
     };
-    return { envelope, topicId, partition };
+    // An older cluster may drop a record that follows a cancellation.
+    const mayBeDropped =
+      schedule.effect === undefined || (schedule.effect === "follow cancel" && !target.canReplace);
+    const claim =
+      recordId !== undefined && mayBeDropped
+        ? { recordId, checksum: contentChecksum(key, value) }
+        : undefined;
+    return { envelope, topic: name, topicId, partition, claim };
   }
 
-  /** Returns the record that has the id of a stored envelope. */
-  holderOf({ envelope, topicId }: Enclosed, recordId: string): Promise<Holder> {
-    return this.#confirmations.holderOf({ partition: envelope.partition ?? 0, topicId }, recordId);
+  /**
+   * Resolves to the earlier record for which the schedule has dropped a stored envelope; undefined if
+   * the envelope's record is no duplicate.
+   * @param offset the envelope's offset; -1 if it is unknown
+   */
+  async firstOf(
+    { claim, envelope, topic, topicId }: Enclosed,
+    offset: number,
+  ): Promise<FirstDelayed | undefined> {
+    if (claim === undefined) {
+      return undefined;
+    }
+    const place = { partition: envelope.partition ?? 0, topicId };
+    const holder = await this.#confirmations.holderOf(place, claim.recordId);
+    const isOwn = holder?.token === tokenOf(envelope.key as Uint8Array);
+    if (holder === null || isOwn || (offset >= 0 && holder.offset > offset)) {
+      return undefined;
+    }
+    const differs = holder.checksum !== null && holder.checksum !== claim.checksum;
+    if (differs) {
+      this.#warnings.warn(this.#options.client.runtime.logger, differingDuplicateWarning(topic));
+    }
+    return { ...holder, differs };
   }
 
   /** The broker has refused an envelope, so the next record of its topic is checked again. */
@@ -131,18 +182,27 @@ export class Envelopes {
     }
   }
 
-  #enableLabels(topicId: TopicId): Promise<unknown> {
+  #enable(feature: "ids" | "replace", topicId: TopicId): Promise<void> {
     const { client, signal, timeoutMs } = this.#options;
+    const request = { topicId, hasLabels: true, replaces: feature === "replace" };
     const options = { signal, followedBy: "confirmScheduled" } as const;
-    const enable = (): Promise<unknown> =>
-      client.request("any", "prepareSchedule", { topicId, hasLabels: true }, options);
-    this.#labelsEnabled ??= client
-      .retry(enable, { signal, timeoutMs, operation: "preparing delayed records with ids" })
-      .catch((error: unknown) => {
-        this.#labelsEnabled = undefined;
-        throw error;
-      });
-    return this.#labelsEnabled;
+    const enable = async (): Promise<void> => {
+      const { body } = await client.request("any", "prepareSchedule", request, options);
+      if (request.replaces && !body.canReplace) {
+        const message = "replace needs a newer release of the broker: upgrade all brokers first";
+        throw new MillraceError("POLICY_VIOLATION", message);
+      }
+    };
+    const enabled =
+      this.#enabled.get(feature) ??
+      client
+        .retry(enable, { signal, timeoutMs, operation: "preparing delayed records with ids" })
+        .catch((error: unknown) => {
+          this.#enabled.delete(feature);
+          throw error;
+        });
+    this.#enabled.set(feature, enabled);
+    return enabled;
   }
 
   #target(name: string): Promise<Target> {
@@ -163,28 +223,37 @@ export class Envelopes {
     const { metadata } = client;
     const topic = metadata.cachedTopic(name) ?? (await metadata.topic(name, { signal }));
     const { topicId } = topic;
-    const requiresKey =
+    const request = { topicId, hasLabels: false };
+    const approval =
       this.#prepared.get(topicId) ??
-      (await client.request("any", "prepareSchedule", { topicId, hasLabels: false }, { signal }))
-        .body.requiresKey;
-    this.#prepared.set(topicId, requiresKey);
+      (await client.request("any", "prepareSchedule", request, { signal })).body;
+    this.#prepared.set(topicId, approval);
     const schedule =
       metadata.cachedTopic(SCHEDULED_TOPIC) ?? (await metadata.topic(SCHEDULED_TOPIC, { signal }));
-    return { topic, schedule, requiresKey };
+    return { ...approval, topic, schedule };
   }
 }
 
-function check(record: TakenRecord, { requiresKey, schedule, topic }: Target): void {
+const sizeOf = (record: TakenRecord): number =>
+  RECORD_BATCH_HEADER_BYTES + RecordBatchBuilder.estimateBytes(record);
+
+/** Returns the size of the largest record whose envelope fits the schedule. */
+const envelopeRoom = ({ recordId }: TakenRecord, { schedule }: Target): number =>
+  schedule.maxMessageBytes - ENVELOPE_BYTES_MAX - (recordId === undefined ? 0 : LABEL_BYTES_MAX);
+
+function check(record: TakenRecord, target: Target): void {
+  const { requiresKey, topic } = target;
   const failure = { definite: true, topic: topic.name };
   if (record.key === null && requiresKey) {
     const message = "the topic is compacted, so each record needs a key";
     throw deliveryError({ code: "INVALID_RECORD", message, ...failure });
   }
-  const bytes = RECORD_BATCH_HEADER_BYTES + RecordBatchBuilder.estimateBytes(record);
-  const overhead = ENVELOPE_BYTES_MAX + (record.recordId === undefined ? 0 : LABEL_BYTES_MAX);
-  const limit = Math.min(topic.maxMessageBytes, schedule.maxMessageBytes - overhead);
-  if (bytes > limit) {
-    const message = `the delayed record takes ${bytes} bytes uncompressed, and the limit is ${limit}`;
+  const limit = Math.min(topic.maxMessageBytes, envelopeRoom(record, target));
+  if (sizeOf(record) > limit) {
+    dropMark(record);
+  }
+  if (sizeOf(record) > limit) {
+    const message = `the delayed record takes ${sizeOf(record)} bytes uncompressed, and the limit is ${limit}`;
     throw deliveryError({ code: "RECORD_TOO_LARGE", message, ...failure });
   }
 }

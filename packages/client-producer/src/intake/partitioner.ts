@@ -110,3 +110,12 @@ export function choosePartition(
   }
   return chosen;
 }
+
+/** Whether Kafka's hash of the record's key or id chooses its partition. */
+export function isPlacedByKey(record: ProducerRecord, partitioner: Partitioner): boolean {
+  const hashesKeys =
+    partitioner instanceof StickyPartitioner || partitioner instanceof RoundRobinPartitioner;
+  return (
+    hashesKeys && record.partition === undefined && (record.key ?? record.recordId) !== undefined
+  );
+}

@@ -32,7 +32,7 @@ const noPriorities = "use one topic for each priority, and give the worker prior
 export const jobHabits: Readonly<Record<string, string>> = {
   recordId: ofRecordId,
   jobId: ofRecordId,
-  deduplication: ofRecordId,
+  deduplication: `${ofRecordId}; add delayMs and replace: true to debounce`,
   attempts: ofWorker,
   backoff: ofWorker,
   priority: noPriorities,
@@ -56,6 +56,7 @@ export function checkFields(input: ProducerRecord<Duration>, warn: Warn): void {
       case "delayMs":
       case "ttlMs":
       case "recordId":
+      case "replace":
         continue;
     }
     const missing = optionalFields.filter((field) => input[field] === undefined);
@@ -67,7 +68,7 @@ export function checkFields(input: ProducerRecord<Duration>, warn: Warn): void {
     if (isData && !fieldsOfReadRecords.has(name)) {
       const advice = Object.hasOwn(jobHabits, name)
         ? jobHabits[name]
-        : `put data into value or headers; there are topic, value, recordId, ${optionalFields.join(", ")}`;
+        : `put data into value or headers; there are topic, value, recordId, replace, ${optionalFields.join(", ")}`;
       warn(`${printableName(name)}: unknown field of a record; ${advice}`);
     }
   }

@@ -1,29 +1,59 @@
 // A record's `recordId`: its check, and its header. An id that arrives among the headers belongs to
 // a record that was read, so the new record is marked as a copy and is never dropped for that id.
 
-import { kindOf } from "@millrace/client-core";
-import type { Warn } from "@millrace/client-core/internal";
+import { type Duration, kindOf } from "@millrace/client-core";
+import { ownRecordId, type Warn } from "@millrace/client-core/internal";
 import type { RecordInput } from "@millrace/protocol";
 import {
+  formatIdMark,
   headersOfCopy,
+  type IdMark,
   RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
   recordIdProblem,
   withoutRecordId,
 } from "@millrace/protocol/internal";
+import { createTextDecoder } from "@millrace/runtime";
+import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 
 type Headers = NonNullable<RecordInput["headers"]>;
 
-/** @throws Misfit */
-export function withRecordId(headers: Headers, recordId: string): Headers {
-  const problem =
-    typeof recordId === "string"
-      ? recordIdProblem(recordId)
-      : `expected a string, got ${kindOf(recordId)}`;
+interface Identified extends Pick<RecordInput, "headers"> {
+  readonly recordId?: string | undefined;
+}
+
+const decoder = createTextDecoder();
+
+/**
+ * Returns the id that the sender has chosen. A row of a program from before record ids may have an
+ * unrelated field of that name, so a value that is no string is ignored.
+ * @throws Misfit
+ */
+export function chosenIdOf(input: ProducerRecord<Duration>, warn: Warn): string | undefined {
+  const recordId: unknown = ownRecordId(input);
+  if (recordId === undefined) {
+    return undefined;
+  }
+  if (typeof recordId !== "string") {
+    warn(
+      `recordId: expected a string, got ${kindOf(recordId)}; the record is stored without an id`,
+    );
+    return undefined;
+  }
+  const problem = recordIdProblem(recordId);
   if (problem !== undefined) {
     throw new Misfit("recordId", problem);
   }
-  return [...withoutRecordId(headers), { key: RECORD_ID_HEADER, value: recordId }];
+  return recordId;
+}
+
+export function withRecordId(headers: Headers, recordId: string, mark: IdMark): Headers {
+  return [
+    ...withoutRecordId(headers),
+    { key: RECORD_ID_HEADER, value: recordId },
+    { key: RECORD_MARK_HEADER, value: formatIdMark(recordId, mark) },
+  ];
 }
 
 export function withInheritedId(headers: Headers, warn: Warn): Headers {
@@ -37,3 +67,24 @@ export function withInheritedId(headers: Headers, warn: Warn): Headers {
   }
   return marked;
 }
+
+/**
+ * Removes the mark from a record that may fit its topic only without it. Returns false if the record
+ * has no mark that it can do without. A Kafka client's copy of such a record counts as a duplicate.
+ */
+export function dropMark({ headers, recordId }: Identified): boolean {
+  const mark = recordId === undefined ? undefined : formatIdMark(recordId, { rule: "once" });
+  const at = headers?.findIndex(
+    ({ key, value }) => key === RECORD_MARK_HEADER && isText(value, mark),
+  );
+  if (at === undefined || at < 0) {
+    return false;
+  }
+  // `withRecordId` has made this list.
+  (headers as Headers[number][]).splice(at, 1);
+  return true;
+}
+
+/** A transaction holds its headers as bytes. */
+const isText = (value: Headers[number]["value"], text: string | undefined): boolean =>
+  value !== null && (typeof value === "string" ? value : decoder.decode(value)) === text;

@@ -16,6 +16,7 @@ import { deliveryError } from "../batches/delivery-errors.js";
 import { sizeProblem } from "../batches/record-size.js";
 import type { BufferSpace, SpaceWaiter } from "./buffer-space.js";
 import { choosePartition, type Partitioner } from "./partitioner.js";
+import { dropMark } from "./record-id.js";
 import { refuseAll, type SendCall } from "./send-calls.js";
 import { exceedsMetadata } from "./stale-metadata.js";
 import type { TakenRecord } from "./taken-record.js";
@@ -223,7 +224,9 @@ export class RecordIntake {
       if (problem === undefined) {
         return bytes;
       }
-      call.refused(problem);
+      if (!dropMark(record)) {
+        call.refused(problem);
+      }
     }
     return undefined;
   }

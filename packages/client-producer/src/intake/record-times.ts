@@ -9,8 +9,13 @@ import { Misfit } from "./misfit.js";
 
 /** The time at which a delayed record is due. */
 export interface Schedule extends Pick<Envelope, "isDelay" | "timeMs"> {
-  /** The record is not delivered: it cancels the delayed record with its id. */
-  readonly isCancellation?: boolean;
+  /**
+   * The record's effect on the waiting record with its id; absent for none.
+   * - `cancel`: it cancels that record, and is not delivered itself.
+   * - `replace`: it replaces that record.
+   * - `follow cancel`: as `replace`, behind a cancellation. Older clusters take that too.
+   */
+  readonly effect?: "cancel" | "replace" | "follow cancel";
 }
 
 /** In milliseconds this is in 1973, and in seconds it is beyond the year 5000. */
@@ -62,7 +67,7 @@ function scheduleOf(record: ProducerRecord<Duration>, nowMs: number): Schedule |
   return { isDelay: false, timeMs };
 }
 
-/** Returns a record's schedule and its expiry, which counts from its delivery. @throws Misfit */
+/** @throws Misfit */
 function parsed(name: string, text: string): number {
   try {
     return parseDuration(text);
@@ -71,6 +76,7 @@ function parsed(name: string, text: string): number {
   }
 }
 
+/** Returns a record's schedule and its expiry. The broker moves that if it delivers late. @throws Misfit */
 export function timesOf(
   record: ProducerRecord<Duration>,
   nowMs: number,
@@ -82,5 +88,9 @@ export function timesOf(
   const { isDelay = true, timeMs = 0 } = schedule ?? {};
   const dueAtMs = isDelay ? nowMs + timeMs : Math.max(nowMs, timeMs);
   const expiresAtMs = Math.ceil(dueAtMs + durationOf("ttlMs", record.ttlMs, 1));
-  return { schedule, expiresAtMs: Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER) };
+  return {
+    // A time in the past would count as a late delivery.
+    schedule: isDelay ? schedule : { isDelay, timeMs: Math.floor(dueAtMs) },
+    expiresAtMs: Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER),
+  };
 }

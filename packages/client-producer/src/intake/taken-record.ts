@@ -10,7 +10,7 @@ import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 import { checkFields } from "./record-fields.js";
-import { withInheritedId, withRecordId } from "./record-id.js";
+import { chosenIdOf, withInheritedId, withRecordId } from "./record-id.js";
 import { type Schedule, timesOf } from "./record-times.js";
 
 /**
@@ -66,14 +66,15 @@ export function takeRecord(
     }
     checkFields(input, warn);
     const taken = headers === undefined ? undefined : takeHeaders(headers);
-    const { recordId } = input;
+    const recordId = chosenIdOf(input, warn);
     const all =
       recordId === undefined
         ? taken && withInheritedId(taken, warn)
-        : withRecordId(taken ?? [], recordId);
+        : withRecordId(taken ?? [], recordId, { rule: "once" });
     const record = { topic, key, value, partition, headers: all, timestamp, recordId };
     const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
-    return isTimed ? withTimes(record, input, nowMs) : record;
+    const timed = isTimed ? withTimes(record, input, nowMs) : record;
+    return input.replace === undefined ? timed : withReplace(timed, input.replace, warn);
   } catch (error) {
     throw refusal(error, index);
   }
@@ -86,7 +87,34 @@ function withTimes(
 ): TakenRecord {
   const { expiresAtMs, schedule } = timesOf(input, nowMs);
   const expiry = expiresAtMs === undefined ? [] : [{ key: EXPIRY_HEADER, value: `${expiresAtMs}` }];
-  return { ...record, headers: [...(record.headers ?? []), ...expiry], schedule };
+  // The expiry of a record that was read, which is bytes, says nothing about a later delivery.
+  const headers = (record.headers ?? []).filter(
+    ({ key, value }) =>
+      schedule === undefined || key !== EXPIRY_HEADER || typeof value === "string",
+  );
+  return { ...record, headers: [...headers, ...expiry], schedule };
+}
+
+/** Earlier releases ignored the field, so it has no effect where it makes no sense. */
+function withReplace(record: TakenRecord, replace: unknown, warn: Warn): TakenRecord {
+  if (replace === true && record.recordId !== undefined && record.schedule !== undefined) {
+    return asReplacement(record, "replace");
+  }
+  if (replace !== false) {
+    warn("replace: expected true, on a record with a recordId and with delayMs or deliverAt");
+  }
+  return record;
+}
+
+/** @param record a delayed record with an id */
+export function asReplacement(
+  record: TakenRecord,
+  effect: "replace" | "follow cancel",
+): TakenRecord {
+  const headers = withRecordId(record.headers ?? [], record.recordId as string, {
+    rule: "replace",
+  });
+  return { ...record, headers, schedule: { ...(record.schedule as Schedule), effect } };
 }
 
 function isContent(value: unknown): value is Uint8Array | string | null {

@@ -13,13 +13,13 @@ import {
   rewriteProducer,
 } from "@millrace/protocol";
 import { decodeDuplicates } from "@millrace/protocol/internal";
+import { BrokerWarnings } from "../batches/broker-warnings.js";
 import type { ProducerBatch } from "../batches/producer-batch.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerConfig } from "../producer-config.js";
 import type { MetricsRecorder } from "../producer-metrics.js";
 import type { BatchAcknowledgement } from "../producer-record.js";
 import { compress, needsCompression } from "./batch-compression.js";
-import { BrokerWarnings } from "./broker-warnings.js";
 
 export type BatchOutcome =
   | { readonly batch: ProducerBatch; readonly acknowledgement: BatchAcknowledgement }
@@ -164,7 +164,7 @@ export class ProduceRequester {
     const answer = client.request(
       { nodeId },
       "produce",
-      { acks, timeoutMs, partitions, deduplicate },
+      { acks, timeoutMs, partitions, deduplicate, knowsDiffers: deduplicate },
       {
         records,
         timeoutMs,

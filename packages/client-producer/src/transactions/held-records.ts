@@ -5,7 +5,7 @@ import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { type ClientRuntime, type Clock, createTextEncoder } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
-import { type TakenRecord, takeRecord } from "../intake/taken-record.js";
+import { asReplacement, type TakenRecord, takeRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
 
 /** The maximum buffered bytes of one callback or handler. */
@@ -20,10 +20,14 @@ const encoder = createTextEncoder();
 const encoded = <Content>(content: Content): Exclude<Content, string> | Uint8Array =>
   typeof content === "string" ? encoder.encode(content) : (content as Exclude<Content, string>);
 
+const nameOf = ({ recordId = "", topic }: TakenRecord): string => `${topic} ${recordId}`;
+
 export class HeldRecords {
   readonly records: TakenRecord[] = [];
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #warn: Warn;
+  /** The names of the cancelled records that no delayed record has followed yet. */
+  readonly #cancelled = new Set<string>();
   #bytes = 0;
   #isOver = false;
 
@@ -46,17 +50,20 @@ export class HeldRecords {
         `${name}: a transaction's send has no options; write a record's fields in the record, as in send({ topic, value, delayMs })`,
       );
     }
-    this.#hold(takeRecord(input, this.#clock.nowMs(), this.#warn));
+    const taken = takeRecord(input, this.#clock.nowMs(), this.#warn);
+    const followsCancel = taken.schedule !== undefined && this.#cancelled.delete(nameOf(taken));
+    this.#hold(followsCancel ? asReplacement(taken, "follow cancel") : taken);
   };
 
   readonly cancel = (name: { readonly topic: string; readonly recordId: string }): void => {
     this.#demandOpen("cancel");
     const { recordId, topic } = Object(name);
-    if (recordId === undefined) {
+    if (typeof recordId !== "string") {
       throw argumentError("cancel: expected { topic, recordId } of a delayed record");
     }
     const taken = takeRecord({ topic, recordId, value: null }, this.#clock.nowMs(), this.#warn);
-    this.#hold({ ...taken, schedule: { isDelay: true, timeMs: 0, isCancellation: true } });
+    this.#hold({ ...taken, schedule: { isDelay: true, timeMs: 0, effect: "cancel" } });
+    this.#cancelled.add(nameOf(taken));
   };
 
   #demandOpen(method: string): void {

@@ -6,6 +6,7 @@ import { RECORD_BATCH_HEADER_BYTES, RecordBatchBuilder } from "@millrace/protoco
 import type { Compute } from "@millrace/runtime";
 import { deliveryError } from "../batches/delivery-errors.js";
 import { choosePartition, type Partitioner } from "../intake/partitioner.js";
+import { dropMark } from "../intake/record-id.js";
 import type { TakenRecord } from "../intake/taken-record.js";
 
 /** The batches of one partition, which have to arrive in this order. */
@@ -13,6 +14,8 @@ export interface PartitionBatches {
   readonly topic: string;
   readonly partition: number;
   readonly builders: readonly RecordBatchBuilder[];
+  /** The records of all its batches, in their order. */
+  readonly records: readonly TakenRecord[];
   hasRecordIds: boolean;
 }
 
@@ -25,13 +28,23 @@ export function batchesOf(
   topics: ReadonlyMap<string, TopicMetadata>,
   partitioner: Partitioner,
 ): readonly PartitionBatches[] {
-  const all = new Map<string, PartitionBatches & { readonly builders: RecordBatchBuilder[] }>();
+  const all = new Map<
+    string,
+    PartitionBatches & { readonly builders: RecordBatchBuilder[]; readonly records: TakenRecord[] }
+  >();
   for (const record of records) {
     const { maxMessageBytes, name: topic, partitions } = topics.get(record.topic) as TopicMetadata;
     const partition = choosePartition(record, partitions.length, partitioner);
     const key = `${topic}-${partition}`;
-    const place = all.get(key) ?? { topic, partition, builders: [], hasRecordIds: false };
+    const place = all.get(key) ?? {
+      topic,
+      partition,
+      builders: [],
+      records: [],
+      hasRecordIds: false,
+    };
     all.set(key, place);
+    place.records.push(record);
     place.hasRecordIds ||= record.recordId !== undefined;
     const { builders } = place;
     const last = builders.at(-1);
@@ -40,8 +53,10 @@ export function batchesOf(
       last.append(record);
       continue;
     }
-    const next = new RecordBatchBuilder({ initialBytes: RECORD_BATCH_HEADER_BYTES + bytes });
-    next.append(record);
+    let next = batchOf(record);
+    if (next.sizeBytes > maxMessageBytes && dropMark(record)) {
+      next = batchOf(record);
+    }
     if (next.sizeBytes > maxMessageBytes) {
       const message = `the record takes ${next.sizeBytes} bytes, the topic takes ${maxMessageBytes} (max.message.bytes, or a smaller segment.bytes)`;
       throw deliveryError({ code: "RECORD_TOO_LARGE", message, definite: true, topic });
@@ -49,6 +64,13 @@ export function batchesOf(
     builders.push(next);
   }
   return [...all.values()];
+}
+
+function batchOf(record: TakenRecord): RecordBatchBuilder {
+  const initialBytes = RECORD_BATCH_HEADER_BYTES + RecordBatchBuilder.estimateBytes(record);
+  const builder = new RecordBatchBuilder({ initialBytes });
+  builder.append(record);
+  return builder;
 }
 
 /** The bytes of a partition's batches, numbered from 0. */

@@ -8,15 +8,21 @@ import {
   underSignal,
 } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
+import { decodeDuplicates } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { BrokerWarnings } from "../batches/broker-warnings.js";
 import { withTopicName } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
-import { Envelopes } from "../intake/envelopes.js";
+import { type Enclosed, Envelopes } from "../intake/envelopes.js";
 import { type Partitioner, StickyPartitioner } from "../intake/partitioner.js";
 import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
-import { BrokerWarnings } from "../sending/broker-warnings.js";
 import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-batches.js";
+import {
+  duplicatesOf,
+  type StoredBatch,
+  type TransactionDuplicate,
+} from "./transaction-duplicates.js";
 
 /** The time limit for retrying the end of a transaction, after which its outcome is unknown. */
 const END_TIMEOUT_MS = 120_000;
@@ -37,6 +43,8 @@ export interface StoreOptions {
   readonly signal?: AbortSignalLike | undefined;
   /** With them the commit is asked for until its fate is known, however long that takes. */
   readonly offsets?: GroupOffsets | undefined;
+  /** Receives the records that were dropped for their ids, after the commit. */
+  readonly onDuplicates?: (duplicates: readonly TransactionDuplicate[]) => void;
 }
 
 /** A partition that a transaction has written to. */
@@ -45,6 +53,10 @@ export interface StoredPartition {
   readonly partition: number;
   /** The offset after the transaction's last record; -1 when the broker did not report it. */
   readonly endOffset: number;
+}
+
+interface WrittenPartition extends StoredPartition {
+  readonly batches: readonly StoredBatch[];
 }
 
 /** Known to its coordinator; it writes one transaction at a time. */
@@ -96,7 +108,24 @@ export class TransactionStore {
     given: readonly TakenRecord[],
     options: StoreOptions,
   ): Promise<readonly StoredPartition[]> {
-    const records = given.some(isDelayed) ? await this.#enclose(given, options) : given;
+    const delayed = new Map<TakenRecord, Enclosed>();
+    const records = given.some(isDelayed) ? await this.#enclose(given, options, delayed) : given;
+    const written = await this.#commit(records, given, options);
+    if (given.some(({ recordId }) => recordId !== undefined)) {
+      const committed = { batches: written.flatMap(({ batches }) => batches), delayed };
+      const services = { envelopes: this.#envelopes, logger: this.#client.runtime.logger };
+      const duplicates = await duplicatesOf(committed, services);
+      options.onDuplicates?.(duplicates);
+    }
+    return written.map(({ endOffset, partition, topic }) => ({ topic, partition, endOffset }));
+  }
+
+  /** @param records the `given` ones, with envelopes in place of the delayed ones */
+  async #commit(
+    records: readonly TakenRecord[],
+    given: readonly TakenRecord[],
+    options: StoreOptions,
+  ): Promise<readonly WrittenPartition[]> {
     const topics = await this.#topicsOf(records, options);
     for (let forgotten = 0, conflicts = 0; ; ) {
       const batches = batchesOf(records, topics, this.#partitioner);
@@ -126,16 +155,20 @@ export class TransactionStore {
     batchesOf(records, await this.#topicsOf(records, options), this.#partitioner);
   }
 
-  /** Returns the records, with envelopes in place of the delayed ones. */
+  /** Returns the records, with envelopes in place of the delayed ones. `delayed` gets those. */
   async #enclose(
     records: readonly TakenRecord[],
     { signal }: StoreOptions,
+    delayed?: Map<TakenRecord, Enclosed>,
   ): Promise<readonly TakenRecord[]> {
-    const enclosed = records.map(async (record) =>
-      record.schedule === undefined
-        ? record
-        : (await this.#envelopes.enclose(record, record.schedule)).envelope,
-    );
+    const enclosed = records.map(async (record) => {
+      if (record.schedule === undefined) {
+        return record;
+      }
+      const result = await this.#envelopes.enclose(record, record.schedule);
+      delayed?.set(result.envelope, result);
+      return result.envelope;
+    });
     try {
       return await underSignal(Promise.all(enclosed), signal);
     } catch (error) {
@@ -147,8 +180,8 @@ export class TransactionStore {
     producer: Identity,
     batches: readonly PartitionBatches[],
     options: StoreOptions,
-  ): Promise<readonly StoredPartition[]> {
-    const stored: StoredPartition[] = [];
+  ): Promise<readonly WrittenPartition[]> {
+    const stored: WrittenPartition[] = [];
     try {
       const sent = await Promise.allSettled(
         batches.map((each) => this.#sendAll(each, producer, options)),
@@ -265,24 +298,28 @@ export class TransactionStore {
     batches: PartitionBatches,
     { producerEpoch, producerId }: Identity,
     options: StoreOptions,
-  ): Promise<StoredPartition> {
+  ): Promise<WrittenPartition> {
     const { compute } = this.#client.runtime;
-    const { builders, partition, topic } = batches;
-    let baseOffset = -1;
+    const { builders, partition, records, topic } = batches;
+    const stored: StoredBatch[] = [];
+    let from = 0;
+    let endOffset = -1;
     for (const bytes of encodeBatches(batches, { producerEpoch, producerId }, compute)) {
       const send = () => this.#sendOne(batches, bytes, options);
-      baseOffset = await this.#client.retry(send, this.#patience(options));
+      const outcome = await this.#client.retry(send, this.#patience(options));
+      const count = builders[stored.length]?.recordCount ?? 0;
+      stored.push({ ...outcome, records: records.slice(from, from + count) });
+      from += count;
+      endOffset = outcome.baseOffset < 0 ? -1 : outcome.baseOffset + count;
     }
-    const endOffset = baseOffset < 0 ? -1 : baseOffset + (builders.at(-1)?.recordCount ?? 0);
-    return { topic, partition, endOffset };
+    return { topic, partition, endOffset, batches: stored };
   }
 
-  /** Returns the batch's base offset. */
   async #sendOne(
     { hasRecordIds: deduplicate, partition, topic }: PartitionBatches,
     bytes: Uint8Array,
     { signal, timeoutMs }: StoreOptions,
-  ): Promise<number> {
+  ): Promise<Omit<StoredBatch, "records">> {
     const { metadata } = this.#client;
     const { partitions, topicId } = await metadata.topic(topic, { signal });
     const leaderId = partitions[partition]?.leaderId;
@@ -300,6 +337,7 @@ export class TransactionStore {
         acks: -1,
         timeoutMs,
         deduplicate,
+        knowsDiffers: deduplicate,
         partitions: [{ topicId, partition, recordsLength: bytes.length }],
       },
       { records: [bytes], timeoutMs, signal, followedBy: deduplicate ? "findRecord" : "endTxn" },
@@ -330,7 +368,8 @@ export class TransactionStore {
         : error;
     }
     this.#warnings.log(this.#client.runtime.logger, [entry]);
-    return entry.baseOffset;
+    const duplicates = entry.duplicates ? decodeDuplicates(entry.duplicates) : undefined;
+    return { baseOffset: entry.baseOffset, duplicates };
   }
 
   /** Asks until the response is there: the epoch makes it safe. */

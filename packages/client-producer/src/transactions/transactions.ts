@@ -17,6 +17,7 @@ import { argumentError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { HeldRecords } from "./held-records.js";
+import type { TransactionDuplicate } from "./transaction-duplicates.js";
 import { nothingCommitted, TransactionStore } from "./transaction-store.js";
 import { Turns } from "./turns.js";
 
@@ -35,9 +36,15 @@ export interface Transaction {
 export interface TransactionScope extends Transaction {
   /**
    * Cancels the delayed record with this id when the transaction commits, unless its delivery has
-   * begun by then. A later `send` in the transaction may use the id again.
+   * begun by then. A delayed record with that id that follows in the transaction acts as with `replace`.
    */
   cancel(record: { readonly topic: string; readonly recordId: string }): void;
+}
+
+/** The scope that `transaction()` passes, which also reports on the committed transaction. */
+export interface ReportingTransaction extends TransactionScope {
+  /** The records that were dropped for their ids. The list is filled before `transaction()` resolves. */
+  readonly duplicates: readonly TransactionDuplicate[];
 }
 
 /** Options of `transaction()`. Times are in milliseconds. */
@@ -80,7 +87,7 @@ export class Transactions {
    *   `TRANSACTION_ABORTABLE`: the brokers did that; run it again.
    */
   async run<T>(
-    callback: (transaction: TransactionScope) => T | Promise<T>,
+    callback: (transaction: ReportingTransaction) => T | Promise<T>,
     options: TransactionOptions<Duration> = {},
   ): Promise<T> {
     const running = this.#run(callback, options);
@@ -93,7 +100,7 @@ export class Transactions {
   }
 
   async #run<T>(
-    callback: (transaction: TransactionScope) => T | Promise<T>,
+    callback: (transaction: ReportingTransaction) => T | Promise<T>,
     options: TransactionOptions<Duration>,
   ): Promise<T> {
     if (typeof callback !== "function") {
@@ -105,14 +112,20 @@ export class Transactions {
       throw nothingCommitted(abortedError(signal));
     }
     const held = new HeldRecords(this.#client.runtime);
+    const duplicates: TransactionDuplicate[] = [];
+    const onDuplicates = (found: readonly TransactionDuplicate[]): void => {
+      for (const duplicate of found) {
+        duplicates.push(duplicate);
+      }
+    };
     try {
-      const result = await callback({ send: held.send, cancel: held.cancel });
+      const result = await callback({ send: held.send, cancel: held.cancel, duplicates });
       held.end();
       const { clock } = this.#client.runtime;
       const giveUpAtMs = clock.monotonicMs() + Math.max(PATIENCE_MS, timeoutMs);
       if (held.records.length > 0) {
         await this.#turns.take(held.bytes, signal, () =>
-          this.#store.store(held.records, { signal, timeoutMs, giveUpAtMs }),
+          this.#store.store(held.records, { signal, timeoutMs, giveUpAtMs, onDuplicates }),
         );
       }
       return result;

@@ -16,10 +16,25 @@ export const schedulesMark = storedTable({
 export const areSchedulesEnabled = (image: MetadataImage): boolean =>
   schedulesMark.has(image, "enabled");
 
+/** An older release would drop a waiting replacement as a duplicate. */
+export const replacementsMark = storedTable({
+  resource: "replacements",
+  rows: plainText,
+  needs: "replacements",
+  subject: "a delayed record with replace",
+  isRestored: true,
+});
+
+export const areReplacementsEnabled = (image: MetadataImage): boolean =>
+  replacementsMark.has(image, "enabled");
+
 export function enableSchedules(
   image: MetadataImage,
-  _: Record<string, never>,
+  { replaces = false }: { readonly replaces?: boolean },
 ): CommandOutcome<Record<string, never>> {
-  const entry = schedulesMark.record("enabled", "true");
-  return { ok: true, records: areSchedulesEnabled(image) ? [] : [entry], response: {} };
+  const marks = replaces ? [schedulesMark, replacementsMark] : [schedulesMark];
+  const records = marks
+    .filter((mark) => !mark.has(image, "enabled"))
+    .map((mark) => mark.record("enabled", "true"));
+  return { ok: true, records, response: {} };
 }

@@ -17,7 +17,7 @@ import { quotas } from "../security/quotas.js";
 import { tokenTables } from "../security/tokens.js";
 import { users } from "../security/users.js";
 import { partitionsAdded } from "./record-ids.js";
-import { schedulesMark } from "./schedules.js";
+import { replacementsMark, schedulesMark } from "./schedules.js";
 
 const tables: readonly DeclaredTable[] = [
   aclEnforcement,
@@ -37,6 +37,7 @@ const tables: readonly DeclaredTable[] = [
   restoreParts,
   restores,
   schedulesMark,
+  replacementsMark,
   schemaIds,
   strandedReplicas,
   tokenTables,

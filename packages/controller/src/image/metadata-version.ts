@@ -62,6 +62,8 @@ export const versionOf = {
   sealedSecrets: 12,
   /** Brokers report their configuration and capabilities, and follow the values in force. */
   sharedConfiguration: 13,
+  /** A delayed record may replace the waiting one with its id, and is placed again at its delivery. */
+  replacements: 13,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;

@@ -34,7 +34,7 @@ export type { StartMovesRequest } from "../commands/balancing.js";
 export { commands } from "../commands/index.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
-export { areSchedulesEnabled } from "../commands/schedules.js";
+export { areReplacementsEnabled, areSchedulesEnabled } from "../commands/schedules.js";
 export { applyRecord } from "../image/apply.js";
 export {
   type ClusterSettingKey,

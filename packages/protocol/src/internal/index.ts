@@ -10,6 +10,7 @@ export { provesNotAppended } from "../definite-errors.js";
 export {
   type Duplicates,
   decodeDuplicates,
+  differingDuplicateWarning,
   encodeDuplicates,
   type FirstRecord,
 } from "../duplicates.js";
@@ -21,7 +22,9 @@ export {
   SCHEDULE_ID_HEADER,
   SCHEDULE_INTERVAL_MS_MIN,
   SCHEDULE_TIME_HEADER,
+  SKIPPED_PERIODS_MAX,
 } from "../envelope-label.js";
+export { formatIdMark, type IdMark, parseIdMark } from "../id-mark.js";
 export { joined } from "../joined.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export { offsetRecord, offsetRecordKey } from "../messages/group-records.js";
@@ -47,14 +50,21 @@ export { tokenRight } from "../messages/tokens.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchMaxTimestamp, patchProducerId } from "../record-batch/patch.js";
-export type { RecordIdCollector, VisitedRecord } from "../record-batch/record-check.js";
-export { readRecordId } from "../record-batch/record-id-reader.js";
+export type { IdPlace, RecordIdCollector, VisitedRecord } from "../record-batch/record-check.js";
+export {
+  type EncodedHeaders,
+  readIdMark,
+  readRecordId,
+  turnMarkIntoCopy,
+} from "../record-batch/record-id-reader.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
 export {
   BATCH_RECORD_IDS_MAX,
+  contentChecksum,
   headersOfCopy,
   RECORD_ID_BYTES_MAX,
   RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
   recordIdProblem,
   withoutRecordId,
 } from "../record-id.js";
@@ -77,6 +87,8 @@ export {
   type Envelope,
   EXPIRY_HEADER,
   encodeEnvelope,
+  PLACED_BY_KEY_HEADER,
   SCHEDULED_TOPIC,
 } from "../scheduled-record.js";
 export { usualLengths, variant } from "../schema.js";
+export { type UndeliveredReason, undeliveredReasons } from "../undelivered.js";

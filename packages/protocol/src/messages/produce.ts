@@ -50,8 +50,11 @@ export const produceRequest = withOptional(
     partitions: array(tuple({ topicId, partition: count, recordsLength: count })),
     /** Whether the broker drops records whose ids it has. A client that passes ids on unknowingly leaves it out. */
     deduplicate: sparse(boolean, false),
+    /** Whether the client reads the highest bit of an index in `duplicates`. */
+    knowsDiffers: sparse(boolean, false),
   }),
   "deduplicate",
+  "knowsDiffers",
 );
 
 export const produceResponse = map({
@@ -75,7 +78,7 @@ export const produceResponse = map({
         errorMessage,
         /** With an error that says that this broker does not lead: who does, as far as it knows (KIP-951); else null. */
         currentLeader: optional(nullable(tuple({ leaderId: int32, leaderEpoch: int32 })), null),
-        /** For a batch with record ids, 24 bytes for each dropped record: its index (int32), and the first record's partition (int32), offset and timestamp (int64). */
+        /** For a batch with record ids, 24 bytes for each dropped record: its index (int32), and the first record's partition (int32), offset and timestamp (int64). With `knowsDiffers`, the index's highest bit is set if the two records differ in key or value. */
         duplicates: optional(nullable(bytes(DUPLICATES_BYTES_MAX)), null),
       }),
       "duplicates",

@@ -2,7 +2,7 @@
 
 import { DUPLICATES_BYTES_MAX } from "../duplicates.js";
 import { BATCH_RECORD_IDS_MAX, RECORD_ID_BYTES_MAX } from "../record-id.js";
-import { array, bytes, map, text } from "../schema.js";
+import { array, bytes, integer, map, sparse, text, tuple } from "../schema.js";
 import { count, int32, safeInteger, topicId } from "./fields.js";
 
 export const findRecordRequest = map({
@@ -31,6 +31,11 @@ export const findDuplicatesRequest = map({
   producerId: safeInteger,
   producerEpoch: int32,
   recordIds: array(bytes(RECORD_ID_BYTES_MAX), BATCH_RECORD_IDS_MAX),
+  /** For each id: the checksum of its record's key and value, and its HTTP request's digest or an empty text. A list that is not empty stands for `knowsDiffers`. */
+  contents: sparse(
+    array(tuple({ checksum: integer(0), digest: text(64) }), BATCH_RECORD_IDS_MAX),
+    [],
+  ),
 });
 
 export const findDuplicatesResponse = map({

@@ -12,6 +12,7 @@ import {
   sparse,
   text,
   tuple,
+  withOptional,
 } from "../schema.js";
 import { count, safeInteger, topicId, topicName } from "./fields.js";
 
@@ -21,15 +22,22 @@ export const LISTED_SCHEDULED_MAX = 1_000;
 /**
  * Checks that the caller may write to a topic, and creates `__millrace_scheduled` if it is missing.
  */
-export const prepareScheduleRequest = map({
-  topicId,
-  /** The caller will send envelopes with labels, which need `metadata.version` 11. */
-  hasLabels: sparse(boolean, false),
-});
+export const prepareScheduleRequest = withOptional(
+  map({
+    topicId,
+    /** The caller will send envelopes with labels, which need `metadata.version` 11. */
+    hasLabels: sparse(boolean, false),
+    /** The caller will send records with `replace`, which need `metadata.version` 13. */
+    replaces: sparse(boolean, false),
+  }),
+  "replaces",
+);
 
 export const prepareScheduleResponse = map({
   /** The topic is compacted, so each record needs a key. */
   requiresKey: boolean,
+  /** All brokers know replacements, and the header `__placed.by.key`. */
+  canReplace: sparse(boolean, false),
 });
 
 export const listScheduledRequest = map({
@@ -93,10 +101,16 @@ export const confirmScheduledRequest = map({
 });
 
 export const confirmScheduledResponse = map({
-  /** For each id, the first envelope of the record that has it; null if the id is free. */
+  /** For each id, the first envelope of the record that has it, with the checksum of its key and value; null if the id is free. */
   holders: array(
     nullable(
-      tuple({ offset: integer(0), token: text(16), partition: count, deliverAt: safeInteger }),
+      tuple({
+        offset: integer(0),
+        token: text(16),
+        partition: count,
+        deliverAt: safeInteger,
+        checksum: optional(nullable(integer(0)), null),
+      }),
     ),
   ),
 });

@@ -5,7 +5,7 @@ import { ProtocolError, type WireErrorName } from "../errors.js";
 import type { TimestampMs } from "../ids.js";
 import { walkRecordHeaders } from "./decode.js";
 import type { BatchHeader } from "./header.js";
-import { isBehindIdKey, readRecordId } from "./record-id-reader.js";
+import { type EncodedHeaders, isBehindIdKey, readRecordId } from "./record-id-reader.js";
 import { VarintReader } from "./varint.js";
 
 export interface RecordLimits {
@@ -30,7 +30,13 @@ export interface RecordLimits {
 
 export interface RecordIdCollector {
   /** Sees each record id, which is lent for the call. It may refuse the batch by throwing. */
-  add(index: number, id: Uint8Array, hasKey: boolean): void;
+  add(id: Uint8Array, record: IdPlace): void;
+}
+
+/** The record that has an id, with its headers. */
+export interface IdPlace extends EncodedHeaders {
+  readonly index: number;
+  readonly hasKey: boolean;
 }
 
 export interface VisitedRecord {
@@ -129,10 +135,11 @@ export class RecordCheck {
     return this.#isAtEnd();
   }
 
-  #collectId(index: number, headersAt: number, hasKey: boolean): void {
-    const id = readRecordId(this.#reader.bytes, headersAt, this.#reader.position);
+  #collectId(index: number, start: number, hasKey: boolean): void {
+    const { bytes, position: end } = this.#reader;
+    const id = readRecordId(bytes, start, end);
     if (id !== undefined) {
-      this.#limits.ids?.add(index, id, hasKey);
+      this.#limits.ids?.add(id, { index, hasKey, bytes, start, end });
     }
   }
 

@@ -1,11 +1,14 @@
-// Finds the record id among a record's encoded headers, without decoding the other headers.
+// Finds the record id and its mark among a record's encoded headers, without decoding the other headers.
 
-import { createTextEncoder } from "@millrace/runtime";
-import { RECORD_COPY_HEADER, RECORD_ID_HEADER } from "../record-id.js";
+import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
+import { type IdMark, parseIdMark } from "../id-mark.js";
+import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../record-id.js";
 import { VarintReader } from "./varint.js";
 
 const idKey = createTextEncoder().encode(RECORD_ID_HEADER);
 const copyKey = createTextEncoder().encode(RECORD_COPY_HEADER);
+const markKey = createTextEncoder().encode(RECORD_MARK_HEADER);
+const decoder = createTextDecoder();
 
 /** Whether the `length` bytes before the reader's position are `key`. */
 function isBehind({ bytes, position }: VarintReader, length: number, key: Uint8Array): boolean {
@@ -46,6 +49,45 @@ export function readRecordId(
     }
   }
   return id;
+}
+
+/** The encoded headers of one record. `start` is the position of their count. */
+export interface EncodedHeaders {
+  readonly bytes: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+}
+
+function findMark(
+  { bytes, end, start }: EncodedHeaders,
+  id: Uint8Array,
+): { readonly mark: IdMark; readonly keyStart: number } | undefined {
+  const reader = new VarintReader(bytes, start, end);
+  for (let left = reader.readInt(); left > 0 && reader.position < end; left--) {
+    const isMark = isBehind(reader, skipField(reader), markKey);
+    const keyStart = reader.position - markKey.length;
+    const valueLength = skipField(reader);
+    if (isMark) {
+      const text = decoder.decode(bytes.subarray(reader.position - valueLength, reader.position));
+      const mark = parseIdMark(decoder.decode(id), text);
+      if (mark !== undefined) {
+        return { mark, keyStart };
+      }
+    }
+  }
+  return undefined;
+}
+
+/** Returns the mark of the record's id; undefined if it has none. */
+export const readIdMark = (headers: EncodedHeaders, id: Uint8Array): IdMark | undefined =>
+  findMark(headers, id)?.mark;
+
+/** Makes a record with a marked id a copy, by overwriting the name of the mark's header. */
+export function turnMarkIntoCopy(headers: EncodedHeaders, id: Uint8Array): void {
+  const found = findMark(headers, id);
+  if (found !== undefined) {
+    headers.bytes.set(copyKey, found.keyStart);
+  }
 }
 
 function skipField(reader: VarintReader): number {

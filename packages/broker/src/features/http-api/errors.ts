@@ -42,6 +42,7 @@ export function sendResponse(sent: readonly Sent[]): HttpResponse {
           partition: outcome.partition,
           offset: outcome.offset,
           ...(outcome.isDuplicate && { duplicate: true }),
+          ...(outcome.differs && { differs: true }),
         },
   );
   if (first === undefined) {

@@ -59,6 +59,10 @@ function schemas(): Json {
         type: "boolean",
         description: "The topic had the record's id. Partition and offset are the first record's.",
       },
+      differs: {
+        type: "boolean",
+        description: "The duplicate's key or value differs from the first record's, and is lost.",
+      },
       error: object(
         {
           ...problem,
@@ -131,12 +135,17 @@ const send = (): Json => ({
       "With json, a line's string value keeps its quotes. With schema, the topic's latest schema validates and encodes the JSON.",
     ),
     query("message", string, "The Protobuf message for encoding=schema. Default: the first."),
+    query(
+      "recordId",
+      string,
+      "The id of a single record. The topic stores it once within its window, whatever the body is.",
+    ),
     {
       name: "Idempotency-Key",
       in: "header",
       schema: string,
       description:
-        "The record id, which the topic stores once within its window. A line of NDJSON gets KEY#LINE, unless it has a recordId.",
+        "The name of this request. The topic stores a repeat with the same content once within its window, and always stores other content. The record's id is the key, and that of a line of NDJSON is KEY#LINE.",
     },
   ],
   requestBody: {

@@ -23,7 +23,12 @@ import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
 
 /** The outcome of one record. */
 export type Sent = { readonly partition: number } & (
-  | { readonly offset: number; readonly isDuplicate: boolean; readonly warning: string | null }
+  | {
+      readonly offset: number;
+      readonly isDuplicate: boolean;
+      readonly differs: boolean;
+      readonly warning: string | null;
+    }
   | { readonly error: MillraceError }
 );
 
@@ -42,6 +47,8 @@ const ACKS_TIMEOUT_MS = 15_000;
 /** The time during which a batch that is surely not stored is sent again. */
 const RETRY_FOR_MS = 3_000;
 const RETRY_MS = 50;
+const KEY_DOES_NOT_FIT =
+  "the Idempotency-Key has no effect, because the records fit max.message.bytes only without it";
 
 export class RecordSender {
   readonly #broker: HttpApiBroker;
@@ -96,7 +103,11 @@ export class RecordSender {
     if (places.length === 0) {
       throw invalid('the body has no record: send one JSON object per line, such as {"value":"a"}');
     }
-    await this.#compressToFit(topic, batches.values());
+    const fits = await this.#compressToFit(topic, batches.values());
+    if (!fits && request.idempotencyKey !== undefined) {
+      const sent = await this.send({ ...request, idempotencyKey: undefined }, call);
+      return sent.map((outcome) => ({ ...outcome, warning: KEY_DOES_NOT_FIT }));
+    }
     await this.#deliver(topic, [...batches.values()], call);
     return places.map(({ batch: { outcome = noOutcome(), partition }, offsetDelta }) => {
       if (isMillraceError(outcome)) {
@@ -107,21 +118,29 @@ export class RecordSender {
         partition: first?.partition ?? partition,
         offset: first?.offset ?? outcome.baseOffset + offsetDelta,
         isDuplicate: first !== undefined,
+        differs: first?.differs === true,
         warning: ids.warning ?? outcome.warning,
       };
     });
   }
 
-  /** Compresses the batches that exceed the topic's limit only by their ids, which repeat one key. */
-  async #compressToFit({ name }: TopicImage, batches: Iterable<Batch>): Promise<void> {
+  /**
+   * Compresses the batches that exceed the topic's limit only by their ids, which repeat one key.
+   * Resolves to false if one of them stays too large.
+   */
+  async #compressToFit({ name }: TopicImage, batches: Iterable<Batch>): Promise<boolean> {
     const { partitions, runtime } = this.#broker;
     for (const batch of batches) {
       const { builder, idBytes } = batch;
       const excess = idBytes === 0 ? 0 : builder.sizeBytes - partitions.maxBatchBytes(name);
       if (excess > 0 && excess <= idBytes) {
         batch.bytes = await builder.buildCompressed({ compute: runtime.compute, codec: "gzip" });
+        if (batch.bytes.length > partitions.maxBatchBytes(name)) {
+          return false;
+        }
       }
     }
+    return true;
   }
 
   #recordsOf(

@@ -1,23 +1,27 @@
-// The record ids of one POST: from its Idempotency-Key, and from the field `recordId` of its lines.
+// The record ids of one POST: from its Idempotency-Key, its parameter `recordId`, and its lines.
 
 import { textBytes } from "@millrace/client-core";
 import { base64Of } from "@millrace/client-core/internal";
 import { brokerWithout } from "@millrace/controller/internal";
-import { MillraceError, type RecordHeader } from "@millrace/protocol";
+import { encodeCbor, MillraceError, type RecordHeader } from "@millrace/protocol";
 import {
+  formatIdMark,
   headersOfCopy,
-  joined,
+  type IdMark,
   RECORD_ID_BYTES_MAX,
   RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
   withoutRecordId,
 } from "@millrace/protocol/internal";
+import type { ServerRuntime } from "@millrace/runtime";
 import type { SendRequest, SentRecord } from "./send-request.js";
 import type { HttpApiBroker } from "./services.js";
 
 /** Room for `#` and a line's number. */
 const SUFFIX_BYTES = 11;
-/** A header's name and its two lengths, and one more byte for the record's length. */
-const HEADER_BYTES = RECORD_ID_HEADER.length + 4;
+/** The names and lengths of the two headers, and two more bytes for the record's length. */
+const HEADER_BYTES = RECORD_ID_HEADER.length + RECORD_MARK_HEADER.length + 8;
+const DIGEST_BYTES = 12;
 
 export interface Identified {
   readonly headers: readonly RecordHeader[];
@@ -30,10 +34,11 @@ export interface Identified {
 export class RequestIds {
   /** The reason why the request's key has no effect. */
   readonly warning: string | undefined;
-  readonly #key: Uint8Array | undefined;
+  /** The id that the `Idempotency-Key` gives, with the digest of the request's content. */
+  readonly #key: { readonly id: string; readonly mark: IdMark } | undefined;
   readonly #obstacle: string | undefined;
 
-  constructor({ controller, runtime }: HttpApiBroker, request: SendRequest) {
+  constructor({ controller, runtime: { compute } }: HttpApiBroker, request: SendRequest) {
     const { hasLines, idempotencyKey: key } = request;
     const older = brokerWithout(controller.image, "recordIds");
     this.#obstacle = older && `broker ${older.nodeId} runs an older release: upgrade all brokers`;
@@ -41,28 +46,51 @@ export class RequestIds {
       // Earlier releases ignored the header, so a rolling upgrade must not refuse it.
       this.warning = `the Idempotency-Key has no effect, because ${this.#obstacle}`;
     } else if (key !== undefined) {
-      const isLong = key.length + (hasLines ? SUFFIX_BYTES : 0) > RECORD_ID_BYTES_MAX;
-      this.#key = isLong ? textBytes(base64Of(runtime.compute.sha256(key))) : key;
+      const bytes = textBytes(key);
+      const isLong = bytes.length + (hasLines ? SUFFIX_BYTES : 0) > RECORD_ID_BYTES_MAX;
+      const id = isLong ? base64Of(compute.sha256(bytes)) : key;
+      this.#key = { id, mark: { rule: "request", digest: digestOf(request, compute) } };
     }
   }
 
   /** @throws MillraceError `POLICY_VIOLATION` */
   identify({ headers, line, recordId }: SentRecord): Identified {
-    if (recordId !== undefined && this.#obstacle !== undefined) {
-      const message = `line ${line} cannot have a recordId, because ${this.#obstacle}`;
-      throw new MillraceError("POLICY_VIOLATION", message);
+    if (recordId !== undefined) {
+      if (this.#obstacle !== undefined) {
+        const message = `a record cannot have a recordId, because ${this.#obstacle}`;
+        throw new MillraceError("POLICY_VIOLATION", message);
+      }
+      return { ...withId(headers, recordId, { rule: "once" }), placement: textBytes(recordId) };
     }
-    // The lines under one key share a partition, so that they keep their order.
-    const placement = recordId === undefined ? this.#key : textBytes(recordId);
-    if (placement === undefined) {
+    if (this.#key === undefined) {
       return { headers: headersOfCopy(headers), placement: null, addedBytes: 0 };
     }
-    const isNumbered = recordId === undefined && line !== undefined;
-    const value = isNumbered ? joined([placement, textBytes(`#${line}`)]) : placement;
-    return {
-      headers: [...withoutRecordId(headers), { key: RECORD_ID_HEADER, value }],
-      placement,
-      addedBytes: HEADER_BYTES + value.length,
-    };
+    const { id, mark } = this.#key;
+    // The lines under one key share a partition, so that they keep their order.
+    const placement = textBytes(id);
+    return { ...withId(headers, line === undefined ? id : `${id}#${line}`, mark), placement };
   }
+}
+
+function withId(
+  headers: readonly RecordHeader[],
+  id: string,
+  mark: IdMark,
+): Omit<Identified, "placement"> {
+  const [idBytes, markBytes] = [textBytes(id), textBytes(formatIdMark(id, mark))];
+  return {
+    headers: [
+      ...withoutRecordId(headers),
+      { key: RECORD_ID_HEADER, value: idBytes },
+      { key: RECORD_MARK_HEADER, value: markBytes },
+    ],
+    addedBytes: HEADER_BYTES + idBytes.length + markBytes.length,
+  };
+}
+
+/** The digest covers all lines, because a sender that repeats only some of them renumbers them. */
+function digestOf({ content }: SendRequest, compute: ServerRuntime["compute"]): string {
+  const { headers, key, partition = -1, value } = content;
+  const parts = [key, partition, value, headers.map((header) => [header.key, header.value])];
+  return base64Of(compute.sha256(encodeCbor(parts)).subarray(0, DIGEST_BYTES));
 }

@@ -3,6 +3,7 @@
 import { textBytes } from "@millrace/client-core";
 import { type DecodedRecord, InputError, quoteInput } from "@millrace/client-core/internal";
 import type { RecordHeader } from "@millrace/protocol";
+import { recordIdProblem } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import { isGzip } from "../../http/request-bodies.js";
 import type { RouteRequest } from "../../http/route.js";
@@ -19,7 +20,9 @@ export interface SendRequest {
   readonly encoding: "text" | "json" | "schema";
   /** The Protobuf message for the encoding `schema`. */
   readonly message: string | undefined;
-  readonly idempotencyKey: Uint8Array | undefined;
+  readonly idempotencyKey: string | undefined;
+  /** The whole body as the value, with the key, partition and headers from the query. */
+  readonly content: DecodedRecord;
   /** Whether the body is NDJSON. */
   readonly hasLines: boolean;
   /**
@@ -35,7 +38,7 @@ const SECRET_HEADERS = ["authorization", "proxy-authorization", "cookie"];
 const decoder = createTextDecoder({ fatal: true });
 
 export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Array): SendRequest {
-  refuseUnknown(query, ["key", "partition", "headers", "encoding", "message"]);
+  refuseUnknown(query, ["key", "partition", "headers", "encoding", "message", "recordId"]);
   const { "content-encoding": compression = "identity", "content-type": type = "" } = http.headers;
   if (compression.toLowerCase() !== "identity" && !isGzip(http)) {
     throw invalid(
@@ -62,10 +65,35 @@ export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Arr
   const hasLines = NDJSON.test(type);
   // Some clients write the key as a quoted string.
   const keyText = http.headers["idempotency-key"]?.replace(/^"([^"]*)"$/, "$1");
-  const idempotencyKey = keyText ? headerBytes(keyText) : undefined;
+  const idempotencyKey = keyText ? headerText(keyText) : undefined;
+  const named = recordIdIn(query, hasLines);
   const records: SendRequest["records"] = (asJson) =>
-    hasLines ? linesOf(body, asJson, single) : [single];
-  return { topic, encoding, message, idempotencyKey, hasLines, records };
+    hasLines ? linesOf(body, asJson, single) : [{ ...single, ...named }];
+  return { topic, encoding, message, idempotencyKey, content: single, hasLines, records };
+}
+
+function recordIdIn(query: RouteRequest["query"], hasLines: boolean): Pick<SentRecord, "recordId"> {
+  const recordId = query.get("recordId");
+  if (recordId === undefined) {
+    return {};
+  }
+  if (hasLines) {
+    throw invalid("the parameter recordId names one record: give each line its own field recordId");
+  }
+  const problem = recordIdProblem(recordId);
+  if (problem !== undefined) {
+    throw invalid(`the parameter recordId is invalid: ${problem}`);
+  }
+  return { recordId };
+}
+
+/** curl sends a header in UTF-8, and `fetch` in Latin-1. */
+function headerText(sent: string): string {
+  try {
+    return decoder.decode(headerBytes(sent));
+  } catch {
+    return sent;
+  }
 }
 
 /** HTTP servers read each byte of a header as one character. */

@@ -32,12 +32,15 @@ export function demandWritable(image: MetadataImage, topicId: TopicId): void {
   }
 }
 
+/** Whether the caller's token allows the key. */
+export const mayUseKey = (access: Access, topicId: TopicId, key: Uint8Array | null): boolean =>
+  access
+    .keyPrefixes(topicId)
+    ?.some((prefix) => key !== null && prefix.every((byte, at) => key[at] === byte)) ?? true;
+
 /** @throws MillraceError `TOPIC_AUTHORIZATION_FAILED` if the caller's token excludes the key */
 export function demandKey(access: Access, topicId: TopicId, key: Uint8Array | null): void {
-  const isAllowed = access
-    .keyPrefixes(topicId)
-    ?.some((prefix) => key !== null && prefix.every((byte, at) => key[at] === byte));
-  if (isAllowed === false) {
+  if (!mayUseKey(access, topicId, key)) {
     const message = "the key of a delayed record lacks a prefix that this token allows";
     throw new MillraceError("TOPIC_AUTHORIZATION_FAILED", message);
   }

@@ -1,6 +1,7 @@
 // The parts of a scheduler that its helpers share.
 
-import type { Offset } from "@millrace/protocol";
+import type { Offset, TopicId } from "@millrace/protocol";
+import type { Loser } from "./conflicts.js";
 import type { Lane, ScheduleCounts, SchedulerServices } from "./lane.js";
 import type { ScheduleLog } from "./schedule-log.js";
 import type { WaitingRecords } from "./waiting-records.js";
@@ -10,6 +11,8 @@ export interface SchedulerContext {
   readonly log: ScheduleLog;
   readonly waiting: WaitingRecords;
   readonly counts: ScheduleCounts;
+  /** Counts a record that will not be delivered. */
+  count(topicId: TopicId, outcome: NonNullable<Loser["outcome"]>): void;
   laneAt(offset: Offset): Lane | undefined;
   /** Returns the offset before which the index has seen every record. */
   readEnd(): Offset;

@@ -3,6 +3,7 @@
 
 import type { DecodedRecord, Offset, RecordInput, TopicId } from "@millrace/protocol";
 import {
+  contentChecksum,
   copyOriginOf,
   decodeEnvelope,
   dueTimeOf,
@@ -13,6 +14,8 @@ import {
   encodeEnvelope,
   idTokenOf,
   labelOf,
+  parseIdMark,
+  RECORD_MARK_HEADER,
   sentKey,
   tokenOf,
 } from "@millrace/protocol/internal";
@@ -30,6 +33,10 @@ export interface EntryContent extends Omit<Envelope, "isDelay" | "timeMs"> {
 export interface EntryHead extends Omit<EntryContent, "headers" | "key" | "value"> {
   readonly offset: Offset;
   readonly envelopeKey: Uint8Array;
+  /** For a record with an id: the checksum of its key and value. */
+  readonly checksum?: number | undefined;
+  /** For a record with an id: whether it replaces the one that waits. */
+  readonly isReplacement?: boolean | undefined;
 }
 
 export interface Entry extends EntryHead, EntryContent {
@@ -47,9 +54,11 @@ export function headOf(record: DecodedRecord): EntryHead {
   return headFrom(record, decodeEnvelope(record.value as Uint8Array));
 }
 
-function headFrom({ key, offset, timestamp }: DecodedRecord, envelope: Envelope): EntryHead {
+function headFrom(record: DecodedRecord, envelope: Envelope): EntryHead {
+  const { key, offset, timestamp } = record;
   const { label, partition, topicId } = envelope;
   const envelopeKey = new Uint8Array(key as Uint8Array);
+  const hasId = label?.kind === "record" && label.name !== "";
   return {
     offset,
     envelopeKey,
@@ -57,7 +66,16 @@ function headFrom({ key, offset, timestamp }: DecodedRecord, envelope: Envelope)
     partition,
     label,
     dueAtMs: dueTimeOf(envelope, timestamp),
+    checksum: hasId
+      ? contentChecksum(envelope.key, envelope.value)
+      : (label?.checksum ?? undefined),
+    isReplacement: hasId && marksReplacement(record.headers, label.name),
   };
+}
+
+export function marksReplacement(headers: Entry["headers"], recordId: string): boolean {
+  const mark = headers.findLast(({ key }) => key === RECORD_MARK_HEADER)?.value;
+  return mark ? parseIdMark(recordId, decoder.decode(mark))?.rule === "replace" : false;
 }
 
 /** Returns an envelope's entry, with copies of its bytes: a view would keep a whole batch. */
@@ -135,31 +153,36 @@ export function enclose(content: EntryContent, key: Uint8Array): NewRecord {
   return { key, value, headers: content.headers };
 }
 
-/** Returns a record with another time. Its expiry counts from its delivery, and moves along. */
-export function moved(entry: Entry, dueAtMs: number): EntryContent {
-  const headers = entry.headers.map(({ key, value }) => {
+/** Returns the headers with a later or earlier expiry, which counts from the delivery. */
+export function withMovedExpiry(headers: Entry["headers"], byMs: number): EntryContent["headers"] {
+  return headers.map(({ key, value }) => {
     const expiry = key === EXPIRY_HEADER && value !== null ? decoder.decode(value) : "";
-    const movedMs = Math.min(Number(expiry) + dueAtMs - entry.dueAtMs, Number.MAX_SAFE_INTEGER);
+    const movedMs = Math.min(Number(expiry) + Math.ceil(byMs), Number.MAX_SAFE_INTEGER);
     return { key, value: /^\d+$/.test(expiry) ? String(movedMs) : value };
   });
+}
+
+/** Returns a record with another time. */
+export function moved(entry: Entry, dueAtMs: number): EntryContent {
+  const headers = withMovedExpiry(entry.headers, dueAtMs - entry.dueAtMs);
   const label = { ...(entry.label ?? labelOf("record", "")), origin: originOf(entry) };
   return { ...entry, dueAtMs, headers, label };
 }
 
-/** Returns the receipt that keeps a delivered record's id taken; undefined if it needs none. */
+/** Returns the receipt, a hint that the topic may have a delivered record's id; undefined if it needs none. */
 export function receiptOf(
   entry: EntryHead,
   deliveredAtMs: number,
   { deduplicationWindowMs: windowMs = DEFAULT_WINDOW_MS }: LogConfig,
 ): Entry | undefined {
-  const { dueAtMs: wasDueAt, label } = entry;
+  const { checksum = null, dueAtMs: wasDueAt, label } = entry;
   if (label?.kind !== "record" || label.name === "" || windowMs === 0) {
     return undefined;
   }
   return {
     ...entry,
     dueAtMs: Math.min(Math.ceil(deliveredAtMs + windowMs), Number.MAX_SAFE_INTEGER),
-    label: { ...labelOf("receipt", label.name), origin: originOf(entry), wasDueAt },
+    label: { ...labelOf("receipt", label.name), origin: originOf(entry), wasDueAt, checksum },
     key: null,
     value: null,
     headers: [],

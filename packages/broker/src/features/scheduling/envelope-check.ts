@@ -1,5 +1,5 @@
-// Checks delayed records when they are sent, as their own topics would: permissions, partition,
-// size, key and schema. Their delivery then needs no permission.
+// Checks delayed records when they are sent: their envelopes, the sender's permissions, and the
+// admission of their own topics. Their delivery then needs no permission.
 
 import { textBytes } from "@millrace/client-core";
 import {
@@ -20,12 +20,12 @@ import {
   RECORD_ID_BYTES_MAX,
   SCHEDULED_TOPIC,
 } from "@millrace/protocol/internal";
-import { isCompacted, parseLogConfig } from "@millrace/storage";
-import { checksSchemas, SchemaCheck } from "../../partitions/schema-check.js";
+import { Admission } from "../../partitions/admission.js";
 import type { Access } from "../../security/access.js";
 import { demandKey, demandWritable } from "./change-checks.js";
+import { ownHeaders } from "./delivered-form.js";
 import { enableLabels } from "./enable-labels.js";
-import { type Entry, isDeliverable, MOVE_BYTES } from "./entry.js";
+import { isDeliverable, MOVE_BYTES, marksReplacement } from "./entry.js";
 import type { SchedulingBroker } from "./services.js";
 
 /** A client checks the limit by its own clock, which may be this far ahead. */
@@ -36,10 +36,7 @@ const BATCH_BYTES_MAX = 0x7fffffff;
 export interface TargetTopic {
   readonly name: string;
   readonly partitionCount: number;
-  readonly maxMessageBytes: number;
-  readonly requiresKey: boolean;
-  /** Present if the topic enforces its schemas. */
-  readonly schemas: SchemaCheck | undefined;
+  readonly admission: Admission;
 }
 
 /** @throws MillraceError why the caller cannot send delayed records to the topic */
@@ -63,14 +60,8 @@ export async function targetTopic(
     throw new MillraceError("POLICY_VIOLATION", `only brokers write to ${topic.name}`);
   }
   demandWritable(controller.image, topicId);
-  const config = parseLogConfig(partitions.configEntries(topic.name));
-  return {
-    name: topic.name,
-    partitionCount: topic.partitions.length,
-    maxMessageBytes: partitions.maxBatchBytes(topic.name),
-    requiresKey: isCompacted(config),
-    schemas: checksSchemas(config) ? new SchemaCheck(topic.name, config) : undefined,
-  };
+  const admission = new Admission(topic.name, partitions.config(topic.name));
+  return { name: topic.name, partitionCount: topic.partitions.length, admission };
 }
 
 const invalid = (problem: string): MillraceError =>
@@ -90,28 +81,6 @@ export function checkName(name: string, subject: string): void {
     const message = `${subject} needs 1 to ${RECORD_ID_BYTES_MAX} bytes, and has ${length}`;
     throw new MillraceError("INVALID_RECORD", message);
   }
-}
-
-/** The caller confirms `topic.schemas` afterwards. @throws MillraceError why the topic refuses it */
-export function checkRecord(
-  { headers, key, value }: Pick<Entry, "headers" | "key" | "value">,
-  topic: TargetTopic,
-  index: number,
-): void {
-  if (key === null && topic.requiresKey) {
-    throw invalid(`needs a key, because ${topic.name} is compacted`);
-  }
-  const bytes = RecordBatchBuilder.estimateBytes({ key, value, headers, timestamp: 0 });
-  if (RECORD_BATCH_HEADER_BYTES + bytes > topic.maxMessageBytes) {
-    const message = `a delayed record exceeds max.message.bytes or segment.bytes of ${topic.name}, ${topic.maxMessageBytes}`;
-    throw new MillraceError("MESSAGE_TOO_LARGE", message);
-  }
-  topic.schemas?.visit({
-    index,
-    key,
-    value,
-    headers: headers.map((header) => ({ ...header, key: textBytes(header.key) })),
-  });
 }
 
 interface Labelled {
@@ -172,13 +141,20 @@ export async function checkEnvelopes(
     if (envelope.label !== undefined) {
       checkLabel(broker, { label: envelope.label, record, schedulePartition });
       hasLabels = true;
+      if (access.keyPrefixes(topicId) && marksReplacement(record.headers, envelope.label.name)) {
+        const message =
+          "a token with key prefixes cannot replace: the waiting record may have another key";
+        throw new MillraceError("TOPIC_AUTHORIZATION_FAILED", message);
+      }
     }
     if (isDeliverable(envelope)) {
-      checkRecord({ key, value, headers: record.headers }, topic, record.offset);
+      topic.admission.admit({ key, value, headers: ownHeaders(record.headers) }, record.offset);
     }
   }
-  await (hasLabels && enableLabels(broker));
-  for (const { schemas } of topics.values()) {
-    await schemas?.confirm(broker.extensions.subjects);
+  if (hasLabels) {
+    await enableLabels(broker);
+  }
+  for (const { admission } of topics.values()) {
+    await admission.confirm(broker.extensions.subjects);
   }
 }

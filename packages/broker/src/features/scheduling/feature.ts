@@ -9,15 +9,13 @@ import { Schedulers } from "./schedulers.js";
 export function scheduling(core: FeatureContext): RunningFeature<keyof typeof operations> {
   const schedulers = new Schedulers(core);
   const broker = { ...core, schedulers };
+  const admit = checkEnvelopes.bind(undefined, broker);
   return {
     operations: withServices(broker, operations),
     kafkaOperations: {},
     extensions: {
-      schedule: {
-        topicId: () => schedulers.topicId,
-        check: (batch, access, partition) => checkEnvelopes(broker, batch, access, partition),
-        schedulers: () => schedulers.all(),
-      },
+      admissionOf: (topicId) => (topicId === schedulers.topicId ? admit : undefined),
+      schedule: { schedulers: () => schedulers.all() },
     },
     shares: { schedulers },
     exposed: { schedulers },

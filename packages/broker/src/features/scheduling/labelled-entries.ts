@@ -8,6 +8,7 @@ import type { SchedulerContext } from "./context.js";
 import { headOf } from "./entry.js";
 import type { Lane } from "./lane.js";
 import { Names } from "./names.js";
+import { ReceiptChecks } from "./receipt-checks.js";
 import { Rounds, type Upkeep } from "./rounds.js";
 import { type ScheduledEnvelope, tombstoneOf } from "./schedule-log.js";
 import { Schedules } from "./schedules.js";
@@ -16,6 +17,7 @@ const ROUND_ENTRIES = 10_000;
 const PARALLEL_RUNS = 64;
 
 export class LabelledEntries implements Upkeep {
+  readonly checks: ReceiptChecks;
   readonly names: Names;
   readonly rounds: Rounds;
   readonly schedules: Schedules;
@@ -25,7 +27,13 @@ export class LabelledEntries implements Upkeep {
 
   constructor(context: SchedulerContext) {
     this.#context = context;
-    this.names = new Names(context);
+    this.checks = new ReceiptChecks(context, (topicId, offsets) => {
+      for (const offset of offsets) {
+        this.#unsettled.add(topicId, offset);
+      }
+      this.wake();
+    });
+    this.names = new Names(context, this.checks);
     this.rounds = new Rounds(context.services.runtime, context.log, this);
     this.schedules = new Schedules(context, this.names, this.rounds);
   }
@@ -56,6 +64,7 @@ export class LabelledEntries implements Upkeep {
   remove(topicId: TopicId, offset: Offset): void {
     this.#unsettled.delete(topicId, offset);
     this.#due.delete(topicId, offset);
+    this.checks.delete(offset);
     this.schedules.remove(offset);
   }
 
@@ -67,7 +76,9 @@ export class LabelledEntries implements Upkeep {
 
   /** Resolves when the index has no duplicates and no cancelled records. */
   async whenSettled(): Promise<void> {
-    await (this.#hasAny(this.#unsettled) && this.rounds.read(() => undefined));
+    if (this.#hasAny(this.#unsettled)) {
+      await this.rounds.read(() => undefined);
+    }
   }
 
   async catchUp(): Promise<void> {
@@ -76,10 +87,27 @@ export class LabelledEntries implements Upkeep {
     const due = this.#due.peek(image, ROUND_ENTRIES);
     await whenRead();
     const unsettled = this.#unsettled.peek(image);
-    await this.names.settle(unsettled);
+    const answered = unsettled.filter((offset) => this.checks.isInTopic(offset) !== undefined);
+    const doubts = await this.names.settle(unsettled);
     this.#strike(this.#unsettled, unsettled);
-    await (unsettled.length > 0 && whenRead());
+    this.#endChecks(answered);
+    void this.checks.ask(doubts);
+    if (unsettled.length > 0) {
+      await whenRead();
+    }
     await this.#act(due);
+  }
+
+  /** The topic has admitted these records, which may have become due during their checks. */
+  #endChecks(offsets: readonly Offset[]): void {
+    const { laneAt, services, waiting } = this.#context;
+    for (const offset of offsets) {
+      this.checks.delete(offset);
+      const [lane, record] = [laneAt(offset), waiting.get(offset)];
+      if (lane && record && record.dueAtMs <= services.runtime.clock.nowMs()) {
+        this.#due.add(lane.topicId, offset);
+      }
+    }
   }
 
   async #act(due: readonly Offset[]): Promise<void> {
@@ -88,7 +116,7 @@ export class LabelledEntries implements Upkeep {
       due.filter((offset) => laneAt(offset)?.content === content);
     const records = dueAmong("records");
     this.#strike(this.#due, records);
-    release(records);
+    release(records.filter((offset) => !this.checks.has(offset)));
 
     const schedules = dueAmong("schedules");
     const run = async (offset: Offset): Promise<void> => {
@@ -103,7 +131,9 @@ export class LabelledEntries implements Upkeep {
     for (const offset of dueAmong("notes")) {
       laneAt(offset)?.remove(offset);
     }
-    await (schedules.length > 0 && whenRead());
+    if (schedules.length > 0) {
+      await whenRead();
+    }
   }
 
   #hasAny(backlog: Backlog): boolean {

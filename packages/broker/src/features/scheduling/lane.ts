@@ -14,18 +14,19 @@ import {
   type Offset,
   RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
-  type RecordInput,
+  reasonOf,
 } from "@millrace/protocol";
 import { type EnvelopeLabel, idTokenOf, scheduleIdOf } from "@millrace/protocol/internal";
-import { isCompacted } from "@millrace/storage";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { Admission } from "../../partitions/admission.js";
 import { InternalProducer } from "../../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../../partitions/internal-topic.js";
 import type { ProducerIds } from "../../partitions/producer-ids.js";
-import { checksSchemas } from "../../partitions/schema-check.js";
 import { within } from "../../util/within.js";
+import { deliveredAt, ownHeaders } from "./delivered-form.js";
 import { type Entry, enclose, isDeliverable, newKey, openEnvelope, receiptOf } from "./entry.js";
-import { RefusedRecords, refusalOf, type TargetRules } from "./refused-records.js";
+import { placeAgain } from "./place-again.js";
+import { RefusedRecords } from "./refused-records.js";
 import { type Delivery, type ScheduleLog, type Target, tombstoneOf } from "./schedule-log.js";
 import type { WaitingRecords } from "./waiting-records.js";
 
@@ -35,7 +36,7 @@ export interface SchedulerServices extends InternalTopicServices {
 
 /** The outcomes of delayed records, as the broker's metrics count them. */
 export interface ScheduleCounts
-  extends Record<"delivered" | "cancelled" | "dropped" | "duplicate", number> {
+  extends Record<"delivered" | "cancelled" | "replaced" | "dropped" | "duplicate", number> {
   /** The outcomes of schedules that were due. */
   readonly runs: Record<"started" | "merged", number>;
 }
@@ -155,7 +156,7 @@ export class Lane implements Target {
       return false;
     }
     const topic = this.#context.services.controller.image.topicsById.get(this.topicId)?.name;
-    const offsets = this.refused.takeUnless(this.#rulesOf(topic));
+    const offsets = this.refused.takeUnless(topic && this.#admissionOf(topic).fingerprint);
     for (const offset of offsets) {
       this.addDue(offset);
     }
@@ -261,11 +262,11 @@ export class Lane implements Target {
         throw error;
       }
       await this.#withdraw(delivery, isRepeated);
-      const [only] = records.size === 1 ? records : [];
+      const [only] = records.size === 1 ? records.values() : [];
       if (only === undefined) {
         this.#deliverAlone(offsets);
       } else {
-        this.#setAside(only[0], only[1].envelopeKey, { topic, problem: error.reason });
+        this.#setAside(only, topic, error);
         this.refused.retryLater();
       }
       return false;
@@ -303,20 +304,21 @@ export class Lane implements Target {
     this.#dueFrom = 0;
   }
 
-  #setAside(
-    offset: Offset,
-    envelopeKey: Uint8Array,
-    { problem, topic }: { readonly problem: string; readonly topic: string },
-  ): void {
+  #setAside({ envelopeKey, label, offset }: Entry, topic: string, cause: unknown): void {
     const { log, waiting } = this.#context;
     const { partition } = log.partition;
-    if (waiting.get(offset) !== undefined) {
-      this.refused.add(offset, {
-        id: scheduleIdOf({ partition, offset, token: idTokenOf(envelopeKey) }),
-        rules: this.#rulesOf(topic),
-        problem: `topic ${topic} refuses it, because ${problem}`,
-      });
+    if (waiting.get(offset) === undefined) {
+      return;
     }
+    const isRun = label?.kind === "run";
+    this.refused.add(offset, {
+      subject: isRun
+        ? `schedule ${label.name}`
+        : scheduleIdOf({ partition, offset, token: idTokenOf(envelopeKey) }),
+      rules: this.#admissionOf(topic).fingerprint,
+      problem: `topic ${topic} refuses it, because ${reasonOf(cause)}`,
+      remedy: `change the topic's setting, or run millrace ${isRun ? "schedules upsert" : "scheduled cancel"}`,
+    });
   }
 
   /** A restored schedule has the old cluster's producer ids, which every target refuses. */
@@ -355,7 +357,7 @@ export class Lane implements Target {
     const { last } = this;
     const producerId = last?.producerId ?? (await producerIds.allocate());
     const due = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
-    const accepted = await this.#withoutRefused(due, topic).catch((error: unknown) => {
+    const accepted = await this.#admit(due, topic).catch((error: unknown) => {
       this.#putBack(due);
       throw error;
     });
@@ -369,36 +371,30 @@ export class Lane implements Target {
       : await this.#announce({ producerId, baseSequence, offsets });
   }
 
-  /** Sets aside the records that the topic's settings rule out, which spares their announcement. */
-  async #withoutRefused(offsets: Offset[], topic: string | undefined): Promise<Offset[]> {
+  /** Returns the due records that belong here, and that the topic's settings do not rule out. */
+  async #admit(offsets: Offset[], topic: string | undefined): Promise<Offset[]> {
     const { log, waiting } = this.#context;
-    const rules = this.#rulesOf(topic);
-    if (topic === undefined || rules === undefined) {
+    if (topic === undefined) {
       return offsets;
     }
+    await placeAgain(this, offsets, this.#context);
+    const admission = this.#admissionOf(topic);
     // An envelope is larger than its record.
     const isSuspect = (offset: Offset): boolean =>
-      rules.requiresKey ||
-      RECORD_BATCH_HEADER_BYTES + (waiting.get(offset)?.sizeBytes ?? 0) > rules.maxBytes;
-    const suspects = await log.read(offsets.filter(isSuspect), openEnvelope);
-    for (const [offset, { envelopeKey, ...record }] of suspects) {
-      const problem = refusalOf(record, rules);
-      if (problem !== undefined) {
-        this.#setAside(offset, envelopeKey, { topic, problem });
+      admission.requiresKey ||
+      RECORD_BATCH_HEADER_BYTES + (waiting.get(offset)?.sizeBytes ?? 0) > admission.maxBatchBytes;
+    for (const entry of (await log.read(offsets.filter(isSuspect), openEnvelope)).values()) {
+      try {
+        admission.admit({ ...entry, headers: ownHeaders(entry.headers) }, 0);
+      } catch (error) {
+        this.#setAside(entry, topic, error);
       }
     }
     return offsets.filter((offset) => !this.refused.has(offset));
   }
 
-  #rulesOf(topic: string | undefined): TargetRules | undefined {
-    const { partitions } = this.#context.services;
-    return topic === undefined
-      ? undefined
-      : {
-          maxBytes: partitions.maxBatchBytes(topic),
-          requiresKey: isCompacted(partitions.config(topic)),
-          checksSchemas: checksSchemas(partitions.config(topic)),
-        };
+  #admissionOf(topic: string): Admission {
+    return new Admission(topic, this.#context.services.partitions.config(topic));
   }
 
   async #announce(delivery: Delivery): Promise<Delivery> {
@@ -435,19 +431,16 @@ export class Lane implements Target {
     return [...offsets];
   }
 
-  async #send(
-    delivery: Delivery,
-    records: readonly Omit<RecordInput, "timestamp">[],
-  ): Promise<void> {
+  async #send(delivery: Delivery, records: readonly Entry[]): Promise<void> {
     if (records.length === 0) {
       return;
     }
     const { services } = this.#context;
     const { clock, compute } = services.runtime;
     const builder = new RecordBatchBuilder();
-    const timestamp = clock.nowMs();
-    for (const { headers, key, value } of records) {
-      builder.append({ key, value, headers, timestamp });
+    const nowMs = clock.nowMs();
+    for (const record of records) {
+      builder.append(deliveredAt(record, nowMs));
     }
     const { baseSequence, producerId } = delivery;
     const producerEpoch = LASTING_PRODUCER_EPOCH;

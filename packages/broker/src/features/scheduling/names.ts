@@ -5,6 +5,7 @@ import { textBytes } from "@millrace/client-core";
 import { murmur2, type Offset } from "@millrace/protocol";
 import {
   type Circumstances,
+  type Doubt,
   judgeRecords,
   judgeSchedules,
   type Loser,
@@ -22,12 +23,14 @@ import {
   ownNameOf,
 } from "./entry.js";
 import { NameIndex } from "./name-index.js";
+import type { ReceiptChecks } from "./receipt-checks.js";
 import { tombstoneOf } from "./schedule-log.js";
 
 const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
 
 export class Names {
   readonly #context: SchedulerContext;
+  readonly #checks: ReceiptChecks;
   /** The delivered records whose receipts the index has not read yet. */
   readonly #delivered = new Set<Offset>();
   readonly #index = new NameIndex(
@@ -36,7 +39,8 @@ export class Names {
   /** Producers' entries from this offset on have no effect yet. */
   #settledEnd: Offset = 0;
 
-  constructor(context: SchedulerContext) {
+  constructor(context: SchedulerContext, checks: ReceiptChecks) {
+    this.#checks = checks;
     this.#context = context;
   }
 
@@ -81,24 +85,23 @@ export class Names {
     return !isSent || offset < this.#settledEnd;
   }
 
-  /** Returns the record or the receipt that has a record id, of the entries with its name. */
-  holderAmong(entries: readonly EntryHead[]): EntryHead | undefined {
-    return judgeRecords(entries, this.#circumstances).holder;
+  /** Returns the verdict on the entries with one record id's name. */
+  judge(entries: readonly EntryHead[]): Verdict {
+    return judgeRecords(entries, this.#circumstances);
   }
 
   /**
-   * Finishes the duplicates, the cancelled records and the cancellations.
+   * Finishes the duplicates, the cancelled and replaced records, and the cancellations. Resolves to
+   * the records that only their topic can judge.
    * @param offsets all entries so far for which `add` has returned true
    */
-  async settle(offsets: readonly Offset[]): Promise<void> {
-    const { counts, laneAt, log, readEnd } = this.#context;
+  async settle(offsets: readonly Offset[]): Promise<Doubt[]> {
+    const { count, laneAt, log, readEnd } = this.#context;
     this.#settledEnd = readEnd();
     const names = await log.read(offsets, (record) => ownNameOf(headOf(record)));
     const groups = await this.findAll([...names.values()].flatMap((name) => name ?? []));
     const verdicts = Array.from(groups.values(), (entries) =>
-      entries[0]?.label?.kind === "schedule"
-        ? judgeSchedules(entries)
-        : judgeRecords(entries, this.#circumstances),
+      entries[0]?.label?.kind === "schedule" ? judgeSchedules(entries) : this.judge(entries),
     );
     const losers = verdicts.flatMap(({ holder, losers: all }) =>
       all.filter((it) => !isTwin(it, holder)),
@@ -110,10 +113,11 @@ export class Names {
     for (const { entry, outcome } of losers) {
       laneAt(entry.offset)?.remove(entry.offset);
       if (outcome !== undefined) {
-        counts[outcome] += 1;
+        count(entry.topicId, outcome);
       }
     }
     await Promise.all(verdicts.map((verdict) => this.#finishTwins(verdict)));
+    return verdicts.flatMap(({ doubt }) => doubt ?? []);
   }
 
   /**
@@ -139,6 +143,7 @@ export class Names {
     return {
       nowMs: services.runtime.clock.nowMs(),
       hasLeft: ({ offset }) => laneAt(offset)?.isDelivering(offset) ?? true,
+      isInTopic: ({ offset }) => this.#checks.isInTopic(offset),
     };
   }
 }

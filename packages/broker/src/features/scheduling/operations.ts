@@ -1,12 +1,12 @@
 // Preparing, finding and changing delayed records. The records themselves arrive by `produce`.
 
-import { versionOf } from "@millrace/controller/internal";
+import { allBrokersSupport, versionOf } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
-import { asWriter } from "./change-checks.js";
-import { enableLabels } from "./enable-labels.js";
+import { asWriter, mayUseKey } from "./change-checks.js";
+import { enableLabels, enableReplacements } from "./enable-labels.js";
 import { type Entry, openEnvelope, originOf, shownTokenOf } from "./entry.js";
 import { checkDueTime, targetTopic } from "./envelope-check.js";
 import type { Lane } from "./lane.js";
@@ -16,20 +16,27 @@ import { inTime, type SchedulingBroker } from "./services.js";
 export { deleteSchedule, listSchedules, upsertSchedule } from "./schedule-operations.js";
 
 const PREVIEW_BYTES = 256;
+/** A token learns only that a record outside its key prefixes has the id, and differs. */
+const HIDDEN_HOLDER = { offset: 0, token: "", partition: 0, deliverAt: -1, checksum: 2 ** 32 };
 
 export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroker> = {
   authorize: { topic: "write", whole: (request) => [request] },
   audit: "none",
   quota: "time",
-  async handle(broker, { hasLabels, topicId }, { access }) {
-    const { requiresKey } = await targetTopic(broker, topicId, access);
+  async handle(broker, { hasLabels, replaces, topicId }, { access }) {
+    const { requiresKey } = (await targetTopic(broker, topicId, access)).admission;
     await broker.schedulers.prepare();
     // A controller of an earlier release may have created the schedule without raising the version.
     if (broker.controller.quorum.metadataVersion < versionOf.queues) {
       await enableQueuesAndStreams(broker);
     }
-    await (hasLabels && enableLabels(broker));
-    return { body: { requiresKey } };
+    if (replaces) {
+      await enableReplacements(broker);
+    } else if (hasLabels) {
+      await enableLabels(broker);
+    }
+    const canReplace = allBrokersSupport(broker.controller.image, "replacements");
+    return { body: { requiresKey, canReplace } };
   },
 };
 
@@ -110,16 +117,24 @@ export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBro
   authorize: { topic: "write", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
   quota: "time",
-  async handle(broker, { partition, recordIds, topicId }) {
+  async handle(broker, { partition, recordIds, topicId }, { access }) {
     const { records } = await broker.schedulers.of(partition);
     const names = recordIds.map((recordId) => ({ topicId, recordId }));
-    const holders = (await inTime(broker, records.holdersOf(names))).map((entry) => {
+    const entries = await inTime(broker, records.holdersOf(names));
+    const isRestricted = access.keyPrefixes(topicId) !== undefined;
+    const keys = await records.keysOf(isRestricted ? entries.flatMap((entry) => entry ?? []) : []);
+    const holders = entries.map((entry) => {
       if (entry === undefined) {
         return null;
       }
+      const key = keys.get(entry.offset);
+      if (key !== undefined && !mayUseKey(access, topicId, key)) {
+        return HIDDEN_HOLDER;
+      }
       const { offset, token } = originOf(entry);
-      const deliverAt = entry.label?.kind === "receipt" ? entry.label.wasDueAt : entry.dueAtMs;
-      return { offset, token, partition: entry.partition, deliverAt };
+      const { checksum = null, dueAtMs, label } = entry;
+      const deliverAt = label?.kind === "receipt" ? label.wasDueAt : dueAtMs;
+      return { offset, token, partition: entry.partition, deliverAt, checksum };
     });
     return { body: { holders } };
   },

@@ -52,13 +52,26 @@ export class RecordRequests {
   }
 
   /** Resolves to the record or the receipt that has each record id. */
-  holdersOf(records: readonly RecordName[]): Promise<(EntryHead | undefined)[]> {
-    const { names, rounds } = this.#labelled;
+  async holdersOf(records: readonly RecordName[]): Promise<(EntryHead | undefined)[]> {
+    const { checks, names, rounds } = this.#labelled;
     const wanted = records.map(({ recordId, topicId }) => nameOf.record(topicId, recordId));
-    return rounds.read(async () => {
-      const found = await names.findAll(wanted);
-      return wanted.map((name) => names.holderAmong(found.get(name) ?? []));
-    });
+    for (;;) {
+      const verdicts = await rounds.read(async () => {
+        const found = await names.findAll(wanted);
+        return wanted.map((name) => names.judge(found.get(name) ?? []));
+      });
+      const doubts = verdicts.flatMap(({ doubt }) => doubt ?? []);
+      if (doubts.length === 0) {
+        return verdicts.map(({ holder }) => holder);
+      }
+      await checks.ask(doubts);
+    }
+  }
+
+  /** Resolves to the key of each of these entries that is a waiting record. */
+  async keysOf(entries: readonly EntryHead[]): Promise<Map<Offset, Uint8Array | null>> {
+    const offsets = entries.filter(isDeliverable).map(({ offset }) => offset);
+    return await this.#context.log.read(offsets, (record) => openEnvelope(record).key);
   }
 
   /** Resolves to true when the record will never be delivered, and to false if no such record waits. */
@@ -82,7 +95,9 @@ export class RecordRequests {
   /** Finishes the entry at an offset, whatever it is. */
   async cancelAt(offset: Offset): Promise<void> {
     const entry = await this.#read(offset);
-    await (entry && this.#cancel(entry));
+    if (entry !== undefined) {
+      await this.#cancel(entry);
+    }
   }
 
   /** Resolves to false if no such record waits, or if its delivery has begun. */
@@ -136,7 +151,9 @@ export class RecordRequests {
 
   async #cancel(entry: Entry): Promise<boolean> {
     const isCancelled = await this.#replace(entry, []);
-    this.#context.counts.cancelled += Number(isCancelled && isDeliverable(entry));
+    if (isCancelled && isDeliverable(entry)) {
+      this.#context.count(entry.topicId, "cancelled");
+    }
     return isCancelled;
   }
 
@@ -153,7 +170,7 @@ export class RecordRequests {
   async #locate(id: BrokerId | RecordName): Promise<Entry | undefined> {
     const { names } = this.#labelled;
     if ("recordId" in id) {
-      const holder = names.holderAmong(await names.find(nameOf.record(id.topicId, id.recordId)));
+      const { holder } = names.judge(await names.find(nameOf.record(id.topicId, id.recordId)));
       return holder && isDeliverable(holder) ? await this.#read(holder.offset) : undefined;
     }
     const movedOnes = await names.find(id.token ? nameOf.token(id.token) : nameOf.place(id.offset));

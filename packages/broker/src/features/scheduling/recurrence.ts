@@ -8,23 +8,45 @@ import {
 } from "@millrace/protocol/internal";
 import { Cron } from "croner";
 
+/** Names that BullMQ knows beside those of cron. */
+const cronNames: ReadonlyMap<string, string> = new Map([
+  ["@secondly", "* * * * * *"],
+  ["@minutely", "* * * * *"],
+  ["@weekdays", "0 0 * * 1-5"],
+  ["@weekends", "0 0 * * 0,6"],
+]);
+
+/** Returns the expression for `croner`, whose open range of weekdays would end before Sunday, 7. */
+function expanded(cron: string): string {
+  const fields = (cronNames.get(cron.trim().toLowerCase()) ?? cron).trim().split(/\s+/);
+  const weekdayAt = Math.min(fields.length, 6) - 1;
+  const withSunday = (field: string): string => field.replace(/(^|,)([1-6])\//g, "$1$2-7/");
+  return fields.map((field, at) => (at === weekdayAt ? withSunday(field) : field)).join(" ");
+}
+
 /**
- * Returns the first run after both `lastMs` and `nowMs`; undefined if there is none.
- * @param lastMs the time of an earlier run, whose rhythm an interval keeps
+ * Returns the first run after `afterMs`; undefined if there is none.
+ * @param runMs the time of any run, whose rhythm an interval keeps
  */
-export function nextRunOf(
+export function runAfter(
   { cron, everyMs, timeZone }: Recurrence,
-  lastMs: number,
-  nowMs: number,
+  runMs: number,
+  afterMs: number,
 ): number | undefined {
-  const afterMs = Math.max(lastMs, nowMs);
   if (cron === "") {
-    return lastMs + (Math.floor((afterMs - lastMs) / everyMs) + 1) * everyMs;
+    return runMs + (Math.floor((afterMs - runMs) / everyMs) + 1) * everyMs;
   }
   // Without a callback, `Cron` only calculates. Lists such as "30 2,14 * * *" are fixed times too.
   const options = { timezone: timeZone, fixedTimeRule: "no-wildcard", sloppyRanges: true } as const;
-  return new Cron(cron, options).nextRun(new Date(afterMs))?.getTime();
+  return new Cron(expanded(cron), options).nextRun(new Date(afterMs))?.getTime();
 }
+
+/** Returns the first run after both the run at `lastMs` and `nowMs`; undefined if there is none. */
+export const nextRunOf = (
+  recurrence: Recurrence,
+  lastMs: number,
+  nowMs: number,
+): number | undefined => runAfter(recurrence, lastMs, Math.max(lastMs, nowMs));
 
 const invalid = (message: string): MillraceError => new MillraceError("INVALID_SCHEDULE", message);
 

@@ -1,44 +1,26 @@
 // The due records of a lane that its topic refuses, because its settings changed after their send.
 // They wait aside, where they can be cancelled, until the settings change again.
 
-import {
-  type Offset,
-  RECORD_BATCH_HEADER_BYTES,
-  RecordBatchBuilder,
-  type RecordInput,
-} from "@millrace/protocol";
+import type { Offset } from "@millrace/protocol";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
-
-/** The settings of a topic that decide whether it takes a record. */
-export interface TargetRules {
-  readonly maxBytes: number;
-  readonly requiresKey: boolean;
-  readonly checksSchemas: boolean;
-}
 
 const operation = "delivering a delayed record";
 const RETRY_MS = 5_000;
 const RETRY_MAX_MS = 600_000;
 
-/** Returns why the topic refuses the record; undefined if it takes it. */
-export function refusalOf(
-  record: Omit<RecordInput, "timestamp">,
-  { maxBytes, requiresKey }: TargetRules,
-): string | undefined {
-  const bytes =
-    RECORD_BATCH_HEADER_BYTES + RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 });
-  if (bytes > maxBytes) {
-    return `it has ${bytes} bytes, more than max.message.bytes or segment.bytes allows`;
-  }
-  return record.key === null && requiresKey
-    ? "it has no key, and the topic is compacted"
-    : undefined;
+interface Refusal {
+  /** The record's id, or the name of its schedule. */
+  readonly subject: string;
+  readonly problem: string;
+  readonly remedy: string;
+  /** As `Admission.fingerprint`. */
+  readonly rules: string;
 }
 
 export class RefusedRecords {
   readonly #runtime: Pick<ServerRuntime, "clock" | "stalls">;
   readonly #onDue: () => void;
-  /** The id of each record. */
+  /** The subject under which health names each record. */
   readonly #ids = new Map<Offset, string>();
   #rules = "";
   #retryMs = RETRY_MS;
@@ -54,14 +36,9 @@ export class RefusedRecords {
     return this.#ids.size === 0;
   }
 
-  add(
-    offset: Offset,
-    refusal: { id: string; problem: string; rules: TargetRules | undefined },
-  ): void {
-    const { id: subject, problem, rules } = refusal;
+  add(offset: Offset, { problem, remedy, rules, subject }: Refusal): void {
     this.#ids.set(offset, subject);
-    this.#rules = JSON.stringify(rules);
-    const remedy = "change the topic's setting, or run millrace scheduled cancel";
+    this.#rules = rules;
     this.#runtime.stalls?.blocked({ operation, subject }, `${problem}: ${remedy}`);
   }
 
@@ -88,8 +65,8 @@ export class RefusedRecords {
   }
 
   /** Returns and forgets the records, unless these are the rules that have refused them. */
-  takeUnless(rules: TargetRules | undefined): Offset[] {
-    const offsets = JSON.stringify(rules) === this.#rules ? [] : [...this.#ids.keys()];
+  takeUnless(rules: string | undefined): Offset[] {
+    const offsets = rules === this.#rules ? [] : [...this.#ids.keys()];
     for (const offset of offsets) {
       this.delete(offset);
     }

@@ -18,7 +18,9 @@ import {
 } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import { inParallel } from "../../partitions/in-parallel.js";
+import { partitionCountOf } from "../../partitions/record-ids/other-partitions.js";
 import type { SchedulerContext } from "./context.js";
+import { lastingHeaders, partitionAmong } from "./delivered-form.js";
 import { enableLabels } from "./enable-labels.js";
 import { type EntryHead, enclose, headOf, openEnvelope } from "./entry.js";
 import { nextRunOf } from "./recurrence.js";
@@ -40,7 +42,8 @@ export function digestOf(
   { compute }: Pick<ServerRuntime, "compute">,
 ): string {
   const { headers, key, partition, topicId, value } = record;
-  const fields = [topicId, partition, key, value, headers.map((it) => [it.key, it.value])];
+  const lasting = lastingHeaders(headers).map((it) => [it.key, it.value]);
+  const fields = [topicId, partition, key, value, lasting];
   return tokenOf(compute.sha256(encodeCbor(fields)));
 }
 
@@ -175,7 +178,9 @@ export class ScheduleCopies {
     const offsets = due.sort((one, other) => dueAt(one) - dueAt(other)).map((it) => it.offset);
     const found = await log.read(offsets, (envelope) => {
       const { envelopeKey, ...content } = openEnvelope(envelope);
-      const digest = digestOf(content, services.runtime);
+      const count = partitionCountOf(services, content.topicId);
+      const partition = partitionAmong(content, count);
+      const digest = digestOf({ ...content, partition }, services.runtime);
       return { token: tokenOf(envelopeKey), digest };
     });
     const listed = offsets.flatMap((offset) => found.get(offset) ?? []);

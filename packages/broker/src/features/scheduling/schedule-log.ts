@@ -65,6 +65,7 @@ export interface ScheduledEnvelope {
   readonly offset: Offset;
   /** A view of the batch. */
   readonly key: Uint8Array;
+  readonly appendedAtMs: number;
   readonly dueAtMs: number;
   readonly sizeBytes: number;
   readonly label: EnvelopeLabel | undefined;
@@ -84,6 +85,12 @@ const WRITE_BYTES = 512 * 1024;
 const LOOKUP_BYTES = 16 * 1024;
 
 const decoder = createTextDecoder();
+
+const bytesOf = (records: readonly NewRecord[]): number =>
+  records.reduce(
+    (sum, record) => sum + RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 }),
+    0,
+  );
 
 export class ScheduleLog {
   readonly partition: Partition;
@@ -156,26 +163,30 @@ export class ScheduleLog {
 
   /** Whether `write` takes these records. */
   fits(records: readonly NewRecord[]): boolean {
-    const bytes = records.reduce(
-      (sum, record) => sum + RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 }),
-      RECORD_BATCH_HEADER_BYTES,
+    return (
+      RECORD_BATCH_HEADER_BYTES + bytesOf(records) <= this.partition.log.config.maxMessageBytes
     );
-    return bytes <= this.partition.log.config.maxMessageBytes;
   }
 
   /** Stores any number of records, in as many batches as they need. */
-  async writeAll(records: readonly NewRecord[]): Promise<void> {
-    let from = 0;
+  writeAll(records: readonly NewRecord[]): Promise<void> {
+    return this.writeGroups(records.map((record) => [record]));
+  }
+
+  /** As `writeAll`. The records of one group share a batch, so a crash keeps all of them or none. */
+  async writeGroups(groups: readonly (readonly NewRecord[])[]): Promise<void> {
+    let batch: NewRecord[] = [];
     let batchBytes = 0;
-    for (const [index, record] of records.entries()) {
-      const bytes = RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 });
+    for (const group of groups) {
+      const bytes = bytesOf(group);
       if (batchBytes + bytes > WRITE_BYTES) {
-        await this.write(records.slice(from, index));
-        [from, batchBytes] = [index, 0];
+        await this.write(batch);
+        [batch, batchBytes] = [[], 0];
       }
+      batch.push(...group);
       batchBytes += bytes;
     }
-    await this.write(records.slice(from));
+    await this.write(batch);
   }
 
   /**
@@ -254,6 +265,7 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
     listener.scheduled(envelope, {
       offset,
       key,
+      appendedAtMs: record.timestamp,
       dueAtMs,
       sizeBytes: end - record.start,
       label: envelope.label,

@@ -12,7 +12,7 @@ import type { NativeOperation } from "../../handlers/base/handler.js";
 import type { Access } from "../../security/access.js";
 import { asWriter, demandKey } from "./change-checks.js";
 import { enableLabels } from "./enable-labels.js";
-import { checkName, checkRecord, targetTopic } from "./envelope-check.js";
+import { checkName, targetTopic } from "./envelope-check.js";
 import { firstRunOf } from "./recurrence.js";
 import { type Definition, runHeaders } from "./schedules.js";
 import { inTime, type SchedulingBroker } from "./services.js";
@@ -41,10 +41,10 @@ async function checkDefinition(
     const message = `the schedule's record takes ${bytes} bytes, and the limit is ${RECORD_BYTES_MAX}`;
     throw new MillraceError("MESSAGE_TOO_LARGE", message);
   }
-  const topic = await targetTopic(broker, topicId, access);
+  const { admission } = await targetTopic(broker, topicId, access);
   demandKey(access, topicId, key);
-  checkRecord(run, topic, 0);
-  await topic.schemas?.confirm(broker.extensions.subjects);
+  admission.admit(run, 0);
+  await admission.confirm(broker.extensions.subjects);
 }
 
 export const upsertSchedule: NativeOperation<"upsertSchedule", SchedulingBroker> = {

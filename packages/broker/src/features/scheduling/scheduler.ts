@@ -7,6 +7,7 @@ import type { Timer } from "@millrace/runtime";
 import { jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
 import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
+import { ClockCheck } from "./clock-check.js";
 import type { SchedulerContext } from "./context.js";
 import { LabelledEntries } from "./labelled-entries.js";
 import { Lane, laneTargetOf, type ScheduleCounts, type SchedulerServices } from "./lane.js";
@@ -32,6 +33,7 @@ export class Scheduler {
   readonly #services: SchedulerServices;
   readonly #counts: ScheduleCounts;
   readonly #log: ScheduleLog;
+  readonly #clockCheck: ClockCheck;
   readonly #waiting = new WaitingRecords();
   /** A lane's number is its index plus one. */
   readonly #lanes: Lane[] = [];
@@ -66,6 +68,10 @@ export class Scheduler {
       services,
       log: this.#log,
       waiting: this.#waiting,
+      count: (topicId, outcome) => {
+        counts[outcome === "differing_duplicate" ? "duplicate" : outcome] += 1;
+        services.partitions.undelivered.add(topicId, outcome);
+      },
       laneAt: (offset) => this.#laneAt(offset),
       whenRead: () => this.#whenRead(),
       readEnd: () => this.#position,
@@ -74,6 +80,7 @@ export class Scheduler {
     this.copies = new ScheduleCopies(context);
     this.labelled = new LabelledEntries(context);
     this.records = new RecordRequests(context, this.labelled, this.copies);
+    this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
     this.#loadEnd = partition.log.logEndOffset;
     this.#unwatch = partition.watch(() => this.#follow());
     this.#follow();
@@ -214,6 +221,7 @@ export class Scheduler {
         this.#newestOffset = offset;
         this.#waiting.add({ offset, dueAtMs, sizeBytes, lane, isLabelled: label !== undefined });
         (this.#lanes[lane - 1] as Lane).waitingCount += 1;
+        this.#clockCheck.noteAppend(envelope.appendedAtMs);
         this.copies.scheduled(offset, key);
         if (label !== undefined) {
           this.labelled.add(target.topicId, envelope);
@@ -342,8 +350,9 @@ export class Scheduler {
     const { clock } = this.#services.runtime;
     const nowMs = clock.nowMs();
     const due: Offset[] = [];
+    this.#clockCheck.look();
     for (let count = 0; count < STEP_RECORDS; count++) {
-      const record = this.#waiting.takeDue(nowMs);
+      const record = this.#waiting.takeDue(nowMs) ?? this.#clockCheck.takeDue();
       if (record === undefined) {
         break;
       }

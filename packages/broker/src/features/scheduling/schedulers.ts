@@ -34,6 +34,7 @@ export class Schedulers {
   readonly counts: ScheduleCounts = {
     delivered: 0,
     cancelled: 0,
+    replaced: 0,
     dropped: 0,
     duplicate: 0,
     runs: { started: 0, merged: 0 },

@@ -22,8 +22,9 @@ import { type Authorize, demandWritable } from "./change-checks.js";
 import type { SchedulerContext } from "./context.js";
 import { type Entry, type EntryContent, enclose, nameOf, newKey, openEnvelope } from "./entry.js";
 import type { Names } from "./names.js";
-import { firstRunOf, nextRunOf } from "./recurrence.js";
+import { firstRunOf } from "./recurrence.js";
 import type { Plan, Rounds } from "./rounds.js";
+import { afterRun, firstTimes, isAhead, type RunTimes, rewound } from "./run-times.js";
 import { type ScheduledEnvelope, tombstoneOf } from "./schedule-log.js";
 
 export type Definition = RequestOf<"upsertSchedule">;
@@ -48,6 +49,8 @@ export class Schedules {
   readonly #names: Names;
   readonly #rounds: Rounds;
   readonly #byOffset = new Map<Offset, ListedSchedule>();
+  /** The ids of the schedules that health names, because they are ahead of the clock. */
+  readonly #ahead = new Set<string>();
 
   constructor(context: SchedulerContext, names: Names, rounds: Rounds) {
     this.#context = context;
@@ -91,10 +94,12 @@ export class Schedules {
       }
       const carryOut = async (): Promise<number> => {
         demandWritable(controller.image, topicId);
-        const dueAtMs = kept?.dueAtMs ?? firstRunOf(recurrence, runtime.clock.nowMs());
+        const nowMs = runtime.clock.nowMs();
+        const times = kept ? timesOf(kept) : firstTimes(firstRunOf(recurrence, nowMs), nowMs);
         const label = { ...labelOf("schedule", id), recurrence };
-        await this.#replace(all, [{ ...definition, partition: 0, dueAtMs, label }]);
-        return dueAtMs;
+        await this.#replace(all, [withTimes({ ...definition, partition: 0, label }, times)]);
+        await this.#retireRefusedRuns(all);
+        return times.dueAtMs;
       };
       return { subject: id, carryOut };
     });
@@ -110,6 +115,7 @@ export class Schedules {
           demandWritable(this.#context.services.controller.image, entry.topicId);
         }
         await this.#replace(all, []);
+        await this.#retireRefusedRuns(all);
         return live.length > 0;
       };
       return { subject: id, carryOut };
@@ -125,6 +131,8 @@ export class Schedules {
       return true;
     }
     const { id, topicId } = schedule;
+    // A run of an earlier version may have been refused after the upsert.
+    await this.#retireRefusedRuns([entry], (run) => isRunOf(entry, run));
     const isStuck = await this.#hasStuckRun(schedule);
     if (!controller.image.topicsById.has(topicId)) {
       await readBarrier(controller);
@@ -138,9 +146,9 @@ export class Schedules {
       runtime.logger.warn({ schedule: id, topicId }, "a schedule has ended: its topic was deleted");
       return true;
     }
-    let nextMs: number | undefined;
+    let next: RunTimes | undefined;
     try {
-      nextMs = nextRunOf(schedule.recurrence, entry.dueAtMs, runtime.clock.nowMs());
+      next = afterRun(schedule.recurrence, timesOf(entry), runtime.clock.nowMs());
     } catch (error) {
       // The broker that accepted the schedule may know more time zones than this one.
       const remedy = "update this broker's Node.js, or change the schedule";
@@ -148,10 +156,65 @@ export class Schedules {
       return true;
     }
     const runs = isStuck ? [] : [runOf(entry, id, topic.partitions.length)];
-    const successors = nextMs === undefined ? [] : [{ ...entry, dueAtMs: nextMs }];
+    const successors = next === undefined ? [] : [withTimes(entry, next)];
     await this.#replace([entry], [...runs, ...successors]);
     this.#context.counts.runs[isStuck ? "merged" : "started"] += 1;
     return true;
+  }
+
+  /** Returns a schedule from the future to the runs that it has skipped, or reports it. */
+  rewind(offset: Offset): Promise<void> {
+    const { controller, runtime } = this.#context.services;
+    return this.#rounds.change(async () => {
+      const schedule = this.#byOffset.get(offset);
+      const entry = schedule && (await this.#context.log.read([offset], openEnvelope)).get(offset);
+      const carryOut = async (): Promise<void> => {
+        if (!schedule || !entry || isReadOnly(controller.image, entry.topicId)) {
+          return;
+        }
+        const { id, recurrence } = schedule;
+        const nowMs = runtime.clock.nowMs();
+        const times = rewound(recurrence, timesOf(entry), nowMs);
+        if (times !== undefined) {
+          await this.#replace([entry], [withTimes(entry, times)]);
+          runtime.logger.warn({ schedule: id }, "the clock went back, so a schedule runs earlier");
+        } else if (isAhead(recurrence, entry.dueAtMs, nowMs)) {
+          const cause = `its runs until ${new Date(entry.dueAtMs).toISOString()} took place while the clock was ahead: correct the clock, or run millrace schedules delete and upsert`;
+          this.#ahead.add(id);
+          runtime.stalls?.blocked({ operation, subject: id }, cause);
+          runtime.logger.warn({ schedule: id }, `a schedule waits, because ${cause}`);
+        }
+      };
+      return { subject: schedule?.id, carryOut };
+    });
+  }
+
+  /** Ends the reports of `rewind`, because the clock has jumped again. */
+  endClockReports(): void {
+    for (const subject of this.#ahead) {
+      this.#context.services.runtime.stalls?.resolved({ operation, subject });
+    }
+    this.#ahead.clear();
+  }
+
+  /** Cancels the schedules' runs that their topics refuse, so that they hold up no later version. */
+  async #retireRefusedRuns(
+    schedules: readonly Entry[],
+    isKept: (run: Entry) => boolean = () => false,
+  ): Promise<void> {
+    const { count, laneAt, log } = this.#context;
+    const names = schedules.map(({ label, topicId }) => nameOf.run(topicId, label?.name ?? ""));
+    const refused = [...(await this.#names.findAll(names)).values()]
+      .flat()
+      .flatMap(({ offset }) => (laneAt(offset)?.refused.has(offset) ? [offset] : []));
+    const runs = [...(await log.read(refused, openEnvelope)).values()].filter(
+      (run) => !isKept(run) && laneAt(run.offset)?.hold(run.offset),
+    );
+    await log.writeAll(runs.map(tombstoneOf));
+    for (const { offset, topicId } of runs) {
+      laneAt(offset)?.remove(offset);
+      count(topicId, "cancelled");
+    }
   }
 
   /** A run that cannot reach its topic stands for the later ones too. */
@@ -185,6 +248,22 @@ export class Schedules {
   }
 }
 
+const timesOf = ({ dueAtMs, label }: Entry): RunTimes => ({
+  dueAtMs,
+  skipped: label?.skipped ?? [],
+  resumesAt: label?.resumesAt ?? 0,
+});
+
+function withTimes(
+  schedule: Omit<EntryContent, "dueAtMs">,
+  { dueAtMs, ...past }: RunTimes,
+): EntryContent {
+  return { ...schedule, dueAtMs, label: schedule.label && { ...schedule.label, ...past } };
+}
+
+const isRunOf = (schedule: Entry, run: Entry): boolean =>
+  isSameRecord(schedule, { ...run, headers: run.headers.slice(0, -runHeaders("", 0).length) });
+
 function runOf(schedule: Entry, id: string, partitionCount: number): EntryContent {
   return {
     ...schedule,
@@ -197,7 +276,7 @@ function runOf(schedule: Entry, id: string, partitionCount: number): EntryConten
 const isSameRecurrence = (one: Recurrence, other: Recurrence | null | undefined): boolean =>
   one.cron === other?.cron && one.timeZone === other.timeZone && one.everyMs === other.everyMs;
 
-function isSameRecord(entry: Entry, definition: Definition): boolean {
+function isSameRecord(entry: Entry, definition: Entry | Definition): boolean {
   const bytesOf = ({ headers, key, topicId, value }: Entry | Definition): Uint8Array =>
     encodeCbor([topicId, key, value, headers.map((it) => [it.key, it.value])]);
   const [one, other] = [bytesOf(entry), bytesOf(definition)];

@@ -14,7 +14,7 @@ function idsOf({ partitions }: Services, topicId: string, partition: number): Pa
   if (!lookup.ok) {
     throw new MillraceError(lookup.error);
   }
-  return lookup.partition.recordIds;
+  return lookup.partition.appender.recordIds;
 }
 
 export const findRecord: NativeOperation<"findRecord", Services> = {
@@ -23,7 +23,7 @@ export const findRecord: NativeOperation<"findRecord", Services> = {
   audit: "none",
   quota: "time",
   async handle(broker, { partition, recordId, topicId }) {
-    const found = await idsOf(broker, topicId, partition).find([textBytes(recordId)]);
+    const found = await idsOf(broker, topicId, partition).find([{ id: textBytes(recordId) }]);
     const { offset = -1, timestamp = -1 } = found.get(0) ?? {};
     return { body: { offset, timestamp } };
   },
@@ -34,18 +34,22 @@ export const findDuplicates: NativeOperation<"findDuplicates", Services> = {
   audit: "none",
   quota: "exempt",
   async handle(broker, request) {
-    const { asking, partitionCount, partitions, topicId } = request;
+    const { asking, contents, partitionCount, partitions, topicId } = request;
     // A leader that lacks the new partitions would store an id without asking them.
     if (broker.controller.image.topicsById.get(topicId)?.partitions.length !== partitionCount) {
       throw new MillraceError("RECORD_ID_PENDING", "the topic is getting partitions");
     }
     // The connection reuses the request's bytes.
-    const recordIds = request.recordIds.map((id) => new Uint8Array(id));
+    const queries = request.recordIds.map((id, place) => ({
+      id: new Uint8Array(id),
+      checksum: contents[place]?.checksum,
+      digest: contents[place]?.digest || undefined,
+    }));
     const found = await Promise.all(
       partitions.map(async (partition) => [
-        ...(await idsOf(broker, topicId, partition).findFor(asking, recordIds, request)),
+        ...(await idsOf(broker, topicId, partition).findFor(asking, queries, request)),
       ]),
     );
-    return { body: { duplicates: encodeDuplicates(new Map(found.flat())) } };
+    return { body: { duplicates: encodeDuplicates(new Map(found.flat()), contents.length > 0) } };
   },
 };

@@ -59,7 +59,13 @@ export async function produceAt(
     partition,
     recordsLength: bytes.length,
   }));
-  const request = { acks: ALL_REPLICAS, timeoutMs, partitions, deduplicate: true };
+  const request = {
+    acks: ALL_REPLICAS,
+    timeoutMs,
+    partitions,
+    deduplicate: true,
+    knowsDiffers: true,
+  };
   const records = joined(targets.map(({ bytes }) => bytes));
   if (leader === broker.nodeId) {
     return (await produceHere(broker, request, { ...call, records })).body.partitions;
@@ -111,7 +117,7 @@ async function produceHere(
   const areLed = request.partitions.map(
     ({ partition, topicId }) => broker.partitions.find(topicId, partition).ok,
   );
-  const { body } = await appendBatches(broker, request, call);
+  const { body } = await appendBatches(broker, request, { ...call, idSender: "http" });
   const partitions = body.partitions.map((produced, index) =>
     areLed[index] === true || produced.errorCode !== errorCode("NOT_LEADER_OR_FOLLOWER")
       ? produced

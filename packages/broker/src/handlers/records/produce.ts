@@ -11,14 +11,9 @@ import {
 import { encodeDuplicates } from "@millrace/protocol/internal";
 import type { FlushWaiter } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
-import type {
-  Acks,
-  Appended,
-  AppendRequest,
-  Deduplication,
-  Durability,
-  Partition,
-} from "../../partitions/partition.js";
+import type { Acks, Appended, AppendRequest } from "../../partitions/appender.js";
+import type { Durability, Partition } from "../../partitions/partition.js";
+import type { IdSender } from "../../partitions/record-ids/id-sender.js";
 import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import type { Answer, NativeOperation } from "../base/handler.js";
@@ -40,20 +35,22 @@ class Pending implements FlushWaiter {
   readonly #partition: Partition;
   readonly #accepted: Accepted;
   readonly #acks: Acks;
+  readonly #knowsDiffers: boolean;
   outcome: Produced | undefined;
   /** Called once, when `outcome` is there; not if it is there already. */
   onOutcome: (() => void) | undefined;
 
   constructor(
-    target: Target,
+    { entry, knowsDiffers, target }: Appending,
     partition: Partition,
-    { acks, accepted }: { readonly acks: Acks; readonly accepted: Accepted },
+    accepted: Accepted,
   ) {
     this.target = target;
     this.#partition = partition;
     this.#accepted = accepted;
     // A duplicate is reported only when the first record is committed.
-    this.#acks = accepted.duplicates?.size ? -1 : acks;
+    this.#acks = accepted.duplicates?.size ? -1 : entry.acks;
+    this.#knowsDiffers = knowsDiffers;
     // The wait begins synchronously with the append: another batch may get the offsets after a
     // rollback.
     partition.awaitDurability(accepted.lastOffset, this.#acks, this);
@@ -83,7 +80,8 @@ class Pending implements FlushWaiter {
       fsynced: durability.fsynced,
       errorMessage: this.#accepted.warning ?? null,
       currentLeader: null,
-      duplicates: duplicates === undefined ? null : encodeDuplicates(duplicates),
+      duplicates:
+        duplicates === undefined ? null : encodeDuplicates(duplicates, this.#knowsDiffers),
     };
   }
 
@@ -97,8 +95,8 @@ export interface ProduceCall
   extends Pick<Call, "access" | "caller" | "holdUntil" | "records" | "releaseRecords"> {
   /** Returns a promise when a batch shall wait for its partition's log instead of being refused. */
   readonly logReady?: (target: Target) => Promise<unknown> | undefined;
-  /** Default: as the request asks. */
-  readonly deduplication?: Deduplication;
+  /** Default: the SDK, if the request asks for deduplication. */
+  readonly idSender?: IdSender;
 }
 
 export const produce: NativeOperation<"produce", Services> = {
@@ -192,52 +190,53 @@ function checkLengths(request: RequestOf<"produce">, records: Uint8Array): void 
   }
 }
 
-function appendAll(
-  broker: Services,
-  request: RequestOf<"produce">,
-  { access, caller, deduplication, releaseRecords, logReady, records }: ProduceCall,
-): Started[] {
-  const isBorrowed = releaseRecords !== undefined;
+function appendAll(broker: Services, request: RequestOf<"produce">, call: ProduceCall): Started[] {
+  const { access, caller, logReady, records } = call;
+  const isBorrowed = call.releaseRecords !== undefined;
   const acks = request.acks as Acks;
+  const knowsDiffers = request.knowsDiffers === true;
   const { sender } = caller;
   const nowMs = broker.runtime.clock.nowMs();
-  const { writer } = access;
-  const scheduleId = broker.extensions.schedule?.topicId();
-  // A node's batches are deliveries of delayed records, or have no ids.
-  const asked = request.deduplicate === true || caller.isNode ? "placed by id" : undefined;
+  const { principal: owner, writer } = access;
   let position = 0;
   return request.partitions.map((target) => {
     const batch = records.subarray(position, position + target.recordsLength);
     position += target.recordsLength;
-    // Delayed records are checked against their own topics instead.
-    const isDelayed = target.topicId === scheduleId;
-    const forbidden = isDelayed ? undefined : access.topicProblem(target.topicId);
-    if (forbidden !== undefined) {
-      const { error, message } = wireErrorOf(forbidden);
-      broker.figures.refused("produce", error);
-      return refuse(target, error, message);
+    const entry = { batch, isBorrowed, acks, owner, sender, writer, nowMs };
+    const admit = broker.extensions.admissionOf?.(target.topicId);
+    if (admit !== undefined) {
+      const appending = { broker, target, logReady, knowsDiffers, entry, mayBeInternal: true };
+      return inAppendOrder(sender, appending, () =>
+        admit(batch, access, target.partition).then(
+          () => appendWhenReady(appending),
+          (reason: unknown) => refusedFor(broker, target, reason),
+        ),
+      );
     }
-    const appending: Appending = {
+    const forbidden = access.topicProblem(target.topicId);
+    if (forbidden !== undefined) {
+      return refusedFor(broker, target, forbidden);
+    }
+    const idSender = idSenderOf(request, call);
+    const keyPrefixes = access.keyPrefixes(target.topicId);
+    const appending = {
       broker,
       target,
       logReady,
-      entry: {
-        batch,
-        isBorrowed,
-        acks,
-        owner: access.principal,
-        sender,
-        writer,
-        nowMs,
-        deduplication: isDelayed ? undefined : (deduplication ?? asked),
-        keyPrefixes: isDelayed ? undefined : access.keyPrefixes(target.topicId),
-      },
-      mayBeInternal: caller.isNode || isDelayed,
+      knowsDiffers,
+      entry: Object.assign(entry, { idSender, keyPrefixes }),
+      mayBeInternal: caller.isNode,
     };
-    return isDelayed
-      ? inAppendOrder(sender, appending, (delayed) => appendDelayed(delayed, access))
-      : inAppendOrder(sender, appending, appendWhenReady);
+    return inAppendOrder(sender, appending, appendWhenReady);
   });
+}
+
+/** An SDK without ids of its own does not ask, because it may pass others' on unknowingly. */
+function idSenderOf(request: RequestOf<"produce">, call: ProduceCall): IdSender | undefined {
+  if (call.caller.isNode) {
+    return "broker";
+  }
+  return call.idSender ?? (request.deduplicate === true ? "sdk" : undefined);
 }
 
 /** One batch that is being appended. */
@@ -245,23 +244,15 @@ interface Appending {
   readonly broker: Services;
   readonly target: Target;
   readonly logReady: ProduceCall["logReady"];
+  readonly knowsDiffers: boolean;
   readonly entry: AppendRequest & { readonly owner: string };
   readonly mayBeInternal: boolean;
 }
 
-async function appendDelayed(
-  appending: Appending,
-  access: Call["access"],
-): Promise<Pending | Produced> {
-  const { broker, entry, target } = appending;
-  try {
-    await broker.extensions.schedule?.check(entry.batch, access, target.partition);
-  } catch (reason) {
-    const { error, message } = wireErrorOf(reason);
-    broker.figures.refused("produce", error);
-    return refuse(target, error, message);
-  }
-  return await appendWhenReady(appending);
+function refusedFor(broker: Services, target: Target, reason: unknown): Produced {
+  const { error, message } = wireErrorOf(reason);
+  broker.figures.refused("produce", error);
+  return refuse(target, error, message);
 }
 
 function appendWhenReady(appending: Appending): Started {
@@ -269,7 +260,8 @@ function appendWhenReady(appending: Appending): Started {
   return ready === undefined ? append(appending) : ready.then(append.bind(undefined, appending));
 }
 
-function append({ broker, entry, mayBeInternal, target }: Appending): Started {
+function append(appending: Appending): Started {
+  const { broker, entry, mayBeInternal, target } = appending;
   const lookup = broker.partitions[mayBeInternal ? "find" : "findWritable"](
     target.topicId,
     target.partition,
@@ -283,36 +275,27 @@ function append({ broker, entry, mayBeInternal, target }: Appending): Started {
     return refuse(target, "STORAGE_FULL", "the disk is so full that this broker only reads");
   }
   const { partition } = lookup;
-  const { acks } = entry;
+  const { appender } = partition;
   const joined = joinTransaction(broker, partition, entry);
   if (joined instanceof Promise) {
     return joined.then(
-      async () => {
-        const outcome = await partition.append({ ...entry, hasJoined: true });
-        return appended(broker, { target, partition, acks }, outcome);
-      },
-      (reason: unknown) => {
-        const { error, message } = wireErrorOf(reason);
-        broker.figures.refused("produce", error);
-        return refuse(target, error, message);
-      },
+      async () =>
+        appended(appending, partition, await appender.append({ ...entry, hasJoined: true })),
+      (reason: unknown) => refusedFor(broker, target, reason),
     );
   }
-  const outcome = partition.append(joined === true ? { ...entry, hasJoined: true } : entry);
+  const outcome = appender.append(joined === true ? { ...entry, hasJoined: true } : entry);
   return outcome instanceof Promise
-    ? outcome.then((later) => appended(broker, { target, partition, acks }, later))
-    : appended(broker, { target, partition, acks }, outcome);
+    ? outcome.then((later) => appended(appending, partition, later))
+    : appended(appending, partition, outcome);
 }
 
 function appended(
-  broker: Services,
-  {
-    target,
-    partition,
-    acks,
-  }: { readonly target: Target; readonly partition: Partition; readonly acks: Acks },
+  appending: Appending,
+  partition: Partition,
   outcome: Appended,
 ): Pending | Produced {
+  const { broker, target } = appending;
   if (!outcome.ok) {
     // Another replica takes the records soon: worth another try.
     const isReplaced = partition.leader?.handsOver() === true;
@@ -320,7 +303,7 @@ function appended(
     broker.figures.refused("produce", error);
     return refuse(target, error, outcome.message);
   }
-  return new Pending(target, partition, { acks, accepted: outcome });
+  return new Pending(appending, partition, outcome);
 }
 
 /**

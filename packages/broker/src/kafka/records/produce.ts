@@ -127,7 +127,7 @@ function append(
     holdUntil: (work) => call.holdUntil(work),
     releaseRecords: undefined,
     records,
-    deduplication: "placed at random",
+    idSender: "kafka",
     logReady: () => logReady(broker, target),
   });
   return answer instanceof Promise ? answer.then(first) : first(answer);

@@ -3,14 +3,21 @@
 // between a search and the append that relies on it.
 
 import { type BatchHeader, MillraceError, readBatchHeader } from "@millrace/protocol";
-import { type Duplicates, type FirstRecord, patchMaxTimestamp } from "@millrace/protocol/internal";
+import {
+  type Duplicates,
+  differingDuplicateWarning,
+  type FirstRecord,
+  patchMaxTimestamp,
+} from "@millrace/protocol/internal";
 import type { AppendOutcome, Log } from "@millrace/storage";
 import { deduplicationSlackMs } from "@millrace/storage/internal";
 import type { BrokerIds } from "./broker-ids.js";
-import { type IdRecord, idRecordsOf, repeatsAmong, unpack, withGaps } from "./id-batch.js";
+import { repeatsAmong, unpack, withGaps } from "./id-batch.js";
+import { type IdRecord, idRecordsOf } from "./id-record.js";
 import type { IdWindow } from "./id-window.js";
 import { findElsewhere, haveIdsMoved, partitionCountOf } from "./other-partitions.js";
 import type { PartitionIds } from "./partition-ids.js";
+import type { SentIds } from "./sent-ids.js";
 
 /** A validated batch with ids. */
 export interface IdBatch {
@@ -18,8 +25,7 @@ export interface IdBatch {
   readonly header: BatchHeader;
   /** The hash of each id, by its record's index. */
   readonly hashes: ReadonlyMap<number, number>;
-  /** The client may send the same id to any partition. */
-  readonly isPlacedAtRandom: boolean;
+  readonly sent: Pick<SentIds, "isPlacedAtRandom" | "requestHashes" | "sender">;
   /** Appends to the log, unless the partition refuses writes by now. */
   store(bytes: Uint8Array, header: BatchHeader): AppendOutcome;
 }
@@ -78,14 +84,15 @@ export class Deduplicator {
     }
     return (
       distinct.size === batch.hashes.size &&
+      batch.sent.requestHashes?.some((hash) => window.mayHave(hash)) !== true &&
       !this.#mayBeElsewhere(batch, window) &&
       this.#log.producers.check(batch.header).kind === "in order"
     );
   }
 
-  #mayBeElsewhere({ isPlacedAtRandom }: IdBatch, { windowMs }: IdWindow): boolean {
+  #mayBeElsewhere({ sent }: IdBatch, { windowMs }: IdWindow): boolean {
     const { topicId } = this.#log;
-    return isPlacedAtRandom
+    return sent.isPlacedAtRandom
       ? partitionCountOf(this.#broker, topicId) > 1
       : haveIdsMoved(this.#broker, topicId, windowMs);
   }
@@ -115,10 +122,14 @@ export class Deduplicator {
     const { partition, topicId } = this.#log;
     const partitionCount = partitionCountOf(this.#broker, topicId);
     const unpacked = await unpack(batch.bytes, compute);
-    const records = idRecordsOf(unpacked);
-    const duplicates = await this.#firstsOf(records, batch, window);
+    const records = idRecordsOf(unpacked).filter(({ offset }) => batch.hashes.has(offset));
+    const checked = records.filter(({ isReplacement }) => !isReplacement);
+    const duplicates = await this.#firstsOf(checked, batch, window);
     const repeats = repeatsAmong(records.filter(({ offset }) => !duplicates.has(offset)));
-    const dropped = new Set([...duplicates.keys(), ...repeats.keys()]);
+    const dropped = new Set([
+      ...duplicates.keys(),
+      ...Array.from(repeats.keys(), ({ offset }) => offset),
+    ]);
     const bytes =
       dropped.size === 0
         ? batch.bytes
@@ -128,7 +139,8 @@ export class Deduplicator {
     }
     window.assertOpen();
     const header = readBatchHeader(bytes);
-    const hashes = new Map([...batch.hashes].filter(([index]) => !dropped.has(index)));
+    const kept = records.filter(({ offset }) => !dropped.has(offset));
+    const hashes = new Map(kept.map((record) => [record.offset, window.hashOf(record)]));
     // A batch without records is needed only for its producer's sequence numbers.
     const outcome =
       header.recordCount === 0 && header.producerId < 0
@@ -138,12 +150,37 @@ export class Deduplicator {
       return outcome;
     }
     const { baseOffset, logAppendTime } = outcome;
-    for (const [index, first] of repeats) {
+    for (const [repeat, first] of repeats) {
+      const offset = baseOffset + first.offset;
       const timestamp = logAppendTime < 0 ? first.timestamp : logAppendTime;
-      duplicates.set(index, { partition, offset: baseOffset + first.offset, timestamp });
+      duplicates.set(repeat.offset, {
+        partition,
+        offset,
+        timestamp,
+        differs: first.differsFrom(repeat),
+      });
     }
+    this.#count(duplicates, batch);
+    return this.#reported(outcome, duplicates);
+  }
+
+  #count(duplicates: Duplicates, { sent }: IdBatch): void {
+    const { topic, topicId } = this.#log;
+    const { undelivered, untold } = this.#broker;
+    const differing = [...duplicates.values()].filter(({ differs }) => differs).length;
     this.#broker.duplicateCount += duplicates.size;
-    return { ...outcome, duplicates };
+    undelivered.add(topicId, "duplicate", duplicates.size - differing);
+    undelivered.add(topicId, "differing_duplicate", differing);
+    if (differing > 0) {
+      untold.report(topic, sent.sender);
+    }
+  }
+
+  /** Clients of every release log the warning. */
+  #reported(outcome: Deduplicated, duplicates: Duplicates): Deduplicated {
+    return [...duplicates.values()].some(({ differs }) => differs)
+      ? { ...outcome, duplicates, warning: differingDuplicateWarning(this.#log.topic) }
+      : { ...outcome, duplicates };
   }
 
   /** The response waits for `lastOffset`. Other partitions have reported committed records only. */
@@ -167,9 +204,9 @@ export class Deduplicator {
     );
     const firsts = await this.#firstsOf(gaps, batch, window);
     window.assertOpen();
-    const forgotten = { partition: this.#log.partition, offset: -1, timestamp: -1 };
+    const forgotten = { partition: this.#log.partition, offset: -1, timestamp: -1, differs: false };
     const duplicates = new Map(gaps.map(({ offset }) => [offset, firsts.get(offset) ?? forgotten]));
-    return { ...outcome, duplicates };
+    return this.#reported(outcome, duplicates);
   }
 
   /** Returns the stored record with each record's id, by the record's index. */
@@ -179,16 +216,15 @@ export class Deduplicator {
     window: IdWindow,
   ): Promise<Map<number, FirstRecord>> {
     const firsts = new Map<number, FirstRecord>();
-    const idsOf = (list: readonly IdRecord[]): Uint8Array[] => list.map(({ id }) => id);
     const note = (list: readonly IdRecord[], found: Duplicates): void => {
       for (const [place, first] of found) {
         firsts.set((list[place] as IdRecord).offset, first);
       }
     };
-    note(records, await window.find(idsOf(records), batch.header));
+    note(records, await window.find(records, batch.header));
     const rest = records.filter(({ offset }) => !firsts.has(offset));
     if (rest.length > 0 && this.#mayBeElsewhere(batch, window)) {
-      const question = { asker: batch.header, recordIds: idsOf(rest) };
+      const question = { asker: batch.header, records: rest };
       note(rest, await findElsewhere(this.#broker, this.#log, question));
     }
     return firsts;

@@ -12,11 +12,14 @@ import type { FirstRecord } from "@millrace/protocol/internal";
 import { deduplicationSlackMs } from "@millrace/storage/internal";
 import type { WholeLog, WholeSlice } from "../whole-log.js";
 import type { BrokerIds } from "./broker-ids.js";
-import { type IdRecord, idRecordsOf, isSameId, unpack } from "./id-batch.js";
+import { unpack } from "./id-batch.js";
 import { IdIndex } from "./id-index.js";
+import { type IdQuery, type IdRecord, idRecordsOf } from "./id-record.js";
 
 const READ_BYTES = 512 * 1024;
 const RUNS_PER_WINDOW = 256;
+/** A clock that goes back by less than this is being corrected for its drift. */
+const CLOCK_STEP_MS = 1_000;
 
 /** The producer that asks. The records of its own open transaction count as stored. */
 export type Asker = Pick<BatchHeader, "producerId" | "producerEpoch">;
@@ -25,6 +28,13 @@ export interface StoredIds {
   readonly header: BatchHeader;
   readonly records: ReadonlyMap<Offset, IdRecord>;
   readonly state: "open" | "aborted" | "committed";
+}
+
+/** An offset at which the index expects the id of the query at `place`. */
+interface Candidate {
+  readonly query: IdQuery;
+  readonly place: number;
+  readonly offset: Offset;
 }
 
 export class IdWindow {
@@ -36,6 +46,8 @@ export class IdWindow {
   #unreadFrom: Offset | undefined = 0;
   /** Whether `fallBehind` was called since the last load began. */
   #hasFallenBehind = false;
+  /** The index may lack the ids from before this time. */
+  #forgottenBeforeMs: number;
   #loading: Promise<void> | undefined;
   #isClosed = false;
 
@@ -44,11 +56,17 @@ export class IdWindow {
     this.#log = log;
     this.#broker = broker;
     this.#index = new IdIndex(windowMs / RUNS_PER_WINDOW);
+    this.#forgottenBeforeMs = this.#startMs;
     broker.windows.add(this);
   }
 
   get isLoaded(): boolean {
     return this.#unreadFrom === undefined;
+  }
+
+  /** Whether the clock has gone back, so that the window has ids that the index has let expire. */
+  get hasForgotten(): boolean {
+    return this.#startMs < this.#forgottenBeforeMs - CLOCK_STEP_MS;
   }
 
   get sizeBytes(): number {
@@ -71,6 +89,16 @@ export class IdWindow {
     this.#broker.idCount += 1;
   }
 
+  /**
+   * Returns the hash under which a record enters the index. Further requests under one
+   * `Idempotency-Key` get hashes of their own, or a constant key would make each search read them all.
+   */
+  hashOf(record: IdRecord): number {
+    const hash = this.#broker.hash(record.id);
+    const digest = this.mayHave(hash) ? record.digest : undefined;
+    return digest === undefined ? hash : this.#broker.requestHash(record.id, digest);
+  }
+
   /** Notes that the next batches of the log do not pass through `add`. */
   fallBehind(): void {
     const { logEndOffset } = this.#log;
@@ -80,7 +108,9 @@ export class IdWindow {
 
   expire(): void {
     const before = this.#index.size;
-    this.#index.expire(this.#startMs);
+    const startMs = this.#startMs;
+    this.#index.expire(startMs);
+    this.#forgottenBeforeMs = Math.max(this.#forgottenBeforeMs, startMs);
     this.#broker.idCount -= before - this.#index.size;
   }
 
@@ -118,19 +148,42 @@ export class IdWindow {
   }
 
   /**
-   * Returns the oldest stored record of each id that has one, by the id's place in the list.
+   * Returns the stored record that each query repeats, by the query's place in the list. Of several
+   * records that is the oldest, unless the newest is a replacement.
    * @throws MillraceError `RECORD_ID_PENDING` if another producer's open transaction has an id
    */
-  async find(ids: readonly Uint8Array[], asker?: Asker): Promise<Map<number, FirstRecord>> {
-    const candidates = ids
-      .flatMap((id, place) =>
-        this.#index.offsetsOf(this.#broker.hash(id)).map((offset) => ({ id, place, offset })),
-      )
-      .sort((one, other) => one.offset - other.offset);
+  async find(queries: readonly IdQuery[], asker?: Asker): Promise<Map<number, FirstRecord>> {
+    const lists = queries.map((query, place) => this.#candidatesOf(query, place));
+    const newest = lists.flatMap((list) => (list.length > 1 ? list.slice(0, 1) : []));
+    const replacements = await this.#confirm(newest, asker, (record) => record.isReplacement);
+    const others = lists.filter((_, place) => !replacements.has(place)).flat();
+    const firsts = await this.#confirm(others, asker, () => true);
+    this.assertOpen();
+    return new Map([...replacements, ...firsts]);
+  }
+
+  /** The newest record under the id's own hash comes first. */
+  #candidatesOf(query: IdQuery, place: number): Candidate[] {
+    const { digest, id } = query;
+    const hashes = [this.#broker.hash(id)];
+    if (digest !== undefined) {
+      hashes.push(this.#broker.requestHash(id, digest));
+    }
+    return hashes.flatMap((hash) =>
+      this.#index.offsetsOf(hash).map((offset) => ({ query, place, offset })),
+    );
+  }
+
+  /** Reads the candidates in the order of the log, and returns the first match of each query. */
+  async #confirm(
+    candidates: readonly Candidate[],
+    asker: Asker | undefined,
+    isWanted: (record: IdRecord) => boolean,
+  ): Promise<Map<number, FirstRecord>> {
     const found = new Map<number, FirstRecord>();
     const { partition } = this.#log.local;
     let batch: StoredIds | undefined;
-    for (const { id, offset, place } of candidates) {
+    for (const { offset, place, query } of candidates.toSorted((a, b) => a.offset - b.offset)) {
       if (found.has(place)) {
         continue;
       }
@@ -138,11 +191,16 @@ export class IdWindow {
         batch = await this.storedAt(offset);
       }
       const record = batch?.records.get(offset);
-      if (batch && record && isSameId(record.id, id) && this.#holdsIds(batch, asker)) {
-        found.set(place, { partition, offset, timestamp: record.timestamp });
+      if (
+        batch &&
+        record?.isRepeatedBy(query) &&
+        isWanted(record) &&
+        this.#holdsIds(batch, asker)
+      ) {
+        const { timestamp } = record;
+        found.set(place, { partition, offset, timestamp, differs: record.differsFrom(query) });
       }
     }
-    this.assertOpen();
     return found;
   }
 
@@ -224,8 +282,8 @@ export class IdWindow {
       if (header.maxTimestamp >= startMs && header.recordCount > 0 && !header.isControl) {
         const batch = await unpack(chunk.subarray(position), compute);
         this.assertOpen();
-        for (const { id, offset } of idRecordsOf(batch)) {
-          this.add(this.#broker.hash(id), offset, Math.min(header.maxTimestamp, nowMs));
+        for (const record of idRecordsOf(batch)) {
+          this.add(this.hashOf(record), record.offset, Math.min(header.maxTimestamp, nowMs));
         }
       }
       this.#unreadFrom = header.lastOffset + 1;

@@ -8,6 +8,7 @@ import type { LogId } from "@millrace/storage";
 import { noNodes } from "../../nodes/node-requests.js";
 import { groupBy } from "../../util/group-by.js";
 import type { BrokerIds } from "./broker-ids.js";
+import type { IdRecord } from "./id-record.js";
 import type { Asker } from "./id-window.js";
 
 /** Producers place records by the former partition count until they refresh their metadata. */
@@ -26,8 +27,10 @@ export function haveIdsMoved(
   );
 }
 
-export const partitionCountOf = ({ controller }: BrokerIds, topicId: string): number =>
-  controller.image.topicsById.get(topicId)?.partitions.length ?? 0;
+export const partitionCountOf = (
+  { controller }: Pick<BrokerIds, "controller">,
+  topicId: string,
+): number => controller.image.topicsById.get(topicId)?.partitions.length ?? 0;
 
 /**
  * Returns the committed record of each id that has one, by the id's place in the list.
@@ -36,18 +39,20 @@ export const partitionCountOf = ({ controller }: BrokerIds, topicId: string): nu
 export async function findElsewhere(
   { controller, nodes = noNodes }: BrokerIds,
   { partition: asking, topicId }: LogId,
-  { asker, recordIds }: { readonly asker: Asker; readonly recordIds: readonly Uint8Array[] },
+  { asker, records }: { readonly asker: Asker; readonly records: readonly IdRecord[] },
 ): Promise<Duplicates> {
   const all = controller.image.topicsById.get(topicId)?.partitions ?? [];
   const others = all.filter(({ partition }) => partition !== asking);
   const { producerEpoch, producerId } = asker;
   const common = { topicId, asking, partitionCount: all.length, producerId, producerEpoch };
+  const recordIds = records.map(({ id }) => id);
+  const contents = records.map(({ checksum, digest = "" }) => ({ checksum, digest }));
   const options = { channel: "record-ids", timeoutMs: TIMEOUT_MS } as const;
   const byLeader = groupBy(others, ({ leader }) => leader);
   const responses = Array.from(byLeader, async ([leader, led]) => {
     const partitions = led.map(({ partition }) => partition);
     try {
-      const request = { ...common, partitions, recordIds };
+      const request = { ...common, partitions, recordIds, contents };
       const { body } = await nodes.request(leader, "findDuplicates", request, options);
       return [...decodeDuplicates(body.duplicates)];
     } catch (error) {

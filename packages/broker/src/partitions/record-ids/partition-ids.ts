@@ -7,6 +7,7 @@ import type { FlushWaiter, Log } from "@millrace/storage";
 import { within } from "../../util/within.js";
 import type { WholeLog } from "../whole-log.js";
 import type { BrokerIds } from "./broker-ids.js";
+import type { IdQuery } from "./id-record.js";
 import { type Asker, IdWindow } from "./id-window.js";
 
 const ALL_REPLICAS = -1;
@@ -41,7 +42,8 @@ export class PartitionIds {
 
   /** The window, if it has all ids. */
   get loaded(): IdWindow | undefined {
-    return this.#window?.isLoaded === true ? this.#window : undefined;
+    const window = this.#window;
+    return window?.isLoaded === true && !window.hasForgotten ? window : undefined;
   }
 
   /** Frees the index, because the leader epoch, the log or the window has changed. */
@@ -78,6 +80,9 @@ export class PartitionIds {
     if (windowMs === 0) {
       return undefined;
     }
+    if (this.#window?.hasForgotten === true) {
+      this.reset();
+    }
     this.#window ??= new IdWindow(wholeLog, this.#broker, windowMs);
     const window = this.#window;
     // A load that is under way may end before batches that a mirror has appended since.
@@ -87,10 +92,10 @@ export class PartitionIds {
     return window;
   }
 
-  /** Returns the committed record of each id that has one, by the id's place in the list. */
-  async find(ids: readonly Uint8Array[], asker?: Asker): Promise<Duplicates> {
+  /** Returns the committed record of each query that has one, by the query's place in the list. */
+  async find(queries: readonly IdQuery[], asker?: Asker): Promise<Duplicates> {
     const window = await this.open();
-    const found: Duplicates = (await window?.find(ids, asker)) ?? new Map();
+    const found: Duplicates = (await window?.find(queries, asker)) ?? new Map();
     if (found.size > 0) {
       const last = [...found.values()].reduce((max, { offset }) => Math.max(max, offset), 0);
       const replicated = new Promise((flushed, failed) =>
@@ -102,15 +107,15 @@ export class PartitionIds {
   }
 
   /** As `find`, for another partition. Of two partitions that claim an id, the lower one wins. */
-  async findFor(asking: number, ids: readonly Uint8Array[], asker: Asker): Promise<Duplicates> {
+  async findFor(asking: number, queries: readonly IdQuery[], asker: Asker): Promise<Duplicates> {
     const { claim } = this;
-    if (claim !== undefined && ids.some((id) => claim.hashes.has(this.#broker.hash(id)))) {
+    if (claim !== undefined && queries.some(({ id }) => claim.hashes.has(this.#broker.hash(id)))) {
       if (this.#partition.log.partition < asking) {
         throw new MillraceError("RECORD_ID_PENDING", "it is storing that id right now");
       }
       await claim.ended;
     }
-    return await this.find(ids, asker);
+    return await this.find(queries, asker);
   }
 
   async #waitFor(subject: string, work: Promise<unknown>): Promise<void> {

@@ -12,14 +12,19 @@ interface Outcome {
 export class BrokerWarnings {
   readonly #logged = new Set<string>();
 
-  /** Logs each warning once. */
   log(logger: Logger, outcomes: readonly Outcome[]): void {
-    for (const { errorCode, errorMessage: warning } of outcomes) {
-      const isNew = errorCode === 0 && warning !== null && !this.#logged.has(warning);
-      if (isNew && this.#logged.size < WARNINGS_MAX) {
-        this.#logged.add(warning);
-        logger.warn({ source: "broker" }, warning);
+    for (const { errorCode, errorMessage } of outcomes) {
+      if (errorCode === 0 && errorMessage !== null) {
+        this.warn(logger, errorMessage);
       }
+    }
+  }
+
+  /** Logs each warning once. */
+  warn(logger: Logger, warning: string): void {
+    if (!this.#logged.has(warning) && this.#logged.size < WARNINGS_MAX) {
+      this.#logged.add(warning);
+      logger.warn({ source: "broker" }, warning);
     }
   }
 }

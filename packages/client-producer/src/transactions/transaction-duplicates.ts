@@ -1,0 +1,67 @@
+// Collects the records of one transaction that were dropped for their ids.
+
+import { reasonOf } from "@millrace/protocol";
+import type { Duplicates } from "@millrace/protocol/internal";
+import type { Logger } from "@millrace/runtime";
+import type { Enclosed, Envelopes } from "../intake/envelopes.js";
+import type { TakenRecord } from "../intake/taken-record.js";
+
+/** A record of a transaction that was not stored, because an earlier record has its id. */
+export interface TransactionDuplicate {
+  readonly topic: string;
+  readonly recordId: string;
+  /** Whether its key or value differs from the earlier record's. */
+  readonly differs: boolean;
+}
+
+/** A batch that its leader has acknowledged. */
+export interface StoredBatch {
+  readonly records: readonly TakenRecord[];
+  /** -1 if the broker did not report it. */
+  readonly baseOffset: number;
+  readonly duplicates: Duplicates | undefined;
+}
+
+interface Committed {
+  readonly batches: readonly StoredBatch[];
+  /** The delayed records, by their envelopes. */
+  readonly delayed: ReadonlyMap<TakenRecord, Enclosed>;
+}
+
+/**
+ * The schedule judges a delayed record only after the commit, so those take another request. Its
+ * failure is logged, and does not fail the committed transaction.
+ */
+export async function duplicatesOf(
+  { batches, delayed }: Committed,
+  { envelopes, logger }: { readonly envelopes: Envelopes; readonly logger: Logger },
+): Promise<TransactionDuplicate[]> {
+  const found: TransactionDuplicate[] = [];
+  const claims: Promise<void>[] = [];
+  const confirm = async (enclosed: Enclosed, recordId: string, offset: number): Promise<void> => {
+    const first = await envelopes.firstOf(enclosed, offset);
+    if (first !== undefined) {
+      found.push({ topic: enclosed.topic, recordId, differs: first.differs });
+    }
+  };
+  for (const { baseOffset, duplicates, records } of batches) {
+    for (const [index, { differs }] of duplicates ?? []) {
+      const { recordId = "", topic } = records[index] as TakenRecord;
+      found.push({ topic, recordId, differs });
+    }
+    for (const [index, record] of delayed.size === 0 ? [] : records.entries()) {
+      const enclosed = delayed.get(record);
+      if (enclosed?.claim !== undefined) {
+        claims.push(
+          confirm(enclosed, enclosed.claim.recordId, baseOffset < 0 ? -1 : baseOffset + index),
+        );
+      }
+    }
+  }
+  const failure = (await Promise.allSettled(claims)).find((it) => it.status === "rejected");
+  if (failure !== undefined) {
+    const fields = { reason: reasonOf(failure.reason) };
+    logger.warn(fields, "a transaction is committed, but its delayed records may be duplicates");
+  }
+  return found;
+}
