@@ -53,6 +53,7 @@ export interface NodeConfig {
   readonly servesKafka?: boolean;
   /** Whether the HTTP API for topics is served. Default true. */
   readonly servesHttpApi?: boolean;
+  readonly clusterFlags?: BrokerOptions["clusterFlags"];
   readonly broker: BrokerConfig;
   readonly storage?: Partial<StorageConfig>;
   /** Topics that shall exist. */

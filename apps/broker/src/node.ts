@@ -11,7 +11,7 @@ import {
   type Health,
   type ProcessFigures,
 } from "@millrace/broker";
-import { effectiveBrokerConfig, remoteStorageUrl } from "@millrace/broker/internal";
+import { effectiveBrokerConfig, remoteStorageUrl, startUpValues } from "@millrace/broker/internal";
 import { Controller, METADATA_TOPIC, type OtherNodes } from "@millrace/controller";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
@@ -119,6 +119,7 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
     controller,
     listener,
     config: config.broker,
+    clusterFlags: config.clusterFlags,
     softwareVersion: config.softwareVersion,
     advertisedUrl: config.advertisedUrl,
     rack: config.rack,
@@ -274,6 +275,7 @@ function topicPolicy(config: NodeConfig) {
     maxPartitionsPerTopic: config.broker["max.partitions.per.topic"],
     maxPartitions: config.broker["max.partitions"],
     topicDefaults: config.broker.topicDefaults,
+    configuration: startUpValues(config.broker),
     hasRemoteStorage: remoteStorageUrl(config.broker) !== undefined,
   };
 }

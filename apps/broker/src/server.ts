@@ -21,6 +21,7 @@ import type { IdentityProvider } from "./security/identity-provider.js";
 import { type OwnAuthority, ownAuthority } from "./security/own-authority.js";
 import { TlsFiles } from "./security/tls-files.js";
 import { type RunningServer, type ServerOptions, serverDefaults } from "./server-types.js";
+import { clusterFlags } from "./settings/flag-scopes.js";
 import { refuseUnknown } from "./settings/known-options.js";
 import { parseListeners } from "./settings/listener-option.js";
 import { type ServerSettings, serverOptions } from "./settings/server-options.js";
@@ -299,6 +300,7 @@ async function nodeConfig(options: ServerOptions, logger?: Logger): Promise<Node
     certificates: certificateLogins(options),
     createsFirstUser: options.secure ?? false,
     renewsFirstUser: options.newAdminPassword ?? false,
+    clusterFlags: clusterFlags(options),
     broker: parseBrokerConfig(plainConfig(options.config ?? {})),
     topics: await topicSpecs(options.topics, logger),
     softwareVersion: softwareVersion(),

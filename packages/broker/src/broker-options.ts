@@ -1,6 +1,7 @@
 // The options with which a broker starts.
 
 import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
+import type { StartUpValues } from "@millrace/controller/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
@@ -33,6 +34,8 @@ export interface BrokerOptions extends LoginSettings {
     | undefined;
   /** Whether the routes under `/v1` exist. Default: true. */
   readonly servesHttpApi?: boolean | undefined;
+  /** The values of the flags with the scope `cluster`, which health compares. Default: none. */
+  readonly clusterFlags?: Readonly<Record<string, string>> | undefined;
   /** The metrics, shared with the parts that start before the broker. */
   readonly figures?: BrokerMetrics | undefined;
   /** Reads the CPU and memory usage of this process. */
@@ -49,4 +52,6 @@ export interface BrokerOptions extends LoginSettings {
 
 export interface MonitoredOptions extends BrokerOptions {
   readonly runtime: ServerRuntime & { readonly stalls: StallMonitor };
+  /** The broker's own start-up values. `config` has those in force. */
+  readonly configuration: StartUpValues;
 }

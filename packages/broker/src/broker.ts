@@ -9,6 +9,7 @@ import type { Log } from "@millrace/storage";
 import type { BrokerOptions, MonitoredOptions } from "./broker-options.js";
 import type { BrokerServices } from "./broker-services.js";
 import { effectiveBrokerConfig } from "./config/broker-config.js";
+import { configInForce, startUpValues } from "./config/config-in-force.js";
 import { type StartedFeatures, startFeatures } from "./features/start-features.js";
 import { problemsOf } from "./handlers/cluster/describe-cluster.js";
 import { KafkaConnection } from "./kafka/connection.js";
@@ -94,8 +95,13 @@ export class Broker {
 
   /** Registers, gives every partition its log, and serves. */
   static async start(given: BrokerOptions): Promise<Broker> {
-    const config = effectiveBrokerConfig(given.config);
-    const options = { ...given, config, runtime: withStallMonitor(given.runtime) };
+    const own = effectiveBrokerConfig(given.config);
+    const options = {
+      ...given,
+      config: configInForce(own, given.controller),
+      configuration: { ...startUpValues(own), ...given.clusterFlags },
+      runtime: withStallMonitor(given.runtime),
+    };
     const broker = new Broker(options, await register(options));
     broker.#run();
     return broker;

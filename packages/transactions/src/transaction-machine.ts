@@ -55,7 +55,7 @@ export const createTransactionMachine = (
 ): TransactionMachine => ({
   notLeader: "NOT_COORDINATOR",
   codec: { encode: encodeTransactionRecord, decode: decodeTransactionRecord },
-  create: (store) => createState(store, { ...transactionsConfigDefaults, ...config }),
+  create: (store) => createState(store, withDefaults(config)),
   decide(state, command, at) {
     const decide = deciders[command.kind] as (
       ...args: readonly [TransactionState, TransactionCommand, Moment]
@@ -65,3 +65,10 @@ export const createTransactionMachine = (
   apply: applyRecord,
   lead,
 });
+
+/** Keeps the getters, with which a broker's configuration follows the cluster's. */
+const withDefaults = (config: Partial<TransactionsConfig>): TransactionsConfig =>
+  Object.defineProperties(
+    { ...transactionsConfigDefaults },
+    Object.getOwnPropertyDescriptors(config),
+  );

@@ -126,6 +126,7 @@ export class ModelCluster {
       rack: null,
       softwareVersion: "model",
       maxMetadataVersion: METADATA_VERSION_MAX,
+      configuration: {},
       ...this.#options.get(nodeId),
     });
   }

@@ -3,6 +3,8 @@
  * Every command of the CLI loads this entry, so it imports no other package of Millrace.
  * @packageDocumentation
  */
+
+export { flagScopes } from "../settings/flag-scopes.js";
 export { rememberOwner } from "./directory-owner.js";
 export { parseJsonText, type Warn } from "./json-text.js";
 export { type KeepRunningOptions, keepRunning } from "./keep-running.js";

@@ -1,6 +1,8 @@
 // `remote.storage.url`, the only broker key whose value is free text.
 
-export const REMOTE_STORAGE_URL = "remote.storage.url";
+import { REMOTE_STORAGE_URL } from "@millrace/controller/internal";
+
+export { REMOTE_STORAGE_URL };
 
 /** The key's entry for listings and the manual. */
 export const remoteStorageUrlKey = {

@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 export { effectiveBrokerConfig } from "../config/broker-config.js";
+export { startUpValues } from "../config/config-in-force.js";
 export { remoteStorageUrl, remoteStorageUrlKey } from "../config/remote-storage-url.js";
 export { loadMirrors } from "../features/mirrors/feature.js";
 export type { Backup, Shortfall } from "../features/object-storage/backups/backups.js";

@@ -10,7 +10,7 @@ import type {
   PartitionImage,
   PartitionsOfTopic,
 } from "@millrace/controller";
-import { isStrandedOn } from "@millrace/controller/internal";
+import { isStrandedOn, reportOf, supports } from "@millrace/controller/internal";
 import type { MillraceError } from "@millrace/protocol";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
@@ -133,6 +133,19 @@ export class Registration {
     const isKnown = image.brokers.get(nodeId)?.isDiskFull === isDiskFull;
     if (this.#incarnation !== undefined && image.brokers.size > 1 && !isKnown) {
       await this.#options.controller.submit("reportDisk", { ...this.#incarnation, isDiskFull });
+    }
+  }
+
+  /** Repeats the report of the configuration, if a controller of an earlier release dropped it. */
+  async reportConfiguration(): Promise<void> {
+    const { controller, createRequest } = this.#options;
+    const { controllerId, image, nodeId } = controller;
+    const [own, deciding] = [image.brokers.get(nodeId), image.brokers.get(controllerId)];
+    const isMissing = own !== undefined && reportOf(image, own) === undefined;
+    const isHeard = deciding !== undefined && supports(deciding, "sharedConfiguration");
+    if (this.#incarnation !== undefined && isMissing && isHeard) {
+      const { configuration = {} } = createRequest();
+      await controller.submit("reportConfiguration", { ...this.#incarnation, configuration });
     }
   }
 

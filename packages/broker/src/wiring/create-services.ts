@@ -69,6 +69,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
       isAfterUncleanStop: !logs.wasCleanShutdown,
       isDiskFull: controller.image.brokers.size > 1 && logs.isDiskFull,
       missingLogs: missingLogs(controller, logs),
+      configuration: options.configuration,
     }),
   });
   await registration.begin();
@@ -83,7 +84,9 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
     replication,
     extensions,
     recordIdsMax: config["deduplication.ids.max"],
-    topicDefaults: config.topicDefaults,
+    get topicDefaults() {
+      return config.topicDefaults;
+    },
   });
   return { extensions, partitions, registration };
 }

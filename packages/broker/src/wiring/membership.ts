@@ -1,13 +1,16 @@
 // The broker's membership in its cluster: its registration, and the metrics of the quorum.
 
 import type { ClusterMetadata } from "@millrace/controller";
+import { ConfigurationKeeper } from "@millrace/controller/internal";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Part, PartContext } from "./part.js";
 
 const REGISTRATION_INTERVAL_MS = 2_000;
+const CONFIGURATION_INTERVAL_MS = 1_000;
 const DISK_INTERVAL_MS = 1_000;
 
-export function membershipPart({ controller, logs, registration }: PartContext): Part {
+export function membershipPart({ controller, logs, registration, runtime }: PartContext): Part {
+  const keeper = new ConfigurationKeeper(runtime.clock, controller);
   const register = {
     name: "registration",
     intervalMs: REGISTRATION_INTERVAL_MS,
@@ -18,8 +21,16 @@ export function membershipPart({ controller, logs, registration }: PartContext):
     intervalMs: DISK_INTERVAL_MS,
     run: () => registration.reportDisk(logs.isDiskFull),
   };
+  const shareConfiguration = {
+    name: "configuration report",
+    intervalMs: CONFIGURATION_INTERVAL_MS,
+    async run() {
+      await registration.reportConfiguration();
+      await keeper.round();
+    },
+  };
   return {
-    timers: registration.isDone ? [reportDisk] : [register, reportDisk],
+    timers: [...(registration.isDone ? [] : [register]), reportDisk, shareConfiguration],
     metrics(text) {
       text.add("millrace_controller_silent", registration.isControllerSilent ? 1 : 0);
       addQuorum(text, controller);

@@ -30,6 +30,8 @@ export interface ClusterProblem {
    * nothing to do, or not at once.
    */
   readonly severity: "error" | "warning" | "notice";
+  /** The kind of the problem, such as `config-differs`. Brokers up to 0.4.0 give none. */
+  readonly code?: string | undefined;
   /** The problem and its remedy. */
   readonly message: string;
 }

@@ -5,6 +5,10 @@ import type { NodeId } from "@millrace/protocol";
 import { brokerWithoutBalancer } from "../commands/balancing.js";
 import { clusterSetting } from "../image/cluster-settings.js";
 import type { MetadataImage } from "../image/metadata-image.js";
+import { supports } from "../image/metadata-version.js";
+import { inForceOf } from "../image/start-up-values.js";
+import { isDeletingKey } from "../keys/catalogue.js";
+import { undecidedKeys } from "../partitions/configuration-problems.js";
 import { isActive } from "../partitions/partition-state.js";
 
 export type BrokerState = "ready" | "settling" | "away" | "dead" | "draining";
@@ -64,6 +68,10 @@ export class BrokerHistory {
     if (older !== undefined) {
       return { reason: `broker ${older} runs an older release`, allowsUrgent: false };
     }
+    const unshared = unsharedConfiguration(image, states);
+    if (unshared !== undefined) {
+      return { reason: unshared, allowsUrgent: false };
+    }
     const inState = (...wanted: BrokerState[]): NodeId[] =>
       [...states].flatMap(([nodeId, state]) => (wanted.includes(state) ? [nodeId] : []));
     const up = inState("ready", "settling");
@@ -80,7 +88,8 @@ export class BrokerHistory {
     }
     const [first] = unsteady;
     if (first === undefined) {
-      return undefined;
+      const [key] = undecidedKeys(image);
+      return key === undefined ? undefined : { reason: differenceIn(key), allowsUrgent: true };
     }
     const reason =
       states.get(first) === "away"
@@ -88,6 +97,27 @@ export class BrokerHistory {
         : `broker ${first} has not yet run for balancer.settle.ms`;
     return { reason, allowsUrgent: true };
   }
+}
+
+const differenceIn = (key: string): string =>
+  `the brokers differ in ${key}; see millrace cluster health`;
+
+/** Returns why a moved replica might come under a configuration that deletes its records. */
+function unsharedConfiguration(image: MetadataImage, states: BrokerStates): string | undefined {
+  const key = undecidedKeys(image).find(isDeletingKey);
+  if (key !== undefined) {
+    return differenceIn(key);
+  }
+  const living = [...image.brokers.values()].filter(
+    ({ isFenced, nodeId }) => !isFenced || states.get(nodeId) === "away",
+  );
+  const older = living.find((broker) => !supports(broker, "sharedConfiguration"));
+  if (older !== undefined) {
+    return `broker ${older.nodeId} runs an older release`;
+  }
+  return inForceOf(image) === undefined
+    ? "not all brokers have reported their configuration"
+    : undefined;
 }
 
 const hasReplicas = (image: MetadataImage, nodeId: NodeId): boolean =>

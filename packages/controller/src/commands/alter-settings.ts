@@ -1,8 +1,9 @@
 // Changes the settings of the cluster or of one broker. A topic default is refused if it would
 // make the configuration of an existing topic invalid.
 
+import { isTopicConfigKey } from "@millrace/storage";
 import { parseValue } from "@millrace/storage/internal";
-import { clusterSettingKeys, isClusterSetting, settingRecord } from "../image/cluster-settings.js";
+import { settingRecord } from "../image/cluster-settings.js";
 import {
   type MetadataImage,
   storedSettings,
@@ -10,7 +11,15 @@ import {
   topicConfig,
 } from "../image/metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "../image/metadata-record.js";
-import { topicDefaultKeys } from "../image/topic-default-keys.js";
+import { inForceOf } from "../image/start-up-values.js";
+import {
+  clusterSettingKeys,
+  isClusterSetting,
+  type SharedKeyName,
+  scopeOf,
+  sharedKeys,
+} from "../keys/catalogue.js";
+import { topicDefaultKeys } from "../keys/topic-default-keys.js";
 import { replicasMax } from "../partitions/placement.js";
 import { failure, type ItemResult, type TopicPolicy } from "./command.js";
 import {
@@ -62,6 +71,7 @@ export function alterSettings(
     .filter((key) => before.settings.get(key) !== after.get(key));
   const next = withSettings(policy, after);
   return (
+    orderProblem(image, changed, next) ??
     shapeProblem(image, changed, next) ??
     defaultsProblem(image, changed, next) ?? [
       ...changed.map((key) => settingRecord(key, after.get(key) ?? null, nodeId)),
@@ -103,9 +113,41 @@ function newValue(
 
 function unknownSetting(name: string): string {
   const [forAll] = Object.entries(topicDefaultKeys).find(([, key]) => key === name) ?? [];
-  return forAll === undefined
-    ? `${name} is not a setting that changes while the cluster runs: millrace config describe --cluster lists those. Other broker keys need a restart with --set KEY=VALUE`
-    : `${name} is a topic's key, and ${forAll} sets it for all topics`;
+  if (forAll !== undefined) {
+    return `${name} is a topic's key, and ${forAll} sets it for all topics`;
+  }
+  if (isTopicConfigKey(name)) {
+    return `${name} is a topic's key, without a default for the cluster: millrace topics alter NAME --set ${name}=VALUE`;
+  }
+  return scopeOf(name) === undefined
+    ? `${name} is not a key of Millrace: millrace config describe --cluster lists the settings`
+    : `each broker reads ${name} at its start: restart the brokers with --set ${name}=VALUE`;
+}
+
+/** Pairs of keys of which the first must not exceed the second. */
+const orderedKeys: readonly (readonly [SharedKeyName, SharedKeyName])[] = [
+  ["num.partitions", "max.partitions.per.topic"],
+  ["max.partitions.per.topic", "max.partitions"],
+  ["group.consumer.min.session.timeout.ms", "group.consumer.session.timeout.ms"],
+  ["group.consumer.session.timeout.ms", "group.consumer.max.session.timeout.ms"],
+];
+
+function orderProblem(
+  image: MetadataImage,
+  changed: readonly string[],
+  { settings }: EffectivePolicy,
+): ItemResult | undefined {
+  const numberOf = (key: SharedKeyName): number =>
+    Number(settings.get(key) ?? inForceOf(image)?.values[key] ?? sharedKeys[key].default);
+  for (const [lower, upper] of orderedKeys) {
+    const isChanged = changed.includes(lower) || changed.includes(upper);
+    if (isChanged && numberOf(lower) > numberOf(upper)) {
+      return invalid(
+        `${lower} (${numberOf(lower)}) would exceed ${upper} (${numberOf(upper)}): set both together`,
+      );
+    }
+  }
+  return undefined;
 }
 
 /** Refuses the defaults with which no topic could be created. */
@@ -116,7 +158,10 @@ function shapeProblem(
 ): ItemResult | undefined {
   const exceeds = (key: string, max: number): boolean =>
     changed.includes(key) && Number(settings.get(key) ?? 0) > max;
-  if (exceeds("num.partitions", maxPartitionsPerTopic)) {
+  if (
+    !changed.includes("max.partitions.per.topic") &&
+    exceeds("num.partitions", maxPartitionsPerTopic)
+  ) {
     return invalid(`num.partitions exceeds max.partitions.per.topic (${maxPartitionsPerTopic})`);
   }
   const hosts = replicasMax(image);

@@ -7,6 +7,7 @@ import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset, WireErrorName } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import type { StartUpValues } from "../image/start-up-values.js";
 
 /** The defaults and limits for values that a request leaves open. */
 export interface TopicPolicy {
@@ -25,6 +26,8 @@ export interface TopicPolicy {
    * topic keys.
    */
   readonly topicDefaults: Readonly<Record<string, string>>;
+  /** The node's report of its configuration. With it, the values in force replace the node's own. */
+  readonly configuration?: StartUpValues | undefined;
   /** The node has `remote.storage.url`, so topics may be tiered. Default false. */
   readonly hasRemoteStorage?: boolean | undefined;
   /**

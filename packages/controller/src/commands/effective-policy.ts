@@ -1,12 +1,38 @@
-// The defaults of topics: the cluster's settings over those that the node was started with.
+// The defaults and limits of topics: the cluster's settings over the start-up values in force.
 
-import { topicDefaultsOf } from "../image/cluster-settings.js";
+import type { NodeId } from "@millrace/protocol";
+import { topicDefaultsOf, withDepartures } from "../image/cluster-settings.js";
 import { type MetadataImage, storedSettings } from "../image/metadata-image.js";
+import { departuresOf } from "../image/start-up-values.js";
+import { type SharedKeyName, sharedKeys } from "../keys/catalogue.js";
 import type { TopicPolicy } from "./command.js";
 
 export interface EffectivePolicy extends TopicPolicy {
   /** The cluster settings that apply. */
   readonly settings: ReadonlyMap<string, string>;
+}
+
+/** Returns the controller's own policy with the values that are in force for the cluster. */
+export function policyInForce(image: MetadataImage, own: TopicPolicy, nodeId: NodeId): TopicPolicy {
+  const departures: ReadonlyMap<string, string | undefined> =
+    own.configuration === undefined ? new Map() : departuresOf(image, nodeId, own.configuration);
+  const startUp = (key: SharedKeyName): string | undefined =>
+    departures.has(key) ? (departures.get(key) ?? sharedKeys[key].default) : undefined;
+  const current = (key: SharedKeyName): string | undefined =>
+    storedSettings(image).get(key) ?? startUp(key);
+  const rebalances = current("auto.leader.rebalance.enable");
+  return {
+    ...own,
+    defaultPartitions: Number(startUp("num.partitions") ?? own.defaultPartitions),
+    defaultReplicationFactor: Number(
+      startUp("default.replication.factor") ?? own.defaultReplicationFactor,
+    ),
+    maxPartitionsPerTopic: Number(current("max.partitions.per.topic") ?? own.maxPartitionsPerTopic),
+    maxPartitions: Number(current("max.partitions") ?? own.maxPartitions),
+    isLeaderRebalanceEnabled:
+      rebalances === undefined ? own.isLeaderRebalanceEnabled : rebalances === "true",
+    topicDefaults: withDepartures(own.topicDefaults, departures),
+  };
 }
 
 export const withSettings = (

@@ -18,6 +18,7 @@ import {
   reportDisk,
 } from "./broker-session.js";
 import type { CommandHandler } from "./command.js";
+import { reportConfiguration, settleConfiguration } from "./configuration.js";
 import { createPartitions } from "./create-partitions.js";
 import { createTopics } from "./create-topics.js";
 import { deleteTopics } from "./delete-topics.js";
@@ -43,6 +44,8 @@ export const commands = {
   fenceBroker,
   controlledShutdown,
   reportDisk,
+  reportConfiguration,
+  settleConfiguration,
   alterPartition,
   confirmLogs,
   electLeaders,

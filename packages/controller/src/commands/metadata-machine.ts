@@ -20,6 +20,7 @@ import { foundingRecords, METADATA_VERSION_FEATURE } from "../image/metadata-ver
 import { uncleanElections } from "../partitions/partition-state.js";
 import { sessionTimeoutMs, sessionTimer } from "./broker-session.js";
 import type { CommandHandler, MetadataCommand, TopicPolicy } from "./command.js";
+import { policyInForce } from "./effective-policy.js";
 import { balanceTimer } from "./elect-leaders.js";
 import { type CommandName, commands } from "./index.js";
 import { withRequiredVersion } from "./required-version.js";
@@ -92,7 +93,7 @@ export function metadataMachine({
         monotonicMs,
         offset,
         randomUuid: newUuid,
-        policy,
+        policy: policyInForce(image, policy, controllerId),
         controllerId,
         controllerDirectoryId,
         lastChangeOffset,
@@ -126,7 +127,11 @@ export function metadataMachine({
     },
     lead: ({ image }, { random, monotonicMs }) => ({
       answer: undefined,
-      timers: leadingTimers(image, { controllerId, monotonicMs, policy }, formerController),
+      timers: leadingTimers(
+        image,
+        { controllerId, monotonicMs, policy: policyInForce(image, policy, controllerId) },
+        formerController,
+      ),
       records: image.features.has(METADATA_VERSION_FEATURE) ? [] : foundingRecords(random),
     }),
   };

@@ -13,6 +13,7 @@ import {
   versionOf,
   versionRecords,
 } from "../image/metadata-version.js";
+import { reportRecords, type StartUpValues } from "../image/start-up-values.js";
 import { removedBrokers } from "../partitions/former-disks.js";
 import { isActive } from "../partitions/partition-state.js";
 import { sessionTimer } from "./broker-session.js";
@@ -51,6 +52,8 @@ export interface RegisterBrokerRequest extends DiskState {
    * did not say.
    */
   readonly maxMetadataVersion?: number;
+  /** Its start-up values of the keys and flags with the scope `cluster`. Default: no report. */
+  readonly configuration?: StartUpValues;
   /** It takes no records for want of space. Default false. */
   readonly isDiskFull?: boolean;
 }
@@ -81,7 +84,7 @@ export function registerBroker(
     ? joinedVersion(image, maxMetadataVersion, context)
     : missingVersionRecords(image);
   const brokerEpoch = context.offset + versions.length;
-  const { directoryId } = request;
+  const { configuration, directoryId } = request;
   const broker: BrokerImage = {
     nodeId,
     incarnationId: request.incarnationId,
@@ -112,6 +115,7 @@ export function registerBroker(
     records: [
       ...versions,
       { kind: "registerBroker", body: broker },
+      ...(configuration === undefined ? [] : reportRecords(image, broker, configuration)),
       ...(removedBrokers.has(image, directoryId) ? [removedBrokers.record(directoryId, null)] : []),
       ...returnRecords(image, { broker, disk: request, policy: context.policy }),
     ],

@@ -18,6 +18,7 @@ import {
   versionOf,
   versionRecord,
 } from "../image/metadata-version.js";
+import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { Requirement } from "../image/stored-table.js";
 import { DEDUPLICATION_KEY } from "./record-ids.js";
 import { tableOf } from "./stored-tables.js";
@@ -124,9 +125,12 @@ export function withRequiredVersion(
 /** Raises the version of data that an earlier release stored without doing so. */
 export function missingVersionRecords(image: MetadataImage): readonly MetadataRecord[] {
   const topicPrefix = configResourceKey("topic", "");
+  const harmless = [reportedValues.stored(image), valuesInForce.stored(image)];
   const isRequired =
     metadataVersion(image) < versionOf.security &&
     (image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.isInternal === true ||
-      [...image.configs.keys()].some((resource) => !resource.startsWith(topicPrefix)));
+      [...image.configs].some(
+        ([resource, rows]) => !resource.startsWith(topicPrefix) && !harmless.includes(rows),
+      ));
   return isRequired ? [versionRecord(versionOf.security), firstReleaseBarrier] : [];
 }

@@ -6,6 +6,7 @@ import { restoreParts, restores } from "../backups/restore-entries.js";
 import { clusterSettings } from "../image/cluster-settings.js";
 import { groupConfigs, queuesMark } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { DeclaredTable } from "../image/stored-table.js";
 import { mirroredTopicsTable, mirrorsTable } from "../mirrors/mirror-entries.js";
 import { schemaIds } from "../mirrors/schema-id-range.js";
@@ -34,6 +35,7 @@ const tables: readonly DeclaredTable[] = [
   quotas,
   rebalanceRequest,
   removedBrokers,
+  reportedValues,
   restoreParts,
   restores,
   schedulesMark,
@@ -42,6 +44,7 @@ const tables: readonly DeclaredTable[] = [
   strandedReplicas,
   tokenTables,
   users,
+  valuesInForce,
 ];
 
 /** Returns the table whose row the record changes. */

@@ -24,6 +24,8 @@ export const BALANCER_FEATURE = "balancer";
  * Stored data can raise the version (required-version.ts). A single node at 4 has no voters.
  */
 export const versionOf = {
+  /** Data that every release may ignore. */
+  firstRelease: 1,
   /** Several brokers, which may be fenced, drained and removed. */
   brokers: 2,
   /** Users, tokens, ACLs and quotas. */
@@ -60,7 +62,7 @@ export const versionOf = {
   balancer: 12,
   /** Mirrors' logins are stored encrypted. */
   sealedSecrets: 12,
-  /** Brokers report their configuration and capabilities, and follow the values in force. */
+  /** Brokers report their configuration and follow the values in force, which `config set` overrides. */
   sharedConfiguration: 13,
   /** A delayed record may replace the waiting one with its id, and is placed again at its delivery. */
   replacements: 13,

@@ -28,6 +28,7 @@ export {
 } from "../backups/restore-entries.js";
 export { balanceHints } from "../balancer/balance-hints.js";
 export { BALANCER_ROUND_MS, Balancer } from "../balancer/balancer.js";
+export { ConfigurationKeeper } from "../balancer/configuration-keeper.js";
 export type { DiskReport } from "../balancer/disk-reports.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export type { StartMovesRequest } from "../commands/balancing.js";
@@ -37,17 +38,14 @@ export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.j
 export { areReplacementsEnabled, areSchedulesEnabled } from "../commands/schedules.js";
 export { applyRecord } from "../image/apply.js";
 export {
-  type ClusterSettingKey,
-  type ClusterSettingName,
   clusterSetting,
-  clusterSettingKeys,
   clusterTopicDefaults,
   givenSetting,
-  isClusterSetting,
   isSettingRecord,
   isTopicDefaultRecord,
   settingRecord,
   topicDefaultsOf,
+  withDepartures,
 } from "../image/cluster-settings.js";
 export {
   areQueuesAndStreamsEnabled,
@@ -71,7 +69,29 @@ export {
   supports,
   versionOf,
 } from "../image/metadata-version.js";
-export { topicDefaultKeys, topicDefaultMeaning } from "../image/topic-default-keys.js";
+export {
+  departuresOf,
+  reportedValues,
+  reportOf,
+  type StartUpValues,
+  valuesInForce,
+} from "../image/start-up-values.js";
+export { type BrokerConfigKey, configText } from "../keys/broker-key.js";
+export {
+  type BrokerConfigKeyName,
+  brokerConfigKeys,
+  type ClusterSettingName,
+  clusterSettingKeys,
+  isClusterSetting,
+  isDeletingKey,
+  isSharedKey,
+  type KeyScope,
+  REMOTE_STORAGE_URL,
+  scopeOf,
+  sharedKeys,
+} from "../keys/catalogue.js";
+export type { ClusterSettingKey } from "../keys/running-keys.js";
+export { topicDefaultKeys, topicDefaultMeaning } from "../keys/topic-default-keys.js";
 export { isHidden, revealedTopicOf, visibleTopic } from "../mirrors/hidden-topics.js";
 export {
   DELETED_ENTRIES_MAX,
@@ -87,6 +107,7 @@ export {
 export { hasPlainSecrets } from "../mirrors/plain-secrets.js";
 export { schemaIdRange } from "../mirrors/schema-id-range.js";
 export { isStrandedOn } from "../partitions/former-disks.js";
+export { problemCodes } from "../partitions/problem.js";
 export { stopObstacles } from "../partitions/stop-obstacles.js";
 export {
   exportMetadata,

@@ -8,20 +8,14 @@ import {
   minInsyncReplicas,
 } from "../image/metadata-image.js";
 import { brokersDown } from "./brokers-down.js";
+import { configurationProblems } from "./configuration-problems.js";
 import { allPartitions, brokerNames, counted, examples, type Found } from "./health-text.js";
 import { goalOf, takesRecords } from "./partition-state.js";
 import { replicasMax } from "./placement.js";
+import type { ClusterProblem } from "./problem.js";
 import { stoppedDrain } from "./stop-obstacles.js";
 
-export interface ClusterProblem {
-  /**
-   * `error`: clients cannot do something. `warning`: one more failure may be too many. `notice`:
-   * nothing to do, or not at once.
-   */
-  readonly severity: "error" | "warning" | "notice";
-  /** The problem and its remedy. */
-  readonly message: string;
-}
+export type { ClusterProblem };
 
 /** The image is frozen then, and may still show the controller as running and in sync. */
 export interface ControllerOutage {
@@ -64,6 +58,7 @@ export function clusterProblems(
     ...stalls,
     ...catchingUp(image, partitions, outage),
     ...missingListeners(image),
+    ...(takesCommands ? configurationProblems(image) : []),
     ...(takesCommands ? withoutSpare(image, partitions) : []),
     ...(takesCommands ? stoppedDrains(image, partitions) : []),
     ...moving(partitions, stalls.length > 0),

@@ -29,6 +29,7 @@ export interface BrokerOptions {
   /** Where it listens. */
   readonly port?: number;
   readonly isDiskFull?: boolean;
+  readonly configuration?: Readonly<Record<string, string>> | undefined;
 }
 
 const uuidOf = (first: number, second = 0): string =>
@@ -103,6 +104,7 @@ export class TestCluster {
       softwareVersion: "1.0.0",
       nodeUrl: `ws://node-${nodeId}:${port}`,
       isDiskFull,
+      ...(options.configuration && { configuration: options.configuration }),
     }).brokerEpoch;
   }
 

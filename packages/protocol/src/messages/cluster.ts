@@ -1,6 +1,6 @@
 // The cluster as a whole.
 
-import { array, boolean, map, oneOf, optional, text, tuple } from "../schema.js";
+import { array, boolean, map, oneOf, optional, sparse, text, tuple } from "../schema.js";
 import { count, int32, milliseconds, nullable, safeInteger } from "./fields.js";
 
 export const describeClusterRequest = map({});
@@ -35,7 +35,14 @@ export const describeClusterResponse = map({
   partitionCount: count,
   /** The cluster's problems and their remedies, as text, worst first. */
   problems: optional(
-    array(map({ severity: oneOf("error", "warning", "notice"), message: text() })),
+    array(
+      map({
+        severity: oneOf("error", "warning", "notice"),
+        message: text(),
+        /** The kind of the problem. */
+        code: sparse<string | undefined>(text(64), undefined),
+      }),
+    ),
     [],
   ),
   /** `[voterId]` of the controller quorum. */

@@ -62,7 +62,9 @@ export const describeCluster: NativeOperation<"describeCluster", Services> = {
         softwareVersion: broker.softwareVersion,
         topicCount: mayLookCloser ? image.topicsById.size : 0,
         partitionCount: mayLookCloser ? image.partitionCount : 0,
-        problems: mayLookCloser ? problemsOf(broker) : [],
+        problems: mayLookCloser
+          ? problemsOf(broker).map(({ code, message, severity }) => ({ code, message, severity }))
+          : [],
         voters: voters.map((nodeId) => ({
           nodeId,
           url: brokers.find((entry) => entry.nodeId === nodeId)?.url ?? null,

@@ -141,7 +141,12 @@ export const topicConfigEntries = (
 function settingEntry(broker: Services, name: ClusterSettingName, nodeId?: number): ConfigEntry {
   const key = clusterSettingKeys[name];
   return entryOf(
-    { name, readOnly: false, configType: keyType(name, key), documentation: key.documentation },
+    {
+      name,
+      readOnly: nodeId !== undefined && key.isPerBroker !== true,
+      configType: keyType(name, key),
+      documentation: key.documentation,
+    },
     settingValues(broker, name, nodeId).map(({ source, value }) =>
       synonym(name, value, sources[source]),
     ),
@@ -229,14 +234,19 @@ export function brokerConfigEntries(broker: Services, call: KafkaCall): ConfigEn
   return [...new Map(entries.map((entry) => [entry.name, entry])).values()];
 }
 
+const givenValue = (
+  { config, controller }: Services,
+  name: ClusterSettingName,
+): string | undefined => givenSetting(controller.image, name) ?? config.entries[name];
+
 /** Every group has these settings of the broker. */
-const fixedGroupEntries = ({ config }: Services): ConfigEntry[] =>
+const fixedGroupEntries = (broker: Services): ConfigEntry[] =>
   (["consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"] as const).map((name) => {
     const brokerKey = `group.${name}` as const;
     const { default: standard, documentation } = brokerConfigKeys[brokerKey];
     return entryOf(
       { name, readOnly: true, configType: types.int, documentation },
-      brokerSynonyms(brokerKey, config.entries[brokerKey], String(standard)),
+      brokerSynonyms(brokerKey, givenValue(broker, brokerKey), String(standard)),
     );
   });
 
@@ -260,7 +270,7 @@ export function groupConfigEntries(broker: Services, groupId: string): ConfigEnt
       return [];
     }
     const key = shareDefaultKeys[name];
-    return brokerSynonyms(key, broker.config.entries[key], String(brokerConfigKeys[key].default));
+    return brokerSynonyms(key, givenValue(broker, key), String(brokerConfigKeys[key].default));
   };
   // The keys that Kafka lacks inherit nothing, and appear once they are set.
   const names = (Object.keys(groupConfigKeys) as GroupConfigKeyName[]).filter(

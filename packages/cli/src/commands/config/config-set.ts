@@ -1,6 +1,7 @@
 // `millrace config set` and `config unset`: change settings of the running cluster, all or none.
 
 import { Admin, type ConfigChange } from "@millrace/client-admin";
+import { isDeletingKey } from "@millrace/controller/internal";
 import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -23,23 +24,40 @@ interface ChangeOptions extends ClientOptions, OutputOptions {
 }
 
 const MIN_INSYNC_KEY = "min.insync.replicas";
-const DELETING_KEYS = /^log\.(retention\.|cleanup\.policy$)/;
+/** The changes that weaken a guarantee, with what is at stake. */
+const weakening: Readonly<Record<string, string>> = {
+  "log.flush=os":
+    "Topics without their own value then acknowledge records before they are on disk, and a power cut of all their brokers loses the latest ones.",
+  "min.insync.replicas=1":
+    "Topics without their own value may then acknowledge a record that only one disk has.",
+};
+/** Released scripts change these keys without `--yes`. */
+const UNASKED_KEYS = /^log\.cleaner\./;
 
-/** Asks before a change that can delete records of every topic. */
+/** Says what is at stake in a change that can lose records, and asks. */
 async function isWanted(
   context: CommandContext,
   { set = {}, delete: unset = [] }: ConfigChange,
 ): Promise<boolean> {
-  const risky = [...Object.keys(set), ...unset]
-    .filter((key) => DELETING_KEYS.test(key))
-    .map((key) => `${key} becomes ${key in set ? settingText(key, String(set[key])) : "unset"}`);
-  if (risky.length === 0) {
-    return true;
-  }
-  context.terminal.note(
-    `${risky.join(", ")}. This can delete records of every topic without its own value.`,
+  const { terminal } = context;
+  const deleting = [...Object.keys(set), ...unset].filter(isDeletingKey);
+  const changes = deleting.map(
+    (key) => `${key} becomes ${key in set ? settingText(key, String(set[key])) : "unset"}`,
   );
-  return await confirm(context, "Change it?");
+  const warnings = [
+    ...(changes.length === 0
+      ? []
+      : [
+          `${changes.join(", ")}. This can delete ${deleting.every((key) => key.startsWith("log.")) ? "records of every topic without its own value" : "data that the cluster keeps so far"}.`,
+        ]),
+    ...Object.entries(set).flatMap(([key, value]) => weakening[`${key}=${value}`] ?? []),
+  ];
+  for (const warning of warnings) {
+    terminal.note(warning);
+  }
+  const mustAsk = deleting.some((key) => !UNASKED_KEYS.test(key));
+  const asks = mustAsk || (warnings.length > 0 && terminal.isInteractive);
+  return asks ? await confirm(context, "Change it?") : true;
 }
 
 async function changeSettings(

@@ -1,8 +1,9 @@
-// `millrace config show [WORD...]`: the settings that a running broker goes by, and which of them
-// it was given.
+// `millrace config show [WORD...]`: the settings that a running broker goes by, which of them it
+// was given, and where the brokers differ.
 
 import { Admin, type ConfigEntry } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
+import { scopeOf } from "@millrace/controller/internal";
 import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -29,6 +30,7 @@ const columns: readonly Column<ConfigEntry>[] = [
   { title: "Key", value: ({ key }) => escapeControls(key) },
   { title: "Value", value: valueText, isFlexible: true },
   { title: "Source", value: ({ source }) => escapeControls(source) },
+  { title: "Scope", value: ({ key }) => scopeOf(key) ?? "" },
 ];
 
 async function showConfig(
@@ -39,26 +41,35 @@ async function showConfig(
   const { signal, terminal } = context;
   const read = async (client: ClusterClient) => {
     const admin = new Admin({ client });
-    const broker = options.node ?? (await admin.describeCluster({ signal })).nodeId;
-    return await admin.describeConfig({ broker }, { signal });
+    const { nodeId, problems } = await admin.describeCluster({ signal });
+    const config = await admin.describeConfig({ broker: options.node ?? nodeId }, { signal });
+    return { ...config, problems };
   };
-  const { entries, name } = await withClient(context, options, read);
-  const wanted = entries.filter(
-    ({ key }) => words.length === 0 || words.some((word) => key.includes(word)),
-  );
+  const { entries, name, problems } = await withClient(context, options, read);
+  const isWanted = (text: string): boolean =>
+    words.length === 0 || words.some((word) => text.includes(word));
+  const wanted = entries.filter(({ key }) => isWanted(key));
+  const differences = problems
+    .filter(({ code, message }) => code?.startsWith("config-") === true && isWanted(message))
+    .map(({ message }) => message);
   const isDefault = ({ source }: ConfigEntry): boolean => source === "default";
   const sorted = [
     ...wanted.filter((entry) => !isDefault(entry)),
     ...wanted.filter((entry) => isDefault(entry)),
   ];
   if (options.json) {
-    terminal.out(jsonText({ broker: Number(name), entries: sorted }));
-  } else if (sorted.length === 0) {
+    terminal.out(jsonText({ broker: Number(name), entries: sorted, differences }));
+    return;
+  }
+  if (sorted.length === 0) {
     terminal.note(`No key of the broker has ${words.join(" or ")} in its name.`);
   } else {
     const { colors, columns: width } = terminal;
     terminal.out(`${colors.bold("Broker:")} ${name}`);
     terminal.out(renderTable(sorted, columns, { colors, width, indent: 2 }));
+  }
+  for (const message of differences) {
+    terminal.out(`${terminal.colors.yellow("note:")} ${escapeControls(message)}`);
   }
 }
 

@@ -4,10 +4,12 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { topicDefaultKeys } from "@millrace/broker";
+import { scopeOf } from "@millrace/controller/internal";
 import { serverOptions } from "@millrace/server";
+import { flagScopes } from "@millrace/server/internal";
 import { describe, expect, it } from "vitest";
 import { configText } from "../../terminal/config-text.js";
-import { brokerKeys, type DescribedKey, topicKeys } from "./config-keys.js";
+import { brokerKeys, clusterOnlyKeys, type DescribedKey, topicKeys } from "./config-keys.js";
 
 const page = fileURLToPath(
   new URL("../../../../../docs/reference/configuration.md", import.meta.url),
@@ -38,18 +40,32 @@ const keyTable = (keys: readonly DescribedKey[]): string =>
     ]),
   );
 
+const scopedTable = (keys: readonly DescribedKey[]): string =>
+  table(
+    ["key", "scope", "default", "meaning", "example"],
+    keys.map((key) => [
+      code(key.key),
+      scopeOf(key.key),
+      value(key.default, key),
+      key.documentation,
+      value(key.example, key),
+    ]),
+  );
+
 const tables: Readonly<Record<string, string>> = {
   server: table(
-    ["flag", "environment", "file", "default", "meaning"],
+    ["flag", "environment", "file", "scope", "default", "meaning"],
     serverOptions.map((option) => [
       code(option.flag),
       code(option.environment),
       code(option.name),
+      option.name === "config" ? "by key" : flagScopes[option.name],
       option.default === undefined ? "" : code(option.default),
       option.description,
     ]),
   ),
-  broker: keyTable(brokerKeys.filter(({ key }) => !Object.hasOwn(topicDefaultKeys, key))),
+  broker: scopedTable(brokerKeys.filter(({ key }) => !Object.hasOwn(topicDefaultKeys, key))),
+  running: scopedTable(clusterOnlyKeys),
   topics: keyTable(topicKeys),
   defaults: table(
     ["broker key", "topic key"],

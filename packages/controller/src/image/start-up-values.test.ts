@@ -1,0 +1,109 @@
+import { describe, expect, it } from "vitest";
+import { deletesMore, isDeletingKey, sharedKeys } from "../keys/catalogue.js";
+import { configurationProblems } from "../partitions/configuration-problems.js";
+import { TestCluster } from "../test-support/cluster.js";
+import { defaultOf, departuresOf, inForceOf, reportOf, valueIn } from "./start-up-values.js";
+
+const RETENTION = "log.retention.ms";
+const forever = { [RETENTION]: "-1" };
+
+function clusterOf(...configurations) {
+  const cluster = new TestCluster();
+  const start = (nodeId, configuration) => cluster.register(nodeId, { configuration });
+  for (const [nodeId, configuration] of configurations.entries()) {
+    start(nodeId, configuration);
+  }
+  /** Returns the value that each broker goes by. */
+  const used = (key) =>
+    [...cluster.image.brokers.values()].map((broker) => {
+      const own = reportOf(cluster.image, broker) ?? {};
+      const departures = departuresOf(cluster.image, broker.nodeId, own);
+      return departures.has(key) ? (departures.get(key) ?? defaultOf(key)) : valueIn(own, key);
+    });
+  const problems = () => [...configurationProblems(cluster.image)];
+  const codes = () => problems().map(({ code }) => code);
+  const set = (key, value) =>
+    cluster.run("alterConfigs", {
+      resources: [{ type: "cluster", name: "", operations: [{ key, operation: "set", value }] }],
+      validateOnly: false,
+    });
+  return { cluster, start, used, problems, codes, set };
+}
+
+describe.each(Object.entries(sharedKeys))("%s", (key, { example }) => {
+  const standard = defaultOf(key);
+
+  it("stays when a broker joins with another value, and changes with a rolling restart", () => {
+    const { problems, start, used } = clusterOf({}, {}, { [key]: example });
+    expect(used(key)).toEqual([standard, standard, standard]);
+    expect(problems()).toMatchObject([
+      { severity: "notice", message: expect.stringContaining(key) },
+    ]);
+    start(0, { [key]: example });
+    expect(used(key)).toEqual([standard, standard, standard]);
+    start(1, { [key]: example });
+    expect(used(key)).toEqual([example, example, example]);
+    expect(problems()).toEqual([]);
+  });
+
+  it("returns to its default without the flag, unless that deletes more", () => {
+    const { codes, start, used } = clusterOf({ [key]: example });
+    start(0, {});
+    const isKept = isDeletingKey(key) && deletesMore(key, standard, example);
+    expect(used(key)).toEqual([isKept ? example : standard]);
+    expect(codes()).toEqual(isKept ? ["config-missing"] : []);
+  });
+});
+
+describe("a retention whose flag is missing", () => {
+  const week = defaultOf(RETENTION);
+
+  it("stays until all brokers name the shorter one", () => {
+    const { start, used } = clusterOf(forever, forever);
+    start(0, {});
+    start(1, { [RETENTION]: week });
+    expect(used(RETENTION)).toEqual(["-1", "-1"]);
+    start(0, { [RETENTION]: week });
+    expect(used(RETENTION)).toEqual([week, week]);
+  });
+
+  it("stays until a setting confirms the default", () => {
+    const { cluster, codes, set, start, used } = clusterOf(forever);
+    start(0, {});
+    set(RETENTION, week);
+    cluster.run("settleConfiguration", { absent: [] });
+    expect([used(RETENTION), codes()]).toEqual([[week], []]);
+  });
+
+  it("is shortened on a single broker that cannot register", () => {
+    const { cluster } = clusterOf(forever);
+    expect(departuresOf(cluster.image, 0, { [RETENTION]: "1000" }).size).toBe(0);
+    expect(departuresOf(cluster.image, 0, {}).get(RETENTION)).toBe("-1");
+  });
+});
+
+it("a broker that is down keeps its say until it counts as absent", () => {
+  const { cluster, codes, start, used } = clusterOf({}, {});
+  cluster.fence(1);
+  start(0, { "num.partitions": "3" });
+  cluster.run("settleConfiguration", { absent: [] });
+  expect(used("num.partitions")).toEqual(["1", "1"]);
+  cluster.run("settleConfiguration", { absent: [1] });
+  expect([used("num.partitions"), codes()]).toEqual([["3", "3"], []]);
+});
+
+it("brokers that differed before their upgrade keep their values until they agree", () => {
+  const { cluster, problems, start, used } = clusterOf(undefined, undefined);
+  const day = { [RETENTION]: "86400000" };
+  start(0, forever);
+  expect(inForceOf(cluster.image)).toBeUndefined();
+  start(1, day);
+  expect(used(RETENTION)).toEqual(["-1", "86400000"]);
+  expect(problems()).toMatchObject([
+    { code: "config-undecided", severity: "warning", message: expect.stringContaining("ms=-1)") },
+  ]);
+  start(0, {});
+  expect(used(RETENTION)).toEqual(["-1", "86400000"]);
+  start(1, forever);
+  expect([used(RETENTION), inForceOf(cluster.image).undecided]).toEqual([["-1", "-1"], []]);
+});
