@@ -115,13 +115,13 @@ async function switchOver(world: World, fork: Fork): Promise<void> {
   const { active: old, standby: next } = clusters;
   const stranded = new Map<string, string[]>();
   for (const topic of STILL) {
-    const arrived = new Set(await next.read(topic));
+    const arrived = new Set(await next.readWhole(topic));
     // A promotion can undo a trim on one side. Those records had arrived, and were deleted.
     const trimmedTo = topic === EVENTS ? await startAt(next) : 0;
     const isTrimmed = (line: string): boolean => Number(/^0@(\d+)/.exec(line)?.[1]) < trimmedTo;
     stranded.set(
       topic,
-      (await old.read(topic)).filter((line) => !arrived.has(line) && !isTrimmed(line)),
+      (await old.readWhole(topic)).filter((line) => !arrived.has(line) && !isTrimmed(line)),
     );
   }
   clusters.standby = old;
@@ -141,7 +141,7 @@ async function switchOver(world: World, fork: Fork): Promise<void> {
     if (lost !== undefined) {
       const guarantee = "A reversal keeps the records that never arrived";
       const found = difference(
-        lostTopic === null || lostRecords === 0 ? [] : await old.read(lostTopic),
+        lostTopic === null || lostRecords === 0 ? [] : await old.readWhole(lostTopic),
         lost,
       );
       demand(guarantee, found === "", `${name}: ${found}`);

@@ -144,6 +144,18 @@ export class Site {
     return ends;
   }
 
+  /**
+   * Reads a topic that has no writers, once all its records are readable. A new leader shows only
+   * those before its own high watermark until enough replicas are in sync.
+   */
+  async readWhole(topic: string): Promise<Line[]> {
+    await this.until(async () => {
+      const { partitions } = await this.admin.describeTopic(topic);
+      return partitions.every((it) => it.logEndOffset >= 0 && it.highWatermark === it.logEndOffset);
+    });
+    return await this.read(topic);
+  }
+
   /** Returns a topic's committed records as lines, once no transaction is open in it. */
   async read(topic: string): Promise<Line[]> {
     return (await this.records(topic)).map(
