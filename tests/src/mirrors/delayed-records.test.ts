@@ -163,3 +163,80 @@ it.each([true, false])("follow from a restored topic (copied before: %s)", (wasC
     expect(await valuesIn(us)).toEqual(["restored"]);
   }),
 );
+
+it.each([1, 3])(
+  "obey the promoted cluster's later decisions after a failback, on %i brokers",
+  (nodes) =>
+    withSites(
+      async ({ eu, simulation, us }) => {
+        const named = (recordId) => ({ topic: "orders", recordId });
+        const send = (site, recordId, value, delayMs = 100_000) =>
+          clientOf(site)
+            .producer()
+            .send({ ...named(recordId), value, delayMs });
+        await us.admin.mirrors.create("orders", { from: eu.address });
+        await us.caughtUp();
+        const heal = cutLink(simulation, eu, us);
+        for (const id of ["cancelled", "in a transaction", "sent again", "revived", "untouched"]) {
+          await send(eu, id, `old ${id}`);
+        }
+        await us.admin.mirrors.promote("orders", { now: true });
+        for (const id of ["cancelled", "in a transaction", "sent again", "revived"]) {
+          await send(us, id, `new ${id}`);
+        }
+        expect(await us.admin.scheduled.cancel(named("cancelled"))).toBe(true);
+        expect(await us.admin.scheduled.cancel(named("revived"))).toBe(true);
+        await send(us, "revived", "newest revived");
+        await clientOf(us).transaction((tx) => void tx.cancel(named("in a transaction")));
+        expect(await waitingIn(us)).toBe(2);
+        heal();
+        await eu.admin.mirrors.reverse("orders", { from: us.address });
+        await eu.admin.mirrors.promote("orders");
+        await send(eu, "cancelled", "after the failback", 1_000);
+        await simulation.sleep(110_000);
+        expect((await valuesIn(eu)).sort()).toEqual([
+          "after the failback",
+          "new sent again",
+          "newest revived",
+          "old untouched",
+        ]);
+      },
+      { eu: { nodes }, us: { nodes } },
+    ),
+);
+
+it("keep a replacement that missed the mirror, although the mirror has its predecessor", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    const record = { topic: "orders", recordId: "draft", delayMs: 100_000, replace: true };
+    await clientOf(eu)
+      .producer()
+      .send({ ...record, value: "first" });
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.until(() => waitingIn(us));
+    await simulation.sleep(1_000);
+    const heal = cutLink(simulation, eu, us);
+    await clientOf(eu)
+      .producer()
+      .send({ ...record, value: "last" });
+    await us.admin.mirrors.promote("orders", { now: true });
+    heal();
+    await eu.admin.mirrors.reverse("orders", { from: us.address });
+    await eu.admin.mirrors.promote("orders");
+    await simulation.sleep(110_000);
+    expect(await valuesIn(eu)).toEqual(["last"]);
+  }));
+
+it("leave no warning at the old source if they become due during the promotion", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    const records = Array.from({ length: 400 }, (_, index) => ({
+      topic: "orders",
+      value: "due",
+      delayMs: index * 25,
+    }));
+    await clientOf(eu).producer().send(records);
+    await us.admin.mirrors.promote("orders");
+    await simulation.sleep(60_000);
+    expect(await valuesIn(us)).toHaveLength(400);
+    expect(eu.host.hosts.flatMap(({ node }) => node.health().stalls)).toEqual([]);
+  }));

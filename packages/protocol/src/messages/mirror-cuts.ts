@@ -123,6 +123,8 @@ const waitingRecord = map({
   value: nullable(content),
   headers: array(tuple({ key: text(0x7fffffff), value: nullable(content) }), ENTRIES_MAX),
   label: sparse(nullable(envelopeLabel), null),
+  /** With a label: whether the source has written the entry itself, or copied it; null: unknown. */
+  isOwn: sparse(nullable(boolean), null),
 });
 
 export const readMirrorScheduleResponse = map({

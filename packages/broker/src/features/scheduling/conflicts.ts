@@ -2,7 +2,8 @@
 // wait, so it is the same after a compaction, on a new leader, in a restore and on a mirror. A receipt
 // is only a hint: the topic decides whether a delivered id is still taken.
 
-import { type EntryHead, originOf } from "./entry.js";
+import { copyOriginOf } from "@millrace/protocol/internal";
+import { type EntryHead, isCancellationNote, originOf } from "./entry.js";
 
 export interface Verdict {
   /** The record that has the id, or else the receipt of the last one. */
@@ -79,7 +80,13 @@ export function judgeRecords(entries: readonly EntryHead[], circumstances: Circu
     }
   };
 
-  for (const entry of entries.toSorted((a, b) => rankOf(a) - rankOf(b) || a.offset - b.offset)) {
+  // An id needs one note, and the copy of a note has done its work before the promotion.
+  const notes = entries.filter(isCancellationNote);
+  const kept = notes.findLast(({ envelopeKey }) => copyOriginOf(envelopeKey) === undefined);
+  losers.push(...notes.filter((note) => note !== kept).map((entry) => ({ entry })));
+
+  const decisive = entries.filter((entry) => !isCancellationNote(entry));
+  for (const entry of decisive.sort((a, b) => rankOf(a) - rankOf(b) || a.offset - b.offset)) {
     const kind = entry.label?.kind;
     if (kind === "cancellation") {
       if (holder !== undefined && !hasLeft(holder)) {

@@ -91,6 +91,10 @@ export function openEnvelope(record: DecodedRecord): Entry {
 export const isDeliverable = ({ label }: Pick<Envelope, "label">): boolean =>
   label === undefined || label.kind === "record" || label.kind === "run";
 
+/** Clients send no origin, so a cancellation with one is a note. It cancels nothing by itself. */
+export const isCancellationNote = ({ label }: Pick<EntryHead, "label">): boolean =>
+  label?.kind === "cancellation" && label.origin !== null;
+
 /** The names in the index. */
 export const nameOf = {
   record: (topicId: TopicId, recordId: string): string => `record ${topicId} ${recordId}`,

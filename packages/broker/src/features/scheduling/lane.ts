@@ -143,11 +143,15 @@ export class Lane implements Target {
   addDue(offset: Offset): void {
     // A dormant lane takes none of its due records, and its mirror removes them.
     if (this.#due.length - this.#dueFrom > 2 * this.waitingCount) {
-      const { waiting } = this.#context;
-      this.#due = this.#due.slice(this.#dueFrom).filter((it) => waiting.get(it) !== undefined);
-      this.#dueFrom = 0;
+      this.#forgetFinished();
     }
     this.#due.push(offset);
+  }
+
+  #forgetFinished(): void {
+    const { waiting } = this.#context;
+    this.#due = this.#due.slice(this.#dueFrom).filter((it) => waiting.get(it) !== undefined);
+    this.#dueFrom = 0;
   }
 
   /** Makes the refused records due again if their topic has changed. Returns whether it has. */
@@ -352,6 +356,11 @@ export class Lane implements Target {
     // Records that wait for a read-only topic are not announced, so that they can be cancelled.
     const readOnly = topic && readOnlyReason(controller.image, this.topicId);
     if (readOnly !== undefined) {
+      // The promoted mirror takes the records over, and the lane's work ends with them.
+      this.#forgetFinished();
+      if (!this.hasWork) {
+        return undefined;
+      }
       throw new MillraceError("POLICY_VIOLATION", readOnly);
     }
     const { last } = this;

@@ -3,6 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import { murmur2, type Offset } from "@millrace/protocol";
+import { CancelledIds } from "./cancelled-ids.js";
 import {
   type Circumstances,
   type Doubt,
@@ -29,6 +30,7 @@ import { tombstoneOf } from "./schedule-log.js";
 const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
 
 export class Names {
+  readonly cancelled: CancelledIds;
   readonly #context: SchedulerContext;
   readonly #checks: ReceiptChecks;
   /** The delivered records whose receipts the index has not read yet. */
@@ -42,10 +44,12 @@ export class Names {
   constructor(context: SchedulerContext, checks: ReceiptChecks) {
     this.#checks = checks;
     this.#context = context;
+    this.cancelled = new CancelledIds(context);
   }
 
   /** Returns whether the entry needs `settle`. */
   add(entry: Pick<EntryHead, "envelopeKey" | "label" | "offset" | "topicId">): boolean {
+    this.cancelled.add(entry);
     const shared = namesOf(entry).map((name) => this.#index.add(hashOf(name), entry.offset));
     const kind = entry.label?.kind;
     return kind === "cancellation" || (kind !== "run" && shared.includes(true));
@@ -58,12 +62,18 @@ export class Names {
 
   finished(offset: Offset): void {
     this.#delivered.delete(offset);
+    this.cancelled.finished(offset);
+  }
+
+  /** Returns the offsets of the entries that may have a name, settled or not. */
+  candidatesFor(name: string): readonly Offset[] {
+    return this.#index.offsetsOf(hashOf(name));
   }
 
   /** Returns the entries of each name that has any, in the order of the log. */
   async findAll(names: readonly string[]): Promise<Map<string, EntryHead[]>> {
     const wanted = new Set(names);
-    const offsets = [...wanted].flatMap((name) => this.#index.offsetsOf(hashOf(name)));
+    const offsets = [...wanted].flatMap((name) => this.candidatesFor(name));
     const found = new Map<string, EntryHead[]>();
     for (const entry of (await this.#context.log.read(offsets, headOf)).values()) {
       const ownNames = this.#isSettled(entry) ? namesOf(entry) : [];
@@ -109,7 +119,12 @@ export class Names {
     for (const { entry } of losers) {
       laneAt(entry.offset)?.hold(entry.offset);
     }
-    await log.writeAll(losers.map(({ entry }) => tombstoneOf(entry)));
+    await log.writeAll(
+      losers.flatMap(({ entry, outcome }) => [
+        ...(outcome === "cancelled" ? this.cancelled.notesOn(entry) : []),
+        tombstoneOf(entry),
+      ]),
+    );
     for (const { entry, outcome } of losers) {
       laneAt(entry.offset)?.remove(entry.offset);
       if (outcome !== undefined) {

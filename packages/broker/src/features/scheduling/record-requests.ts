@@ -150,7 +150,7 @@ export class RecordRequests {
   }
 
   async #cancel(entry: Entry): Promise<boolean> {
-    const isCancelled = await this.#replace(entry, []);
+    const isCancelled = await this.#replace(entry, this.#labelled.names.cancelled.notesOn(entry));
     if (isCancelled && isDeliverable(entry)) {
       this.#context.count(entry.topicId, "cancelled");
     }

@@ -11,6 +11,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import {
+  copyOriginOf,
   decodeEnvelope,
   dueTimeOf,
   ENVELOPE_KEY_BYTES,
@@ -106,6 +107,10 @@ export async function readChanges(
         value,
         headers,
         label: envelope.label ?? null,
+        isOwn:
+          envelope.label === undefined
+            ? null
+            : copyOriginOf(record.key as Uint8Array) === undefined,
       });
     }
   });

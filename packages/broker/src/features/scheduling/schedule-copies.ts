@@ -22,7 +22,15 @@ import { partitionCountOf } from "../../partitions/record-ids/other-partitions.j
 import type { SchedulerContext } from "./context.js";
 import { lastingHeaders, partitionAmong } from "./delivered-form.js";
 import { enableLabels } from "./enable-labels.js";
-import { type EntryHead, enclose, headOf, openEnvelope } from "./entry.js";
+import {
+  type EntryHead,
+  enclose,
+  headOf,
+  isCancellationNote,
+  openEnvelope,
+  ownNameOf,
+} from "./entry.js";
+import type { Names } from "./names.js";
 import { nextRunOf } from "./recurrence.js";
 import { type ScheduleEnd, visitAtCut, type WaitingCopy } from "./schedule-changes.js";
 import { tombstone, tombstoneOf } from "./schedule-log.js";
@@ -47,14 +55,22 @@ export function digestOf(
   return tokenOf(compute.sha256(encodeCbor(fields)));
 }
 
+/** Returns the name of the id that a record takes, or that a note says is cancelled. */
+function idNameOf({ label, topicId }: WaitingCopy): string | undefined {
+  const entry = { label: label ?? undefined, topicId };
+  return label?.kind === "record" || isCancellationNote(entry) ? ownNameOf(entry) : undefined;
+}
+
 export class ScheduleCopies {
   readonly #context: SchedulerContext;
+  readonly #names: Names;
   readonly #byToken = new Map<string, Copy>();
   /** Requests run one after the other, so that each sees the records of the last. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(context: SchedulerContext) {
+  constructor(context: SchedulerContext, names: Names) {
     this.#context = context;
+    this.#names = names;
   }
 
   scheduled(offset: Offset, key: Uint8Array): void {
@@ -102,13 +118,18 @@ export class ScheduleCopies {
     return NOTHING;
   }
 
-  async #add({ cutNumber, records, tokens }: Request): Promise<Response> {
+  async #add(request: Request): Promise<Response> {
+    const { cutNumber, records, tokens } = request;
     if (records.some(({ label }) => label !== null)) {
       await enableLabels(this.#context.services);
     }
     const { image } = this.#context.services.controller;
     const topicOf = (token: string) => this.#context.laneAt(this.offsetOf(token) ?? -1)?.topicId;
-    const fresh = records.filter(({ token, topicId }) => topicOf(token) !== topicId);
+    const unseen = await this.#unseenAmong(request);
+    // A record that merely returns is older than an unseen one with its id.
+    const fresh = records
+      .filter(({ token, topicId }) => topicOf(token) !== topicId)
+      .filter((record) => record.isOwn !== false || !unseen.has(idNameOf(record) ?? ""));
     // A restored topic's records have the tokens of the deleted topic's, whose copies may still wait.
     const orphans = fresh.flatMap(({ token }) => {
       const [copy, topicId] = [this.#byToken.get(token), topicOf(token)];
@@ -127,7 +148,45 @@ export class ScheduleCopies {
       return { key, value: encodeEnvelope({ ...record, label, isDelay: false, timeMs }), headers };
     });
     await this.#context.log.writeAll([...orphans, ...envelopes]);
+    await this.#giveWay(records, unseen);
     return { ...NOTHING, tokens: tokens.filter((token) => this.offsetOf(token) !== undefined) };
+  }
+
+  /** As the old source: finds its records with these ids that never reached the promoted cluster. */
+  async #unseenAmong({ records, topicIds }: Request): Promise<Map<string, EntryHead>> {
+    const offsets = records.flatMap((record) => {
+      const name = idNameOf(record);
+      return name === undefined ? [] : this.#names.candidatesFor(name);
+    });
+    const isDormant = this.#dormantIn(topicIds);
+    const unseen = new Map<string, EntryHead>();
+    for (const entry of (await this.#context.log.read(offsets, headOf)).values()) {
+      const origin = copyOriginOf(entry.envelopeKey);
+      const isCopy = origin !== undefined && isDormant({ ...origin, offset: entry.offset });
+      const name = entry.label?.kind === "record" ? ownNameOf(entry) : undefined;
+      if (name !== undefined && !isCopy) {
+        unseen.set(name, entry);
+      }
+    }
+    return unseen;
+  }
+
+  /** Removes the unseen records whose ids the promoted cluster has since sent or cancelled. */
+  async #giveWay(
+    records: Request["records"],
+    unseen: ReadonlyMap<string, EntryHead>,
+  ): Promise<void> {
+    const { count, laneAt, log } = this.#context;
+    const losers = records.flatMap((record) => {
+      const entry = record.isOwn === true ? unseen.get(idNameOf(record) ?? "") : undefined;
+      return entry !== undefined && laneAt(entry.offset)?.hold(entry.offset) === true
+        ? [{ entry, isCancelled: record.label?.kind === "cancellation" }]
+        : [];
+    });
+    await log.writeAll(losers.map(({ entry }) => tombstoneOf(entry)));
+    for (const { entry, isCancelled } of losers) {
+      count(entry.topicId, isCancelled ? "cancelled" : "replaced");
+    }
   }
 
   async #remove({ cutNumber, tokens, topicIds }: Request): Promise<void> {

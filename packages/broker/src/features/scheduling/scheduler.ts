@@ -77,8 +77,8 @@ export class Scheduler {
       readEnd: () => this.#position,
       release: (offsets) => this.#release(offsets),
     };
-    this.copies = new ScheduleCopies(context);
     this.labelled = new LabelledEntries(context);
+    this.copies = new ScheduleCopies(context, this.labelled.names);
     this.records = new RecordRequests(context, this.labelled, this.copies);
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
     this.#loadEnd = partition.log.logEndOffset;
@@ -389,6 +389,8 @@ export class Scheduler {
       }
       this.#ready.delete(lane);
       if (lane.isDormant) {
+        // An old source's lane may have failed while its topic was blocked.
+        this.#services.runtime.stalls?.resolved(this.#workOf(lane));
         this.#dormant.add(lane);
       } else if (!this.#busy.has(lane)) {
         void this.#deliver(lane);
@@ -396,10 +398,14 @@ export class Scheduler {
     }
   }
 
+  #workOf({ partition, topicId }: Lane): { readonly operation: string; readonly subject: string } {
+    const topic = this.#services.controller.image.topicsById.get(topicId)?.name ?? topicId;
+    return { operation: "delivering delayed records", subject: `${topic}-${partition}` };
+  }
+
   async #deliver(lane: Lane): Promise<void> {
-    const { controller, runtime } = this.#services;
-    const topic = controller.image.topicsById.get(lane.topicId)?.name ?? lane.topicId;
-    const work = { operation: "delivering delayed records", subject: `${topic}-${lane.partition}` };
+    const { runtime } = this.#services;
+    const work = this.#workOf(lane);
     this.#busy.add(lane);
     this.#runningCount += 1;
     try {
