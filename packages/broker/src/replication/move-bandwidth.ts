@@ -11,6 +11,8 @@ type BandwidthClock = Pick<Clock, "monotonicMs" | "setTimer">;
 
 export class MoveBandwidth {
   totalBytes = 0;
+  /** No turn is given meanwhile. */
+  isPaused = false;
   readonly #clock: BandwidthClock;
   readonly #bytesPerSecond: () => number;
   /** In the order of their arrival. */
@@ -54,7 +56,7 @@ export class MoveBandwidth {
 
   #reserve(): boolean {
     this.#refill();
-    if (this.#balanceBytes < 0) {
+    if (this.isPaused || this.#balanceBytes < 0) {
       return false;
     }
     this.#balanceBytes -= TURN_BYTES;
@@ -74,7 +76,7 @@ export class MoveBandwidth {
     if (this.#waiting.size > 0) {
       this.#refill();
       const debtMs = Math.ceil((-this.#balanceBytes * 1000) / this.#bytesPerSecond());
-      const delayMs = Math.max(0, Math.min(debtMs, WINDOW_MS));
+      const delayMs = this.isPaused ? WINDOW_MS : Math.max(0, Math.min(debtMs, WINDOW_MS));
       this.#timer = this.#clock.setTimer(delayMs, () => this.#giveTurns());
     }
   }

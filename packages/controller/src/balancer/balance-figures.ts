@@ -2,9 +2,14 @@
 
 import type { ResponseOf } from "@millrace/protocol";
 import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import {
+  type DiskReports,
+  partitionBytes,
+  replicaBytes,
+  usedPercent,
+} from "../partitions/disk-reports.js";
 import { goalOf, isMoving, without } from "../partitions/partition-state.js";
 import { pinnedPartitions } from "../partitions/pins.js";
-import { type DiskReports, partitionBytes, replicaBytes, usedPercent } from "./disk-reports.js";
 import type { LayoutInput, Steps } from "./layout.js";
 import type { PlannedMove } from "./planner.js";
 

@@ -7,6 +7,8 @@ import { clusterSetting } from "../image/cluster-settings.js";
 import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { balancerMode } from "../partitions/balancer-mode.js";
 import type { ClusterProblem } from "../partitions/cluster-health.js";
+import { diskMaxPercent, neededMaxPercent, tightDisks } from "../partitions/disk-room.js";
+import { brokerNames } from "../partitions/health-text.js";
 import { goalOf, takesRecords, without } from "../partitions/partition-state.js";
 import { isPinned } from "../partitions/pins.js";
 import {
@@ -60,17 +62,29 @@ function* repairHints(image: MetadataImage, members: Members): Iterable<string> 
   const targets = [...members.values()].filter(({ mayReceive }) => mayReceive);
   const seconds = Math.round(Number(clusterSetting(image, "balancer.repair.after.ms")) / 1000);
   for (const { nodeId, partitions } of [...members.values()].filter(({ isFenced }) => isFenced)) {
-    const repairable = partitions.filter((partition) => {
+    const spareFor = (partition: PartitionImage): Member[] => {
       const staying = locate(members, without(goalOf(partition), [nodeId]));
-      const isSpare = (target: Member): boolean => sharing(staying, target, "host") === 0;
-      return partition.leader !== -1 && targets.some(isSpare);
-    });
+      return targets.filter((target) => sharing(staying, target, "host") === 0);
+    };
+    const repairable = partitions.filter(
+      (partition) => partition.leader !== -1 && spareFor(partition).length > 0,
+    );
     const pinned = repairable.filter((partition) => isPinned(image, partition));
     const share = `${repairable.length - pinned.length} of its ${partitions.length} replicas`;
     if (repairable.length > pinned.length) {
       yield balancerMode(image) === "off"
         ? `If broker ${nodeId} stays down, other brokers could rebuild ${share}: ${TURN_ON}.`
         : `Once broker ${nodeId} has been down for ${seconds} s, other brokers rebuild ${share}: follow the progress (millrace cluster rebalance --dry-run).`;
+    }
+    const tight = targets
+      .map((target) => target.nodeId)
+      .filter((id) => tightDisks.has(image, String(id)));
+    const isShortOfRoom = repairable.some((partition) =>
+      spareFor(partition).every((target) => tight.includes(target.nodeId)),
+    );
+    if (isShortOfRoom) {
+      const max = diskMaxPercent(image);
+      yield `The repair of broker ${nodeId} depends on disks that are over ${max} % full (${brokerNames(tight, "and")}), and stops at ${neededMaxPercent(max)} %: free space there, or add a broker.`;
     }
     const topic = image.topicsById.get(pinned[0]?.topicId ?? "")?.name;
     if (topic !== undefined) {

@@ -5,22 +5,25 @@ import { MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger } from "@millrace/runtime";
 import { timeSlices } from "@millrace/runtime/internal";
 import type { ClusterMetadata } from "../cluster-metadata.js";
-import { clusterSetting, isSettingRecord } from "../image/cluster-settings.js";
+import { isSettingRecord } from "../image/cluster-settings.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { valuesInForce } from "../image/start-up-values.js";
 import {
   balancerMode,
   isRebalanceRequested,
   rebalanceRequest,
 } from "../partitions/balancer-mode.js";
+import { type DiskReport, type DiskReports, usedPercent } from "../partitions/disk-reports.js";
+import { diskMaxPercent, HEADROOM_PERCENT } from "../partitions/disk-room.js";
 import { goalOf, isActive, isEqual, isMoving } from "../partitions/partition-state.js";
 import { pins } from "../partitions/pins.js";
 import { votersReplacing } from "../quorum/voters.js";
 import { type BalanceDescription, balanceFigures } from "./balance-figures.js";
 import { BrokerHistory, type BrokerStates, type Wait } from "./broker-states.js";
-import { type DiskReport, type DiskReports, usedPercent } from "./disk-reports.js";
-import { HEADROOM_PERCENT, type Steps } from "./layout.js";
+import type { Steps } from "./layout.js";
 import { copyingBrokers, nextSteps } from "./pacing.js";
 import { type PlanInput, type PlannedMove, planMoves } from "./planner.js";
+import { RunningRepairs } from "./running-repairs.js";
 
 /** How often `round` is called. */
 export const BALANCER_ROUND_MS = 1_000;
@@ -53,6 +56,7 @@ export class Balancer {
   readonly #plans = new Map<"full" | "urgent", Plan>();
   /** The plan of the last round. */
   #plan: Plan | undefined;
+  readonly #repairs = new RunningRepairs();
   #loggedWait: string | undefined;
   /** Counts the changes of the metadata that outdate a plan. */
   #revision = 0;
@@ -133,6 +137,10 @@ export class Balancer {
   async #round(): Promise<void> {
     const { clock, metadata } = this.#options;
     const { image } = metadata;
+    const reversals = this.#repairs.reversals(image);
+    if (reversals.length > 0) {
+      await metadata.submit("startMoves", { moves: reversals });
+    }
     const isRequested = isRebalanceRequested(image);
     const { states } = this.#input(isRequested);
     if (![...states.values()].includes("ready")) {
@@ -179,6 +187,9 @@ export class Balancer {
         return isEqual(goal, from) ? [move] : [];
       }
       this.startedCount++;
+      if (reason === "repair") {
+        this.#repairs.add(step);
+      }
       logger.info({ topic, partition, from, to: goal, reason }, "the balancer moves a partition");
       return isEqual(goal, move.to) ? [] : [{ ...move, from: goal }];
     });
@@ -230,7 +241,7 @@ export class Balancer {
   /** Explains an empty plan, if emptier disks would allow moves. */
   async #roomReason(): Promise<string | null> {
     const input = this.#input(true);
-    const max = Number(clusterSetting(input.image, "balancer.disk.max.percent"));
+    const max = diskMaxPercent(input.image);
     const [nodeId] =
       [...input.reports].find(([, disk]) => usedPercent(disk) > max - HEADROOM_PERCENT) ?? [];
     const wanted =
@@ -297,7 +308,10 @@ export class Balancer {
 }
 
 const changesRules = (record: MetadataRecord): boolean =>
-  isSettingRecord(record) || pins.owns(record) || rebalanceRequest.owns(record);
+  isSettingRecord(record) ||
+  valuesInForce.owns(record) ||
+  pins.owns(record) ||
+  rebalanceRequest.owns(record);
 
 const changesReplicas = ({ body, kind }: MetadataRecord): boolean =>
   kind === "partition" ||
@@ -306,7 +320,7 @@ const changesReplicas = ({ body, kind }: MetadataRecord): boolean =>
 
 /** Returns a text that changes when the brokers call for another plan. */
 function circumstances({ image, reports, states }: PlanInput): string {
-  const maxPercent = Number(clusterSetting(image, "balancer.disk.max.percent"));
+  const maxPercent = diskMaxPercent(image);
   const brokers = Array.from(image.brokers.values(), ({ brokerEpoch, isDiskFull, nodeId }) => {
     const report = reports.get(nodeId);
     const isFilling = report && usedPercent(report) > maxPercent;

@@ -3,13 +3,20 @@
 
 import type { NodeId, TopicId } from "@millrace/protocol";
 import { isRestoring } from "../backups/restore-entries.js";
-import { clusterSetting } from "../image/cluster-settings.js";
-import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import { type MetadataImage, type PartitionImage, topicConfig } from "../image/metadata-image.js";
+import { hasStore, needsOf, type TopicNeeds } from "../partitions/capabilities.js";
+import { type DiskReports, partitionBytes, replicaBytes } from "../partitions/disk-reports.js";
+import {
+  type Disk,
+  Disks,
+  diskMaxPercent,
+  HEADROOM_PERCENT,
+  hasRoom,
+} from "../partitions/disk-room.js";
 import { goalOf } from "../partitions/partition-state.js";
 import { pinnedPartitions } from "../partitions/pins.js";
-import { keepsSpread, type Location, locationOf } from "../partitions/placement.js";
+import { keepsSpread, type Location, locationOf, machineOf } from "../partitions/placement.js";
 import type { BrokerState, BrokerStates } from "./broker-states.js";
-import { type DiskReports, partitionBytes, replicaBytes, usedPercent } from "./disk-reports.js";
 
 /** Work that yields wherever its caller may pause it. */
 export type Steps<Result = void> = Generator<void, Result, undefined>;
@@ -25,10 +32,6 @@ export const moveReasons = [
 ] as const;
 export type MoveReason = (typeof moveReasons)[number];
 
-/** A disk receives replicas only this far below its limit, so that they do not bounce back. */
-export const HEADROOM_PERCENT = 10;
-/** Nodes that share a disk measure its free space at slightly different times. */
-const SAME_DISK_PERCENT = 1;
 /** Partitions are added in strides, so that any run of a broker's replicas mixes the topics. */
 const STRIDE = 101;
 
@@ -40,18 +43,13 @@ export interface LayoutInput {
   readonly topicId?: TopicId | undefined;
 }
 
-interface Disk {
-  readonly machine: string | number;
-  readonly capacityBytes: number;
-  freeBytes: number;
-}
-
 export interface LayoutBroker extends Location {
   readonly nodeId: NodeId;
   /** Its position in the counts of a topic. */
   readonly index: number;
   readonly state: BrokerState;
   readonly isDiskFull: boolean;
+  readonly hasStore: boolean;
   /** Undefined without a report. */
   readonly disk: Disk | undefined;
   readonly replicas: Set<LayoutPartition>;
@@ -60,7 +58,7 @@ export interface LayoutBroker extends Location {
   bytes: number;
 }
 
-interface LayoutTopic {
+interface LayoutTopic extends TopicNeeds {
   readonly name: string;
   readonly replicas: number[];
   readonly leaders: number[];
@@ -95,13 +93,12 @@ export class Layout {
   readonly diskMaxPercent: number;
   readonly #byId: ReadonlyMap<NodeId, LayoutBroker>;
   readonly #reports: DiskReports;
-  readonly #disks: Disk[] = [];
 
   private constructor({ image, reports, states, topicId }: LayoutInput) {
     this.#reports = reports;
     // The limit restrains the balancer, and not an operator who spreads a topic.
-    this.diskMaxPercent =
-      topicId !== undefined ? 100 : Number(clusterSetting(image, "balancer.disk.max.percent"));
+    this.diskMaxPercent = topicId !== undefined ? 100 : diskMaxPercent(image);
+    const disks = new Disks();
     this.brokers = [...image.brokers.values()]
       .sort((one, other) => one.nodeId - other.nodeId)
       .map((broker, index) => ({
@@ -109,7 +106,8 @@ export class Layout {
         index,
         state: states.get(broker.nodeId) ?? "away",
         isDiskFull: broker.isDiskFull,
-        disk: this.#diskOf(broker),
+        hasStore: hasStore(image, broker),
+        disk: disks.of(machineOf(broker), reports.get(broker.nodeId)),
         replicas: new Set(),
         leaders: new Set(),
         bytes: 0,
@@ -129,7 +127,12 @@ export class Layout {
     const entries: Entry[] = [];
     for (const { name, partitions, topicId } of topics) {
       const zeros = layout.brokers.map(() => 0);
-      const topic = { name, replicas: zeros, leaders: [...zeros] };
+      const topic = {
+        name,
+        ...needsOf(topicConfig(image, name)),
+        replicas: zeros,
+        leaders: [...zeros],
+      };
       const pinned = new Set(pinnedPartitions(image, topicId));
       const isBusy = isRestoring(image, topicId);
       for (const partition of partitions) {
@@ -150,20 +153,16 @@ export class Layout {
     return layout;
   }
 
-  /** Whether the target's disk stays below `maxPercent` with the replica. */
-  hasRoom(
-    { bytes }: LayoutPartition,
-    { source, target: { disk } }: Transfer,
+  /** Whether the target can serve the replica, and its disk stays below `maxPercent` with it. */
+  fits(
+    { bytes, topic }: LayoutPartition,
+    { source, target }: Transfer,
     maxPercent: number = this.diskMaxPercent - HEADROOM_PERCENT,
   ): boolean {
-    if (disk === undefined) {
-      return true;
-    }
-    const { capacityBytes, freeBytes } = disk;
-    // Within one disk, the copy needs its space only during the move.
-    return disk === source.disk
-      ? freeBytes >= 2 * bytes
-      : usedPercent({ capacityBytes, freeBytes: freeBytes - bytes }) <= maxPercent;
+    return (
+      (target.hasStore || !topic.isTiered) &&
+      hasRoom({ bytes, from: source.disk, to: target.disk }, maxPercent)
+    );
   }
 
   /** Whether the replica may move at no cost to the partition's safety. */
@@ -171,7 +170,7 @@ export class Layout {
     return (
       partition.isMovable &&
       keepsSpread(partition.brokers, transfer.source, transfer.target) &&
-      this.hasRoom(partition, transfer)
+      this.fits(partition, transfer)
     );
   }
 
@@ -215,28 +214,6 @@ export class Layout {
     }
     count(partition, 1);
     this.partitions.push(partition);
-  }
-
-  /** Nodes of one machine that report the same size and use share a disk. */
-  #diskOf(broker: BrokerImage): Disk | undefined {
-    const report = this.#reports.get(broker.nodeId);
-    if (report === undefined) {
-      return undefined;
-    }
-    const { capacityBytes, freeBytes } = report;
-    const machine = broker.hostId ?? locationOf(broker).address;
-    const shared = this.#disks.find(
-      (disk) =>
-        disk.machine === machine &&
-        100 * Math.abs(disk.capacityBytes - capacityBytes) <= SAME_DISK_PERCENT * capacityBytes &&
-        Math.abs(usedPercent(disk) - usedPercent(report)) <= SAME_DISK_PERCENT,
-    );
-    if (shared !== undefined) {
-      return shared;
-    }
-    const disk = { machine, capacityBytes, freeBytes };
-    this.#disks.push(disk);
-    return disk;
   }
 }
 

@@ -1,16 +1,14 @@
 // The planner's goals that protect data: no replica on a dead broker, no disk above its limit, and
 // each partition on as many racks as possible. Pure.
 
+import { usedPercent } from "../partitions/disk-reports.js";
+import { neededMaxPercent } from "../partitions/disk-room.js";
 import { least, sharing } from "../partitions/placement.js";
-import { usedPercent } from "./disk-reports.js";
 import type { Layout, LayoutBroker, LayoutPartition, Steps } from "./layout.js";
-
-/** A missing replica is worse than a disk above its limit, up to this use. */
-const REPAIR_MAX_PERCENT = 95;
 
 /** Replaces the replicas of dead brokers, and new replicas that a full disk cannot complete. */
 export function* repair(layout: Layout): Steps {
-  const maxPercent = Math.max(REPAIR_MAX_PERCENT, layout.diskMaxPercent);
+  const maxPercent = neededMaxPercent(layout.diskMaxPercent);
   for (const source of layout.brokers) {
     const isGone = source.state === "dead" || source.state === "draining";
     const lost = [...source.replicas].filter(
@@ -23,7 +21,7 @@ export function* repair(layout: Layout): Steps {
       const targets = layout.ready.filter(
         (target) =>
           sharing(staying, target, "host") === 0 &&
-          layout.hasRoom(partition, { source, target }, maxPercent),
+          layout.fits(partition, { source, target }, maxPercent),
       );
       moveToBest(layout, partition, { source, targets, reason: "repair" });
       yield;
@@ -87,7 +85,7 @@ function moveToBest(layout: Layout, partition: LayoutPartition, choice: Choice):
   const best = least(targets, [
     (target) => sharing(staying, target, "rack"),
     (target) => sharing(staying, target, "address"),
-    (target) => Number(!layout.hasRoom(partition, { source, target })),
+    (target) => Number(!layout.fits(partition, { source, target })),
     (target) => target.replicas.size,
     (target) => partition.topic.replicas[target.index] ?? 0,
   ]);

@@ -2,8 +2,10 @@
 // stay. A resource changes completely or not at all.
 
 import { applyRecord } from "../image/apply.js";
+import type { TopicImage } from "../image/metadata-image.js";
 import { copyImage, type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "../image/metadata-record.js";
+import { capabilityProblem, needsOf } from "../partitions/capabilities.js";
 import { allowsUnclean } from "../partitions/partition-state.js";
 import { alterSettings } from "./alter-settings.js";
 import {
@@ -125,10 +127,24 @@ function alterTopic(
   const affectsElections =
     before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after);
   return (
-    changeProblem(before, after, policy) ?? [
+    changeProblem(before, after, policy) ??
+    holderProblem(image, topic, after) ?? [
       ...configChanges(name, before, after),
       ...endTiering(image, name, after),
       ...(affectsElections ? eligibilityChanges(image, name, after, policy) : []),
     ]
   );
+}
+
+/** Refuses tiering while a broker with one of the topic's replicas lacks the store. */
+function holderProblem(
+  image: MetadataImage,
+  { name, partitions }: TopicImage,
+  after: ReadonlyMap<string, string>,
+): ItemResult | undefined {
+  const holders = new Set(partitions.flatMap(({ replicas }) => replicas));
+  const brokers = [...holders].flatMap((nodeId) => image.brokers.get(nodeId) ?? []);
+  const wasTiered = needsOf(topicConfig(image, name)).isTiered;
+  const problem = wasTiered ? undefined : capabilityProblem(image, brokers, needsOf(after));
+  return problem === undefined ? undefined : failure("INVALID_CONFIG", problem);
 }

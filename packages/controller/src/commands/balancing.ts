@@ -2,10 +2,11 @@
 // again here.
 
 import type { NodeId, TopicId } from "@millrace/protocol";
-import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import { type MetadataImage, type PartitionImage, topicConfig } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { brokerWithout } from "../image/metadata-version.js";
 import { isRebalanceRequested, rebalanceRecord } from "../partitions/balancer-mode.js";
+import { canServe, needsOf } from "../partitions/capabilities.js";
 import {
   changedPartition,
   goalOf,
@@ -71,9 +72,10 @@ export function mayStart(image: MetadataImage, move: Move, isWhole = false): boo
     return false;
   }
   const inSync = without(from, to).filter((nodeId) => partition.isr.includes(nodeId));
+  const needs = needsOf(topicConfig(image, image.topicsById.get(move.topicId)?.name ?? ""));
   const mayReceive = (nodeId: NodeId): boolean => {
     const broker = image.brokers.get(nodeId);
-    return takesRecords(broker) && broker?.isDraining === false;
+    return takesRecords(broker) && broker?.isDraining === false && canServe(image, broker, needs);
   };
   return (
     isEqual(goalOf(partition), from) &&

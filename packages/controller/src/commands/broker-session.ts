@@ -6,6 +6,7 @@ import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset } from "@millrace/protocol";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { tightDisks } from "../partitions/disk-room.js";
 import {
   changePartitions,
   type PartitionWish,
@@ -157,6 +158,16 @@ export function reportDisk(image: MetadataImage, request: ReportDiskRequest): Co
           brokerChange(broker, { isDiskFull }),
         ];
   return { ok: true, records, response: null, isDivisible: true };
+}
+
+/** New partitions avoid a broker while its disk is above `balancer.disk.max.percent`. */
+export function reportDiskUse(
+  image: MetadataImage,
+  request: BrokerIncarnation & { readonly isTight: boolean },
+): CommandOutcome<null> {
+  const broker = incarnationOf(image, request);
+  const record = tightDisks.record(String(request.nodeId), request.isTight ? "true" : null);
+  return "error" in broker ? broker : { ok: true, records: [record], response: null };
 }
 
 export interface EndSessionRequest extends BrokerIncarnation {

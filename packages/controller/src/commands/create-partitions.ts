@@ -1,8 +1,9 @@
 // Adding partitions to topics. There is no way back: records of a removed partition would be lost.
 
-import type { MetadataImage } from "../image/metadata-image.js";
+import { type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { readOnlyReason } from "../mirrors/mirror-entries.js";
+import { needsOf } from "../partitions/capabilities.js";
 import { goalOf } from "../partitions/partition-state.js";
 import { Placement, replicasMax } from "../partitions/placement.js";
 import {
@@ -17,6 +18,7 @@ import {
   chosenProblem,
   partitionCountProblem,
   partitionRecords,
+  servingProblem,
 } from "./create-topics.js";
 import { notePartitionsAdded } from "./record-ids.js";
 
@@ -69,6 +71,8 @@ export function createPartitions(
     }
     const added = totalCount - partitions.length;
     const factor = partitions[0] === undefined ? 1 : goalOf(partitions[0]).length;
+    const needs = needsOf(topicConfig(image, name));
+    const replicationFactor = Math.min(factor, replicasMax(image));
     const problem = topic.isInternal
       ? failure("POLICY_VIOLATION", `${name} is an internal topic`)
       : added <= 0
@@ -77,20 +81,21 @@ export function createPartitions(
             `topic ${name} has ${partitions.length} partitions; their number can only grow, not become ${totalCount}`,
           )
         : (totalProblem(totalCount, partitionCount - partitions.length, context) ??
-          replicasProblem(image, { added, replicas, factor }));
+          replicasProblem(image, { added, replicas, factor }) ??
+          servingProblem(image, { replicas, replicationFactor }, needs));
     if (problem !== undefined) {
       return { ...problem, name, topicId };
     }
     partitionCount += added;
     if (!request.validateOnly) {
-      placement.beginTopic(partitions.map(goalOf));
+      placement.beginTopic(partitions.map(goalOf), needs);
       records.push(
         notePartitionsAdded(topic.topicId, context.nowMs),
         ...partitionRecords(image, placement, {
           topicId,
           firstPartition: partitions.length,
           partitionCount: added,
-          replicationFactor: Math.min(factor, replicasMax(image)),
+          replicationFactor,
           replicas,
         }),
       );

@@ -14,6 +14,7 @@ import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { type MetadataImage, metricName } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC } from "../image/metadata-topic.js";
+import { capabilityProblem, needsOf, type TopicNeeds } from "../partitions/capabilities.js";
 import { takesRecords } from "../partitions/partition-state.js";
 import { pinRecord } from "../partitions/pins.js";
 import {
@@ -145,7 +146,7 @@ function topicShape(
     // Consumer groups begin with what is there, and get more replicas when brokers join.
     replicationFactor:
       policy.clampReplication || topic.isInternal === true
-        ? Math.min(wanted, replicasMax(image))
+        ? Math.min(wanted, Math.max(1, replicasMax(image, needsOfNew(topic))))
         : wanted,
   };
 }
@@ -163,8 +164,26 @@ function topicProblem(
     chosenProblem(image, topic.replicas, shape.replicationFactor) ??
     replicationProblem(shape.replicationFactor, image) ??
     configProblem({ ...policy.topicDefaults, ...topic.config }) ??
-    tieringProblem(new Map(), new Map(Object.entries(topic.config ?? {})), policy)
+    tieringProblem(new Map(), new Map(Object.entries(topic.config ?? {})), policy) ??
+    servingProblem(image, { ...shape, replicas: topic.replicas }, needsOfNew(topic))
   );
+}
+
+const needsOfNew = ({ config = {} }: NewTopic): TopicNeeds =>
+  needsOf(new Map(Object.entries(config)));
+
+/** Refuses new partitions that too few brokers, or not all chosen ones, can serve. */
+export function servingProblem(
+  image: MetadataImage,
+  { replicas, replicationFactor }: Pick<NewPartitions, "replicas" | "replicationFactor">,
+  needs: TopicNeeds,
+): ItemResult | undefined {
+  const isShort = replicationFactor > replicasMax(image, needs);
+  const brokers =
+    replicas?.flat().flatMap((nodeId) => image.brokers.get(nodeId) ?? []) ??
+    (isShort ? placeableBrokers(image) : []);
+  const problem = capabilityProblem(image, brokers, needs);
+  return problem === undefined ? undefined : failure("INVALID_REPLICA_ASSIGNMENT", problem);
 }
 
 /**
@@ -256,6 +275,13 @@ function replicationProblem(factor: number, image: MetadataImage): ItemResult | 
   if (factor <= brokers) {
     return undefined;
   }
+  const draining = [...image.brokers.values()].find(({ isDraining }) => isDraining);
+  if (draining !== undefined) {
+    return failure(
+      "INVALID_REPLICATION_FACTOR",
+      `replication factor ${factor} needs more than the ${brokers} hosts that stay while broker ${draining.nodeId} is being drained: add a broker, lower the factor (for all topics: millrace config set default.replication.factor=${brokers}), or end the drain (millrace brokers drain ${draining.nodeId} --cancel)`,
+    );
+  }
   const unit = brokers < placeableBrokers(image).length ? "host" : "broker";
   const nodes = brokers === 1 ? `1 ${unit}` : `${brokers} ${unit}s`;
   return failure(
@@ -288,7 +314,7 @@ function topicRecords(
     ...(minInsync === undefined ? {} : { "min.insync.replicas": minInsync }),
     ...topic.config,
   };
-  placement.beginTopic([]);
+  placement.beginTopic([], needsOfNew(topic));
   return [
     { kind: "topic", body: { name, topicId, isInternal } },
     ...Object.entries(config).map(

@@ -16,18 +16,16 @@ import {
   endBrokerSession,
   fenceBroker,
   reportDisk,
+  reportDiskUse,
 } from "./broker-session.js";
 import type { CommandHandler } from "./command.js";
 import { reportConfiguration, settleConfiguration } from "./configuration.js";
 import { createPartitions } from "./create-partitions.js";
 import { createTopics } from "./create-topics.js";
 import { deleteTopics } from "./delete-topics.js";
+import { drainBroker } from "./drain-broker.js";
 import { balanceLeaders, electLeaders } from "./elect-leaders.js";
-import {
-  alterPartitionReassignments,
-  drainBroker,
-  growInternalTopics,
-} from "./reassign-partitions.js";
+import { alterPartitionReassignments, growInternalTopics } from "./reassign-partitions.js";
 import { enableRecordIds } from "./record-ids.js";
 import { registerBroker } from "./register-broker.js";
 import { beginRestore, reportRestore } from "./restore-topic.js";
@@ -44,6 +42,7 @@ export const commands = {
   fenceBroker,
   controlledShutdown,
   reportDisk,
+  reportDiskUse,
   reportConfiguration,
   settleConfiguration,
   alterPartition,

@@ -1,9 +1,16 @@
-// Moving replicas: to brokers that an operator names, to as many as he asks for, or away from one
-// that is to go. The new ones are added first; the old ones go when all new ones are in sync.
+// Moving replicas: to the brokers that an operator names, or to as many as the operator asks for.
+// The new ones are added first; the old ones go when all new ones are in sync.
 
 import type { NodeId } from "@millrace/protocol";
-import type { MetadataImage, PartitionImage, TopicImage } from "../image/metadata-image.js";
+import {
+  type MetadataImage,
+  type PartitionImage,
+  type TopicImage,
+  topicConfig,
+} from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { capabilityProblem, needsOf, type TopicNeeds } from "../partitions/capabilities.js";
+import { diskReportOf, type PlainDiskReport } from "../partitions/disk-reports.js";
 import {
   changedPartition,
   goalOf,
@@ -15,20 +22,23 @@ import {
   without,
 } from "../partitions/partition-state.js";
 import { isPinned, pinRecord } from "../partitions/pins.js";
-import { Placement, replicasProblem } from "../partitions/placement.js";
-import { brokerChange } from "./broker-session.js";
+import { Placement, placeableBrokers, replicasProblem } from "../partitions/placement.js";
 import {
   type CommandContext,
   type CommandOutcome,
   failure,
   type ItemResult,
-  refusal,
   success,
 } from "./command.js";
 import { balanceTimer } from "./elect-leaders.js";
 import { defaultReplicationFactor, minInsyncRecords } from "./replication-defaults.js";
 
-export interface AlterPartitionReassignmentsRequest {
+export interface WithDisks {
+  /** The reports of the running brokers. Default: none, so every copy counts as fitting. */
+  readonly disks?: readonly (PlainDiskReport & { readonly nodeId: NodeId })[] | undefined;
+}
+
+export interface AlterPartitionReassignmentsRequest extends WithDisks {
   readonly topics: readonly ReassignedTopic[];
 }
 
@@ -57,7 +67,7 @@ export function alterPartitionReassignments(
   request: AlterPartitionReassignmentsRequest,
   context: CommandContext,
 ): CommandOutcome<readonly ReassignedPartition[]> {
-  const work = new Reassignment(image);
+  const work = new Reassignment(image, request);
   const records: MetadataRecord[] = [];
   const response = request.topics.flatMap((wanted): ReassignedPartition[] => {
     const { name, replicationFactor } = wanted;
@@ -92,77 +102,6 @@ export function alterPartitionReassignments(
   };
 }
 
-export interface DrainBrokerRequest {
-  readonly nodeId: NodeId;
-  /** False: it may get replicas again; what has left stays where it is. */
-  readonly isDraining: boolean;
-}
-
-export interface DrainBrokerResponse {
-  /** Partitions that are moving away. */
-  readonly partitions: number;
-}
-
-/** Names that a refusal has room for. */
-const NAMES_MAX = 20;
-
-function namesOf(topics: readonly string[]): string {
-  const names = topics.slice(0, NAMES_MAX).join(", ");
-  return topics.length > NAMES_MAX ? `${names} and ${topics.length - NAMES_MAX} more` : names;
-}
-
-/** All replicas of the broker go to others. It may be down; what only it has cannot move then. */
-export function drainBroker(
-  image: MetadataImage,
-  { nodeId, isDraining }: DrainBrokerRequest,
-): CommandOutcome<DrainBrokerResponse> {
-  const broker = image.brokers.get(nodeId);
-  if (broker === undefined) {
-    return refusal("BROKER_ID_NOT_REGISTERED", `the cluster has no broker ${nodeId}`);
-  }
-  if (image.brokers.size === 1) {
-    return refusal("POLICY_VIOLATION", `broker ${nodeId} is the only one: add another first`);
-  }
-  const flag = broker.isDraining === isDraining ? [] : [brokerChange(broker, { isDraining })];
-  if (!isDraining) {
-    return { ok: true, records: flag, response: { partitions: 0 } };
-  }
-  const work = new Reassignment(image, nodeId);
-  let partitions = 0;
-  const stuck = new Set<string>();
-  for (const topic of image.topicsById.values()) {
-    for (const partition of topic.partitions) {
-      const goal = goalOf(partition);
-      if (!goal.includes(nodeId)) {
-        continue;
-      }
-      const other = work.placement(topic).another(goal);
-      if (other === undefined) {
-        stuck.add(topic.name);
-        break;
-      }
-      partitions++;
-      work.move(
-        partition,
-        goal.map((node) => (node === nodeId ? other : node)),
-      );
-    }
-  }
-  if (stuck.size > 0) {
-    const topics = `${stuck.size} topic${stuck.size === 1 ? "" : "s"} (${namesOf([...stuck])})`;
-    return refusal(
-      "INVALID_REPLICATION_FACTOR",
-      `add a broker first: without broker ${nodeId} there are ${work.brokerCount}, too few for the replicas of ${topics}. In a cluster that is to stay this small, give each of them fewer replicas and a lower min.insync.replicas (topics alter)`,
-    );
-  }
-  return {
-    ok: true,
-    records: [...flag, ...work.records],
-    response: { partitions },
-    isDivisible: true,
-  };
-}
-
 /** A timer's command after a broker joined: consumer groups must survive it as topics do. */
 export function growInternalTopics(
   image: MetadataImage,
@@ -183,7 +122,7 @@ export function growInternalTopics(
   return { ok: true, records: [...records, ...work.records], response: null, isDivisible: true };
 }
 
-class Reassignment {
+export class Reassignment {
   readonly records: MetadataRecord[] = [];
   readonly changed: PartitionImage[] = [];
   readonly #image: MetadataImage;
@@ -191,21 +130,24 @@ class Reassignment {
   readonly #placement: Placement;
   #topic: TopicImage | undefined;
 
-  /** @param leaving a broker that gets nothing */
-  constructor(image: MetadataImage, leaving?: NodeId) {
+  constructor(
+    image: MetadataImage,
+    { disks = [], leaving }: WithDisks & { readonly leaving?: NodeId } = {},
+  ) {
+    const reports = new Map(disks.map((disk) => [disk.nodeId, diskReportOf(disk)]));
     this.#image = image;
     this.#rules = replicationRules(image);
-    this.#placement = new Placement(image, leaving);
+    this.#placement = new Placement(image, { leaving, reports });
   }
 
-  get brokerCount(): number {
-    return this.#placement.brokerCount;
+  #needsOf(topicId: string): TopicNeeds {
+    return needsOf(topicConfig(this.#image, this.#image.topicsById.get(topicId)?.name ?? ""));
   }
 
   placement(topic: TopicImage): Placement {
     if (topic !== this.#topic) {
       this.#topic = topic;
-      this.#placement.beginTopic(topic.partitions.map(goalOf));
+      this.#placement.beginTopic(topic.partitions.map(goalOf), this.#needsOf(topic.topicId));
     }
     return this.#placement;
   }
@@ -219,7 +161,15 @@ class Reassignment {
       return failure("NO_REASSIGNMENT_IN_PROGRESS", "no replicas of the partition are moving");
     }
     const goal = wanted ?? without(partition.replicas, partition.addingReplicas);
-    const problem = wanted === null ? undefined : replicasProblem(this.#image, wanted);
+    // A broker that has a replica already may keep it, whatever it can serve.
+    const added = without(goal, partition.replicas).flatMap(
+      (node) => this.#image.brokers.get(node) ?? [],
+    );
+    const problem =
+      wanted === null
+        ? undefined
+        : (replicasProblem(this.#image, wanted) ??
+          capabilityProblem(this.#image, added, this.#needsOf(partition.topicId)));
     if (problem !== undefined) {
       return failure("INVALID_REPLICA_ASSIGNMENT", problem);
     }
@@ -237,12 +187,20 @@ class Reassignment {
 
   /** Those that are in sync stay before others, and the leader before all. */
   resize(topic: TopicImage, replicationFactor: number): ItemResult {
-    if (replicationFactor < 1 || replicationFactor > this.brokerCount) {
+    const placement = this.placement(topic);
+    if (replicationFactor < 1 || replicationFactor > placement.brokerCount) {
       return failure(
         "INVALID_REPLICATION_FACTOR",
-        `a topic has at least one replica, and each needs a host of its own: the cluster has ${this.brokerCount} for ${replicationFactor}`,
+        capabilityProblem(
+          this.#image,
+          placeableBrokers(this.#image),
+          this.#needsOf(topic.topicId),
+        ) ??
+          `a topic has at least one replica, and each needs a host of its own: the cluster has ${placement.brokerCount} for ${replicationFactor}`,
       );
     }
+    // All goals come first, so that a topic without room stays as it is.
+    const goals = new Map<PartitionImage, readonly NodeId[]>();
     for (const partition of topic.partitions) {
       const { leader, isr } = partition;
       const rank = (node: NodeId): number => (node === leader ? 0 : isr.includes(node) ? 1 : 2);
@@ -252,9 +210,20 @@ class Reassignment {
       );
       const wanted = goal.filter((node) => kept.has(node));
       while (wanted.length < replicationFactor) {
-        wanted.push(this.placement(topic).another(wanted) ?? -1);
+        const choice = placement.another(partition, wanted);
+        if (choice.kind === "no room") {
+          const name = `${topic.name}-${partition.partition}`;
+          return failure(
+            "POLICY_VIOLATION",
+            `${name} cannot get another replica, because ${choice.reason}`,
+          );
+        }
+        wanted.push(choice.kind === "chosen" ? choice.nodeId : -1);
       }
-      const result = this.move(partition, this.placement(topic).withLeader(wanted));
+      goals.set(partition, placement.withLeader(wanted));
+    }
+    for (const [partition, goal] of goals) {
+      const result = this.move(partition, goal);
       if (result.error !== "NONE") {
         return result;
       }

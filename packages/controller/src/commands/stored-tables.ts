@@ -11,6 +11,7 @@ import type { DeclaredTable } from "../image/stored-table.js";
 import { mirroredTopicsTable, mirrorsTable } from "../mirrors/mirror-entries.js";
 import { schemaIds } from "../mirrors/schema-id-range.js";
 import { rebalanceRequest } from "../partitions/balancer-mode.js";
+import { tightDisks } from "../partitions/disk-room.js";
 import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
 import { pins } from "../partitions/pins.js";
 import { aclEnforcement, acls } from "../security/acls.js";
@@ -42,6 +43,7 @@ const tables: readonly DeclaredTable[] = [
   replacementsMark,
   schemaIds,
   strandedReplicas,
+  tightDisks,
   tokenTables,
   users,
   valuesInForce,

@@ -12,6 +12,7 @@ import {
 } from "../backups/backup-entries.js";
 import { type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { TIERING_KEY } from "../partitions/capabilities.js";
 import {
   type CommandOutcome,
   failure,
@@ -20,7 +21,8 @@ import {
   type TopicPolicy,
 } from "./command.js";
 
-export const TIERING_KEY = "remote.storage.enable";
+export { TIERING_KEY };
+
 const DELETION_KEY = "remote.log.delete.on.disable";
 
 type Entries = ReadonlyMap<string, string>;

@@ -4,6 +4,7 @@ import type { NodeId } from "@millrace/protocol";
 import { settingRecord } from "../image/cluster-settings.js";
 import { type MetadataImage, storedSettings } from "../image/metadata-image.js";
 import { reportedValues } from "../image/start-up-values.js";
+import { tightDisks } from "../partitions/disk-room.js";
 import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
 import { type CommandOutcome, refusal } from "./command.js";
 
@@ -38,6 +39,7 @@ export function unregisterBroker(
       { kind: "unregisterBroker", body: { nodeId, brokerEpoch } },
       removedBrokers.record(directoryId, { nodeId }),
       reportedValues.record(String(nodeId), null),
+      tightDisks.record(String(nodeId), null),
       ...strandedReplicas.of(String(nodeId)).removals(image),
       ...Array.from(storedSettings(image, nodeId), ([key]) => settingRecord(key, null, nodeId)),
     ],

@@ -29,7 +29,6 @@ export {
 export { balanceHints } from "../balancer/balance-hints.js";
 export { BALANCER_ROUND_MS, Balancer } from "../balancer/balancer.js";
 export { ConfigurationKeeper } from "../balancer/configuration-keeper.js";
-export type { DiskReport } from "../balancer/disk-reports.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export type { StartMovesRequest } from "../commands/balancing.js";
 export { commands } from "../commands/index.js";
@@ -106,6 +105,13 @@ export {
 } from "../mirrors/mirror-entries.js";
 export { hasPlainSecrets } from "../mirrors/plain-secrets.js";
 export { schemaIdRange } from "../mirrors/schema-id-range.js";
+export {
+  type DiskReport,
+  diskReportOf,
+  type PlainDiskReport,
+  usedPercent,
+} from "../partitions/disk-reports.js";
+export { diskMaxPercent, neededMaxPercent, tightDisks } from "../partitions/disk-room.js";
 export { isStrandedOn } from "../partitions/former-disks.js";
 export { problemCodes } from "../partitions/problem.js";
 export { stopObstacles } from "../partitions/stop-obstacles.js";

@@ -1,10 +1,22 @@
-// Which brokers hold the replicas of a partition: never two on one host, spread over racks, then even over the
-// topic, then over the cluster. Leaders are even, too, and so are those that take over when a
-// broker dies. Pure.
+// Which brokers hold the replicas of a partition: only those that can serve it and have room, never
+// two on one host, spread over racks, then even over the topic, then over the cluster. Leaders are
+// even, too, and so are those that take over when a broker dies. Pure.
 
 import type { NodeId } from "@millrace/protocol";
 import { hostCount, hostOf } from "../image/hosts.js";
-import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
+import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import { canServe, hasStore, NO_NEEDS, type TopicNeeds } from "./capabilities.js";
+import { type DiskReports, partitionBytes, replicaBytes } from "./disk-reports.js";
+import {
+  type Disk,
+  Disks,
+  diskMaxPercent,
+  HEADROOM_PERCENT,
+  hasRoom,
+  neededMaxPercent,
+  tightDisks,
+} from "./disk-room.js";
+import { brokerNames } from "./health-text.js";
 import { takesRecords } from "./partition-state.js";
 
 /** The failure domains of a broker. */
@@ -18,6 +30,11 @@ interface Place extends Location {
   readonly nodeId: NodeId;
   /** A broker that is not there gets replicas only when there are no others. */
   readonly isActive: boolean;
+  /** A broker whose disk is above its limit comes after the others, too. */
+  readonly isTight: boolean;
+  readonly hasStore: boolean;
+  /** Undefined without a report. */
+  readonly disk: Disk | undefined;
   topicReplicas: number;
   topicLeaders: number;
   allReplicas: number;
@@ -32,6 +49,10 @@ export function locationOf(broker: BrokerImage): Location {
   const address = addressOf(broker.nodeUrl) ?? `node ${broker.nodeId}`;
   return { host: hostOf(broker), address, rack: broker.rack ?? address };
 }
+
+/** Returns the name that the brokers with a common disk share. */
+export const machineOf = (broker: BrokerImage): string =>
+  broker.hostId ?? locationOf(broker).address;
 
 /** Counts the replicas in one failure domain of a broker. */
 export function sharing(
@@ -68,7 +89,8 @@ export function placeableBrokers(image: MetadataImage): readonly BrokerImage[] {
 }
 
 /** Returns the most replicas that a partition can have. */
-export const replicasMax = (image: MetadataImage): number => hostCount(placeableBrokers(image));
+export const replicasMax = (image: MetadataImage, needs: TopicNeeds = NO_NEEDS): number =>
+  hostCount(placeableBrokers(image).filter((broker) => canServe(image, broker, needs)));
 
 /** Why these brokers cannot have the replicas of a partition; undefined: they can. */
 export function replicasProblem(
@@ -83,39 +105,67 @@ export function replicasProblem(
   if (unavailable !== undefined) {
     return `broker ${unavailable} is not registered, or is being drained`;
   }
-  return hostCount(replicas.flatMap((node) => image.brokers.get(node) ?? [])) < replicas.length
+  const brokers = replicas.flatMap((node) => image.brokers.get(node) ?? []);
+  return hostCount(brokers) < replicas.length
     ? `two of the brokers ${replicas.join(", ")} share a host, which holds at most one replica of a partition: choose one broker of each host`
     : undefined;
 }
 
+export interface PlacementOptions {
+  /** A broker that gets no replicas. */
+  readonly leaving?: NodeId | undefined;
+  /** Default: none, so every copy counts as fitting. */
+  readonly reports?: DiskReports | undefined;
+}
+
+/** The broker for a further replica, or the reason why there is none. */
+export type Choice =
+  | { readonly kind: "chosen"; readonly nodeId: NodeId }
+  | { readonly kind: "no host" }
+  | { readonly kind: "no room"; readonly reason: string };
+
 export class Placement {
   readonly #places: readonly Place[];
   readonly #byId: ReadonlyMap<NodeId, Place>;
+  readonly #reports: DiskReports;
+  readonly #disks: ReadonlyMap<NodeId, Disk | undefined>;
+  readonly #maxPercent: number;
+  /** The places that can serve the current topic. */
+  #able: readonly Place[];
 
-  /**
-   * @param image its replicas count: a broker that has many gets fewer
-   * @param leaving a broker that gets none
-   */
-  constructor(image: MetadataImage, leaving?: NodeId) {
+  /** @param image its replicas count: a broker that has many gets fewer */
+  constructor(image: MetadataImage, { leaving, reports = new Map() }: PlacementOptions = {}) {
+    const disks = new Disks();
+    this.#reports = reports;
+    this.#maxPercent = diskMaxPercent(image);
+    this.#disks = new Map(
+      Array.from(image.brokers, ([nodeId, broker]) => [
+        nodeId,
+        disks.of(machineOf(broker), reports.get(nodeId)),
+      ]),
+    );
     this.#places = placeableBrokers(image)
       .filter(({ nodeId }) => nodeId !== leaving)
       .sort((one, other) => one.nodeId - other.nodeId)
-      .map(newPlace);
+      .map((broker) => newPlace(image, broker, this.#disks.get(broker.nodeId)));
+    this.#able = this.#places;
     this.#byId = new Map(this.#places.map((place) => [place.nodeId, place]));
-    for (const { partitions } of this.#places.length > 1 ? image.topicsById.values() : []) {
-      for (const { replicas } of partitions) {
-        this.#countAll(replicas);
+    for (const { partitions } of image.brokers.size > 1 ? image.topicsById.values() : []) {
+      for (const partition of partitions) {
+        this.#countAll(partition.replicas);
+        this.#reserveRunningCopies(partition);
       }
     }
   }
 
-  /** How many replicas a partition can have. */
+  /** How many replicas a partition of the current topic can have. */
   get brokerCount(): number {
-    return new Set(this.#places.map(({ host }) => host)).size;
+    return new Set(this.#able.map(({ host }) => host)).size;
   }
 
   /** Starts the placement for another topic, which already has these replicas. */
-  beginTopic(partitions: Iterable<readonly NodeId[]>): void {
+  beginTopic(partitions: Iterable<readonly NodeId[]>, { isTiered }: TopicNeeds = NO_NEEDS): void {
+    this.#able = this.#places.filter((place) => place.hasStore || !isTiered);
     for (const place of this.#places) {
       place.topicReplicas = 0;
       place.topicLeaders = 0;
@@ -129,12 +179,13 @@ export class Placement {
 
   /** The replicas of a new partition, preferred leader first. There must be as many hosts. */
   newPartition(replicationFactor: number): readonly NodeId[] {
-    const [only, another] = this.#places;
+    const [only, another] = this.#able;
     if (only !== undefined && another === undefined) {
       return [only.nodeId];
     }
-    const leader = least(this.#places, [
+    const leader = least(this.#able, [
       (place) => Number(!place.isActive),
+      (place) => Number(place.isTight),
       (place) => place.topicLeaders,
       (place) => place.topicReplicas,
       (place) => place.allLeaders,
@@ -142,7 +193,7 @@ export class Placement {
     ]);
     const followers: Place[] = [];
     while (followers.length + 1 < replicationFactor) {
-      followers.push(this.#next([leader, ...followers]));
+      followers.push(this.#next([leader, ...followers], this.#freeFor([leader, ...followers])));
     }
     followers.sort((one, other) => (leader.heirs.get(one) ?? 0) - (leader.heirs.get(other) ?? 0));
     return this.chosenPartition([leader, ...followers].map(({ nodeId }) => nodeId));
@@ -155,19 +206,40 @@ export class Placement {
     return replicas;
   }
 
-  /** One more broker for a partition that has these; undefined when all hosts have it. */
-  another(replicas: readonly NodeId[]): NodeId | undefined {
+  /**
+   * Chooses one more broker for a partition that has `replicas`.
+   * @param source the broker whose replica the new one replaces
+   */
+  another(partition: PartitionImage, replicas: readonly NodeId[], source: NodeId = -1): Choice {
     const chosen = replicas.flatMap((nodeId) => this.#byId.get(nodeId) ?? []);
-    if (this.#freeFor(chosen).length === 0) {
-      return undefined;
+    const free = this.#freeFor(chosen);
+    if (free.length === 0) {
+      return { kind: "no host" };
     }
-    const place = this.#next(chosen);
+    const bytes = partitionBytes(this.#reports, partition);
+    const from = this.#disks.get(source);
+    const limit = neededMaxPercent(this.#maxPercent);
+    const fitsWithin = (maxPercent: number) => (place: Place) =>
+      hasRoom({ bytes, from, to: place.disk }, maxPercent);
+    const fitting = bytes === 0 ? free : free.filter(fitsWithin(limit));
+    if (fitting.length === 0) {
+      const nodes = brokerNames(
+        free.map(({ nodeId }) => nodeId),
+        "or",
+      );
+      const reason = `its ${Math.ceil(bytes / 1e6)} MB would fill the disk of ${nodes} beyond ${limit} %: free space there, add a broker, or raise balancer.disk.max.percent above ${limit}`;
+      return { kind: "no room", reason };
+    }
+    const place = this.#next(chosen, fitting, fitsWithin(this.#maxPercent - HEADROOM_PERCENT));
     place.topicReplicas++;
     place.allReplicas++;
+    if (place.disk !== undefined && place.disk !== from) {
+      place.disk.freeBytes -= bytes;
+    }
     for (const other of chosen) {
       countPair(place, other);
     }
-    return place.nodeId;
+    return { kind: "chosen", nodeId: place.nodeId };
   }
 
   /**
@@ -193,20 +265,35 @@ export class Placement {
   }
 
   #freeFor(chosen: readonly Place[]): readonly Place[] {
-    return this.#places.filter(({ host }) => !chosen.some((other) => other.host === host));
+    return this.#able.filter(({ host }) => !chosen.some((other) => other.host === host));
   }
 
-  #next(chosen: readonly Place[]): Place {
-    const free = this.#freeFor(chosen);
+  #next(
+    chosen: readonly Place[],
+    free: readonly Place[],
+    isRoomy: (place: Place) => boolean = () => true,
+  ): Place {
     const sum = (count: (other: Place) => number): number =>
       chosen.reduce((total, other) => total + count(other), 0);
     return least(free, [
       (place) => Number(!place.isActive),
       (place) => sum((other) => Number(other.rack === place.rack)),
+      (place) => Number(place.isTight),
+      (place) => Number(!isRoomy(place)),
       (place) => place.topicReplicas,
       (place) => sum((other) => place.together.get(other) ?? 0),
       (place) => place.allReplicas,
     ]);
+  }
+
+  #reserveRunningCopies(partition: PartitionImage): void {
+    for (const nodeId of partition.addingReplicas) {
+      const disk = this.#disks.get(nodeId);
+      if (disk !== undefined) {
+        disk.freeBytes -=
+          partitionBytes(this.#reports, partition) - replicaBytes(this.#reports, nodeId, partition);
+      }
+    }
   }
 
   #countTopic(replicas: readonly NodeId[]): void {
@@ -237,11 +324,14 @@ export class Placement {
   }
 }
 
-function newPlace(broker: BrokerImage): Place {
+function newPlace(image: MetadataImage, broker: BrokerImage, disk: Disk | undefined): Place {
   return {
     nodeId: broker.nodeId,
     ...locationOf(broker),
     isActive: takesRecords(broker),
+    isTight: tightDisks.has(image, String(broker.nodeId)),
+    hasStore: hasStore(image, broker),
+    disk,
     topicReplicas: 0,
     topicLeaders: 0,
     allReplicas: 0,

@@ -1,12 +1,12 @@
 // Runs the controller's balancer on this broker, and connects it with the other brokers' disks.
 
-import { BALANCER_ROUND_MS, Balancer, type DiskReport } from "@millrace/controller/internal";
-import { isMillraceError, type NodeId } from "@millrace/protocol";
-import type { NodeRequests } from "../../nodes/node-requests.js";
+import { BALANCER_ROUND_MS, Balancer, diskReportOf } from "@millrace/controller/internal";
+import { isMillraceError } from "@millrace/protocol";
+import { askDisk } from "../../nodes/ask-disks.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import * as operations from "./operations.js";
+import { DISK_WATCH_MS, watchDisk } from "./own-disk.js";
 
-const REPORT_TIMEOUT_MS = 2_000;
 const BALANCING = { operation: "balancing the cluster" };
 
 export function balancing(broker: FeatureContext): RunningFeature<keyof typeof operations> {
@@ -15,7 +15,7 @@ export function balancing(broker: FeatureContext): RunningFeature<keyof typeof o
     clock: runtime.clock,
     logger: runtime.logger.child({ component: "balancer" }),
     metadata: controller,
-    askDisk: (nodeId) => askDisk(nodes, nodeId),
+    askDisk: async (nodeId) => diskReportOf(await askDisk(nodes, nodeId)),
   });
   const unsubscribe = controller.subscribe((records) => balancer.observe(records));
   const run = async (): Promise<void> => {
@@ -33,21 +33,14 @@ export function balancing(broker: FeatureContext): RunningFeature<keyof typeof o
   return {
     operations: withServices({ ...broker, balancer }, operations),
     kafkaOperations: {},
-    timers: [{ name: "balancer", intervalMs: BALANCER_ROUND_MS, run }],
+    timers: [
+      { name: "balancer", intervalMs: BALANCER_ROUND_MS, run },
+      { name: "disk watch", intervalMs: DISK_WATCH_MS, run: () => watchDisk(broker) },
+    ],
     metrics(text) {
       text.add("millrace_balancer_planned_moves", balancer.plannedCount);
       text.add("millrace_balancer_moves_total", balancer.startedCount);
     },
     close: () => Promise.resolve(unsubscribe()),
   };
-}
-
-async function askDisk(nodes: NodeRequests, nodeId: NodeId): Promise<DiskReport> {
-  const options = { channel: "control", timeoutMs: REPORT_TIMEOUT_MS } as const;
-  const { body } = await nodes.request(nodeId, "describeDisk", {}, options);
-  const logs = new Map<string, Map<number, number>>();
-  for (const topic of body.topics) {
-    logs.set(topic.topicId, new Map(topic.logs.map(({ bytes, partition }) => [partition, bytes])));
-  }
-  return { capacityBytes: body.capacityBytes, freeBytes: body.freeBytes, logs };
 }

@@ -6,6 +6,7 @@ import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
 import { within } from "../../util/within.js";
 import type { FeatureContext } from "../feature.js";
+import { measureDisk } from "./own-disk.js";
 
 type Services = Pick<
   FeatureContext,
@@ -58,29 +59,16 @@ export const describeDisk: NativeOperation<"describeDisk", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  async handle({ figures, logs, partitions, runtime }) {
-    const freeBytes = await runtime.fileSystem.availableBytes(logs.path);
+  async handle(broker) {
     const byTopic = new Map<string, { partition: number; bytes: number }[]>();
-    let logBytes = 0;
-    for (const { log, partition, topicId } of partitions) {
+    for (const { log, partition, topicId } of broker.partitions) {
       if (log.sizeBytes > 0) {
         const sizes = byTopic.get(topicId) ?? [];
         sizes.push({ partition, bytes: log.sizeBytes });
         byTopic.set(topicId, sizes);
-        logBytes += log.sizeBytes;
       }
     }
-    const { diskCapacityBytes, diskReservedBytes = 0 } = figures.platform;
-    // The used share then equals that of `df`.
-    const capacityBytes =
-      diskCapacityBytes > 0 ? diskCapacityBytes - diskReservedBytes : logBytes + freeBytes;
-    // Elastic file systems report exabytes, which exceed the protocol's integers.
-    return {
-      body: {
-        capacityBytes: Math.min(capacityBytes, Number.MAX_SAFE_INTEGER),
-        freeBytes: Math.min(freeBytes, Number.MAX_SAFE_INTEGER),
-        topics: Array.from(byTopic, ([topicId, sizes]) => ({ topicId, logs: sizes })),
-      },
-    };
+    const topics = Array.from(byTopic, ([topicId, sizes]) => ({ topicId, logs: sizes }));
+    return { body: { ...(await measureDisk(broker)), topics } };
   },
 };

@@ -4,12 +4,13 @@
 import { readBarrier, stopObstacles } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { askDisks } from "../../nodes/ask-disks.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 
-type Services = Needs<"controller" | "partitions" | "runtime">;
+type Services = Needs<"controller" | "nodes" | "partitions" | "runtime">;
 
 export const electLeaders: NativeOperation<"electLeaders", Services> = {
   authorize: onCluster("alter"),
@@ -50,7 +51,9 @@ export const alterPartitionReassignments: NativeOperation<"alterPartitionReassig
       ]),
     quota: "time",
     async handle(broker, { topics, timeoutMs }) {
-      const work = broker.controller.submit("alterPartitionReassignments", { topics });
+      const isResized = topics.some(({ replicationFactor }) => replicationFactor > 0);
+      const disks = isResized ? await askDisks(broker.nodes, broker.controller.image) : [];
+      const work = broker.controller.submit("alterPartitionReassignments", { topics, disks });
       const results = await within(broker.runtime.clock, timeoutMs, work);
       return {
         body: {
@@ -70,7 +73,8 @@ export const drainBroker: NativeOperation<"drainBroker", Services> = {
   quota: "time",
   async handle(broker, request) {
     const { nodeId, isDraining, timeoutMs } = request;
-    const work = broker.controller.submit("drainBroker", { nodeId, isDraining });
+    const disks = isDraining ? await askDisks(broker.nodes, broker.controller.image) : [];
+    const work = broker.controller.submit("drainBroker", { nodeId, isDraining, disks });
     const { partitions } = await within(broker.runtime.clock, timeoutMs, work);
     return { body: { partitionCount: partitions } };
   },

@@ -11,7 +11,7 @@ import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
 
-type Services = Needs<"controller" | "partitions" | "runtime">;
+type Services = Needs<"nodes" | "controller" | "partitions" | "runtime">;
 
 const UNCLEAN = 1;
 const noProblem = { errorCode: errorCode("NONE"), errorMessage: null };

@@ -1,8 +1,8 @@
-// The brokers' reports of their disks and logs. They change all the time, so the balancer asks for
+// The brokers' reports of their disks and logs. They change all the time, so a placement asks for
 // them and never stores them.
 
 import type { NodeId } from "@millrace/protocol";
-import type { PartitionId } from "../partitions/pins.js";
+import type { PartitionId } from "./pins.js";
 
 export interface DiskReport {
   readonly capacityBytes: number;
@@ -12,6 +12,29 @@ export interface DiskReport {
 }
 
 export type DiskReports = ReadonlyMap<NodeId, DiskReport>;
+
+/** A report as it travels between nodes. */
+export interface PlainDiskReport extends Omit<DiskReport, "logs"> {
+  readonly topics: readonly {
+    readonly topicId: string;
+    readonly logs: readonly { readonly partition: number; readonly bytes: number }[];
+  }[];
+}
+
+export const diskReportOf = ({
+  capacityBytes,
+  freeBytes,
+  topics,
+}: PlainDiskReport): DiskReport => ({
+  capacityBytes,
+  freeBytes,
+  logs: new Map(
+    topics.map(({ logs, topicId }) => [
+      topicId,
+      new Map(logs.map(({ bytes, partition }) => [partition, bytes])),
+    ]),
+  ),
+});
 
 export const usedPercent = (disk: Omit<DiskReport, "logs">): number =>
   100 - (100 * disk.freeBytes) / Math.max(1, disk.capacityBytes);
