@@ -15,6 +15,7 @@ const harnesses = new Map([
   ["streams-kill", ["tests/dist/streams/kill-rounds.js", "kills stream workers and their broker"]],
   ["streams-disaster", ["tests/dist/streams/disasters.js", "removes all disks under a stream"]],
   ["churn", ["tests/dist/churn/main.js", "kills, freezes and restarts group members"]],
+  ["upgrade", ["tests/dist/upgrade/main.js", "upgrades a loaded cluster of an earlier release"]],
   ["failover", ["tests/dist/failover/main.js", "times each kind of failover"]],
   ["balance", ["tests/dist/balancing/main.js", "grows, shrinks and repairs a loaded cluster"]],
   ["chaos", ["tests/dist/chaos/main.js", "injects random faults into a real cluster"]],

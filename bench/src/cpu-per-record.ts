@@ -1,4 +1,4 @@
-// node bench/dist/cpu-per-record.js --against CHECKOUT [--rounds N] [--compression CODEC]
+// node bench/dist/cpu-per-record.js --against CHECKOUT [--rounds N] [--compression CODEC] [--ids]
 //
 // Compares the CPU time per record of this checkout with that of another built one. Each has its own
 // broker process and SDK; they take turns in short slices, so that a noisy machine affects both alike.
@@ -16,6 +16,7 @@ const { values } = parseArgs({
     against: { type: "string" },
     rounds: { type: "string", default: "40" },
     compression: { type: "string", default: "none" },
+    ids: { type: "boolean", default: false },
   },
 });
 const WARM_UP_ROUNDS = 10;
@@ -47,13 +48,19 @@ async function open(checkout: string): Promise<Side> {
   return { broker, client, producer: client.producer({ compression }) };
 }
 
+let idCount = 0;
+
 async function slice(side: Side, [perSend, sends]: readonly [number, number]): Promise<Cost> {
   const record = { topic: "bench", value: VALUE };
-  const records = Array.from({ length: perSend }, () => record);
+  const recordOf = (): Sdk.ProducerRecord =>
+    values.ids ? { ...record, recordId: `order-${idCount++}` } : record;
+  const lists = Array.from({ length: sends }, () => Array.from({ length: perSend }, recordOf));
   const pids = [side.broker.pid, process.pid];
   const before = pids.map(cpuMicroseconds);
-  for (let count = 0; count < sends; count++) {
-    await (perSend === 1 ? side.producer.send(record) : side.producer.send(records));
+  for (const records of lists) {
+    await (perSend === 1
+      ? side.producer.send(records[0] as Sdk.ProducerRecord)
+      : side.producer.send(records));
   }
   const [broker = 0, client = 0] = pids.map(
     (pid, index) => (cpuMicroseconds(pid) - (before[index] ?? 0)) / (perSend * sends),

@@ -78,7 +78,7 @@ export class ConsumerCore {
     const isReady = (): boolean => this.subscription.isReady;
     this.readiness = new Readiness({ clock: runtime.clock, isReady });
     this.events = new EventListeners(runtime, () => this.health());
-    const expiry = new Expiry(runtime.clock, (record) => this.events.tell("expired", record));
+    const expiry = new Expiry(client, (record) => this.events.tell("expired", record));
     this.expiry = config.onExpired === "skip" ? expiry : undefined;
     this.#buffer = new PrefetchBuffer(this.config);
     this.#reader = new BatchReader({
@@ -193,7 +193,7 @@ export class ConsumerCore {
     await settled(this.#run?.done, this.client.runtime, timeoutMs);
     this.#run?.run.abandon();
     this.#fetcher.close();
-    await this.group?.close();
+    await Promise.all([this.group?.close(), this.expiry?.reports.flush()]);
     this.subscription.close();
     if (this.#ownsClient) {
       await this.client.close();

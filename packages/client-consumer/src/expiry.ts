@@ -8,6 +8,7 @@ import {
 } from "@millrace/protocol";
 import { EXPIRY_HEADER } from "@millrace/protocol/internal";
 import { type Clock, createTextDecoder } from "@millrace/runtime";
+import { ExpiryReports, type ReportingClient } from "./expiry-reports.js";
 import { mayHaveOwnHeader } from "./replay-target.js";
 
 /** A record that the consumer skipped, or sent to its dead-letter topic, because it had expired. */
@@ -46,12 +47,14 @@ interface Expiring extends TopicPartition {
 /** Finds and counts the expired records of one consumer. */
 export class Expiry {
   count = 0;
+  readonly reports: ExpiryReports;
   readonly #reportedTo = new Map<string, Offset>();
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #onExpired: (record: ExpiredRecord) => void;
 
-  constructor(clock: Pick<Clock, "nowMs">, onExpired: (record: ExpiredRecord) => void) {
-    this.#clock = clock;
+  constructor(client: ReportingClient, onExpired: (record: ExpiredRecord) => void) {
+    this.reports = new ExpiryReports(client);
+    this.#clock = client.runtime.clock;
     this.#onExpired = onExpired;
   }
 
@@ -62,6 +65,7 @@ export class Expiry {
   /** Counts a record that is not handed out. */
   report({ expiresAt = -1, offset, partition, topic }: Expiring): void {
     this.count += 1;
+    this.reports.add(topic);
     this.#onExpired({ topic, partition, offset, expiredAt: expiresAt });
   }
 

@@ -1,20 +1,12 @@
-// A replayed dead letter can address one consumer group. A header names the topic and the group,
-// and members of other groups pass over the record. The topic is part of it so that the header
-// means nothing when a handler copies it to a record of another topic.
+// Recognizes the dead letters that were replayed for another group, in encoded records.
 
-import { type RecordHeader, type RecordWalker, readRecordHeaders } from "@millrace/protocol";
-import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
+import { type RecordWalker, readRecordHeaders } from "@millrace/protocol";
+import { isReplayForOthers } from "@millrace/protocol/internal";
 
-export const REPLAY_TARGET_HEADER = "__dlq.replay.for";
+export { REPLAY_TARGET_HEADER, replayTargetHeader } from "@millrace/protocol/internal";
 
 const UNDERSCORE = 0x5f;
 const OWN_HEADER_BYTES_MIN = 12;
-const encoder = createTextEncoder();
-const decoder = createTextDecoder();
-
-export function replayTargetHeader(topic: string, groupId: string): RecordHeader {
-  return { key: REPLAY_TARGET_HEADER, value: encoder.encode(`${topic}/${groupId}`) };
-}
 
 /** Whether the walker's record was replayed to this topic for another group. */
 export function isForOtherGroup(record: RecordWalker, topic: string, groupId: string): boolean {
@@ -23,10 +15,7 @@ export function isForOtherGroup(record: RecordWalker, topic: string, groupId: st
   if (!mayHaveOwnHeader(bytes, start, end)) {
     return false;
   }
-  const headers = readRecordHeaders({ bytes, start, end, offset });
-  const value = headers.findLast(({ key }) => key === REPLAY_TARGET_HEADER)?.value;
-  const target = value === null || value === undefined ? "" : decoder.decode(value);
-  return target.startsWith(`${topic}/`) && target !== `${topic}/${groupId}`;
+  return isReplayForOthers(readRecordHeaders({ bytes, start, end, offset }), topic, groupId);
 }
 
 /**

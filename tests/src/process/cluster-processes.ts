@@ -23,6 +23,8 @@ export interface ClusterProcessesOptions {
   readonly arguments?: readonly string[];
   /** Of their first start. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** The CLI of their first start, as in `BrokerProcessOptions`. */
+  readonly cli?: string;
   /** One for each broker. */
   readonly places?: readonly Place[];
   /** Each broker's log goes on in a file there. */
@@ -72,7 +74,9 @@ export class ClusterProcesses {
     const cluster = new ClusterProcesses(options, ports);
     const indexes = Array.from({ length: options.brokers }, (_, index) => index);
     try {
-      await Promise.all(indexes.map((index) => cluster.start(index, options.environment)));
+      await Promise.all(
+        indexes.map((index) => cluster.start(index, options.environment, options.cli)),
+      );
     } catch (error) {
       await cluster.killAll();
       throw error;
@@ -81,8 +85,15 @@ export class ClusterProcesses {
   }
 
   /** Starts a broker, or starts it again over its directory. */
-  async start(index: number, environment: Readonly<Record<string, string>> = {}): Promise<void> {
-    this.#brokers[index] = await BrokerProcess.start(this.processOptions(index, environment));
+  async start(
+    index: number,
+    environment: Readonly<Record<string, string>> = {},
+    cli?: string,
+  ): Promise<void> {
+    const options = this.processOptions(index, environment);
+    this.#brokers[index] = await BrokerProcess.start(
+      cli === undefined ? options : { ...options, cli },
+    );
   }
 
   /** What starts a broker. */

@@ -85,6 +85,17 @@ it("delivers a record after its delay, and none before", () =>
     expect(await valuesIn(prod)).toHaveLength(3);
   }));
 
+it("delivers a record that was rescheduled by the wrong clock", () =>
+  scenario(async ({ prod, sleep, wrongBy }) => {
+    const name = { topic, recordId: "a" };
+    await clientOf(prod)
+      .producer()
+      .send({ ...name, value: "a", delayMs: "1d" });
+    await wrongBy(8 * HOUR_MS, () => prod.admin.scheduled.reschedule(name, { delayMs: 10_000 }));
+    await sleep(12_000);
+    expect(await valuesIn(prod)).toEqual(["a"]);
+  }));
+
 it("remembers the record ids of the window", () =>
   scenario(async ({ prod, wrongBy }) => {
     const send = () => clientOf(prod).producer().send({ topic, value: "paid", recordId: "a" });

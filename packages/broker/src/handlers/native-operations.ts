@@ -29,6 +29,7 @@ import * as findRecord from "./records/find-record.js";
 import * as forwardProduce from "./records/forward-produce.js";
 import * as listOffsets from "./records/list-offsets.js";
 import * as produce from "./records/produce.js";
+import * as reportExpired from "./records/report-expired.js";
 import * as acls from "./security/acls.js";
 import * as authenticate from "./security/authenticate.js";
 import * as quotas from "./security/quotas.js";
@@ -61,6 +62,7 @@ const modules = [
   initProducerId,
   listOffsets,
   findRecord,
+  reportExpired,
   metadata,
   nodes,
   produce,

@@ -127,6 +127,9 @@ export const metricsCatalogue = {
   millrace_record_ids_limit: gauge("The value of deduplication.ids.max."),
   millrace_record_id_index_bytes: gauge("Memory of the indexes of record ids."),
   millrace_duplicate_records_total: counter("Records that were dropped for their record ids."),
+  millrace_undelivered_records_total: counter(
+    "Acknowledged records that a rule kept from their readers, by topic and reason: duplicate, differing_duplicate, cancelled, replaced, expired, retention, trimmed, compacted. The last three count read records too.",
+  ),
   millrace_cleaner_removed_bytes_total: counter("Bytes that compaction removed."),
   millrace_cleaner_last_pass_timestamp_seconds: gauge(
     "When the log cleaner last ended a pass; 0: not yet.",

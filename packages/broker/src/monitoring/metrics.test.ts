@@ -56,6 +56,8 @@ test("every metric of the catalogue is there from the start, each with its help 
       "queue_rate_limit",
       "scheduled_records",
     );
+    // For each topic and reason with such records.
+    needMore.push("undelivered_records_total");
     // With remote.storage.url.
     needMore.push("backup_age_seconds", "backup_failing");
     needMore.push("tiered_read_bytes_total", "tiered_read_failures_total");

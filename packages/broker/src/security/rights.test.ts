@@ -112,6 +112,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     rack: null,
   }),
   findRecord: ({ topicId }) => ({ topicId, partition: 0, recordId: "a" }),
+  reportExpired: ({ topicId }) => ({ topicId, records: 1 }),
   checkPositions: ({ topicId }) => ({
     topicId,
     positions: [{ partition: 0, offset: 0, leaderEpoch: -1, stamp: null }],

@@ -1,6 +1,6 @@
 // Topics and their replicas: retries for logs that could not be created, and their metrics.
 
-import { minInsyncReplicas, type PartitionImage } from "@millrace/controller";
+import { minInsyncReplicas, type PartitionImage, type TopicImage } from "@millrace/controller";
 import { logFaultReporter } from "../monitoring/log-faults.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
@@ -37,6 +37,7 @@ function addTopics(text: MetricsText, { config, controller, partitions }: PartCo
   const topics = [...controller.image.topicsById.values()];
   const areShown = topics.length <= config["metrics.topics.max"];
   text.add("millrace_metrics_topics_omitted", areShown ? 0 : topics.length);
+  addUndelivered(text, partitions, { topics, areShown });
   if (!areShown) {
     return;
   }
@@ -63,6 +64,27 @@ function addTopics(text: MetricsText, { config, controller, partitions }: PartCo
   }
   for (const { count, labels } of rows) {
     text.add("millrace_topic_partitions", count, labels);
+  }
+}
+
+/** Beyond `metrics.topics.max` the topics share one series for each reason. Internal topics do not count. */
+function addUndelivered(
+  text: MetricsText,
+  { undelivered }: PartitionSet,
+  { areShown, topics }: { readonly areShown: boolean; readonly topics: readonly TopicImage[] },
+): void {
+  const sums = new Map<string, number>();
+  for (const { name: topic, topicId } of topics.filter(({ isInternal }) => !isInternal)) {
+    for (const [reason, count] of undelivered.of(topicId)) {
+      if (areShown) {
+        text.add("millrace_undelivered_records_total", count, { topic, reason });
+      } else {
+        sums.set(reason, (sums.get(reason) ?? 0) + count);
+      }
+    }
+  }
+  for (const [reason, count] of sums) {
+    text.add("millrace_undelivered_records_total", count, { reason });
   }
 }
 

@@ -1,13 +1,13 @@
 // Retention, compaction and the metrics of the data directory.
 
 import { jobClock } from "@millrace/runtime/internal";
-import type { Log } from "@millrace/storage";
+import type { CompactionReport, Log } from "@millrace/storage";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
 import type { Part, PartContext } from "./part.js";
 
 export function storagePart(broker: PartContext): Part {
-  const { config, cuts, logs, runtime } = broker;
+  const { config, cuts, logs, partitions, runtime } = broker;
   return {
     timers: [
       {
@@ -17,22 +17,26 @@ export function storagePart(broker: PartContext): Part {
         async run() {
           await cuts.whenBackedUp();
           const offsets = offsetsByLog(broker, ({ lastStableOffset }) => lastStableOffset);
-          await logs.applyRetention(runtime.clock.nowMs(), offsets);
+          await partitions.undelivered.countDeleted(partitions, "retention", () =>
+            logs.applyRetention(runtime.clock.nowMs(), offsets),
+          );
         },
       },
       {
         name: "log cleaner",
         intervalMs: config["log.cleaner.backoff.ms"],
         clock: jobClock(runtime.clock),
-        run: () =>
-          logs.cleaner.clean({
+        async run() {
+          const reports = await logs.cleaner.clean({
             nowMs: runtime.clock.nowMs(),
             stableOffsetOf: offsetsByLog(broker, ({ holds, lastStableOffset }) =>
               Math.min(lastStableOffset, holds.stableOffset),
             ),
             dedupeBufferBytes: config["log.cleaner.dedupe.buffer.size"],
             maxBytesPerSecond: config["log.cleaner.io.max.bytes.per.second"],
-          }),
+          });
+          countCompacted(broker, reports);
+        },
       },
     ],
     metrics: (text) => addStorage(text, broker),
@@ -54,6 +58,19 @@ function offsetsByLog(
     stable.set(partition.log, stableOffsetOf(partition));
   }
   return (log) => stable.get(log) ?? log.logStartOffset;
+}
+
+/** Every replica compacts its log, and the leader counts. */
+function countCompacted(
+  { controller, partitions }: PartContext,
+  reports: readonly CompactionReport[],
+): void {
+  for (const { partition, recordsKept, recordsRead, topic } of reports) {
+    const topicId = controller.image.topicsByName.get(topic)?.topicId;
+    if (topicId !== undefined && partitions.find(topicId, partition).ok) {
+      partitions.undelivered.add(topicId, "compacted", recordsRead - recordsKept);
+    }
+  }
 }
 
 function addStorage(text: MetricsText, { figures, logs }: PartContext): void {

@@ -1,11 +1,17 @@
 // Finds and lists the jobs of a queue. The leaders of their partitions know their states.
 
 import type { Duration } from "@millrace/client-core";
-import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import { jobStates } from "@millrace/protocol/internal";
+import {
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import { jobStates, LISTED_JOBS_MAX } from "@millrace/protocol/internal";
 import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 import { describeQueue, type QueuePartition } from "../groups/queues.js";
-import { findRecord } from "../topics/find-record.js";
+import { type FoundRecord, findRecord } from "../topics/find-record.js";
 import type { JobName, JobPosition, JobStatus, ListJobsOptions, QueueJob } from "./queue-types.js";
 import { ScheduledAdmin } from "./scheduled.js";
 
@@ -69,15 +75,62 @@ export async function findJob(
   // A record moves from the schedule to its topic, so this order cannot miss it.
   const delayed = await new ScheduledAdmin(() => context).get(name, options);
   const stored = await findRecord(context, name, options);
-  if (stored !== undefined) {
-    const { offset, partition } = stored;
-    return await findJob(context, groupId, { topic, partition, offset }, options);
+  const place = stored && { topic, partition: stored.partition, offset: stored.offset };
+  const job = place && (await findJob(context, groupId, place, options));
+  if (job !== undefined && !["done", "failed", "unknown"].includes(job.state)) {
+    return job;
   }
-  if (delayed !== undefined) {
+  // A debounced id waits again after its earlier job.
+  if (delayed !== undefined && (stored === undefined || stored.timestamp < delayed.deliverAt)) {
     const { deliverAt, partition } = delayed;
     return { state: "delayed", attempts: 0, topic, partition, offset: null, recordId, deliverAt };
   }
-  return { state: "unknown", attempts: null, topic, partition: null, offset: null };
+  if (job?.state === "done") {
+    return job;
+  }
+  const found = await searchJob(context, { groupId, ...name, earlier: stored }, options);
+  return found ?? job ?? { state: "unknown", attempts: null, topic, partition: null, offset: null };
+}
+
+interface Search {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly recordId: string;
+  /** The finished job that has the id, whose replays are wanted in any state. */
+  readonly earlier: FoundRecord | undefined;
+}
+
+/** Resolves to the newest job with an id that the index lacks: an old unfinished one, or a replay. */
+async function searchJob(
+  context: AdminContext,
+  { earlier, groupId, recordId, topic }: Search,
+  options: CallOptions<Duration>,
+): Promise<QueueJob | undefined> {
+  const search = { recordId, finishedSince: earlier?.timestamp ?? null };
+  const searchIn = async (partition: number): Promise<QueueJob | undefined> => {
+    const query = { groupId, topic, partition, state: null, limit: LISTED_JOBS_MAX, search };
+    let newest: QueueJob | undefined;
+    let offset: Offset | null = partition === earlier?.partition ? earlier.offset + 1 : 0;
+    while (offset !== null) {
+      const page = await askLeader(context, { ...query, offset }, options);
+      // A broker of 0.4.0 ignores the search, and returns the job at the offset.
+      newest = page.jobs.findLast((job) => job.recordId === recordId) ?? newest;
+      offset = page.nextOffset;
+    }
+    return newest;
+  };
+  try {
+    // A replay without a key goes to any partition.
+    const { partitions } = await context.client.metadata.topic(topic, { signal: options.signal });
+    const found = await Promise.all(partitions.map(({ partition }) => searchIn(partition)));
+    return found.flatMap((job) => job ?? []).sort((a, b) => b.timestamp - a.timestamp)[0];
+  } catch (error) {
+    // A queue that has had no worker has no jobs.
+    if (isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND") {
+      return undefined;
+    }
+    throw error;
+  }
 }
 
 /** Returns where a page begins in the partition; null if earlier pages have passed it. */

@@ -56,7 +56,7 @@ export class QueueWorker {
     this.#locks = new QueueLocks(link);
     const fetcher = new QueueFetcher(link, this.#locks);
     const events = new EventListeners(runtime, () => this.health());
-    const expiry = new Expiry(runtime.clock, (record) => events.tell("expired", record));
+    const expiry = new Expiry(link.client, (record) => events.tell("expired", record));
     this.context = {
       link,
       fetcher,
@@ -162,7 +162,7 @@ export class QueueWorker {
   }
 
   async #close(timeoutMs: number | undefined): Promise<void> {
-    const { events, fetcher, link } = this.context;
+    const { events, expiry, fetcher, link } = this.context;
     const reader = this.#reader;
     this.#joined.close();
     events.close();
@@ -173,7 +173,7 @@ export class QueueWorker {
       reader.abandon();
     }
     const left = fetcher.nodeIds.map((nodeId) => this.#locks.tell(nodeId, { isLeaving: true }));
-    await Promise.all([...left, this.#member.leave()]);
+    await Promise.all([...left, this.#member.leave(), expiry?.reports.flush()]);
     link.close();
   }
 

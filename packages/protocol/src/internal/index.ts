@@ -68,6 +68,7 @@ export {
   recordIdProblem,
   withoutRecordId,
 } from "../record-id.js";
+export { isReplayForOthers, REPLAY_TARGET_HEADER, replayTargetHeader } from "../replay-target.js";
 export {
   type CopyOrigin,
   copyKey,
@@ -91,4 +92,4 @@ export {
   SCHEDULED_TOPIC,
 } from "../scheduled-record.js";
 export { usualLengths, variant } from "../schema.js";
-export { type UndeliveredReason, undeliveredReasons } from "../undelivered.js";
+export type { UndeliveredReason } from "../undelivered.js";

@@ -1,6 +1,18 @@
 // The control of queues: their pause and rate limit, and the states of their jobs.
 
-import { array, boolean, bytes, integer, map, nullable, text } from "../schema.js";
+import { RECORD_ID_BYTES_MAX } from "../record-id.js";
+import {
+  array,
+  boolean,
+  bytes,
+  integer,
+  map,
+  nullable,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../schema.js";
 import { count, int32, milliseconds, safeInteger, topicId } from "./fields.js";
 import { groupId } from "./groups.js";
 
@@ -61,16 +73,26 @@ export const queuePermitsResponse = map({
   waitMs: milliseconds,
 });
 
-export const listQueueJobsRequest = map({
-  groupId,
-  topicId,
-  partition: count,
-  /** 0 waiting, 1 running, 2 retrying. null: only the job at `offset`, in any state. */
-  state: nullable(integer(0, 2)),
-  /** The first offset to look at. */
-  offset: integer(0),
-  limit: integer(1, LISTED_JOBS_MAX),
-});
+export const listQueueJobsRequest = withOptional(
+  map({
+    groupId,
+    topicId,
+    partition: count,
+    /** 0 waiting, 1 running, 2 retrying. null: only the job at `offset`, in any state. */
+    state: nullable(integer(0, 2)),
+    /** The first offset to look at. */
+    offset: integer(0),
+    limit: integer(1, LISTED_JOBS_MAX),
+    /** With the state null: the unfinished jobs from `offset` on that have this id, copies included. With a time, also the finished ones since then, within the topic's window. */
+    search: sparse(
+      nullable(
+        tuple({ recordId: text(RECORD_ID_BYTES_MAX), finishedSince: nullable(safeInteger) }),
+      ),
+      null,
+    ),
+  }),
+  "search",
+);
 
 export const listQueueJobsResponse = map({
   /** In the order of their offsets. A job whose state is unknown is left out. */

@@ -4,6 +4,7 @@
 import {
   array,
   boolean,
+  type Infer,
   map,
   nullable,
   optional,
@@ -76,6 +77,9 @@ export const topicStats = tuple({
   state: text(64),
 });
 
+/** `reason` is as in the metric `millrace_undelivered_records_total`. */
+const undeliveredRecords = tuple({ topic: text(249), reason: text(64), records: safeInteger });
+
 export const describeStatsResponse = withOptional(
   map({
     nodeId: int32,
@@ -92,7 +96,21 @@ export const describeStatsResponse = withOptional(
     groups: array(groupStats),
     /** The topics whose `records` is an upper bound, because their transactions are not counted yet. */
     estimatedTopics: sparse<readonly string[] | undefined>(array(text(249)), undefined),
+    /** With `topics`: the records that a rule has kept from their readers since this node's start. */
+    undelivered: sparse<readonly Infer<typeof undeliveredRecords>[] | undefined>(
+      array(undeliveredRecords),
+      undefined,
+    ),
     topics: array(topicStats),
   }),
   "estimatedTopics",
+  "undelivered",
 );
+
+export const reportExpiredRequest = map({
+  topicId: uuid,
+  /** The records that the consumer has skipped for their `ttlMs` since its last report. */
+  records: count,
+});
+
+export const reportExpiredResponse = map({});

@@ -1,6 +1,7 @@
 // The jobs of a queue in a partition that this node leads: their states from the window, and their
 // contents from the log.
 
+import { textBytes } from "@millrace/client-core";
 import {
   type DecodedRecord,
   MillraceError,
@@ -9,6 +10,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import {
+  isReplayForOthers,
   JOB_PREVIEW_BYTES,
   jobStates,
   RECORD_ID_BYTES_MAX,
@@ -17,6 +19,7 @@ import {
 import { type Clock, createTextDecoder } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
+import type { Isolation, Partition } from "../../partitions/partition.js";
 import { currentState } from "./queue-figures.js";
 import type { QueueHolder } from "./queue-holder.js";
 import { QueueSettings, UNCOMMITTED } from "./queue-settings.js";
@@ -31,6 +34,12 @@ type Window = QueueWindow<QueueHolder>;
 const READ_BYTES = 32 * 1024;
 /** One request opens at most this many batches, which keeps its work short. */
 const BATCHES_MAX = 100;
+/** One request searches this many bytes for an id. */
+const SEARCH_BYTES = 4 * 1024 * 1024;
+const SEARCH_READ_BYTES = 256 * 1024;
+/** Opening a batch costs as much time as searching this many bytes. */
+const BATCH_COST_BYTES = 512;
+const DONE = jobStates.indexOf("done");
 const WAITING = jobStates.indexOf("waiting");
 
 const decoder = createTextDecoder();
@@ -115,6 +124,9 @@ export async function listJobs(
     return { jobs, nextOffset: null };
   }
   const isolation = new QueueSettings(groupId, broker).isolation(defaults);
+  if (request.search) {
+    return await searchJobs(broker, request, { partition, window, isolation, ...request.search });
+  }
   const readableEnd = partition.readableEnd(isolation);
   // A job behind an open transaction is found by its offset, although no list has it yet.
   const end = state === null ? Math.min(request.offset + 1, partition.highWatermark) : readableEnd;
@@ -140,4 +152,70 @@ export async function listJobs(
     }
   }
   return { jobs, nextOffset: offset < end ? offset : null };
+}
+
+interface Search extends NonNullable<RequestOf<"listQueueJobs">["search"]> {
+  readonly partition: Partition;
+  readonly window: Window;
+  readonly isolation: Isolation;
+}
+
+/** Reads the log for an id that the index lacks: that of an old job, or of a replayed one. */
+async function searchJobs(
+  { runtime }: QueueBroker,
+  { groupId, limit, offset: from }: RequestOf<"listQueueJobs">,
+  { finishedSince, isolation, partition, recordId, window }: Search,
+): Promise<Page> {
+  const clock = jobClock(runtime.clock);
+  const id = textBytes(recordId);
+  const end = partition.readableEnd(isolation);
+  const withFinished = finishedSince !== null;
+  const finishedFrom = withFinished
+    ? await startOfWindow(partition, finishedSince, runtime.clock.nowMs())
+    : Number.POSITIVE_INFINITY;
+  const seek = (offset: Offset): Offset => {
+    const unfinished = window.ranges.find(({ last }) => last >= offset)?.first ?? window.next;
+    return Math.max(offset, partition.logStartOffset, Math.min(finishedFrom, unfinished));
+  };
+  const cursor = new BatchCursor(partition, runtime.compute, SEARCH_READ_BYTES);
+  const jobs: Job[] = [];
+  let offset = seek(from);
+  for (let bytes = 0; offset < end && bytes < SEARCH_BYTES; ) {
+    const batch = await cursor.get(offset, isolation);
+    const payload = batch.cut(0, batch.offsets.length);
+    const offsets = includes(payload, id) ? batch.offsets.slice(batch.indexOf(offset)) : [];
+    bytes += payload.length + BATCH_COST_BYTES;
+    offset = seek(batch.header.lastOffset + 1);
+    for (const record of offsets.flatMap((at) => batch.record(at) ?? [])) {
+      const status = statusAt(window, record.offset, clock);
+      const job = status && jobOf(record, status);
+      const isWanted = job?.recordId === recordId && (withFinished || job.state < DONE);
+      if (isWanted && !isReplayForOthers(record.headers, partition.topic, groupId)) {
+        if (jobs.push(job) === limit) {
+          return { jobs, nextOffset: record.offset + 1 };
+        }
+      }
+    }
+  }
+  return { jobs, nextOffset: offset < end ? offset : null };
+}
+
+/** Returns an offset before the records since a time, which a sender may have chosen freely. */
+function startOfWindow(
+  { log, wholeLog }: Partition,
+  sinceMs: number,
+  nowMs: number,
+): Promise<Offset> {
+  const windowStartMs = Math.max(0, nowMs - (log.config.deduplicationWindowMs ?? 0));
+  return wholeLog.searchStart(sinceMs > nowMs ? windowStartMs : Math.max(sinceMs, windowStartMs));
+}
+
+function includes(bytes: Uint8Array, part: Uint8Array): boolean {
+  const [first = 0] = part;
+  for (let at = bytes.indexOf(first); at >= 0; at = bytes.indexOf(first, at + 1)) {
+    if (part.every((byte, index) => byte === bytes[at + index])) {
+      return true;
+    }
+  }
+  return false;
 }

@@ -152,8 +152,10 @@ export const shownTokenOf = ({ envelopeKey, label }: EntryHead): string =>
 export const newKey = (random: Random): Uint8Array =>
   sentKey(random.fill(new Uint8Array(ENVELOPE_KEY_BYTES)));
 
-export function enclose(content: EntryContent, key: Uint8Array): NewRecord {
-  const value = encodeEnvelope({ ...content, isDelay: false, timeMs: content.dueAtMs });
+/** @param delayMs the time as a delay, which outlasts a wrong clock (clock-check.ts) */
+export function enclose(content: EntryContent, key: Uint8Array, delayMs?: number): NewRecord {
+  const time = { isDelay: delayMs !== undefined, timeMs: delayMs ?? content.dueAtMs };
+  const value = encodeEnvelope({ ...content, ...time });
   return { key, value, headers: content.headers };
 }
 

@@ -159,7 +159,8 @@ export const changeScheduled: NativeOperation<"changeScheduled", SchedulingBroke
     const nowMs = Math.floor(broker.runtime.clock.nowMs());
     const dueAtMs = Math.max(nowMs, dueTimeOf(time, nowMs));
     checkDueTime(dueAtMs, nowMs);
-    const rescheduled = records.reschedule(record, dueAtMs, asWriter(access));
+    const delayMs = time.isDelay ? time.timeMs : undefined;
+    const rescheduled = records.reschedule(record, { dueAtMs, delayMs }, asWriter(access));
     return { body: { isChanged: await inTime(broker, rescheduled) } };
   },
 };

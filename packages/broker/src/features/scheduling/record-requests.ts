@@ -33,6 +33,12 @@ interface RecordName {
   readonly recordId: string;
 }
 
+interface NewTime {
+  readonly dueAtMs: number;
+  /** Present if the caller gave the time as a delay. */
+  readonly delayMs: number | undefined;
+}
+
 export class RecordRequests {
   readonly #context: SchedulerContext;
   readonly #labelled: LabelledEntries;
@@ -101,14 +107,18 @@ export class RecordRequests {
   }
 
   /** Resolves to false if no such record waits, or if its delivery has begun. */
-  reschedule(id: BrokerId | RecordName, dueAtMs: number, authorize: Authorize): Promise<boolean> {
+  reschedule(
+    id: BrokerId | RecordName,
+    { delayMs, dueAtMs }: NewTime,
+    authorize: Authorize,
+  ): Promise<boolean> {
     const { log, services } = this.#context;
     this.mayHaveMoved = true;
     return this.#change(id, async (entry) => {
       authorize(entry);
       await enableLabels(services);
       demandWritable(services.controller.image, entry.topicId);
-      const successor = enclose(moved(entry, dueAtMs), newKey(services.runtime.random));
+      const successor = enclose(moved(entry, dueAtMs), newKey(services.runtime.random), delayMs);
       if (!log.fits([tombstoneOf(entry), successor])) {
         const message =
           "the delayed record is too large to reschedule: cancel it, and send it again";

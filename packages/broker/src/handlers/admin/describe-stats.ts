@@ -50,7 +50,9 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
     const topics = request.topics ? [...broker.controller.image.topicsById.values()] : [];
     const budget = countBudget(broker);
     const estimated = new Set<string>();
-    for (const topic of topics.filter(({ name }) => call.access.shows("topic", name))) {
+    const visible = topics.filter(({ name }) => call.access.shows("topic", name));
+    const undelivered = visible.flatMap((topic) => describeUndelivered(broker, topic));
+    for (const topic of visible) {
       const led = ledPartitions(broker, topic);
       let records = 0;
       for (const partition of led) {
@@ -76,6 +78,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
         groups: request.groups ? describeGroups(broker, call.access) : [],
         topics: [],
         ...(estimated.size > 0 && { estimatedTopics: [...estimated] }),
+        ...(undelivered.length > 0 && { undelivered }),
       },
       items,
     };
@@ -107,6 +110,14 @@ function describeGroups(broker: Services, access: Access): Answer["groups"] {
       return { groupId, state, memberCount, lag, topics: visible };
     }),
   );
+}
+
+function describeUndelivered(
+  { partitions }: Services,
+  { isInternal, name: topic, topicId }: TopicImage,
+): NonNullable<Answer["undelivered"]> {
+  const counts = isInternal ? [] : [...partitions.undelivered.of(topicId)];
+  return counts.map(([reason, records]) => ({ topic, reason, records }));
 }
 
 /** Since the start it was seen; from before, the newest records tell. */

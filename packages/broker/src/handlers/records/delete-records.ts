@@ -90,7 +90,7 @@ async function makeWay(
 
 /** Resolves when the leader and its in-sync followers have no records before the offset. */
 export async function trim(
-  { controller }: Needs<"controller">,
+  { controller, partitions }: Needs<"controller" | "partitions">,
   partition: Partition,
   offset: number,
 ): Promise<void> {
@@ -98,7 +98,9 @@ export async function trim(
   if (offset > partition.logStartOffset) {
     partition.holds.breakAll();
   }
-  await wholeLog.deleteBefore(offset);
+  await partitions.undelivered.countDeleted([partition], "trimmed", () =>
+    wholeLog.deleteBefore(offset),
+  );
   const reports = (nodeId: number): boolean => {
     const follower = controller.image.brokers.get(nodeId);
     return follower !== undefined && supports(follower, "followerStarts");

@@ -24,6 +24,7 @@ import { boundOf, useTopicStats } from "./record-count.js";
 const ConfigTable = later(async () => (await import("./config-table.js")).ConfigTable);
 const PartitionsTable = later(async () => (await import("./partitions-table.js")).PartitionsTable);
 const TopicUsers = later(async () => (await import("./topic-users.js")).TopicUsers);
+const Undelivered = later(async () => (await import("./undelivered.js")).Undelivered);
 const TopicGroups = later(async () => (await import("./topic-groups.js")).TopicGroups);
 
 const tabs = [
@@ -70,6 +71,9 @@ export function TopicView({
         )}
       </div>
       {data.readOnlyReason === undefined ? null : <p class="quiet">The {data.readOnlyReason}</p>}
+      {traffic?.nodes.some((node) => node?.undelivered?.some((row) => row.topic === topic)) ? (
+        <Undelivered topic={topic} nodes={traffic.nodes} />
+      ) : null}
       <nav class="tabs" aria-label="Parts of the topic">
         {tabs.map(([label, path]) => (
           <a

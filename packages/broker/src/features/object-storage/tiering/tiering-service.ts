@@ -192,7 +192,10 @@ export class TieringService {
         await this.#attempt(operation, partition, async () => {
           const offset = Math.max(await expiredEnd(partition, copy), wholeLog.startOffset);
           if (partition.isLeading && partition.leaderEpoch === leaderEpoch) {
-            await wholeLog.deleteBefore(offset);
+            const { undelivered } = this.#context.broker.partitions;
+            await undelivered.countDeleted([partition], "retention", () =>
+              wholeLog.deleteBefore(offset),
+            );
           }
         });
       }
