@@ -177,6 +177,35 @@ describe("the history", () => {
       const lost = (await prod.admin.listTopics()).find(({ name }) => name.includes(".lost-"));
       expect(valuesOf(await prod.read(lost?.name ?? ""))).toEqual(values(30, 1000));
     }, quick()));
+
+  it.each(["trimmed", "re-created"])(
+    "starts over in a reversal if the promoted topic was %s",
+    (change) =>
+      World.run(async (world) => {
+        const { prod, simulation } = world;
+        await withHistory(world);
+        await prod.admin.createTopic("other");
+        const copy = await Site.start(simulation, "copy");
+        await copy.admin.mirrors.create("*", { from: prod.address });
+        await copy.admin.mirrors.promote("*");
+        if (change === "re-created") {
+          await copy.admin.deleteTopic(TOPIC);
+          await copy.admin.createTopic(TOPIC, { partitions: 1 });
+        }
+        await copy.write(TOPIC, values(40, 60));
+        if (change === "trimmed") {
+          await copy.admin.deleteRecords(TOPIC, [{ partition: 0, beforeOffset: 70 }]);
+        }
+        const { topics } = await prod.admin.mirrors.reverse("*", { from: copy.address });
+        await prod.admin.mirrors.promote("*");
+        await prod.admin.backups.create();
+        expect(await prod.read(TOPIC)).toEqual(await copy.read(TOPIC));
+        expect(await world.damage()).toEqual([]);
+        const { lostTopic } = topics.find(({ name }) => name === TOPIC);
+        const saved = lostTopic === null ? [] : valuesOf(await prod.read(lostTopic));
+        expect(saved).toEqual(change === "trimmed" ? [] : values(60));
+      }, quick()),
+  );
 });
 
 it("holds ten times the size of the disk", () =>
