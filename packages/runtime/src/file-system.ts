@@ -85,7 +85,12 @@ export interface DirectoryLock {
 }
 
 export interface FileSystem {
-  open(path: string, mode: OpenMode): Promise<FileHandle>;
+  /** With `isSecret`, only its owner may read a file that this creates. */
+  open(
+    path: string,
+    mode: OpenMode,
+    options?: { readonly isSecret?: boolean },
+  ): Promise<FileHandle>;
   /** The whole file. For small files: checkpoints, metadata. */
   readFile(path: string): Promise<Uint8Array>;
   status(path: string): Promise<FileStatus>;

@@ -62,7 +62,12 @@ export class Keyring {
     this.#current ??= toBase64(runtime.random.fill(new Uint8Array(KEY_BYTES)));
     if (!this.#stored.includes(this.#current)) {
       const content = `${[...this.#stored, this.#current].join("\n")}\n`;
-      this.#saved ??= replaceFile(runtime.fileSystem, { directory, name: KEYRING_FILE, content });
+      this.#saved ??= replaceFile(runtime.fileSystem, {
+        directory,
+        name: KEYRING_FILE,
+        content,
+        isSecret: true,
+      });
       await this.#saved.catch((error: unknown) => {
         this.#saved = undefined;
         throw error;

@@ -55,21 +55,27 @@ export interface ReplaceFileOptions {
   readonly directory: string;
   readonly name: string;
   readonly content: Uint8Array | string;
+  /** Only the owner may read the file. Default false. */
+  readonly isSecret?: boolean;
 }
 
 /**
  * A file that a crash left under the name is removed. Mostly there is nothing, and that needs no
  * look.
  */
-async function createAnew(fileSystem: FileSystem, path: string): Promise<FileHandle> {
+async function createAnew(
+  fileSystem: FileSystem,
+  path: string,
+  isSecret = false,
+): Promise<FileHandle> {
   try {
-    return await fileSystem.open(path, "createNew");
+    return await fileSystem.open(path, "createNew", { isSecret });
   } catch (error) {
     if (!isFileError(error, "ALREADY_EXISTS")) {
       throw error;
     }
     await removeIfPresent(fileSystem, path);
-    return await fileSystem.open(path, "createNew");
+    return await fileSystem.open(path, "createNew", { isSecret });
   }
 }
 
@@ -85,7 +91,7 @@ export async function replaceFile(
   const path = `${directory}/${name}`;
   const temporary = path + TEMPORARY_SUFFIX;
   const bytes = typeof content === "string" ? createTextEncoder().encode(content) : content;
-  const file = await createAnew(fileSystem, temporary);
+  const file = await createAnew(fileSystem, temporary, options.isSecret);
   try {
     await writeFully(file, [bytes], 0);
     await file.sync();

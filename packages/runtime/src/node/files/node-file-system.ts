@@ -23,6 +23,7 @@ const flags: Readonly<Record<OpenMode, number>> = {
 
 /** Owner reads and writes, the group reads: a log holds other people's data. */
 const FILE_PERMISSIONS = 0o640;
+const SECRET_PERMISSIONS = 0o600;
 const DIRECTORY_PERMISSIONS = 0o750;
 
 const kindOf = (entry: fs.Dirent | fs.Stats): DirectoryEntry["kind"] => {
@@ -44,9 +45,9 @@ async function attempt<Value>(
   }
 }
 
-const openDescriptor = (path: string, mode: OpenMode): Promise<number> =>
+const openDescriptor = (path: string, mode: OpenMode, permissions: number): Promise<number> =>
   new Promise((resolve, reject) => {
-    fs.open(path, flags[mode], FILE_PERMISSIONS, (error, descriptor) =>
+    fs.open(path, flags[mode], permissions, (error, descriptor) =>
       error ? reject(toFileError(error, "open", path)) : resolve(descriptor),
     );
   });
@@ -103,8 +104,9 @@ async function statusOf(path: string): Promise<FileStatus> {
 
 /** The process's file system. */
 export const nodeFileSystem: FileSystem = {
-  async open(path, mode): Promise<FileHandle> {
-    return new NodeFile(path, await openDescriptor(path, mode));
+  async open(path, mode, options): Promise<FileHandle> {
+    const permissions = options?.isSecret === true ? SECRET_PERMISSIONS : FILE_PERMISSIONS;
+    return new NodeFile(path, await openDescriptor(path, mode, permissions));
   },
   readFile: (path) =>
     attempt("read", path, async () => {
