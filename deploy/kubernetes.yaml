@@ -8,6 +8,10 @@
 #
 # Programs in the same namespace connect to ws://millrace:9092. `kubectl port-forward service/millrace 9092` brings the
 # dashboard to your desk, which then reaches one broker: enough for a look.
+#
+# Before you delete a pod by hand, or drain its machine, ask whether the cluster can do without it. `brokers list` shows the ids.
+#
+#   kubectl exec millrace-0 -- millrace brokers safe-to-stop ID --wait
 apiVersion: v1
 kind: Service
 metadata:

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { NEWEST_KNOWN } from "../packages/controller/src/image/metadata-version.js";
+import { problemCodes } from "../packages/controller/src/partitions/problem.js";
 
 const read = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
 
@@ -32,6 +33,11 @@ it("the architecture's picture shows the broker's folders in the order of their 
   const [features, ...others] = layout.order;
   const shown = Array.from(picture.matchAll(/([a-z-]+)\//g), ([, folder]) => folder);
   expect(shown).toEqual([features, ...featureFolders, ...others]);
+});
+
+it("the page on troubleshooting has a row for each code of a problem", () => {
+  const rows = read("docs/operate/troubleshooting.md").matchAll(/^\| `([a-z-]+)` \|/gm);
+  expect(Array.from(rows, ([, code]) => code)).toEqual(problemCodes);
 });
 
 it("the page on formats has a row for each metadata.version", () => {

@@ -71,5 +71,7 @@ it("a quarantined log is a stall in the broker's health", async () => {
   };
   const { problems, stalls } = await fetchAfterLoss(loseNewest, 0);
   expect(stalls).toEqual([expect.stringMatching(/t-0.*quarantined/)]);
-  expect(problems).toEqual([{ severity: "warning", message: expect.stringContaining(stalls[0]) }]);
+  expect(problems).toEqual([
+    { code: "stalled", severity: "warning", message: expect.stringContaining(stalls[0]) },
+  ]);
 });

@@ -113,3 +113,23 @@ it("config set takes every cluster key, and reaches coordinators and the control
   await expect(late).rejects.toMatchObject({ code: "INVALID_TRANSACTION_TIMEOUT" });
   expect((await command("config set log.flush=os")).stderr).toContain("power cut");
 });
+
+it("the remedy of a difference ends it", async () => {
+  const { command, run } = cluster();
+  await run(0, { "num.partitions": "4" });
+  await run(1, {});
+  const problems = async () => JSON.parse((await command("cluster health --json")).stdout).problems;
+  const [{ code, message }] = await problems();
+  expect(code).toBe("config-differs");
+  expect(await command(/\(millrace (.*)\)/.exec(message)[1])).toMatchObject({ code: 0 });
+  expect(await problems()).toEqual([]);
+});
+
+it("the refusal of a key offers a restart only if a start takes that key", async () => {
+  const { command, run } = cluster();
+  await run(0, {});
+  const refusal = async (setting: string) => (await command(`config set ${setting}`)).stderr;
+  expect(await refusal("connections.max=5")).toContain("restart");
+  expect(await refusal("unclean.leader.election.enable=true")).toContain("topics alter");
+  expect(await refusal("no.such.key=1")).not.toContain("restart");
+});

@@ -71,7 +71,11 @@ export class ClusterStalls {
 }
 
 function problemOf(nodeId: NodeId, stall: Stall): ClusterProblem {
-  return { severity: "warning", message: `Broker ${nodeId}: ${describeStall(stall)}.` };
+  return {
+    code: "stalled",
+    severity: "warning",
+    message: `Broker ${nodeId}: ${describeStall(stall)}.`,
+  };
 }
 
 /** Describes a stall in one line: the operation, its subjects, the duration and the cause. */

@@ -6,7 +6,6 @@ import { brokerWithoutBalancer } from "../commands/balancing.js";
 import { clusterSetting } from "../image/cluster-settings.js";
 import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { balancerMode } from "../partitions/balancer-mode.js";
-import type { ClusterProblem } from "../partitions/cluster-health.js";
 import { diskMaxPercent, neededMaxPercent, tightDisks } from "../partitions/disk-room.js";
 import { brokerNames } from "../partitions/health-text.js";
 import { goalOf, takesRecords, without } from "../partitions/partition-state.js";
@@ -19,6 +18,7 @@ import {
   placeableBrokers,
   sharing,
 } from "../partitions/placement.js";
+import type { Problem } from "../partitions/problem.js";
 
 /** A broker with this share more replicas than another is worth a notice. */
 const UNEVEN = 0.2;
@@ -33,7 +33,7 @@ interface Member extends Location {
 
 type Members = ReadonlyMap<NodeId, Member>;
 
-export function balanceHints(image: MetadataImage): ClusterProblem[] {
+export function balanceHints(image: MetadataImage): Problem[] {
   const brokers = placeableBrokers(image);
   const isOff = balancerMode(image) === "off";
   const isAnyDown = brokers.some(({ isFenced }) => isFenced);
@@ -52,7 +52,11 @@ export function balanceHints(image: MetadataImage): ClusterProblem[] {
     }
   }
   const messages = isAnyDown ? repairHints(image, members) : unevenHint(image, members);
-  return Array.from(messages, (message) => ({ severity: "notice", message }));
+  return Array.from(messages, (message) => ({
+    code: isAnyDown ? "repair" : "uneven",
+    severity: "notice",
+    message,
+  }));
 }
 
 const locate = (members: Members, nodes: readonly NodeId[]): Member[] =>

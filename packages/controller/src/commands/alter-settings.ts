@@ -117,7 +117,7 @@ function unknownSetting(name: string): string {
     return `${name} is a topic's key, and ${forAll} sets it for all topics`;
   }
   if (isTopicConfigKey(name)) {
-    return `${name} is a topic's key, without a default for the cluster: millrace topics alter NAME --set ${name}=VALUE`;
+    return `${name} is a topic's key, without a default for the cluster: set it on each topic with millrace topics alter`;
   }
   return scopeOf(name) === undefined
     ? `${name} is not a key of Millrace: millrace config describe --cluster lists the settings`

@@ -55,6 +55,7 @@ describe("what is wrong with a cluster", () => {
     const outage = { controllerId: 0, nodeId: 2, voters: [0] };
     expect(clusterProblems(cluster.image, { outage })).toEqual([
       {
+        code: "no-controller",
         severity: "error",
         message:
           "Broker 0 (ws://node-0:9092), which alone holds the cluster's metadata, does not answer broker 2: start it again on its own disk, or mend the network between the two. Until then 1 partition takes no records with acks=all (t-0), no broker takes over from another, and no topic can be created.",
@@ -64,6 +65,7 @@ describe("what is wrong with a cluster", () => {
     cluster.run("controlledShutdown", { nodeId: 0, brokerEpoch });
     expect(clusterProblems(cluster.image, { outage })).toEqual([
       {
+        code: "no-controller",
         severity: "error",
         message:
           "Broker 0 (ws://node-0:9092), which alone holds the cluster's metadata, was stopped: start it again. Until then no broker takes over from another, and no topic can be created.",
@@ -102,6 +104,7 @@ describe("what is wrong with a cluster", () => {
     const outage = { controllerId: -1, nodeId: 2, voters: [0, 1, 2] };
     expect(clusterProblems(TestCluster.of(3).image, { outage })).toEqual([
       {
+        code: "no-controller",
         severity: "error",
         message:
           "Broker 2 knows of no broker that decides the cluster's metadata: 2 of brokers 0, 1 and 2 must run and reach each other. Until then no broker takes over from another, and no topic can be created.",

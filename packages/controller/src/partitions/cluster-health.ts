@@ -12,7 +12,7 @@ import { configurationProblems } from "./configuration-problems.js";
 import { allPartitions, brokerNames, counted, examples, type Found } from "./health-text.js";
 import { goalOf, takesRecords } from "./partition-state.js";
 import { replicasMax } from "./placement.js";
-import type { ClusterProblem } from "./problem.js";
+import type { ClusterProblem, Problem } from "./problem.js";
 import { stoppedDrain } from "./stop-obstacles.js";
 
 export type { ClusterProblem };
@@ -53,8 +53,8 @@ export function clusterProblems(
     ...leaderless(image, partitions, takesCommands),
     ...belowMinimum(image, partitions),
     ...disksFull(image, partitions),
-    ...brokersDown(image, partitions, takesCommands).map(warning),
-    ...refusals.map(warning),
+    ...brokersDown(image, partitions, takesCommands).map(warning("broker-down")),
+    ...refusals.map(warning("node-refused")),
     ...stalls,
     ...catchingUp(image, partitions, outage),
     ...missingListeners(image),
@@ -66,13 +66,15 @@ export function clusterProblems(
   ];
 }
 
-const warning = (message: string): ClusterProblem => ({ severity: "warning", message });
+const warning =
+  (code: Problem["code"]) =>
+  (message: string): Problem => ({ code, severity: "warning", message });
 
 function* controllerGone(
   image: MetadataImage,
   partitions: readonly Found[],
   outage: ControllerOutage | undefined,
-): Iterable<ClusterProblem> {
+): Iterable<Problem> {
   if (outage === undefined) {
     return;
   }
@@ -80,7 +82,7 @@ function* controllerGone(
   if (voters.length > 1) {
     const needed = Math.floor(voters.length / 2) + 1;
     const message = `Broker ${nodeId} knows of no broker that decides the cluster's metadata: ${needed} of ${brokerNames(voters, "and")} must run and reach each other. Until then no broker takes over from another, and no topic can be created.`;
-    yield { severity: "error", message };
+    yield { code: "no-controller", severity: "error", message };
     return;
   }
   const broker = image.brokers.get(controllerId);
@@ -98,7 +100,7 @@ function* controllerGone(
       ? ""
       : `${counted(waiting.length, "partition")} ${waiting.length === 1 ? "takes" : "take"} no records with acks=all (${examples(waiting)}), `;
   const message = `Broker ${controllerId}${at}, which alone holds the cluster's metadata, ${state}: ${advice}. Until then ${effect}no broker takes over from another, and no topic can be created.`;
-  yield { severity: "error", message };
+  yield { code: "no-controller", severity: "error", message };
 }
 
 /** No command starts one node of `--nodes`. */
@@ -112,7 +114,7 @@ function* leaderless(
   image: MetadataImage,
   partitions: readonly Found[],
   takesCommands: boolean,
-): Iterable<ClusterProblem> {
+): Iterable<Problem> {
   const found = partitions.filter(({ partition }) => partition.leader === -1);
   const canReturn = ({ partition }: Found): boolean =>
     partition.eligibleLeaderReplicas.some((node) => image.brokers.has(node));
@@ -126,7 +128,7 @@ function* leaderless(
       ? "the host must restart"
       : "start";
     const message = `${what(waiting)}: ${verb} ${brokerNames(nodes, "or")}, which has all that was committed.`;
-    yield { severity: "error", message };
+    yield { code: "offline", severity: "error", message };
   }
   if (lost.length > 0) {
     const replicas = lost.flatMap(({ partition }) => partition.replicas);
@@ -135,14 +137,11 @@ function* leaderless(
       ? `let another replica lead and lose what it lacks${command}`
       : `start ${brokerNames(replicas, "or")} for an unclean election`;
     const message = `${what(lost)}, because every complete replica is lost: restore a broker's disk, or ${advice}.`;
-    yield { severity: "error", message };
+    yield { code: "replicas-lost", severity: "error", message };
   }
 }
 
-function* belowMinimum(
-  image: MetadataImage,
-  partitions: readonly Found[],
-): Iterable<ClusterProblem> {
+function* belowMinimum(image: MetadataImage, partitions: readonly Found[]): Iterable<Problem> {
   const found = partitions.filter(
     ({ partition }) =>
       partition.leader !== -1 && partition.isr.length < minInsyncReplicas(image, partition),
@@ -157,11 +156,11 @@ function* belowMinimum(
         ? `start ${brokerNames(down, "or")}`
         : `${brokerNames(missing, "and")} must catch up first`;
     const message = `${counted(found.length, "partition")} take no records with acks=all, and show only those that were confirmed before, because too few replicas are in sync (${examples(found)}): ${advice}.`;
-    yield { severity: "error", message };
+    yield { code: "below-minimum", severity: "error", message };
   }
 }
 
-function* disksFull(image: MetadataImage, partitions: readonly Found[]): Iterable<ClusterProblem> {
+function* disksFull(image: MetadataImage, partitions: readonly Found[]): Iterable<Problem> {
   for (const { nodeId, isDiskFull, isFenced, nodeUrl } of image.brokers.values()) {
     if (isDiskFull && !isFenced) {
       const led = partitions.filter(({ partition }) => partition.leader === nodeId);
@@ -171,7 +170,7 @@ function* disksFull(image: MetadataImage, partitions: readonly Found[]): Iterabl
           : `no other broker can lead ${counted(led.length, "partition")} in its place, which ${led.length === 1 ? "takes" : "take"} no records (${examples(led)})`;
       const at = nodeUrl === null ? "" : ` (${nodeUrl})`;
       const message = `The disk of broker ${nodeId}${at} is full, and ${effect}: free space there, or give it a larger disk. It recovers automatically.`;
-      yield { severity: led.length === 0 ? "warning" : "error", message };
+      yield { code: "disk-full", severity: led.length === 0 ? "warning" : "error", message };
     }
   }
 }
@@ -180,7 +179,7 @@ function* catchingUp(
   image: MetadataImage,
   partitions: readonly Found[],
   outage: ControllerOutage | undefined,
-): Iterable<ClusterProblem> {
+): Iterable<Problem> {
   const isThere = (broker: BrokerImage | undefined): boolean =>
     takesRecords(broker) && broker?.nodeId !== outage?.controllerId;
   const lateOf = ({ partition }: Found): readonly NodeId[] =>
@@ -197,11 +196,11 @@ function* catchingUp(
   if (found.length > 0) {
     const nodes = brokerNames(found.flatMap(lateOf), "and");
     const message = `Replicas of ${counted(found.length, "partition")} are catching up on ${nodes} (${examples(found)}): wait; if it does not end, check that broker's disk and log, and whether the leader's copy is damaged (millrace topics describe ${found[0]?.topic}).`;
-    yield { severity: "warning", message };
+    yield { code: "catching-up", severity: "warning", message };
   }
 }
 
-function* missingListeners({ brokers }: MetadataImage): Iterable<ClusterProblem> {
+function* missingListeners({ brokers }: MetadataImage): Iterable<Problem> {
   const namesOf = ({ listeners = [] }: BrokerImage): string[] => listeners.map(({ name }) => name);
   const running = [...brokers.values()].filter(({ isFenced }) => !isFenced);
   for (const name of new Set(running.flatMap(namesOf))) {
@@ -212,16 +211,13 @@ function* missingListeners({ brokers }: MetadataImage): Iterable<ClusterProblem>
         "and",
       );
       const message = `The listener ${name} is missing on ${nodes}, so its clients are sent to the main address there: start every broker with --listener ${name}:PORT=URL.`;
-      yield { severity: "warning", message };
+      yield { code: "listener-missing", severity: "warning", message };
     }
   }
 }
 
 /** Lowering the number of replicas leads here, because `min.insync.replicas` stays. */
-function* withoutSpare(
-  image: MetadataImage,
-  partitions: readonly Found[],
-): Iterable<ClusterProblem> {
+function* withoutSpare(image: MetadataImage, partitions: readonly Found[]): Iterable<Problem> {
   const found = partitions.filter(({ partition }) => {
     const count = goalOf(partition).length;
     return count > 1 && minInsyncReplicas(image, partition) >= count;
@@ -237,23 +233,20 @@ function* withoutSpare(
         ? `add one (millrace topics alter ${first.topic} --replication-factor ${count + 1})`
         : "add a host for one more";
     const message = `${subject} no records with acks=all as soon as one of ${whose} brokers stops, because min.insync.replicas asks for all replicas: ${more}, or ask for one less (millrace topics alter ${first.topic} --set min.insync.replicas=${count - 1}).`;
-    yield { severity: "warning", message };
+    yield { code: "no-spare-replica", severity: "warning", message };
   }
 }
 
-function* stoppedDrains(
-  image: MetadataImage,
-  partitions: readonly Found[],
-): Iterable<ClusterProblem> {
+function* stoppedDrains(image: MetadataImage, partitions: readonly Found[]): Iterable<Problem> {
   for (const { isDraining, nodeId } of image.brokers.values()) {
     const message = isDraining ? stoppedDrain(partitions, nodeId) : undefined;
     if (message !== undefined) {
-      yield { severity: "notice", message };
+      yield { code: "drain-stopped", severity: "notice", message };
     }
   }
 }
 
-function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<ClusterProblem> {
+function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<Problem> {
   const found = partitions.filter(
     ({ partition }) => partition.addingReplicas.length + partition.removingReplicas.length > 0,
   );
@@ -261,7 +254,7 @@ function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<Clu
     const isHeldUp = hasStalls || found.some(({ partition }) => partition.leader === -1);
     const advice = isHeldUp ? "the failures above may hold them up" : "nothing to do";
     const message = `Replicas of ${counted(found.length, "partition")} are moving to other brokers (${examples(found)}): ${advice}.`;
-    yield { severity: "notice", message };
+    yield { code: "moving", severity: "notice", message };
   }
 }
 
@@ -270,7 +263,7 @@ function* single(
   image: MetadataImage,
   partitions: readonly Found[],
   hasBackups: boolean,
-): Iterable<ClusterProblem> {
+): Iterable<Problem> {
   const topics = new Set(
     // More replicas cannot help a partition that has no leader to copy from.
     partitions
@@ -287,9 +280,9 @@ function* single(
   const possible = Math.min(3, replicasMax(image));
   if (possible > 1) {
     const message = `${risk}: ask for more (millrace topics alter ${first} --replication-factor ${possible}).`;
-    yield { severity: "notice", message };
+    yield { code: "single-replica", severity: "notice", message };
   } else if (hostCount(brokers.values()) === 1 && !hasBackups) {
     const message = `${risk}. The ${brokers.size} nodes share one host, which holds one replica of a partition: add hosts, or turn on backups with remote.storage.url.`;
-    yield { severity: "notice", message };
+    yield { code: "single-replica", severity: "notice", message };
   }
 }

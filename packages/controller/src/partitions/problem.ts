@@ -12,7 +12,24 @@ export interface ClusterProblem {
   readonly code?: string | undefined;
 }
 
+/** The page on troubleshooting has a row for each. */
 export const problemCodes = [
+  "no-controller",
+  "offline",
+  "replicas-lost",
+  "below-minimum",
+  "disk-full",
+  "broker-down",
+  "node-refused",
+  "stalled",
+  "catching-up",
+  "listener-missing",
+  "no-spare-replica",
+  "drain-stopped",
+  "moving",
+  "single-replica",
+  "repair",
+  "uneven",
   "config-differs",
   "config-local",
   "config-missing",

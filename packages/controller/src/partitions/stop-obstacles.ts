@@ -97,7 +97,10 @@ function replicaAdvice(
   if (lagging.length > 0) {
     return `wait for ${brokerNames(lagging, "and")} to catch up`;
   }
-  return stopping.length > 1
+  const haveSpares = found.every(
+    ({ partition }) => partition.replicas.length > minInsyncReplicas(image, partition),
+  );
+  return haveSpares
     ? "stop fewer brokers at a time"
     : "the topics need more replicas, or a lower min.insync.replicas, to bear a stop";
 }
