@@ -16,6 +16,8 @@ const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: s
   "transaction-rules": { seeds: 2 },
   queues: { seeds: 4, bug: "a-release-drops-the-record" },
   everything: { seeds: 1 },
+  "everything-short": { seeds: 2 },
+  twins: { seeds: 2 },
 };
 
 const replay = ({ name }: Suite, seed: number): string =>

@@ -2,7 +2,7 @@
 
 import { brokerSuite } from "./broker-suite.js";
 import { clusterSuite } from "./cluster/cluster-suite.js";
-import { everythingSuite } from "./everything/everything-suite.js";
+import { everythingSuite, shortEverythingSuite } from "./everything/everything-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
 import { queuesSuite } from "./queues/queues-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
@@ -12,6 +12,7 @@ import { streamsSuite } from "./streams/streams-suite.js";
 import type { Suite } from "./suite.js";
 import { transactionRulesSuite } from "./transactions/rules-suite.js";
 import { transactionsSuite } from "./transactions/transactions-suite.js";
+import { twinsSuite } from "./twins/twins-suite.js";
 
 export const suites: readonly Suite[] = [
   brokerSuite,
@@ -25,4 +26,6 @@ export const suites: readonly Suite[] = [
   queuesSuite,
   streamsSuite,
   everythingSuite,
+  shortEverythingSuite,
+  twinsSuite,
 ];

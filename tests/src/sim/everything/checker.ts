@@ -1,9 +1,11 @@
 // Knows what the applications were promised, and what each restore or promotion may take back.
 
 import type { Simulation } from "@millrace/simulation";
+import { Ledger } from "../ledger/ledger.js";
 import type { Site } from "../mirrors/site.js";
+import { auditOnce } from "./audit.js";
 import { demand, type Fork, Shortfall } from "./guarantees.js";
-import { Ledger } from "./ledger.js";
+import { History } from "./history.js";
 
 const PATIENCE_MS = 90_000;
 const LOOK_EVERY_MS = 1_000;
@@ -11,13 +13,15 @@ const LOOK_EVERY_MS = 1_000;
 export class Checker {
   /** Results that span partitions are not promised for records that were sent before this time. */
   tornAtMs = 0;
+  readonly ledger: Ledger;
   readonly #simulation: Simulation;
   readonly #log: ((line: string) => void) | undefined;
-  readonly #ledgers = new Map<string, Ledger>();
+  readonly #histories = new Map<string, History>();
   readonly #meanings = new Map<string, string>();
   #failure: { readonly error: unknown } | undefined;
 
   constructor(simulation: Simulation, log: ((line: string) => void) | undefined) {
+    this.ledger = new Ledger(() => simulation.nowMs);
     this.#log = log;
     this.#simulation = simulation;
     simulation.observe(() => {
@@ -27,14 +31,14 @@ export class Checker {
     });
   }
 
-  get ledgers(): Ledger[] {
-    return [...this.#ledgers.values()];
+  get histories(): History[] {
+    return [...this.#histories.values()];
   }
 
-  ledger(topic: string): Ledger {
-    const ledger = this.#ledgers.get(topic) ?? new Ledger(this.#simulation, topic);
-    this.#ledgers.set(topic, ledger);
-    return ledger;
+  history(topic: string): History {
+    const history = this.#histories.get(topic) ?? new History(this.#simulation, this.ledger, topic);
+    this.#histories.set(topic, history);
+    return history;
   }
 
   /** Ends the seed if work in the background fails. The returned promise never rejects. */
@@ -53,14 +57,16 @@ export class Checker {
 
   /** Returns whether results that span partitions are promised for a record. */
   isCovered(topic: string, value: string | null): boolean {
-    return (this.ledger(topic).entry(value)?.sentAtMs ?? Number.POSITIVE_INFINITY) >= this.tornAtMs;
+    return (
+      (this.history(topic).entry(value)?.sentAtMs ?? Number.POSITIVE_INFINITY) >= this.tornAtMs
+    );
   }
 
   /** Compares the logs of a site, before any new write, with what the fork had to keep. */
-  async fork(site: Site, fork: Fork, ledgers = this.ledgers): Promise<void> {
+  async fork(site: Site, fork: Fork, histories = this.histories): Promise<void> {
     const outcomes = [];
-    for (const ledger of ledgers) {
-      outcomes.push(ledger.fork(await site.records(ledger.topic), fork));
+    for (const history of histories) {
+      outcomes.push(history.fork(await site.records(history.topic), fork));
     }
     const lost = outcomes.flatMap((outcome) => outcome.lost);
     const kept = outcomes.flatMap((outcome) => outcome.kept);
@@ -69,6 +75,12 @@ export class Checker {
       const detail = `${value} is lost, and ${later?.value} was sent after its acknowledgement`;
       demand(fork.guarantee, later === undefined, detail);
     }
+  }
+
+  /** Waits until the ledger can account for every record of these topics. */
+  audit(site: Site, topics: readonly string[] = this.ledger.topics): Promise<void> {
+    const open = new Set(topics);
+    return this.eventually(() => auditOnce(this.ledger, site, open));
   }
 
   /** Repeats a check until it has no shortfall. */

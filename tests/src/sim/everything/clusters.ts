@@ -10,6 +10,7 @@ import type { Planted } from "../cluster/planted-bugs.js";
 import { Site } from "../mirrors/site.js";
 import type { Context } from "./applications/application.js";
 import { demand, demandSoon } from "./guarantees.js";
+import { punctualMachine } from "./machines.js";
 import { OldRelease } from "./old-release.js";
 
 const backups = await loadBackups();
@@ -73,6 +74,11 @@ export class Clusters {
     await this.standby.admin.mirrors.create(MIRROR, { from: this.active.address, topics: "*" });
   }
 
+  /** Starts a further cluster, which no storm reaches. */
+  startRegion(): Promise<Site> {
+    return this.#start(`asia${++this.#count}`, 1);
+  }
+
   /** Makes a complete backup of the active cluster, as an operator would: until it succeeds. */
   async backUp(): Promise<Backup> {
     const { admin } = this.active;
@@ -87,7 +93,7 @@ export class Clusters {
     return await backups.findBackup(this.#frozenStore(), runtime, { clusterId, atMs: timeMs });
   }
 
-  /** Returns the virtual time of a broker's timestamp. No clock of this suite jumps or drifts. */
+  /** Returns the virtual time of a broker's timestamp. The clocks are right between the steps. */
   virtualMs(timeMs: number): number {
     return timeMs - this.#epochMs - CLOCK_ERROR_MS;
   }
@@ -140,9 +146,7 @@ export class Clusters {
   #start(name: string, nodes: number, planted = this.#planted): Promise<Site> {
     const { log } = this.#context;
     for (let number = 1; number <= nodes; number++) {
-      // A new machine's clock begins at the simulation's first second.
-      const { clock } = this.#simulation.node(`${name}-${number}`);
-      clock.jump(Math.ceil(this.#epochMs + this.#simulation.nowMs - clock.nowMs()));
+      punctualMachine(this.#simulation, `${name}-${number}`);
     }
     const logger = log && brokerLog(name, log);
     const options = { nodes, broker, planted, logger, objectStore: this.store };

@@ -1,14 +1,19 @@
 // The suite with everything on: all features run together on two clusters and a store, while faults
 // and an operator's steps follow each other.
 
-import { loadMirrors } from "@millrace/broker/internal";
-import { answerWithoutLog } from "@millrace/schema-registry";
 import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
-import { schemaWith } from "./applications/schemas.js";
 import { refillBroker, setDiskBack, upgrade, wipeDisk } from "./cluster-steps.js";
-import { drawPlan, type StepName } from "./plan.js";
+import { loadModules } from "./load-modules.js";
+import {
+  drawFullPlan,
+  drawShortPlan,
+  PLANTED_SEEDS_MAX,
+  type Plan,
+  type StepName,
+} from "./plan.js";
 import { bugs } from "./planted-bugs.js";
+import { secondRegion, wrongClock } from "./region-steps.js";
 import { promote, promoteConsistently, promoteNow, restore } from "./switch-steps.js";
 import { addPartition, drill, recreate, restoreTopic, trim } from "./topic-steps.js";
 import { World } from "./world.js";
@@ -26,19 +31,14 @@ const steps: Readonly<Record<StepName, (world: World) => Promise<void>>> = {
   "wipe a disk": wipeDisk,
   "refill a broker": refillBroker,
   upgrade,
+  "a wrong clock": wrongClock,
+  "a second region": secondRegion,
 };
 
-/** Virtual time does not wait for an import, so the brokers' lazy modules are loaded first. */
-async function loadModules(): Promise<void> {
-  await loadMirrors();
-  const body = JSON.stringify({ schema: schemaWith("any") });
-  await answerWithoutLog(
-    { operation: "register", subject: "any", parameters: new Map(), body, may: () => true },
-    new Simulation({ seed: 1 }).node("any").runtime(),
-  );
-}
-
-async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
+async function runSeed(
+  { bug, log, seed }: SeedOptions,
+  drawPlan: (simulation: Simulation) => Plan,
+): Promise<SeedResult> {
   await loadModules();
   const simulation = new Simulation({ seed, maxVirtualMs: 900_000, ...(log && { log }) });
   const plan = drawPlan(simulation);
@@ -59,7 +59,8 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
     }
     enter("final checks");
     await world.finish();
-    if (world.clusters.active.machines.length === 1 && simulation.random.below(3) === 0) {
+    const isAlone = world.clusters.active.machines.length === 1;
+    if (plan.size === "full" && isAlone && simulation.random.below(3) === 0) {
       enter("set a disk back");
       await setDiskBack(world);
     }
@@ -71,7 +72,7 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
       return `${phase}: ${message}\n  at ${Math.round(simulation.nowMs)} ms of ${JSON.stringify(plan)}`;
     },
   );
-  const acknowledged = world.checker.ledgers.reduce((sum, it) => sum + it.acknowledgedCount, 0);
+  const acknowledged = world.checker.ledger.acknowledgedCount;
   return {
     seed,
     problem,
@@ -81,7 +82,7 @@ async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
     traceHash: simulation.traceHash,
     faults: new Map([...simulation.faultCounts, ...world.storms.counts]),
     acknowledged,
-    read: world.checker.ledgers.reduce((sum, it) => sum + it.readCount, 0),
+    read: world.checker.histories.reduce((sum, it) => sum + it.readCount, 0),
   };
 }
 
@@ -89,7 +90,7 @@ export const everythingSuite: Suite = {
   name: "everything",
   unit: "records",
   bugs: Object.keys(bugs),
-  plantedSeedsMax: 40,
+  plantedSeedsMax: PLANTED_SEEDS_MAX,
   rareBugs: {
     "returns-a-topic-id": 26,
     "cuts-each-broker-at-its-own-moment": 25,
@@ -104,5 +105,15 @@ export const everythingSuite: Suite = {
   },
   requiredFaults: [],
   faultsSeenWithin: 100,
-  run: runSeed,
+  run: (options) => runSeed(options, drawFullPlan),
+};
+
+export const shortEverythingSuite: Suite = {
+  name: "everything-short",
+  unit: "records",
+  bugs: [],
+  plantedSeedsMax: 0,
+  requiredFaults: [],
+  faultsSeenWithin: 100,
+  run: (options) => runSeed(options, drawShortPlan),
 };

@@ -1,6 +1,7 @@
 // The lines of docs/guarantees.md. Every check of the suite names the line that it holds.
 
 export type Guarantee =
+  | "Every record is accounted for"
   | "No acknowledged record is lost"
   | "No record is stored twice"
   | "A record id is stored once"

@@ -4,8 +4,10 @@ import type { MirrorDescription } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
 import { cutLink, type Site } from "../mirrors/site.js";
 import { COUNTS } from "./applications/counts.js";
+import { readTopic } from "./audit.js";
 import { MIRROR } from "./clusters.js";
 import { demand, demandSoon, difference, type Fork } from "./guarantees.js";
+import { openShop } from "./region-steps.js";
 import { EVENTS, type World } from "./world.js";
 
 const WAIT = { timeoutMs: 120_000 };
@@ -34,9 +36,9 @@ export async function restore(world: World): Promise<void> {
   await clusters.startStandby(simulation.random.below(3) === 0 ? 3 : 1);
 }
 
-async function offsetsAt({ admin }: Site): Promise<string[]> {
+async function offsetsAt({ admin }: Site, { plan }: World): Promise<string[]> {
   const lines = [];
-  for (const group of GROUPS) {
+  for (const group of plan.size === "full" ? GROUPS : []) {
     for (const { offset, partition, topic } of await admin.listGroupOffsets(group)) {
       lines.push(`${group} at ${topic}-${partition}@${offset}`);
     }
@@ -49,7 +51,7 @@ export async function promote(world: World): Promise<void> {
   const guarantee = "A planned promotion loses and repeats nothing";
   await world.awaitMirror({ withGroups: true });
   await world.stop(world.consumers);
-  const offsets = await offsetsAt(active);
+  const offsets = await offsetsAt(active, world);
   const attempt = (): Promise<unknown> => standby.admin.mirrors.promote(MIRROR, WAIT);
   await world.storms.during(attempt).catch(async (error: unknown) => {
     // The mirror can notice an application's reset late. An operator copies those topics again.
@@ -60,7 +62,7 @@ export async function promote(world: World): Promise<void> {
     await attempt();
   });
   await world.stop();
-  const found = difference(await offsetsAt(standby), offsets);
+  const found = difference(await offsetsAt(standby, world), offsets);
   demand(guarantee, found === "", found);
   await switchOver(world, { guarantee, safeBeforeMs: Infinity, isOneMoment: true });
 }
@@ -71,9 +73,17 @@ async function disaster(world: World, consistent: boolean): Promise<MirrorDescri
   const { active, standby } = clusters;
   const { heal, mirror } = await storms.during(async () => {
     const restoreLink = cutLink(simulation, active, standby);
+    const opensShop = world.plan.hasUsers && simulation.random.below(2) === 0;
+    const opened = opensShop ? openShop(world, active) : undefined;
     await simulation.sleep(simulation.random.below(2_000));
     const options = { now: true, consistent, ...WAIT };
-    return { ...(await standby.admin.mirrors.promote(MIRROR, options)), heal: restoreLink };
+    const promotion = await standby.admin.mirrors.promote(MIRROR, options);
+    // The shop needs its topic in the promoted cluster too.
+    if (opened !== undefined && simulation.random.below(2) === 0) {
+      await standby.admin.createTopic(await opened, { partitions: 1, ifNotExists: true });
+    }
+    await opened;
+    return { ...promotion, heal: restoreLink };
   });
   await world.stop();
   heal();
@@ -114,7 +124,7 @@ async function switchOver(world: World, fork: Fork): Promise<void> {
   const { checker, clusters, storms } = world;
   const { active: old, standby: next } = clusters;
   const stranded = new Map<string, string[]>();
-  for (const topic of STILL) {
+  for (const topic of STILL.filter((it) => world.topics.includes(it))) {
     const arrived = new Set(await next.readWhole(topic));
     // A promotion can undo a trim on one side. Those records had arrived, and were deleted.
     const trimmedTo = topic === EVENTS ? await startAt(next) : 0;
@@ -126,15 +136,25 @@ async function switchOver(world: World, fork: Fork): Promise<void> {
   }
   clusters.standby = old;
   await world.moveTo(next, fork);
+  const warnings: string[] = [];
+  const options = { from: next.address, onWarning: (line: string) => warnings.push(line), ...WAIT };
   // The request fails while the other cluster is away, and an operator repeats it.
   const reverse = (): Promise<unknown> =>
-    old.admin.mirrors.reverse(MIRROR, { from: next.address, ...WAIT }).catch((error: unknown) => {
+    old.admin.mirrors.reverse(MIRROR, options).catch((error: unknown) => {
       const isAway = isMillraceError(error) && error.code === "INVALID_REQUEST";
       (isAway ? demandSoon : demand)("The cluster heals", false, `the reversal fails: ${error}`);
     });
   await storms.during(() => checker.eventually(reverse));
   const { topics } = await old.mirror(({ state }) => state === "running");
+  const named = warnings.flatMap((line) => line.split(/[^\w-]+/));
+  for (const topic of checker.ledger.topics.filter((it) => named.includes(it))) {
+    checker.ledger.saved(topic, await readTopic(old, topic));
+  }
   for (const { lostRecords, lostTopic, name } of topics) {
+    if (lostTopic !== null) {
+      await old.readWhole(lostTopic);
+      checker.ledger.saved(name, await readTopic(old, lostTopic));
+    }
     const isLossless = fork.safeBeforeMs === Infinity;
     demand(fork.guarantee, !isLossless || lostRecords === 0, `${name} lost ${lostRecords} records`);
     const lost = stranded.get(name);

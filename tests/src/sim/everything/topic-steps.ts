@@ -4,6 +4,7 @@ import { isMillraceError } from "@millrace/protocol";
 import type { Site } from "../mirrors/site.js";
 import { checkReplicas } from "./cluster-checks.js";
 import { demand, demandSoon } from "./guarantees.js";
+import { effectOf } from "./results.js";
 import { EVENTS, type World } from "./world.js";
 
 const WAIT = { timeoutMs: 120_000 };
@@ -22,11 +23,13 @@ export async function trim(world: World): Promise<void> {
   const { admin } = clusters.active;
   await storms.during(async () => {
     const [{ offset: end = 0 } = {}] = await admin.listOffsets(EVENTS, "latest");
-    const { starts } = checker.ledger(EVENTS);
+    const { starts } = checker.history(EVENTS);
     const beforeOffset = Math.max(starts.get(0) ?? 0, (end ?? 0) - simulation.random.below(10));
     starts.set(0, beforeOffset);
     events.reader.expectStartOver();
-    await admin.deleteRecords(EVENTS, [{ partition: 0, beforeOffset }]);
+    const trimmed = admin.deleteRecords(EVENTS, [{ partition: 0, beforeOffset }]);
+    void checker.ledger.trim({ topic: EVENTS, partition: 0, beforeOffset }, effectOf(trimmed));
+    await trimmed;
   });
 }
 
@@ -70,7 +73,7 @@ export const recreate = (world: World): Promise<void> =>
         throw error;
       }
     });
-    world.checker.ledger(EVENTS).clear();
+    world.checker.history(EVENTS).clear();
   });
 
 function checkRestored({ checker, clusters }: World, timeMs: number): Promise<void> {
@@ -80,7 +83,14 @@ function checkRestored({ checker, clusters }: World, timeMs: number): Promise<vo
     safeBeforeMs,
     isOneMoment: false,
   } as const;
-  return checker.fork(clusters.active, fork, [checker.ledger(EVENTS)]);
+  checker.ledger.rolledBack({
+    topic: EVENTS,
+    sinceMs: safeBeforeMs,
+    delayedSinceMs: safeBeforeMs,
+    isTorn: false,
+    isReversed: false,
+  });
+  return checker.fork(clusters.active, fork, [checker.history(EVENTS)]);
 }
 
 /** `restore --topic` onto a second broker, and `mirrors create --once` from there. */

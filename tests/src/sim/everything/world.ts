@@ -23,6 +23,13 @@ import { Clusters } from "./clusters.js";
 import { demand, demandSoon, type Fork } from "./guarantees.js";
 import type { Plan } from "./plan.js";
 import { Storms } from "./storm.js";
+import { CLAIMS, Claims, ENFORCED } from "./users/claims.js";
+import { Debouncer, REINDEX } from "./users/debouncer.js";
+import { Mailers } from "./users/mailers.js";
+import { OFFERS, Offers } from "./users/offers.js";
+import { NUDGES, Reminders } from "./users/reminders.js";
+import { ITEMS, Splitter } from "./users/splitter.js";
+import { CARTS, Webhooks } from "./users/webhooks.js";
 
 /** The topic that operators delete, widen, trim and restore. */
 export const EVENTS = "events";
@@ -33,70 +40,76 @@ const tiered = {
   "segment.bytes": "800",
 };
 const compacted = { "cleanup.policy": "compact", "segment.ms": "3000" };
-/** The partition counts of the topics without compaction. */
-const topics = {
-  orders: 2,
-  [EVENTS]: 1,
-  debits: 2,
-  credits: 1,
-  [RECEIPTS]: 1,
-  jobs: 1,
-  "jobs-dead": 1,
-  invoices: 1,
-  "orders-dead": 1,
-  reminders: 1,
-  timers: 1,
-  alarms: 1,
-  typed: 1,
-  totals: 1,
-};
+const userTopics = [CARTS, ITEMS, REINDEX, OFFERS, NUDGES, CLAIMS];
+const shopTopics = [
+  "orders",
+  "debits",
+  "credits",
+  RECEIPTS,
+  "jobs",
+  "jobs-dead",
+  "invoices",
+  "orders-dead",
+  "reminders",
+  "timers",
+  "typed",
+  "totals",
+];
+/** The other topics have one partition. */
+const withTwoPartitions = ["orders", "debits"];
+/** An immediate promotion keeps the delayed records that are this much older than its records. */
+const DELAYED_LAG_MS = 10_000;
 
 export class World {
   readonly simulation: Simulation;
   readonly checker: Checker;
   readonly clusters: Clusters;
   readonly storms: Storms;
+  /** The topics without compaction. */
+  readonly topics: readonly string[];
   readonly events: { readonly writer: Writer; readonly reader: HttpReader };
-  readonly producers: readonly Application[];
-  readonly consumers: readonly Application[];
-  readonly #plan: Plan;
-  readonly #orders: Writer;
-  readonly #counts: Counts;
+  readonly producers: Application[];
+  readonly consumers: Application[];
+  readonly plan: Plan;
+  /** Only the full world has these two. */
+  #orders: Writer | undefined;
+  #counts: Counts | undefined;
 
-  constructor(options: Omit<Context, "checker">, plan: Plan, planted: Planted) {
-    const context = { ...options, checker: new Checker(options.simulation, options.log) };
+  constructor(options: Pick<Context, "simulation" | "log">, plan: Plan, planted: Planted) {
+    const context: Context = {
+      ...options,
+      checker: new Checker(options.simulation, options.log),
+      hasOldBrokers: () => this.clusters.oldRelease.site === this.clusters.active,
+    };
     this.simulation = context.simulation;
     this.checker = context.checker;
     this.clusters = new Clusters(context, planted);
     this.storms = new Storms(this.simulation, this.clusters);
-    this.#plan = plan;
-    this.#orders = new Writer(context, "orders", 300);
-    this.#counts = new Counts(context, COUNTS);
+    this.topics = [
+      EVENTS,
+      "alarms",
+      ...(plan.size === "full" ? shopTopics : []),
+      ...(plan.hasUsers ? userTopics : []),
+    ];
+    this.plan = plan;
     this.events = {
       writer: new Writer(context, EVENTS, 400),
       reader: new HttpReader(context, EVENTS),
     };
     this.producers = [
-      this.#orders,
       this.events.writer,
-      new Writer(context, "jobs", 600),
       new Writer(context, "settings", 700),
-      new Receipts(context, RECEIPTS),
-      new Transfers(context, "transfers"),
-      new Timers(context, "timers"),
       new Alarms(context, "alarms"),
-      new Schemas(context, "schemas"),
     ];
-    this.consumers = [
-      new Billing(context, "billing"),
-      new Packers(context),
-      new Couriers(context, "couriers"),
-      new Auditor(context, "auditor"),
-      new HttpReader(context, "orders"),
-      this.events.reader,
-      this.#counts,
-    ];
-    this.checker.ledger("settings").isCompacted = true;
+    this.consumers = [this.events.reader];
+    this.checker.history("settings").isCompacted = true;
+    this.checker.ledger.compacted("settings");
+    if (plan.size === "full") {
+      this.#addShop(context);
+    }
+    if (plan.hasUsers) {
+      this.#addUsers(context);
+    }
   }
 
   get applications(): Application[] {
@@ -104,14 +117,17 @@ export class World {
   }
 
   async start(): Promise<void> {
-    const { activeNodes, isOld, standbyNodes, tieredTopics } = this.#plan;
+    const { activeNodes, isOld, standbyNodes, tieredTopics } = this.plan;
     await this.clusters.startActive(activeNodes, isOld);
     const { active } = this.clusters;
     await Promise.all([
-      ...Object.entries(topics).map(([name, partitions]) =>
+      ...this.topics.map((name) =>
         active.admin.createTopic(name, {
-          partitions,
-          config: tieredTopics.includes(name) ? tiered : {},
+          partitions: withTwoPartitions.includes(name) ? 2 : 1,
+          config: {
+            ...(tieredTopics.includes(name) && tiered),
+            ...(name === CLAIMS && !isOld && ENFORCED),
+          },
         }),
       ),
       active.admin.createTopic("settings", { partitions: 1, config: compacted }),
@@ -127,6 +143,7 @@ export class World {
   /** Checks what a restored or promoted cluster has, and starts the stopped applications there. */
   async moveTo(site: Site, fork: Fork): Promise<void> {
     await this.checker.fork(site, fork);
+    this.#noteRollback(fork);
     if (!fork.isOneMoment) {
       this.checker.tornAtMs = this.simulation.nowMs;
     }
@@ -141,7 +158,7 @@ export class World {
   async awaitMirror({ withGroups = false }: { withGroups?: boolean } = {}): Promise<void> {
     const { active, standby } = this.clusters;
     const ends = new Map<string, number[]>();
-    for (const topic of [...Object.keys(topics), "settings"]) {
+    for (const topic of [...this.topics, "settings"]) {
       ends.set(topic, await active.endOffsets(topic));
     }
     await this.checker.eventually(async () => {
@@ -172,22 +189,26 @@ export class World {
     const { active, standby } = clusters;
     await this.stop(this.producers);
     // One more order for each key makes the stream application show its state.
-    const producer = new Producer({ client: active.client });
-    await Promise.all(Array.from({ length: KEYS }, () => this.#orders.send(producer)));
-    for (const ledger of checker.ledgers) {
-      ledger.check(await active.records(ledger.topic));
+    const orders = this.#orders;
+    if (orders !== undefined) {
+      const producer = new Producer({ client: active.client });
+      await Promise.all(Array.from({ length: KEYS }, () => orders.send(producer)));
+    }
+    await checker.audit(active);
+    for (const history of checker.histories) {
+      history.check(await active.records(history.topic));
     }
     for (const application of this.applications) {
       await checker.eventually(() => application.check(active));
     }
     await this.stop();
     await this.awaitMirror();
-    for (const topic of Object.keys(topics)) {
+    for (const topic of this.topics) {
       await checker.eventually(() => checkCopy(active, standby, topic));
     }
     for (const site of clusters.both) {
       await checker.eventually(() => checkHealth(site));
-      for (const topic of Object.keys(topics)) {
+      for (const topic of this.topics) {
         await checker.eventually(() => checkReplicas(site, topic));
       }
     }
@@ -200,6 +221,54 @@ export class World {
     await clusters.restoreAny();
   }
 
+  #addUsers(context: Context): void {
+    this.producers.push(
+      new Webhooks(context, "webhooks"),
+      new Splitter(context, "splitter"),
+      new Debouncer(context, "debouncer"),
+      new Offers(context, "offers"),
+      new Reminders(context, "reminders"),
+      // Older brokers refuse to enforce a schema.
+      ...(this.plan.isOld ? [] : [new Claims(context, "claims")]),
+    );
+    this.consumers.push(new Mailers(context, "mailers"));
+  }
+
+  #addShop(context: Context): void {
+    this.#orders = new Writer(context, "orders", 300);
+    this.#counts = new Counts(context, COUNTS);
+    this.producers.push(
+      this.#orders,
+      new Writer(context, "jobs", 600),
+      new Receipts(context, RECEIPTS),
+      new Transfers(context, "transfers"),
+      new Timers(context, "timers"),
+      new Schemas(context, "schemas"),
+    );
+    this.consumers.push(
+      new Billing(context, "billing"),
+      new Packers(context),
+      new Couriers(context, "couriers"),
+      new Auditor(context, "auditor"),
+      new HttpReader(context, "orders"),
+      this.#counts,
+    );
+  }
+
+  /** Tells the ledger what the operator has given up. A planned promotion gives up nothing. */
+  #noteRollback({ guarantee, isOneMoment, safeBeforeMs }: Fork): void {
+    // Delayed records do not follow a mirror of older brokers.
+    const lagMs = this.clusters.oldRelease.site ? Number.POSITIVE_INFINITY : DELAYED_LAG_MS;
+    if (Number.isFinite(safeBeforeMs)) {
+      this.checker.ledger.rolledBack({
+        sinceMs: safeBeforeMs,
+        delayedSinceMs: safeBeforeMs - (isOneMoment ? 0 : lagMs),
+        isTorn: !isOneMoment,
+        isReversed: guarantee !== "A restore equals a power cut",
+      });
+    }
+  }
+
   #startApplications(site: Site): void {
     for (const application of this.applications) {
       application.start(site);
@@ -209,10 +278,10 @@ export class World {
   /** Follows docs/operate/mirrors.md for the topics that an operator has trimmed, deleted or reset. */
   async #remedy(cause: string, subject: string): Promise<void> {
     const topic = subject.replace(/-\d+$/, "");
-    const isReset = topic.startsWith(`${COUNTS}.`) && this.#counts.resetAtMs > 0;
+    const isReset = topic.startsWith(`${COUNTS}.`) && (this.#counts?.resetAtMs ?? 0) > 0;
     // A reset before a reversal leaves the old source with other topics of the same names.
     const causes = ["trimmed", "deleted", "recreated", ...(isReset ? ["conflict"] : [])];
-    if (causes.includes(cause) && (topic === EVENTS || isReset)) {
+    if (causes.includes(cause) && (topic === EVENTS || topic === NUDGES || isReset)) {
       const { admin } = this.clusters.standby;
       // A reset has replaced all topics of the application, and the mirror names them one by one.
       const all = isReset ? (await admin.listTopics()).map(({ name }) => name) : [];

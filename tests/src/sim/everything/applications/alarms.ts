@@ -4,8 +4,10 @@ import { Admin } from "@millrace/client-admin";
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { Transactions } from "@millrace/client-producer/transactions";
+import type { Clock } from "@millrace/runtime";
 import type { Site } from "../../mirrors/site.js";
 import { demand, demandSoon, type Fork } from "../guarantees.js";
+import { effectOf, resultOf } from "../results.js";
 import { Application, type Run } from "./application.js";
 
 const topic = "alarms";
@@ -25,6 +27,7 @@ interface Alarm {
 
 interface Clients {
   readonly admin: Admin;
+  readonly clock: Clock;
   readonly producer: Producer;
   readonly transactions: Transactions;
 }
@@ -73,12 +76,15 @@ export class Alarms extends Application {
     const admin = new Admin({ client });
     const clients = {
       admin,
+      clock: runtime.clock,
       producer: new Producer({ client }),
       transactions: new Transactions(client),
     };
     const keepSchedule = async (): Promise<void> => {
-      if (this.#scheduledAtMs === undefined && (await succeeds(admin.schedules.upsert(SCHEDULE)))) {
-        this.#scheduledAtMs = this.simulation.nowMs;
+      if (this.#scheduledAtMs === undefined) {
+        const upserted = effectOf(admin.schedules.upsert(SCHEDULE));
+        const { kind } = await this.checker.ledger.schedule(SCHEDULE, upserted);
+        this.#scheduledAtMs = kind === "acknowledged" ? this.simulation.nowMs : undefined;
       }
     };
     await Promise.all([
@@ -95,9 +101,14 @@ export class Alarms extends Application {
       alarm = { recordId, state: undefined, knownAtMs: 0 };
       this.#alarms.push(alarm);
       const sent = clients.producer.send({ topic, recordId, value: recordId, delayMs: FAR_MS });
-      alarm.state = (await succeeds(sent)) ? "waiting" : undefined;
+      const sending = { topic, id: recordId, value: recordId, delayMs: FAR_MS };
+      const { kind } = await this.checker.ledger.send(sending, resultOf(sent));
+      alarm.state = kind === "acknowledged" ? "waiting" : undefined;
     } else {
       const [state, change] = this.#change(alarm, clients);
+      if (state === "cancelled") {
+        void this.checker.ledger.cancel({ topic, value: alarm.recordId }, effectOf(change));
+      }
       const isFound = await change.catch(() => undefined);
       demand(RECORDS, isFound !== false, `${alarm.recordId} is not found by its id`);
       alarm.state = isFound ? state : undefined;
@@ -108,18 +119,23 @@ export class Alarms extends Application {
   /** Starts a random change. Returns the state after it, and whether the brokers knew the record. */
   #change(
     { recordId }: Alarm,
-    { admin, producer, transactions }: Clients,
+    { admin, clock, producer, transactions }: Clients,
   ): [Alarm["state"], Promise<boolean>] {
     const name = { topic, recordId };
     switch (this.simulation.random.below(5)) {
       case 0: {
         const again = producer.send({ ...name, value: recordId, delayMs: 0 });
+        const sending = { topic, id: recordId, value: recordId, delayMs: 0 };
+        void this.checker.ledger.send(sending, resultOf(again));
         return ["waiting", again.then(({ duplicate }) => duplicate === true)];
       }
       case 1:
         return ["waiting", admin.scheduled.reschedule(name, { delayMs: FAR_MS })];
-      case 2:
-        return ["released", admin.scheduled.reschedule(name, { delayMs: 1_000 })];
+      case 2: {
+        // A delay would count from a broker's clock, which may be wrong.
+        const deliverAt = clock.nowMs() + 1_000;
+        return ["released", admin.scheduled.reschedule(name, { deliverAt })];
+      }
       case 3:
         return ["cancelled", admin.scheduled.cancel(name)];
       default:
@@ -127,9 +143,3 @@ export class Alarms extends Application {
     }
   }
 }
-
-const succeeds = (work: Promise<unknown>): Promise<boolean> =>
-  work.then(
-    () => true,
-    () => false,
-  );

@@ -6,10 +6,13 @@ import { brokerLog } from "../../cluster/broker-log.js";
 import type { Site } from "../../mirrors/site.js";
 import type { Checker } from "../checker.js";
 import type { Fork } from "../guarantees.js";
+import { punctualMachine } from "../machines.js";
 
 export interface Context {
   readonly simulation: Simulation;
   readonly checker: Checker;
+  /** Returns whether the active cluster awaits its upgrade. */
+  readonly hasOldBrokers: () => boolean;
   readonly log: ((line: string) => void) | undefined;
 }
 
@@ -24,20 +27,22 @@ export interface Run {
 export abstract class Application {
   protected readonly simulation: Simulation;
   protected readonly checker: Checker;
-  readonly #name: string;
+  protected readonly name: string;
+  protected readonly hasOldBrokers: () => boolean;
   readonly #log: Context["log"];
   #stop: (() => Promise<unknown>) | undefined;
 
-  constructor({ checker, log, simulation }: Context, name: string) {
+  constructor({ checker, hasOldBrokers, log, simulation }: Context, name: string) {
     this.simulation = simulation;
     this.checker = checker;
-    this.#name = name;
+    this.name = name;
+    this.hasOldBrokers = hasOldBrokers;
     this.#log = log;
   }
 
   start(site: Site): void {
-    const machine = this.simulation.node(this.#name);
-    const runtime = machine.runtime(this.#log && { logger: brokerLog(this.#name, this.#log) });
+    const machine = punctualMachine(this.simulation, this.name);
+    const runtime = machine.runtime(this.#log && { logger: brokerLog(this.name, this.#log) });
     const stopping = new AbortController();
     const running = this.run({ site, runtime, signal: stopping.signal });
     const ended = this.checker.watch(running.then(() => machine.crash()));

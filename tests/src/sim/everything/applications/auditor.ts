@@ -19,7 +19,7 @@ export class Auditor extends Application {
       const stored = new Set((await site.records(topic)).map(({ value }) => value));
       for (const [value] of processed.filter(([, from]) => from === topic)) {
         const isCommitted =
-          stored.has(value) || this.checker.ledger(topic).entry(value)?.absence === "lost";
+          stored.has(value) || this.checker.history(topic).entry(value)?.absence === "lost";
         demand("Consumers read only committed records", isCommitted, `a group read ${value}`);
       }
       const skipped = [...stored].find((value) => !this.#processed.has(value));

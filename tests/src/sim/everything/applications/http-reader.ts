@@ -82,13 +82,13 @@ export class HttpReader extends Application {
     this.#cursor = cursor;
   }
 
-  /** A restored topic answers before the ledger has learnt which of its records are lost. */
+  /** A restored topic answers before the history has learnt which of its records are lost. */
   #forgetFrom(cursor: string): void {
-    const ledger = this.checker.ledger(this.#topic);
+    const history = this.checker.history(this.#topic);
     for (const position of cursor.split("~").slice(1)) {
       const [partition, offset = 0] = position.split(".").map((it) => Number.parseInt(it, 36));
       for (const value of this.#read) {
-        const place = ledger.entry(value)?.place;
+        const place = history.entry(value)?.place;
         if (place !== undefined && place.partition === partition && place.offset >= offset) {
           this.#read.delete(value);
         }
@@ -97,7 +97,7 @@ export class HttpReader extends Application {
   }
 
   #lostValues(): (string | null)[] {
-    const ledger = this.checker.ledger(this.#topic);
-    return [...this.#read].filter((value) => ledger.entry(value)?.absence !== undefined);
+    const history = this.checker.history(this.#topic);
+    return [...this.#read].filter((value) => history.entry(value)?.absence !== undefined);
   }
 }

@@ -5,6 +5,7 @@ import { Millrace, type RecordMetadata } from "millrace";
 import { logging, type Planted } from "../../cluster/planted-bugs.js";
 import type { Site } from "../../mirrors/site.js";
 import { countValues, demand, type Fork } from "../guarantees.js";
+import { resultOf } from "../results.js";
 import { Application, type Run } from "./application.js";
 
 export const RECEIPTS = "receipts";
@@ -91,6 +92,8 @@ export class Receipts extends Application {
 
   /** A failure is no violation: faults, promotions and older brokers cause some. */
   async #track(recordId: string, outcome: Promise<RecordMetadata | undefined>): Promise<void> {
+    const sending = { topic: RECEIPTS, value: recordId, id: recordId };
+    void this.checker.ledger.send(sending, resultOf(outcome));
     await outcome.then(
       (sent) => this.#acknowledged.push({ recordId, sent, atMs: this.simulation.nowMs }),
       () => undefined,

@@ -16,6 +16,12 @@ export const schemaWith = (field: string): string =>
     fields: [{ name: field, type: "int", default: 0 }],
   });
 
+/** Returns the header that names a value's schema. */
+export const schemaHeader = (id: number): { key: string; value: Uint8Array } => ({
+  key: "__value_schema_id",
+  value: Uint8Array.of(0, id >>> 24, id >>> 16, id >>> 8, id),
+});
+
 export class Schemas extends Application {
   #count = 0;
 
@@ -40,10 +46,8 @@ export class Schemas extends Application {
       if (version !== undefined) {
         const { id } = version;
         this.checker.means(`the schema id ${id}`, field);
-        const prefix = Uint8Array.of(0, id >>> 24, id >>> 16, id >>> 8, id);
-        const headers = [{ key: "__value_schema_id", value: prefix }];
-        const record = { topic: TOPIC, value: `${field} ${id}`, headers };
-        await this.checker.ledger(TOPIC).track(record, producer.send(record));
+        const record = { topic: TOPIC, value: `${field} ${id}`, headers: [schemaHeader(id)] };
+        await this.checker.history(TOPIC).track(record, producer.send(record));
       }
     });
   }

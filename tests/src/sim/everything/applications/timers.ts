@@ -5,6 +5,7 @@ import { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
 import type { Site } from "../../mirrors/site.js";
 import { demand, demandSoon, type Fork } from "../guarantees.js";
+import { effectOf, resultOf } from "../results.js";
 import { Application, type Run } from "./application.js";
 
 const TOPIC = "timers";
@@ -82,7 +83,10 @@ export class Timers extends Application {
     const value = `timer-${this.#timers.length}`;
     const timer: Timer = { value, deliverAt, isFar, knownAtMs: 0 };
     this.#timers.push(timer);
-    const { id } = await producer.send({ topic: TOPIC, value, deliverAt }).catch((error) => {
+    const sent = producer.send({ topic: TOPIC, value, deliverAt });
+    const sending = { topic: TOPIC, value, delayMs: deliverAt - nowMs };
+    void this.checker.ledger.send(sending, resultOf(sent));
+    const { id } = await sent.catch((error) => {
       timer.expected = isDefinite(error) ? 0 : undefined;
       return { id: undefined };
     });
@@ -97,7 +101,9 @@ export class Timers extends Application {
     if (id === undefined) {
       return;
     }
-    const isCancelled = await admin.scheduled.cancel(id).catch(() => undefined);
+    const cancelled = admin.scheduled.cancel(id);
+    void this.checker.ledger.cancel({ topic: TOPIC, value }, effectOf(cancelled));
+    const isCancelled = await cancelled.catch(() => undefined);
     if (isCancelled === false) {
       const mayBeGone = !isFar || expected !== 1 || (await hasHandedOver(admin));
       demand(GUARANTEE, mayBeGone, `the id ${id} does not cancel ${value}`);

@@ -26,7 +26,7 @@ export class Transfers extends Application {
       const committed = transactions
         .run((tx) => TOPICS.forEach((topic) => void tx.send({ topic, key: value, value })))
         .then(() => undefined);
-      return Promise.all(TOPICS.map((it) => this.checker.ledger(it).track({ value }, committed)));
+      return Promise.all(TOPICS.map((it) => this.checker.history(it).track({ value }, committed)));
     });
   }
 }

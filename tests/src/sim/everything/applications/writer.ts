@@ -2,26 +2,26 @@
 
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import type { Ledger } from "../ledger.js";
+import type { History } from "../history.js";
 import { Application, type Context, type Run } from "./application.js";
 
 export const KEYS = 5;
 
 export class Writer extends Application {
-  readonly #ledger: Ledger;
+  readonly #history: History;
   readonly #everyMs: number;
 
   constructor(context: Context, topic: string, everyMs: number) {
     super(context, `${topic}-writer`);
-    this.#ledger = context.checker.ledger(topic);
+    this.#history = context.checker.history(topic);
     this.#everyMs = everyMs;
   }
 
   /** Sends the next record. The keys take turns. */
   send(producer: Producer): Promise<void> {
-    const { sentCount, topic } = this.#ledger;
+    const { sentCount, topic } = this.#history;
     const record = { topic, key: `k${sentCount % KEYS}`, value: `${topic}-${sentCount}` };
-    return this.#ledger.track(record, producer.send(record));
+    return this.#history.track(record, producer.send(record));
   }
 
   protected async run({ runtime, signal, site }: Run): Promise<void> {

@@ -1,9 +1,11 @@
-// The records that were sent to one topic, and what became of each. Every value is unique.
+// The records that were sent to one topic, with their order and their offsets. Every value is unique.
 
 import { isDefinite } from "@millrace/client-producer";
 import type { Simulation } from "@millrace/simulation";
+import type { Ledger } from "../ledger/ledger.js";
 import type { Stored } from "../mirrors/site.js";
 import { demand, type Fork, type Guarantee } from "./guarantees.js";
+import { resultOf } from "./results.js";
 
 interface Place {
   readonly partition: number;
@@ -26,7 +28,7 @@ export interface Entry {
 
 const nameOf = ({ offset, partition }: Place): string => `${partition}@${offset}`;
 
-export class Ledger {
+export class History {
   readonly topic: string;
   /** A later record with the same key may replace a record. */
   isCompacted = false;
@@ -35,19 +37,17 @@ export class Ledger {
   /** The offsets before which an operator has trimmed, by partition. */
   readonly starts = new Map<number, number>();
   readonly #simulation: Simulation;
+  readonly #ledger: Ledger;
   readonly #entries = new Map<string | null, Entry>();
 
-  constructor(simulation: Simulation, topic: string) {
+  constructor(simulation: Simulation, ledger: Ledger, topic: string) {
+    this.#ledger = ledger;
     this.#simulation = simulation;
     this.topic = topic;
   }
 
   get sentCount(): number {
     return this.#entries.size;
-  }
-
-  get acknowledgedCount(): number {
-    return [...this.#entries.values()].filter((it) => Number.isFinite(it.acknowledgedAtMs)).length;
   }
 
   entry(value: string | null): Entry | undefined {
@@ -67,6 +67,7 @@ export class Ledger {
       acknowledgedAtMs: Number.POSITIVE_INFINITY,
     };
     this.#entries.set(value, entry);
+    void this.#ledger.send({ topic: this.topic, key, value }, resultOf(outcome));
     try {
       entry.place = await outcome;
       entry.acknowledgedAtMs = this.#simulation.nowMs;
@@ -79,6 +80,7 @@ export class Ledger {
 
   /** Notes that an operator has deleted the topic. */
   clear(): void {
+    this.#ledger.deleted(this.topic);
     this.starts.clear();
     for (const entry of this.#entries.values()) {
       entry.absence ??= "deleted";

@@ -1,0 +1,15 @@
+// Virtual time does not wait for an import, so the brokers' lazy modules are loaded before a seed.
+
+import { loadMirrors } from "@millrace/broker/internal";
+import { answerWithoutLog } from "@millrace/schema-registry";
+import { Simulation } from "@millrace/simulation";
+import { schemaWith } from "./applications/schemas.js";
+
+export async function loadModules(): Promise<void> {
+  await loadMirrors();
+  const body = JSON.stringify({ schema: schemaWith("any") });
+  await answerWithoutLog(
+    { operation: "register", subject: "any", parameters: new Map(), body, may: () => true },
+    new Simulation({ seed: 1 }).node("any").runtime(),
+  );
+}
