@@ -6,7 +6,7 @@ import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Part, PartContext } from "./part.js";
 
 const REGISTRATION_INTERVAL_MS = 2_000;
-const CONFIGURATION_INTERVAL_MS = 1_000;
+const CONFIGURATION_INTERVAL_MS = 5_000;
 const DISK_INTERVAL_MS = 1_000;
 
 export function membershipPart({ controller, logs, registration, runtime }: PartContext): Part {

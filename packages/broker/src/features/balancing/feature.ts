@@ -5,7 +5,7 @@ import { isMillraceError } from "@millrace/protocol";
 import { askDisk } from "../../nodes/ask-disks.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import * as operations from "./operations.js";
-import { DISK_WATCH_MS, watchDisk } from "./own-disk.js";
+import { diskWatch } from "./own-disk.js";
 
 const BALANCING = { operation: "balancing the cluster" };
 
@@ -33,10 +33,7 @@ export function balancing(broker: FeatureContext): RunningFeature<keyof typeof o
   return {
     operations: withServices({ ...broker, balancer }, operations),
     kafkaOperations: {},
-    timers: [
-      { name: "balancer", intervalMs: BALANCER_ROUND_MS, run },
-      { name: "disk watch", intervalMs: DISK_WATCH_MS, run: () => watchDisk(broker) },
-    ],
+    timers: [{ name: "balancer", intervalMs: BALANCER_ROUND_MS, run }, diskWatch(broker)],
     metrics(text) {
       text.add("millrace_balancer_planned_moves", balancer.plannedCount);
       text.add("millrace_balancer_moves_total", balancer.startedCount);

@@ -8,10 +8,10 @@ import {
   tightDisks,
   usedPercent,
 } from "@millrace/controller/internal";
+import type { HousekeepingTask } from "../../wiring/housekeeping.js";
 import type { FeatureContext } from "../feature.js";
 
-/** How often `watchDisk` is called. */
-export const DISK_WATCH_MS = 1_000;
+const WATCH_MS = { receiving: 1_000, idle: 5_000 };
 /** A disk counts as tight until it is this far below its limit, so that its state does not flap. */
 const RECOVERY_PERCENT = 1;
 /** A large disk takes moves up to this free space, however high its use is. */
@@ -41,7 +41,22 @@ export async function measureDisk({
 }
 
 /** Pauses incoming moves while the disk is nearly full, and tells the controller of a tight disk. */
-export async function watchDisk(broker: FeatureContext): Promise<void> {
+export function diskWatch(broker: FeatureContext): HousekeepingTask {
+  const receivedBytes = (): number => broker.partitions.moves?.received.totalBytes ?? 0;
+  let seenBytes = 0;
+  const task = {
+    name: "disk watch",
+    intervalMs: WATCH_MS.idle,
+    run(): Promise<void> {
+      task.intervalMs = receivedBytes() > seenBytes ? WATCH_MS.receiving : WATCH_MS.idle;
+      seenBytes = receivedBytes();
+      return watchDisk(broker);
+    },
+  };
+  return task;
+}
+
+async function watchDisk(broker: FeatureContext): Promise<void> {
   const { controller, nodeId, partitions, runtime } = broker;
   const received = partitions.moves?.received;
   if (received === undefined || controller.image.brokers.size < 2) {
