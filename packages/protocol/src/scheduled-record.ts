@@ -112,3 +112,6 @@ export const EXPIRY_HEADER = "__expires.at";
  * record again if its topic gets partitions, and removes the header at the delivery.
  */
 export const PLACED_BY_KEY_HEADER = "__placed.by.key";
+
+/** The header of an envelope with its record's `ttlMs`, in decimal. The delivery turns it into the expiry. */
+export const TTL_HEADER = "__expires.after";

@@ -134,6 +134,19 @@ it(
 );
 
 it(
+  "counts the time of a slow send neither against the delay nor against the ttlMs",
+  scenario(async ({ client, prod, send, sleep }) => {
+    await send("before", { recordId: "y" });
+    const outage = powerCut(prod, 20_000);
+    await send("slow", { ttlMs: 5_000 });
+    await outage;
+    await sleep(1_500);
+    const { expiresAt, timestamp } = (await recordsIn(client)).find((it) => it.text() === "slow");
+    expect(Math.round((expiresAt - timestamp) / 10)).toBe(500);
+  }),
+);
+
+it(
   "places a record among today's partitions, unless its sender chose one",
   scenario(async ({ client, prod, send, sleep }) => {
     const keys = numbered(12);

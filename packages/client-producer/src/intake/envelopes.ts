@@ -21,6 +21,7 @@ import {
   PLACED_BY_KEY_HEADER,
   SCHEDULED_TOPIC,
   sentKey,
+  TTL_HEADER,
   tokenOf,
 } from "@millrace/protocol/internal";
 import { type AbortSignalLike, createTextEncoder } from "@millrace/runtime";
@@ -51,8 +52,8 @@ interface Target extends Approval {
 
 /** Random key, fixed fields and their lengths. */
 const ENVELOPE_BYTES_MAX = 64;
-const placedByKey = { key: PLACED_BY_KEY_HEADER, value: null };
-const PLACED_BY_KEY_BYTES = 32;
+/** The headers for the delivery: those of the placement and of the time to live. */
+const DELIVERY_HEADERS_BYTES = 80;
 /** The label with the longest record id, and the room that the broker needs to reschedule. */
 const LABEL_BYTES_MAX = 640;
 
@@ -121,10 +122,11 @@ export class Envelopes {
     // No batch of the topic fills, so records without a key would all stick to one partition.
     partitioner.onNewBatch?.(name, partitions.length, partition);
     const { length } = target.schedule.partitions;
-    const followsKey =
-      target.canReplace &&
-      isPlacedByKey(record, partitioner) &&
-      sizeOf(encoded) + PLACED_BY_KEY_BYTES <= envelopeRoom(encoded, target);
+    const forDelivery = [
+      ...(isPlacedByKey(record, partitioner) ? [{ key: PLACED_BY_KEY_HEADER, value: null }] : []),
+      ...(schedule.ttlMs === undefined ? [] : [{ key: TTL_HEADER, value: String(schedule.ttlMs) }]),
+    ];
+    const fits = sizeOf(encoded) + DELIVERY_HEADERS_BYTES <= envelopeRoom(encoded, target);
     const envelope = {
       topic: SCHEDULED_TOPIC,
       // One partition of the schedule has all records of a target, which keeps them in order.
@@ -135,7 +137,7 @@ export class Envelopes {
           : partitionForKey(encoder.encode(recordId), length),
       key: sentKey(client.runtime.random.fill(new Uint8Array(ENVELOPE_KEY_BYTES))),
       value: encodeEnvelope({ topicId, partition, ...schedule, key, value, label }),
-      headers: followsKey ? [...(headers ?? []), placedByKey] : headers,
+      headers: target.canReplace && fits ? [...(headers ?? []), ...forDelivery] : headers,
       timestamp: record.timestamp,
     };
     // An older cluster may drop a record that follows a cancellation.

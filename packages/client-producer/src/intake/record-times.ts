@@ -16,6 +16,7 @@ export interface Schedule extends Pick<Envelope, "isDelay" | "timeMs"> {
    * - `follow cancel`: as `replace`, behind a cancellation. Older clusters take that too.
    */
   readonly effect?: "cancel" | "replace" | "follow cancel";
+  readonly ttlMs?: number;
 }
 
 /** In milliseconds this is in 1973, and in seconds it is beyond the year 5000. */
@@ -87,10 +88,11 @@ export function timesOf(
   }
   const { isDelay = true, timeMs = 0 } = schedule ?? {};
   const dueAtMs = isDelay ? nowMs + timeMs : Math.max(nowMs, timeMs);
-  const expiresAtMs = Math.ceil(dueAtMs + durationOf("ttlMs", record.ttlMs, 1));
+  const ttlMs = Math.min(durationOf("ttlMs", record.ttlMs, 1), Number.MAX_SAFE_INTEGER);
+  const expiresAtMs = Math.ceil(dueAtMs + ttlMs);
   return {
     // A time in the past would count as a late delivery.
-    schedule: isDelay ? schedule : { isDelay, timeMs: Math.floor(dueAtMs) },
+    schedule: schedule && { isDelay, timeMs: isDelay ? timeMs : Math.floor(dueAtMs), ttlMs },
     expiresAtMs: Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER),
   };
 }

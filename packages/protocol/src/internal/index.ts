@@ -90,6 +90,7 @@ export {
   encodeEnvelope,
   PLACED_BY_KEY_HEADER,
   SCHEDULED_TOPIC,
+  TTL_HEADER,
 } from "../scheduled-record.js";
 export { usualLengths, variant } from "../schema.js";
 export type { UndeliveredReason } from "../undelivered.js";

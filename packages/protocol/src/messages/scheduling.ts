@@ -36,7 +36,7 @@ export const prepareScheduleRequest = withOptional(
 export const prepareScheduleResponse = map({
   /** The topic is compacted, so each record needs a key. */
   requiresKey: boolean,
-  /** All brokers know replacements, and the header `__placed.by.key`. */
+  /** All brokers know replacements, and the headers `__placed.by.key` and `__expires.after`. */
   canReplace: sparse(boolean, false),
 });
 

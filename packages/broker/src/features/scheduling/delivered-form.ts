@@ -2,14 +2,17 @@
 
 import { textBytes } from "@millrace/client-core";
 import { partitionForKey, type RecordInput } from "@millrace/protocol";
-import { EXPIRY_HEADER, PLACED_BY_KEY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER, PLACED_BY_KEY_HEADER, TTL_HEADER } from "@millrace/protocol/internal";
+import { createTextDecoder } from "@millrace/runtime";
 import { type Entry, withMovedExpiry } from "./entry.js";
 
 type Headers = Entry["headers"];
 
-/** Returns the headers without the one that belongs to the envelope. */
+const decoder = createTextDecoder();
+
+/** Returns the headers without those that belong to the envelope. */
 export const ownHeaders = (headers: Headers): Headers =>
-  headers.filter(({ key }) => key !== PLACED_BY_KEY_HEADER);
+  headers.filter(({ key }) => key !== PLACED_BY_KEY_HEADER && key !== TTL_HEADER);
 
 /** Returns the headers that are the same before and after the delivery. */
 export const lastingHeaders = (headers: Headers): Headers =>
@@ -17,8 +20,16 @@ export const lastingHeaders = (headers: Headers): Headers =>
 
 /** Returns the record with that timestamp. Its `ttlMs` begins then, however late that is. */
 export function deliveredAt({ dueAtMs, headers, key, value }: Entry, nowMs: number): RecordInput {
-  const lateMs = Math.max(0, nowMs - dueAtMs);
-  return { key, value, headers: withMovedExpiry(ownHeaders(headers), lateMs), timestamp: nowMs };
+  const ttl = headers.findLast((header) => header.key === TTL_HEADER)?.value;
+  const ttlMs = ttl ? Number(decoder.decode(ttl)) : Number.NaN;
+  if (!Number.isSafeInteger(ttlMs)) {
+    // An envelope without that header has the expiry for a delivery on time.
+    const lateMs = Math.max(0, nowMs - dueAtMs);
+    return { key, value, headers: withMovedExpiry(ownHeaders(headers), lateMs), timestamp: nowMs };
+  }
+  const expiresAtMs = Math.min(Math.ceil(nowMs + ttlMs), Number.MAX_SAFE_INTEGER);
+  const expiry = { key: EXPIRY_HEADER, value: String(expiresAtMs) };
+  return { key, value, headers: [...lastingHeaders(headers), expiry], timestamp: nowMs };
 }
 
 /** Returns the partition that a send would choose today, unless the sender has chosen one. */
