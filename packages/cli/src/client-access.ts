@@ -34,7 +34,9 @@ export function clientAccess({
   terminal,
 }: Pick<CommandContext, "defaults" | "terminal">): ClientAccess {
   try {
-    const runtime = createNodeRuntime({ logger: recordWarnings(terminal), tls: defaults.tls });
+    const runtime =
+      defaults.runtime ??
+      createNodeRuntime({ logger: recordWarnings(terminal), tls: defaults.tls });
     return { runtime, auth: defaults.auth };
   } catch (error) {
     throw usageError(

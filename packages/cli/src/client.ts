@@ -1,7 +1,6 @@
 // How a command gets to a broker: one cluster client, a first response (so that a missing broker is
 // told at once, not after many retries), a word about what it waits for, and an orderly end.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { ClusterClient, nearestOf } from "@millrace/client-core";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { DialError } from "@millrace/runtime";
@@ -78,7 +77,8 @@ function withTrimmedPassword(context: CommandContext): CommandContext {
  * once.
  */
 async function firstAnswer(client: ClusterClient, signal: AbortSignal): Promise<void> {
-  const untilMs = performance.now() + STARTING_MS_MAX;
+  const { clock } = client.runtime;
+  const untilMs = clock.monotonicMs() + STARTING_MS_MAX;
   for (;;) {
     try {
       const timeoutMs = CONNECT_TIMEOUT_MS;
@@ -88,7 +88,7 @@ async function firstAnswer(client: ClusterClient, signal: AbortSignal): Promise<
       if (!isUnready(error)) {
         throw error;
       }
-      if (performance.now() > untilMs) {
+      if (clock.monotonicMs() > untilMs) {
         throw new CliError(reasonOf(error), {
           code: "CONNECTION_FAILED",
           exitCode: exitCodes.UNREACHABLE,
@@ -96,7 +96,11 @@ async function firstAnswer(client: ClusterClient, signal: AbortSignal): Promise<
           cause: error,
         });
       }
-      await sleep(STARTING_RETRY_MS, undefined, { signal });
+      // No connection is open meanwhile, so the timer must keep the process alive.
+      await new Promise<void>((resolve) =>
+        clock.setTimer(STARTING_RETRY_MS, resolve, { keepsAlive: true }),
+      );
+      signal.throwIfAborted();
     }
   }
 }

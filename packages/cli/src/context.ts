@@ -2,6 +2,7 @@
 // Ctrl-C raises.
 
 import type { Auth } from "@millrace/client-core";
+import type { ClientRuntime } from "@millrace/runtime";
 import type { TlsTrust } from "@millrace/runtime/node";
 import type { Terminal } from "./terminal/terminal.js";
 
@@ -22,6 +23,8 @@ export interface CommandDefaults {
   readonly tls?: TlsTrust | undefined;
   /** The user to log in as. */
   readonly auth?: Auth | undefined;
+  /** @internal The runtime of a simulation, in place of Node's. */
+  readonly runtime?: ClientRuntime | undefined;
 }
 
 export interface CommandContext {
