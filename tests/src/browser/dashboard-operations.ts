@@ -57,6 +57,12 @@ export async function operate(page: Page, client: Millrace, options: Options): P
   await page.getByText("3 of 3 read").waitFor();
   report.check("a topic is backed up, and restored under another name", true);
 
+  await page.goto(`${base}/#/cluster`);
+  await page.getByRole("table", { name: "Nodes" }).getByRole("link").first().click();
+  await page.getByText("not safe to remove").waitFor();
+  await look();
+  report.check("a broker's page says whether it may stop or leave", true);
+
   await page.goto(`${base}/#/cluster/settings`);
   await page.getByRole("button", { name: "Change balancer.enable" }).click();
   await page.getByLabel("Value", { exact: true }).fill("false");

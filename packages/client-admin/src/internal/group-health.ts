@@ -42,6 +42,12 @@ const nameOf = ({ partition, topic }: Pick<GroupLag, "topic" | "partition">): st
 const isWaiting = ({ lag, queue }: GroupLag): boolean =>
   queue === undefined ? lag > 0 : queue.waiting > 0 && queue.oldestTimestamp !== null;
 
+/** Workers renew the locks of their jobs, so a long job is work and no stall. */
+function areWorkersBusy(rows: readonly GroupLag[], memberCount: number): boolean {
+  const running = rows.reduce((sum, { queue }) => sum + (queue?.running ?? 0), 0);
+  return memberCount > 0 && running >= memberCount;
+}
+
 interface Measured {
   readonly rows: readonly PartitionLag[];
   readonly firstRecords: ReadonlyMap<string, RecordFacts | null>;
@@ -178,6 +184,7 @@ export class GroupCheck {
     // Consumers that assign partitions themselves commit without being members.
     const isAbandoned = memberCount === 0 && nowMs - this.#advancedAtMs >= STALLED_AFTER_MS;
     const hasWaitedLong =
+      !areWorkersBusy(rows, memberCount) &&
       longestWaitMs >= STALLED_AFTER_MS &&
       longestWaitMs >=
         STALLED_AFTER_MS + (await intendedWaitMs(this.#sources, groupId, waiting, signal));

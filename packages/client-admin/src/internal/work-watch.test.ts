@@ -16,6 +16,7 @@ function setUp(change = {}) {
     reads: 0,
     seesAll: true,
     isOffline: false,
+    running: 0,
     /** Makes the group a queue. */
     settings: undefined as object | undefined,
     failure: undefined as Error | undefined,
@@ -33,7 +34,11 @@ function setUp(change = {}) {
           throw state.failure;
         }
         const { committed: committedOffset, isOffline } = state;
-        const queue = state.settings && { waiting: 6, oldestTimestamp: state.recordAtMs };
+        const queue = state.settings && {
+          waiting: 6,
+          running: state.running,
+          oldestTimestamp: state.recordAtMs,
+        };
         return [
           { ...place, committedOffset, queue, endOffset: 10, lag: 10 - committedOffset, isOffline },
         ];
@@ -78,6 +83,8 @@ describe("a group", () => {
     ["is behind without members", 0, {}, "no-members"],
     ["has a member that stopped committing", 1, {}, "no-progress"],
     ["is a paused queue", 1, { settings: { paused: true } }, null],
+    ["is a queue with long jobs", 2, { settings: {}, running: 2 }, null],
+    ["is a queue with an idle worker", 2, { settings: {}, running: 1 }, "no-progress"],
     ["waits for its rate limit", 1, { settings: { rateLimit: { max: 1, perMs: HOUR } } }, null],
     ["lags its rate limit", 1, { settings: { rateLimit: { max: 9, perMs: HOUR } } }, "no-progress"],
     ["catches up with old records", 1, { committedAtMs: 10 * HOUR - 5_000 }, null],

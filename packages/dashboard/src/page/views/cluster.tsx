@@ -2,6 +2,7 @@
 
 import type { BrokerDescription, ClusterProblem, ClusterTraffic, NodeStats } from "millrace";
 import type { JSX } from "preact";
+import { NodeSafety } from "../cluster/node-safety.js";
 import { brokerUrl } from "../data/cluster.js";
 import { bytes, count, duration, micros, time } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
@@ -180,6 +181,7 @@ export function NodeView({ nodeId }: { readonly nodeId: number }): JSX.Element {
         </h1>
         <span class="fill facts">Configuration</span>
       </div>
+      <NodeSafety nodeId={nodeId} />
       <ConfigTable resource={{ broker: nodeId }} />
     </>
   );
