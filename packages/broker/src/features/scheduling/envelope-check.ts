@@ -148,7 +148,10 @@ export async function checkEnvelopes(
       }
     }
     if (isDeliverable(envelope)) {
-      topic.admission.admit({ key, value, headers: ownHeaders(record.headers) }, record.offset);
+      topic.admission.admit(
+        { key, value, headers: ownHeaders({ headers: record.headers, label: envelope.label }) },
+        record.offset,
+      );
     }
   }
   if (hasLabels) {

@@ -394,7 +394,7 @@ export class Lane implements Target {
       RECORD_BATCH_HEADER_BYTES + (waiting.get(offset)?.sizeBytes ?? 0) > admission.maxBatchBytes;
     for (const entry of (await log.read(offsets.filter(isSuspect), openEnvelope)).values()) {
       try {
-        admission.admit({ ...entry, headers: ownHeaders(entry.headers) }, 0);
+        admission.admit({ ...entry, headers: ownHeaders(entry) }, 0);
       } catch (error) {
         this.#setAside(entry, topic, error);
       }
