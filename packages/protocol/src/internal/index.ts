@@ -62,6 +62,7 @@ export {
   BATCH_RECORD_IDS_MAX,
   contentChecksum,
   headersOfCopy,
+  RECORD_COPY_HEADER,
   RECORD_ID_BYTES_MAX,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
