@@ -60,7 +60,7 @@ async function runSeed(
     enter("final checks");
     await world.finish();
     const isAlone = world.clusters.active.machines.length === 1;
-    if (plan.size === "full" && isAlone && simulation.random.below(3) === 0) {
+    if (plan.size === "full" && isAlone && seed % 3 === 2) {
       enter("set a disk back");
       await setDiskBack(world);
     }
@@ -101,7 +101,7 @@ export const everythingSuite: Suite = {
     "forgets-the-aborted-transactions": 11,
     "cuts-without-saving": 26,
     "follows-without-cutting": 10,
-    "trusts-the-source": 27,
+    "trusts-the-source": 26,
   },
   requiredFaults: [],
   faultsSeenWithin: 100,
