@@ -113,17 +113,16 @@ export const isAccountedFor: Account = (send, evidence) =>
 export const meetsWrongClock = ({ endMs, startMs }: Period, { wrongClocks }: Evidence): boolean =>
   wrongClocks.some((wrong) => wrong.startMs <= endMs && startMs <= wrong.endMs);
 
-/** Returns whether a worker skipped a record only after its `ttlMs`, which includes the send's own time. */
+/** Returns whether a worker skipped a record only after its `ttlMs` in the topic was over. */
 export function hasExpired(record: Delivered, send: Send, evidence: Evidence): boolean {
-  const { endMs, startMs, ttlMs } = send;
-  const sendingMs = isDelayed(send) ? Math.ceil(endMs - startMs) : 0;
+  const { ttlMs } = send;
   return (
     ttlMs !== undefined &&
     evidence.page.expiries.some(
       ({ offset, partition, timestamp }) =>
         partition === record.partition &&
         offset === record.offset &&
-        (timestamp >= record.timestamp + ttlMs - sendingMs || meetsWrongClock(send, evidence)),
+        (timestamp >= record.timestamp + ttlMs || meetsWrongClock(send, evidence)),
     )
   );
 }

@@ -107,8 +107,7 @@ async function contentOf(client: Millrace, topic: string): Promise<string[]> {
   const byPlace = new Map<string, string>();
   for await (const record of consumer.records({ until: "end" })) {
     const { expiresAt, offset, partition, recordId, timestamp } = record;
-    const life =
-      expiresAt === undefined ? "for ever" : `${Math.round((expiresAt - timestamp) / 1_000)} s`;
+    const life = expiresAt === undefined ? "for ever" : `${expiresAt - timestamp} ms`;
     const text = `${record.keyText()}=${record.text()} with ${recordId} lives ${life}`;
     byPlace.set(`${partition}@${offset}`, `${topic}-${partition}: ${text}`);
   }
