@@ -25,8 +25,10 @@ async function findingsOf({ machines }: SampleCluster) {
   return findings;
 }
 
-it.each(recordedFiles(".json"))("%s opens whole, and takes new records", (path) => {
-  const sample = loadSample(join(recordsFolder, path.replace(/\.json$/, "")));
+const samples = recordedFiles(".data.br").map((path) => path.replace(/\.data\.br$/, ""));
+
+it.each(samples)("%s opens whole, and takes new records", (path) => {
+  const sample = loadSample(join(recordsFolder, path));
   const cluster = new SampleCluster(code, sample.brokers);
   const { clock } = cluster.clientRuntime;
   return cluster.simulation.run(async () => {
