@@ -41,7 +41,7 @@ export const allTests = [
 const faultRuns = [
   "packages/runtime/src/**/hostile-client.test.ts",
   "packages/storage/src/**/{commit-journal,compaction-crash,crash-points}.test.ts",
-  "tests/src/{bad-input,durability,exhaustive,properties,sim}/**/*.test.ts",
+  "tests/src/{bad-input,durability,exhaustive,operating,properties,sim}/**/*.test.ts",
   "tests/src/cli/{demo,doctor-outage,quorum}.test.ts",
   "tests/src/cluster/rolling-upgrade.test.ts",
   "tests/src/kafka/transactions.test.ts",

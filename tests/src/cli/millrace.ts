@@ -39,14 +39,14 @@ function environmentWith(env: RunOptions["env"]): NodeJS.ProcessEnv {
 /** Runs `millrace PARAMETERS` to its end in the test's process. */
 export async function millrace(
   parameters: readonly string[],
-  options: RunOptions = {},
+  options: RunOptions & { readonly signal?: AbortSignal } = {},
 ): Promise<Result> {
   const env = environmentWith(options.env);
   const { terminal, written } = captureTerminal(
     options.input === undefined ? [] : [options.input],
     env,
   );
-  const { signal } = new AbortController();
+  const { signal = new AbortController().signal } = options;
   const code = await runCommandLine(parameters, { terminal, env, signal });
   return { code, ...written };
 }

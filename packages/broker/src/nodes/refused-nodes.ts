@@ -32,7 +32,7 @@ export const nodeAt = (remoteAddress: string): string =>
 
 export class RefusedNodes {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #refused = new Map<string, { readonly reason: string; readonly untilMs: number }>();
+  readonly #refused = new Map<string, { readonly text: string; readonly untilMs: number }>();
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
@@ -41,22 +41,23 @@ export class RefusedNodes {
   /** For people, with what to do. */
   get reasons(): readonly string[] {
     const nowMs = this.#clock.monotonicMs();
-    return [...this.#refused].flatMap(([name, { reason, untilMs }]) =>
-      nowMs < untilMs ? [`${name} was refused: ${reason}.`] : [],
+    return [...this.#refused.values()].flatMap(({ text, untilMs }) =>
+      nowMs < untilMs ? text : [],
     );
   }
 
-  /** `name`: as a sentence begins with it. */
-  letIn(name: string): void {
-    this.#refused.delete(name);
+  letIn(place: string): void {
+    this.#refused.delete(place);
   }
 
-  refused(name: string, error: unknown): void {
+  /** `name`: as a sentence begins with it. `place`: as `letIn` will get it. */
+  refused(name: string, error: unknown, place: string = name): void {
     if (!isMillraceError(error) || !refusals.has(error.code)) {
       return;
     }
     const reason = refusals.get(error.code) ?? error.reason;
-    const value = { reason, untilMs: this.#clock.monotonicMs() + REMEMBERED_MS };
-    setNewest(this.#refused, { key: name, value, max: REMEMBERED_MAX });
+    const text = `${name} was refused: ${reason}.`;
+    const value = { text, untilMs: this.#clock.monotonicMs() + REMEMBERED_MS };
+    setNewest(this.#refused, { key: place, value, max: REMEMBERED_MAX });
   }
 }

@@ -1,10 +1,13 @@
 // The machines of the operator's cluster. Each start has its own flags and its own data directory.
 
 import type { ObjectStore } from "@millrace/runtime";
+import type { NodeConfig } from "@millrace/server";
 import type { SimNode, Simulation } from "@millrace/simulation";
-import { BrokerHost, brokerPort } from "../broker-host.js";
+import { BrokerHost, type BrokerHostOptions, brokerPort } from "../broker-host.js";
 
 export type Flags = Readonly<Record<string, string>>;
+
+export interface StartOptions extends Partial<NodeConfig>, Pick<BrokerHostOptions, "planted"> {}
 
 const SECRET = "c2ltdWxhdGVkLWNsdXN0ZXI=";
 const OWN_DIRECTORY = "/data";
@@ -33,12 +36,14 @@ export class Machine {
   }
 
   /** Starts a broker, and waits a while for it to serve. One that cannot start goes on trying. */
-  async start(flags: Flags, join: readonly string[], dataDirectory = OWN_DIRECTORY): Promise<void> {
+  async start(flags: Flags, join: readonly string[], options: StartOptions = {}): Promise<void> {
+    const { dataDirectory = OWN_DIRECTORY, planted, ...node } = options;
     const host = new BrokerHost({
       simulation: this.#simulation,
       machine: this.#node,
       broker: flags,
-      node: { nodeId: undefined, clusterSecret: SECRET, join, dataDirectory },
+      node: { nodeId: undefined, clusterSecret: SECRET, join, dataDirectory, ...node },
+      planted,
       decorate: (runtime) => ({ ...runtime, openObjectStore: () => Promise.resolve(this.#store) }),
     });
     this.#host = host;
@@ -54,13 +59,19 @@ export class Machine {
 
   /** Sends SIGTERM, and SIGKILL after a while. */
   async stop(): Promise<void> {
-    const host = this.#host;
-    this.#host = undefined;
-    await Promise.race([host?.node?.stop(), this.#simulation.sleep(STOP_MS_MAX)]);
-    host?.crash({}, FOR_EVER_MS);
+    const node = this.#host?.node;
+    if (node !== undefined) {
+      await Promise.race([node.stop(), this.#simulation.sleep(STOP_MS_MAX)]);
+    }
+    this.kill();
   }
 
-  wipe(): void {
-    this.#node.disk.wipe();
+  kill(): void {
+    this.#host?.crash({}, FOR_EVER_MS);
+    this.#host = undefined;
+  }
+
+  get disk(): SimNode["disk"] {
+    return this.#node.disk;
   }
 }

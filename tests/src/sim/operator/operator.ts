@@ -145,7 +145,7 @@ export class Operator {
       await machine.stop();
       const keepsDisk = random.below(2) === 0;
       if (!keepsDisk) {
-        machine.wipe();
+        machine.disk.wipe();
       }
       await this.#until(
         `broker ${machine.nodeId} cannot be removed`,
@@ -245,7 +245,7 @@ export class Operator {
     await machine.start(
       { ...quick, ...flags },
       this.#members.map(({ url }) => url),
-      directory,
+      directory === undefined ? {} : { dataDirectory: directory },
     );
     const place = directory === undefined ? "" : ` on ${directory}`;
     const outcome = machine.isServing ? `broker ${machine.nodeId}` : "not serving";

@@ -59,25 +59,27 @@ export const envelope: NodeOperation<"envelope"> = {
       );
     }
     const body = decodePlain(request);
-    const joining = command === "registerBroker" ? nameOf(body) : undefined;
+    const joining = command === "registerBroker" ? joiningNode(body) : undefined;
     try {
       const { response, endOffset } = await link.submit(command, body);
       if (joining !== undefined) {
-        broker.refusedNodes?.letIn(joining);
+        broker.refusedNodes?.letIn(joining.place);
       }
       return { body: { response: encodeCbor(response), endOffset } };
     } catch (error) {
       if (joining !== undefined) {
-        broker.refusedNodes?.refused(joining, error);
+        broker.refusedNodes?.refused(joining.name, error, joining.place);
       }
       throw error;
     }
   },
 };
 
-function nameOf(registration: unknown): string {
+/** The place outlasts a change of the node id, which is one of the remedies. */
+function joiningNode(registration: unknown): { readonly name: string; readonly place: string } {
   const { nodeId, nodeUrl } = registration as CommandRequest<"registerBroker">;
-  return `${nodeId === -1 ? "A new broker" : `Broker ${nodeId}`} at ${nodeUrl ?? "an unknown address"}`;
+  const name = `${nodeId === -1 ? "A new broker" : `Broker ${nodeId}`} at ${nodeUrl ?? "an unknown address"}`;
+  return { name, place: nodeUrl ?? name };
 }
 
 export const brokerHeartbeat: NodeOperation<"brokerHeartbeat"> = {
