@@ -117,6 +117,23 @@ it("keeps compaction out of the window, so that a repeat cannot replace a newer 
     { broker: { "log.cleaner.backoff.ms": "1000" } },
   ));
 
+it("finds the newest record of a debounced id that added partitions have moved", () =>
+  simulated(async (scene) => {
+    await create(scene);
+    const [admin, producer, ids] = [scene.client.admin(), scene.client.producer(), numbered(8)];
+    const debounce = async () => {
+      await producer.send(ids.map((id) => record(id, { delayMs: 100, replace: true })));
+      await scene.sleep(5_000);
+    };
+    await debounce();
+    const between = scene.world.simulation.node("probe").runtime().clock.nowMs();
+    await admin.createPartitions(topic, 4);
+    await debounce();
+    for (const recordId of ids) {
+      expect((await admin.findRecord({ topic, recordId })).timestamp).toBeGreaterThan(between);
+    }
+  }));
+
 it("frees the ids of deleted records and of a deleted topic", () =>
   simulated(async (scene) => {
     await create(scene);

@@ -36,12 +36,13 @@ export async function findRecord(
       return { partition, ...body };
     });
     // A partition that fails matters only if no other one has the record.
-    for (const search of await Promise.allSettled(searches)) {
-      if (search.status === "fulfilled" && search.value.offset >= 0) {
-        return search.value;
-      }
+    const found = (await Promise.allSettled(searches)).flatMap((search) =>
+      search.status === "fulfilled" && search.value.offset >= 0 ? search.value : [],
+    );
+    if (found.length === 0) {
+      await Promise.all(searches);
     }
-    await Promise.all(searches);
-    return undefined;
+    // Added partitions move a debounced id, and its newest record counts.
+    return found.sort((one, other) => other.timestamp - one.timestamp)[0];
   });
 }

@@ -89,8 +89,11 @@ function withId(
 }
 
 /** The digest covers all lines, because a sender that repeats only some of them renumbers them. */
-function digestOf({ content }: SendRequest, compute: ServerRuntime["compute"]): string {
+function digestOf(request: SendRequest, compute: ServerRuntime["compute"]): string {
+  const { content, encoding, hasLines, message = null } = request;
   const { headers, key, partition = -1, value } = content;
   const parts = [key, partition, value, headers.map((header) => [header.key, header.value])];
-  return base64Of(compute.sha256(encodeCbor(parts)).subarray(0, DIGEST_BYTES));
+  return base64Of(
+    compute.sha256(encodeCbor([...parts, encoding, message, hasLines])).subarray(0, DIGEST_BYTES),
+  );
 }

@@ -1,7 +1,12 @@
 // Record ids on the wire, where a test controls batches, sequence numbers and transactions.
 
 import { errorName, RecordBatchBuilder } from "@millrace/protocol";
-import { decodeDuplicates, RECORD_ID_HEADER } from "@millrace/protocol/internal";
+import {
+  decodeDuplicates,
+  formatIdMark,
+  RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
+} from "@millrace/protocol/internal";
 import type { Simulation } from "@millrace/simulation";
 import { afterEach, expect, it, vi } from "vitest";
 import { createTopic, World } from "../../testing/simulated-broker.js";
@@ -14,10 +19,13 @@ afterEach(() => void vi.restoreAllMocks());
 /** Returns a function that sends one batch. Its result has the first offset of each duplicate. */
 function senderTo(simulation: Simulation, client: WireClient, topicId: string) {
   const { clock, compute } = simulation.node("client").runtime();
-  return async (ids: (string | null)[], { acks = -1, deduplicate = true, ...producer } = {}) => {
+  return async (
+    ids: (string | null)[],
+    { acks = -1, deduplicate = true, more = [], ...producer } = {},
+  ) => {
     const builder = new RecordBatchBuilder();
     for (const value of ids) {
-      const headers = [{ key: RECORD_ID_HEADER, value }];
+      const headers = [{ key: RECORD_ID_HEADER, value }, ...more];
       builder.append({ key: null, value, headers, timestamp: clock.nowMs() });
     }
     const batch = builder.build({ ...producer, compute });
@@ -99,6 +107,14 @@ it("drops no record for an equal hash, and appends nothing for a batch of duplic
     expect(await send(["a", "b"])).toEqual([0, {}]);
     expect(await send(["b"])).toEqual([1, { 0: 1 }]);
     expect(await send(["c", "a", "ab"])).toEqual([2, { 1: 0 }]);
+  }));
+
+it("takes no client's record for a replacement, although it passes that mark on", () =>
+  World.run(async ({ client, world }) => {
+    const send = senderTo(world.simulation, client, await createTopic(client, "t"));
+    const more = [{ key: RECORD_MARK_HEADER, value: formatIdMark("a", { rule: "replace" }) }];
+    expect(await send(["a", "a"], { more })).toEqual([0, { 1: 0 }]);
+    expect(await send(["a"], { more })).toEqual([0, { 0: 0 }]);
   }));
 
 it.each([true, false])("waits for an open transaction (committed: %s)", (committed) =>

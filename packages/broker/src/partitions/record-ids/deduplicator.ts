@@ -123,9 +123,15 @@ export class Deduplicator {
     const partitionCount = partitionCountOf(this.#broker, topicId);
     const unpacked = await unpack(batch.bytes, compute);
     const records = idRecordsOf(unpacked).filter(({ offset }) => batch.hashes.has(offset));
-    const checked = records.filter(({ isReplacement }) => !isReplacement);
+    // An SDK of 0.4.0 passes the mark of a replacement on, but only a delivery is one.
+    const replaces = (record: IdRecord): boolean =>
+      batch.sent.sender === "broker" && record.isReplacement;
+    const checked = records.filter((record) => !replaces(record));
     const duplicates = await this.#firstsOf(checked, batch, window);
-    const repeats = repeatsAmong(records.filter(({ offset }) => !duplicates.has(offset)));
+    const repeats = repeatsAmong(
+      records.filter(({ offset }) => !duplicates.has(offset)),
+      replaces,
+    );
     const dropped = new Set([
       ...duplicates.keys(),
       ...Array.from(repeats.keys(), ({ offset }) => offset),

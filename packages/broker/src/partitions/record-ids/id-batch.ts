@@ -18,13 +18,16 @@ export const unpack = (bytes: Uint8Array, compute: Compute): RecordBatch | Promi
   readBatch(bytes, 0, { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX });
 
 /** Returns the first record for each record that repeats an id within its batch. */
-export function repeatsAmong(records: readonly IdRecord[]): Map<IdRecord, IdRecord> {
+export function repeatsAmong(
+  records: readonly IdRecord[],
+  replaces: (record: IdRecord) => boolean,
+): Map<IdRecord, IdRecord> {
   const firsts = new Map<string, IdRecord>();
   const repeats = new Map<IdRecord, IdRecord>();
   for (const record of records) {
     const text: string = Reflect.apply(String.fromCharCode, undefined, record.id);
     const first = firsts.get(text);
-    if (first === undefined || record.isReplacement) {
+    if (first === undefined || replaces(record)) {
       firsts.set(text, record);
     } else {
       repeats.set(record, first);
