@@ -226,6 +226,33 @@ it("keep a replacement that missed the mirror, although the mirror has its prede
     expect(await valuesIn(eu)).toEqual(["last"]);
   }));
 
+it("are named by the reversal if they missed the mirror, and yield to a delivered replacement", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    const send = (site, recordId, value, delayMs = 100_000) =>
+      clientOf(site).producer().send({ topic: "orders", recordId, value, delayMs, replace: true });
+    await send(eu, "copied", "copied");
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.until(() => waitingIn(us));
+    await simulation.sleep(1_000);
+    const heal = cutLink(simulation, eu, us);
+    await send(eu, "draft", "stale");
+    await send(eu, "other", "stranded");
+    await us.admin.mirrors.promote("orders", { now: true });
+    await send(us, "draft", "newest", 100);
+    await simulation.sleep(2_000);
+    heal();
+    const warnings = [];
+    const onWarning = (message) => warnings.push(message);
+    await eu.admin.mirrors.reverse("orders", { from: us.address, onWarning });
+    // The note on the draft may have arrived already.
+    expect(warnings).toEqual([
+      expect.stringMatching(/^[12] of the delayed records for topic orders/),
+    ]);
+    await eu.admin.mirrors.promote("orders");
+    await simulation.sleep(110_000);
+    expect((await valuesIn(eu)).sort()).toEqual(["copied", "newest", "stranded"]);
+  }));
+
 it("leave no warning at the old source if they become due during the promotion", () =>
   withSites(async ({ eu, simulation, us }) => {
     await us.admin.mirrors.create("orders", { from: eu.address });

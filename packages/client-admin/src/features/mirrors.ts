@@ -32,6 +32,7 @@ import type {
   MirrorWaitOptions,
   ReverseMirrorOptions,
 } from "./mirror-types.js";
+import { strandedWarnings } from "./stranded-records.js";
 
 const POLL_MS = 200;
 
@@ -288,7 +289,8 @@ export class MirrorAdmin {
   /**
    * Makes this cluster, the old source, follow the cluster whose mirror `name` was promoted. The
    * records that never arrived there are cut off, and kept in each topic's `lostTopic`.
-   * `onWarning` receives each topic of the pattern that stays as it is.
+   * `onWarning` receives each topic of the pattern that stays as it is, and each one whose delayed
+   * records never arrived there.
    * @throws MillraceError `POLICY_VIOLATION` if that cluster has no such promoted mirror
    */
   async reverse(name: string, options: ReverseMirrorOptions<Duration>): Promise<MirrorDescription> {
@@ -302,6 +304,9 @@ export class MirrorAdmin {
     if (mirror === undefined) {
       throw new MillraceError("RESOURCE_NOT_FOUND", `the mirror ${name} was deleted meanwhile`);
     }
+    const topics = mirror.topics.map((topic) => topic.name);
+    const warnings = await strandedWarnings(this.#context(), topics, { signal: given.signal });
+    this.#warn(name, given, warnings);
     return mirror;
   }
 
@@ -339,7 +344,15 @@ export class MirrorAdmin {
         }
       },
     );
-    const { logger } = context.client.runtime;
+    this.#warn(name, options, warnings);
+  }
+
+  #warn(
+    name: string,
+    options: Pick<CreateMirrorOptions<Duration>, "onWarning">,
+    warnings: readonly string[],
+  ): void {
+    const { logger } = this.#context().client.runtime;
     const warn = options.onWarning ?? ((message) => logger.warn({ mirror: name }, message));
     for (const message of warnings) {
       warn(message);

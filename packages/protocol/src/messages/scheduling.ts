@@ -40,15 +40,20 @@ export const prepareScheduleResponse = map({
   canReplace: sparse(boolean, false),
 });
 
-export const listScheduledRequest = map({
-  /** A partition of `__millrace_scheduled` that this node leads. */
-  partition: count,
-  /** null: all topics that the caller may read. */
-  topicId: optional(nullable(topicId), null),
-  /** `[deliverAt, offset]`: list only what follows this place in the order of delivery. */
-  after: optional(nullable(tuple({ deliverAt: safeInteger, offset: safeInteger })), null),
-  limit: integer(0, LISTED_SCHEDULED_MAX),
-});
+export const listScheduledRequest = withOptional(
+  map({
+    /** A partition of `__millrace_scheduled` that this node leads. */
+    partition: count,
+    /** null: all topics that the caller may read. */
+    topicId: optional(nullable(topicId), null),
+    /** `[deliverAt, offset]`: list only what follows this place in the order of delivery. */
+    after: optional(nullable(tuple({ deliverAt: safeInteger, offset: safeInteger })), null),
+    limit: integer(0, LISTED_SCHEDULED_MAX),
+    /** Asks for `stranded`, which takes a look at every copy of a mirror. */
+    countsStranded: sparse(boolean, false),
+  }),
+  "countsStranded",
+);
 
 const scheduledRecord = map({
   /** The envelope's offset. */
@@ -66,12 +71,17 @@ const scheduledRecord = map({
   recordId: sparse(envelopeName, ""),
 });
 
-export const listScheduledResponse = map({
-  /** The number of waiting records, by topic. */
-  topics: array(tuple({ topic: topicName, records: count })),
-  /** In the order of delivery. */
-  records: array(scheduledRecord),
-});
+export const listScheduledResponse = withOptional(
+  map({
+    /** The number of waiting records, by topic. */
+    topics: array(tuple({ topic: topicName, records: count })),
+    /** In the order of delivery. */
+    records: array(scheduledRecord),
+    /** The waiting records that a promoted mirror never saw, by topic. They wait for a failback. */
+    stranded: sparse(array(tuple({ topic: topicName, records: count })), []),
+  }),
+  "stranded",
+);
 
 export const cancelScheduledRequest = map({
   /** The envelope's place in `__millrace_scheduled`. */

@@ -1,9 +1,10 @@
 // After a forced promotion the old source may still have a delayed record that never arrived here. A
-// cancellation of its id therefore leaves a note, which a reversed mirror carries back (ADR 34).
+// cancellation of its id, or a delivered replacement, therefore leaves a note, which a reversed mirror
+// carries back (ADR 34).
 
 import { mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
-import { labelOf } from "@millrace/protocol/internal";
+import { copyOriginOf, labelOf } from "@millrace/protocol/internal";
 import type { SchedulerContext } from "./context.js";
 import {
   type EntryHead,
@@ -34,6 +35,12 @@ export class CancelledIds {
 
   finished(offset: Offset): void {
     this.#notes.delete(offset);
+  }
+
+  /** The topic drops any other late record as a duplicate, but not an older replacement. */
+  notesOnDelivery(entry: EntryHead): NewRecord[] {
+    const isOwn = entry.isReplacement === true && copyOriginOf(entry.envelopeKey) === undefined;
+    return isOwn ? this.notesOn(entry) : [];
   }
 
   /** Returns the note that the cancellation of this entry needs, if any. */

@@ -24,7 +24,15 @@ import type { InternalTopicServices } from "../../partitions/internal-topic.js";
 import type { ProducerIds } from "../../partitions/producer-ids.js";
 import { within } from "../../util/within.js";
 import { deliveredAt, ownHeaders } from "./delivered-form.js";
-import { type Entry, enclose, isDeliverable, newKey, openEnvelope, receiptOf } from "./entry.js";
+import {
+  type Entry,
+  enclose,
+  isDeliverable,
+  type NewRecord,
+  newKey,
+  openEnvelope,
+  receiptOf,
+} from "./entry.js";
 import { placeAgain } from "./place-again.js";
 import { RefusedRecords } from "./refused-records.js";
 import { type Delivery, type ScheduleLog, type Target, tombstoneOf } from "./schedule-log.js";
@@ -50,6 +58,8 @@ export interface LaneContext {
   wake(): void;
   /** A labelled record has reached its topic, and its tombstone follows. */
   onDelivered(offset: Offset): void;
+  /** Returns the note that a delivered replacement leaves for a mirror's old source, if any. */
+  notesOn(entry: Entry): NewRecord[];
   /** A labelled entry has left the index. */
   onRemoved(offset: Offset): void;
 }
@@ -233,8 +243,12 @@ export class Lane implements Target {
   }
 
   /** Stores the tombstones, together with a receipt for each record id. */
-  #finish(entries: readonly Entry[], topic: string | undefined): Promise<void> {
-    const { log, onDelivered, services } = this.#context;
+  async #finish(entries: readonly Entry[], topic: string | undefined): Promise<void> {
+    const { log, notesOn, onDelivered, services } = this.#context;
+    const notes = entries.flatMap(notesOn);
+    if (notes.length > 0) {
+      await log.writeAll(notes);
+    }
     const { clock, random } = services.runtime;
     const config = topic === undefined ? undefined : services.partitions.config(topic);
     const records = entries.map(tombstoneOf);
@@ -246,7 +260,7 @@ export class Lane implements Target {
         onDelivered(entry.offset);
       }
     }
-    return log.write(records);
+    await log.write(records);
   }
 
   /** Resolves to false if the topic has refused the batch. Its records then wait again. */

@@ -82,9 +82,12 @@ export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> =
       const listed = await scheduler.list({ isWanted, limit, after }, (envelope) =>
         previewOf(broker, openEnvelope(envelope)),
       );
+      const lanes = request.countsStranded ? scheduler.lanes.filter(isWanted) : [];
+      const stranded = lanes.length === 0 ? [] : [...scheduler.copies.countStranded(lanes)];
       return {
         body: {
           topics: Array.from(counts, ([topic, records]) => ({ topic, records })),
+          stranded: stranded.map(([topicId, records]) => ({ topic: nameOf(topicId), records })),
           records: listed.map(({ content }) => content),
         },
       };

@@ -30,6 +30,7 @@ import {
   openEnvelope,
   ownNameOf,
 } from "./entry.js";
+import type { Lane } from "./lane.js";
 import type { Names } from "./names.js";
 import { nextRunOf } from "./recurrence.js";
 import { type ScheduleEnd, visitAtCut, type WaitingCopy } from "./schedule-changes.js";
@@ -90,6 +91,22 @@ export class ScheduleCopies {
   offsetOf(token: string): Offset | undefined {
     const offset = this.#byToken.get(token)?.offset ?? -1;
     return this.#context.waiting.get(offset)?.offset;
+  }
+
+  /** As the old source: returns the number of records that the promoted mirror never saw, by topic. */
+  countStranded(lanes: readonly Lane[]): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const { topicId, waitingCount } of lanes.filter(({ isDormant }) => isDormant)) {
+      counts.set(topicId, (counts.get(topicId) ?? 0) + waitingCount);
+    }
+    const isDormant = this.#dormantIn([...counts.keys()]);
+    for (const copy of this.#byToken.values()) {
+      const lane = this.#context.laneAt(copy.offset);
+      if (lane?.content === "records" && isDormant(copy)) {
+        counts.set(lane.topicId, (counts.get(lane.topicId) ?? 0) - 1);
+      }
+    }
+    return counts;
   }
 
   serve(request: Request): Promise<Response> {

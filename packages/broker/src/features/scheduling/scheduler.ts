@@ -9,6 +9,7 @@ import type { Partition } from "../../partitions/partition.js";
 import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
 import { ClockCheck } from "./clock-check.js";
 import type { SchedulerContext } from "./context.js";
+import type { EntryHead } from "./entry.js";
 import { LabelledEntries } from "./labelled-entries.js";
 import { Lane, laneTargetOf, type ScheduleCounts, type SchedulerServices } from "./lane.js";
 import { RecordRequests } from "./record-requests.js";
@@ -204,6 +205,7 @@ export class Scheduler {
         counts: this.#counts,
         wake: () => this.wake(),
         onDelivered: (offset: Offset) => this.labelled.names.delivered(offset),
+        notesOn: (entry: EntryHead) => this.labelled.names.cancelled.notesOnDelivery(entry),
         onRemoved: (offset: Offset) => this.labelled.remove(topicId, offset),
       };
       number = this.#lanes.push(new Lane(target, { services: this.#services, ...parts }));
