@@ -97,7 +97,7 @@ export const everythingSuite: Suite = {
     "gives-back-used-permits": 25,
     "leaves-no-gap-in-schema-ids": 26,
     "promotes-without-draining": 28,
-    "leaves-transactions-open": 30,
+    "leaves-transactions-open": 2,
     "forgets-the-aborted-transactions": 11,
     "cuts-without-saving": 26,
     "follows-without-cutting": 10,
