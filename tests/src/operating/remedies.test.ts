@@ -11,6 +11,8 @@ import { withMethod } from "../sim/cluster/planted-bugs.js";
 import { Machine } from "../sim/operator/machines.js";
 import { Shell } from "../sim/operator/shell.js";
 
+const SEVERITIES = ["error", "warning", "notice"];
+
 let shell: Shell;
 beforeAll(async () => {
   shell = await Shell.open();
@@ -44,6 +46,8 @@ async function cluster(simulation, count, flags = {}, options = {}) {
     for (; ; await simulation.sleep(1_000)) {
       const { text } = await type("cluster health --brokers-only --json");
       const problems = text.startsWith("{") ? JSON.parse(text).problems : undefined;
+      const ranks = problems?.map(({ severity }) => SEVERITIES.indexOf(severity));
+      expect(ranks, text).toEqual(ranks?.toSorted());
       if (problems !== undefined && isMet(problems)) {
         return problems;
       }
@@ -242,7 +246,7 @@ const cases = {
         await start(at, at === 2 ? {} : forEver);
       }
     },
-    remedies: { "restart it": restart(2, forEver), "set the value": printed(0, " --yes") },
+    remedies: { "restart it": restart(2, forEver), "set the value": printed() },
   },
 };
 

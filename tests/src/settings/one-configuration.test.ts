@@ -133,3 +133,20 @@ it("the refusal of a key offers a restart only if a start takes that key", async
   expect(await refusal("unclean.leader.election.enable=true")).toContain("topics alter");
   expect(await refusal("no.such.key=1")).not.toContain("restart");
 });
+
+it("config set warns in a dry run, and asks nothing before it lifts a limit", async () => {
+  const { command, run } = cluster();
+  await run(0, {});
+  expect(await command("config set log.retention.ms=-1")).toMatchObject({ code: 0, stderr: "" });
+  const tried = await command("config set log.retention.ms=30d --dry-run");
+  expect(tried).toMatchObject({ code: 0, stderr: expect.stringContaining("can delete records") });
+});
+
+it.each(["config show --node 9", "brokers drain 9", "brokers remove 9"])(
+  "%s says where the brokers' numbers are",
+  async (text) => {
+    const { command, run } = cluster();
+    await run(0, {});
+    expect((await command(text)).stderr).toContain("millrace brokers list");
+  },
+);

@@ -39,7 +39,10 @@ export function drainBroker(
 ): CommandOutcome<DrainBrokerResponse> {
   const broker = image.brokers.get(nodeId);
   if (broker === undefined) {
-    return refusal("BROKER_ID_NOT_REGISTERED", `the cluster has no broker ${nodeId}`);
+    return refusal(
+      "BROKER_ID_NOT_REGISTERED",
+      `the cluster has no broker ${nodeId}; \`millrace brokers list\` shows their numbers`,
+    );
   }
   if (image.brokers.size === 1) {
     return refusal("POLICY_VIOLATION", `broker ${nodeId} is the only one: add another first`);
@@ -112,6 +115,6 @@ function tooFewBrokers(
   return refusal(
     "INVALID_REPLICATION_FACTOR",
     capabilityProblem(image, others, { isTiered }) ??
-      `add a broker first: without broker ${nodeId} there are ${hostCount(others)}, too few for the replicas of ${topics}. In a cluster that is to stay this small, give each of them fewer replicas and a lower min.insync.replicas (topics alter)`,
+      `add a broker first: without broker ${nodeId} there are ${hostCount(others)}, too few for the replicas of ${topics}. In a cluster that is to stay this small, give each of them a lower min.insync.replicas (millrace topics alter NAME --set min.insync.replicas=1), and then fewer replicas (millrace topics alter NAME --replication-factor ${others.length})`,
   );
 }

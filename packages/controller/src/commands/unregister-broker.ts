@@ -18,7 +18,10 @@ export function unregisterBroker(
 ): CommandOutcome<null> {
   const broker = image.brokers.get(nodeId);
   if (broker === undefined) {
-    return refusal("BROKER_ID_NOT_REGISTERED", `the cluster has no broker ${nodeId}`);
+    return refusal(
+      "BROKER_ID_NOT_REGISTERED",
+      `the cluster has no broker ${nodeId}; \`millrace brokers list\` shows their numbers`,
+    );
   }
   const partitions = [...image.topicsById.values()].flatMap((topic) =>
     topic.partitions.filter(({ replicas }) => replicas.includes(nodeId)),

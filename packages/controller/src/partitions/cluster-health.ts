@@ -48,7 +48,7 @@ export function clusterProblems(
   const partitions = allPartitions(image);
   // Every command that changes the metadata needs a controller.
   const takesCommands = outage === undefined;
-  return [
+  const problems = [
     ...controllerGone(image, partitions, outage),
     ...leaderless(image, partitions, takesCommands),
     ...belowMinimum(image, partitions),
@@ -64,7 +64,10 @@ export function clusterProblems(
     ...moving(partitions, stalls.length > 0),
     ...(takesCommands ? single(image, partitions, hasBackups) : []),
   ];
+  return problems.sort((one, other) => RANKS[one.severity] - RANKS[other.severity]);
 }
+
+const RANKS = { error: 0, warning: 1, notice: 2 } as const;
 
 const warning =
   (code: Problem["code"]) =>

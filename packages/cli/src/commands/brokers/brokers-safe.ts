@@ -57,7 +57,8 @@ function safeCommand(context: CommandContext, goal: Question["goal"], summary: s
   const nodes = new Argument("<node...>", "the brokers' numbers").argParser(
     (text, earlier: readonly number[] = []) => [...earlier, parseCount(text)],
   );
-  const command = new Command(`safe-to-${goal}`)
+  const name = `safe-to-${goal}`;
+  const command = new Command(name)
     .description(summary)
     .addArgument(nodes)
     .option("--wait", "until it is safe")
@@ -66,8 +67,8 @@ function safeCommand(context: CommandContext, goal: Question["goal"], summary: s
     );
   addClientOptions(command, context);
   return addExamples(command, [
-    `millrace brokers safe-to-${goal} 3`,
-    `millrace brokers safe-to-${goal} 3 4 --wait`,
+    `millrace brokers ${name} 3`,
+    `millrace brokers ${name} 3 4 --wait`,
   ]);
 }
 

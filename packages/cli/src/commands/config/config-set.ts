@@ -34,13 +34,15 @@ const weakening: Readonly<Record<string, string>> = {
 /** Released scripts change these keys without `--yes`. */
 const UNASKED_KEYS = /^log\.cleaner\./;
 
-/** Says what is at stake in a change that can lose records, and asks. */
-async function isWanted(
-  context: CommandContext,
+/** Says what is at stake in a change that can lose records. Returns whether it needs a confirmation. */
+function warnOf(
+  { terminal }: CommandContext,
   { set = {}, delete: unset = [] }: ConfigChange,
-): Promise<boolean> {
-  const { terminal } = context;
-  const deleting = [...Object.keys(set), ...unset].filter(isDeletingKey);
+): boolean {
+  // The value -1 lifts a limit, whatever the limit was.
+  const deleting = [...Object.keys(set), ...unset].filter(
+    (key) => isDeletingKey(key) && String(set[key]) !== "-1",
+  );
   const changes = deleting.map(
     (key) => `${key} becomes ${key in set ? settingText(key, String(set[key])) : "unset"}`,
   );
@@ -56,8 +58,7 @@ async function isWanted(
     terminal.note(warning);
   }
   const mustAsk = deleting.some((key) => !UNASKED_KEYS.test(key));
-  const asks = mustAsk || (warnings.length > 0 && terminal.isInteractive);
-  return asks ? await confirm(context, "Change it?") : true;
+  return mustAsk || (warnings.length > 0 && terminal.isInteractive);
 }
 
 async function changeSettings(
@@ -67,7 +68,8 @@ async function changeSettings(
 ): Promise<void> {
   const { signal, terminal } = context;
   const { dryRun: validateOnly = false, node } = options;
-  if (!validateOnly && options.yes !== true && !(await isWanted(context, change))) {
+  const asks = options.yes !== true && warnOf(context, change) && !validateOnly;
+  if (asks && !(await confirm(context, "Change it?"))) {
     return;
   }
   await withClient(context, options, (client) => {

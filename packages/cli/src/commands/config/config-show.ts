@@ -4,6 +4,7 @@
 import { Admin, type ConfigEntry } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { scopeOf } from "@millrace/controller/internal";
+import { MillraceError } from "@millrace/protocol";
 import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -41,7 +42,11 @@ async function showConfig(
   const { signal, terminal } = context;
   const read = async (client: ClusterClient) => {
     const admin = new Admin({ client });
-    const { nodeId, problems } = await admin.describeCluster({ signal });
+    const { brokers, nodeId, problems } = await admin.describeCluster({ signal });
+    if (options.node !== undefined && !brokers.some((broker) => broker.nodeId === options.node)) {
+      const message = `the cluster has no broker ${options.node}; \`millrace brokers list\` shows their numbers`;
+      throw new MillraceError("BROKER_ID_NOT_REGISTERED", message);
+    }
     const config = await admin.describeConfig({ broker: options.node ?? nodeId }, { signal });
     return { ...config, problems };
   };

@@ -95,7 +95,10 @@ async function reassignPartitions(
     } else {
       const changes = namedChanges(partitions, options);
       const results = await admin.alterPartitionReassignments(topic, changes, { signal });
-      report(results.flatMap((item) => (item.ok ? [item.partition] : [])));
+      const changed = results.flatMap((item) => (item.ok ? [item.partition] : []));
+      if (changed.length > 0 || results.length === 0 || options.json) {
+        report(changed);
+      }
       await throwFirstFailure(context, client, results);
     }
   });
