@@ -185,7 +185,7 @@ describe("millrace config show", () => {
   it("shows what the running broker has", async () => {
     const { stdout } = await run("config", "show", "flush", "connections.max");
     expect(stdout).toMatch(/^Broker: 0\n/);
-    expect(stdout).toMatch(/^ +log\.flush +sync +default$/m);
+    expect(stdout).toMatch(/^ +log\.flush +sync +default +cluster$/m);
     const asJson = await run("config", "show", "num.partitions", "--json");
     expect(JSON.parse(asJson.stdout)).toMatchObject({
       broker: 0,
