@@ -65,8 +65,12 @@ const tlsOf = ({ certificate: cert, key }: CertificateAndKey) => ({
 });
 
 /** Whom the broker takes this one for. */
-async function nameOf(server: RunningServer, shown: CertificateAndKey): Promise<unknown> {
-  const { acls } = clientOf(server, { tls: tlsOf(shown) }).admin({ timeoutMs: 3_000 });
+async function nameOf(
+  server: RunningServer,
+  shown: CertificateAndKey,
+  timeoutMs = 3_000,
+): Promise<unknown> {
+  const { acls } = clientOf(server, { tls: tlsOf(shown) }).admin({ timeoutMs });
   const question = { operation: "read", resourceType: "topic", name: "orders" } as const;
   return acls.check({ ...question, principal: null }).then(
     ({ principal }) => principal,
@@ -131,7 +135,9 @@ describe("a certificate", () => {
       Object.entries(hostile).map(async ([why, shown]) => [why, await nameOf(server, shown)]),
     );
     expect(names).toEqual(Object.keys(hostile).map((why) => [why, "nobody"]));
-    expect(await nameOf(server, foreign.shown["good"] as CertificateAndKey)).toBe("worker-7");
+    // The refused clients keep trying meanwhile.
+    const good = foreign.shown["good"] as CertificateAndKey;
+    expect(await nameOf(server, good, 30_000)).toBe("worker-7");
   }, 60_000);
 
   it("that one side does not accept ends the work at once, with what to do", async () => {
