@@ -98,7 +98,7 @@ export const everythingSuite: Suite = {
     "leaves-no-gap-in-schema-ids": 26,
     "promotes-without-draining": 28,
     "leaves-transactions-open": 2,
-    "forgets-the-aborted-transactions": 11,
+    "forgets-the-aborted-transactions": 2,
     "cuts-without-saving": 26,
     "follows-without-cutting": 10,
     "trusts-the-source": 26,
