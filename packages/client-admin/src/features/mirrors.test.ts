@@ -5,9 +5,10 @@ it.each(["promoted", "blocked"])(
   "waits for a reversal that a stale broker calls %s",
   async (stale) => {
     const descriptions = [stale, "reversing", "running"].map((state) => () => ({
-      mirrors: [{ name: "orders", state, problems: [] }],
+      mirrors: [{ name: "orders", state, topics: [], problems: [] }],
     }));
-    const { admin } = new AdminScript(() => ({}), ...descriptions);
+    const withoutSchedule = () => ({ topics: [] });
+    const { admin } = new AdminScript(() => ({}), ...descriptions, withoutSchedule);
     expect(
       await admin.mirrors.reverse("orders", { from: "ws://other.example:9092" }),
     ).toMatchObject({ state: "running" });
