@@ -6,11 +6,14 @@ export type ClientOptions = Partial<MillraceOptions<Duration>>;
 
 export const logger: Logger = new Logger("Millrace");
 
-export function createClient(options: ClientOptions): Millrace {
+export function checkedOptions<Options extends ClientOptions>(options: Options): Options {
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
     throw new TypeError(
       'Millrace needs an object of options, such as { bootstrap: "ws://HOST:9092" }',
     );
   }
-  return new Millrace({ logger, ...options });
+  return options;
 }
+
+export const createClient = (options: ClientOptions): Millrace =>
+  new Millrace({ logger, ...checkedOptions(options) });

@@ -31,14 +31,16 @@ const HANDLERS = "millrace:handlers";
 export const startsOf = (method: object): readonly StartHandler[] =>
   Reflect.getMetadata(HANDLERS, method) ?? [];
 
+/** The prototypes of all classes that have a decorated method. */
+export const decoratedPrototypes: Set<object> = new Set();
+
 const mark =
   (start: StartHandler): MethodDecorator =>
-  (target, name, descriptor) =>
-    SetMetadata(HANDLERS, [...startsOf(descriptor.value as object), start])(
-      target,
-      name,
-      descriptor,
-    );
+  (target, name, descriptor) => {
+    decoratedPrototypes.add(target);
+    const starts = [...startsOf(descriptor.value as object), start];
+    return SetMetadata(HANDLERS, starts)(target, name, descriptor);
+  };
 
 /** Without a group, a consumer would lose its position at each start. */
 export function assertGroup(options: { readonly group?: string } | undefined, owner: string): void {

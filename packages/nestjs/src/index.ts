@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 
+export { clientToken, healthToken, InjectClient, UseClient } from "./clients.js";
 export type { ClientOptions } from "./create-client.js";
 export {
   GroupHandler,

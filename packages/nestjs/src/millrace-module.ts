@@ -1,6 +1,7 @@
 import type { DynamicModule, FactoryProvider } from "@nestjs/common";
-import { DiscoveryModule, DiscoveryService } from "@nestjs/core";
-import { Millrace } from "millrace";
+import { ModulesContainer } from "@nestjs/core";
+import type { Millrace } from "millrace";
+import { checkedName, clientToken, healthToken } from "./clients.js";
 import { type ClientOptions, createClient } from "./create-client.js";
 import { Handlers } from "./handlers.js";
 import { MillraceHealth } from "./millrace-health.js";
@@ -15,39 +16,51 @@ export interface MillraceModuleAsyncOptions
 export class MillraceModule {
   /** Returns the module for the root module's `imports`. */
   static forRoot(options: ClientOptions = {}): DynamicModule {
-    return MillraceModule.forRootAsync({ useFactory: () => options });
+    return moduleOf(undefined, { useFactory: () => options });
   }
 
   /** Returns the module with options that other providers supply. */
-  static forRootAsync({
-    imports = [],
-    inject = [],
-    useFactory,
-  }: MillraceModuleAsyncOptions): DynamicModule {
-    return {
-      module: MillraceModule,
-      global: true,
-      imports: [DiscoveryModule, ...imports],
-      providers: [
-        {
-          provide: Millrace,
-          inject,
-          useFactory: async (...args: unknown[]) => createClient(await useFactory(...args)),
-        },
-        {
-          provide: Handlers,
-          inject: [Millrace, DiscoveryService],
-          useFactory: (client: Millrace, discovery: DiscoveryService) =>
-            new Handlers(client, discovery),
-        },
-        {
-          provide: MillraceHealth,
-          inject: [Millrace, Handlers],
-          useFactory: (client: Millrace, { running }: Handlers) =>
-            new MillraceHealth(client, running),
-        },
-      ],
-      exports: [Millrace, MillraceHealth],
-    };
+  static forRootAsync(options: MillraceModuleAsyncOptions): DynamicModule {
+    return moduleOf(undefined, options);
   }
+
+  /** Returns the module of a further client, for `@InjectClient(name)` and `@UseClient(name)`. */
+  static forClient(name: string, options: ClientOptions): DynamicModule {
+    return moduleOf(checkedName(name), { useFactory: () => options });
+  }
+
+  /** Returns the module of a further client, with options that other providers supply. */
+  static forClientAsync(name: string, options: MillraceModuleAsyncOptions): DynamicModule {
+    return moduleOf(checkedName(name), options);
+  }
+}
+
+function moduleOf(
+  name: string | undefined,
+  { imports = [], inject = [], useFactory }: MillraceModuleAsyncOptions,
+): DynamicModule {
+  return {
+    module: MillraceModule,
+    global: true,
+    imports,
+    providers: [
+      {
+        provide: clientToken(name),
+        inject,
+        useFactory: async (...args: unknown[]) => createClient(await useFactory(...args)),
+      },
+      {
+        provide: Handlers,
+        inject: [clientToken(name), ModulesContainer],
+        useFactory: (client: Millrace, modules: ModulesContainer) => new Handlers(client, modules),
+      },
+      {
+        provide: healthToken(name),
+        inject: [clientToken(name), Handlers],
+        useFactory: (client: Millrace, { running }: Handlers) =>
+          new MillraceHealth(client, running),
+      },
+    ],
+    exports: [clientToken(name), healthToken(name)],
+  };
 }

@@ -1,15 +1,21 @@
 // A consumer that runs in the background of an application.
 
+import type { RecordFailure, RecordPlace } from "millrace";
 import { logger } from "./create-client.js";
 import type { Started } from "./decorators.js";
 
 /** A shutdown waits this long for running handlers, as the client's own `close()` does. */
-const CLOSE_TIMEOUT_MS = 30_000;
+export const CLOSE_TIMEOUT_MS = 30_000;
+
+const placeOf = ({ offset, partition, topic }: RecordPlace): string =>
+  `${topic}-${partition}@${offset}`;
 
 export class RunningHandler {
   readonly #name: string;
   readonly #consumer: Started["consumer"];
   #failure: string | undefined;
+  /** The records that are retried without a limit, by `placeOf`. */
+  readonly #stuck = new Map<string, RecordFailure>();
 
   constructor(name: string, { consumer, running }: Started) {
     this.#name = name;
@@ -25,11 +31,36 @@ export class RunningHandler {
     if (this.#failure !== undefined) {
       return [this.#failure];
     }
-    const stalled = this.#consumer
-      .health()
-      .partitions.filter((each) => each.state === "stalled")
+    const { partitions } = this.#consumer.health();
+    const stalled = partitions
+      .filter((each) => each.state === "stalled")
       .find(({ stalledMs }) => stalledMs > stalledMsMax);
-    return stalled === undefined ? [] : [`${this.#name} is stalled: ${stalled.reason}`];
+    if (stalled !== undefined) {
+      return [`${this.#name} is stalled: ${stalled.reason}`];
+    }
+    // Another member may have taken over a failing record.
+    for (const [place, { partition, topic }] of this.#stuck) {
+      if (!partitions.some((each) => each.topic === topic && each.partition === partition)) {
+        this.#stuck.delete(place);
+      }
+    }
+    return [...this.#stuck].map(
+      ([place, { error }]) => `${this.#name} keeps retrying ${place}: ${String(error)}`,
+    );
+  }
+
+  /** Reports the record as a problem until `recover`. */
+  stick(failure: RecordFailure): void {
+    this.#stuck.set(placeOf(failure), failure);
+  }
+
+  /** A later record's success counts too, because another member may have finished the failing one. */
+  recover({ offset, partition, topic }: RecordPlace): void {
+    for (const [place, failure] of this.#stuck) {
+      if (failure.topic === topic && failure.partition === partition && failure.offset <= offset) {
+        this.#stuck.delete(place);
+      }
+    }
   }
 
   close(): Promise<void> {

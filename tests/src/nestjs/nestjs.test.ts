@@ -1,15 +1,26 @@
-import { GroupHandler, MillraceHealth, MillraceModule, QueueHandler } from "@millrace/nestjs";
+import { setTimeout } from "node:timers/promises";
+import {
+  clientToken,
+  GroupHandler,
+  healthToken,
+  MillraceHealth,
+  MillraceModule,
+  QueueHandler,
+  UseClient,
+} from "@millrace/nestjs";
 import { MillraceClientProxy, MillraceTransport } from "@millrace/nestjs/transport";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
 import { Controller, type INestApplicationContext, Module, Scope } from "@nestjs/common";
-import { NestFactory } from "@nestjs/core";
+import { NestApplicationContext, NestFactory, REQUEST } from "@nestjs/core";
 import {
   ClientKafka,
   Ctx,
   EventPattern,
+  KafkaRetriableException,
   MessagePattern,
   Payload,
   RpcException,
+  Transport,
 } from "@nestjs/microservices";
 import { Millrace } from "millrace";
 import { lastValueFrom } from "rxjs";
@@ -35,7 +46,7 @@ afterEach(async () => {
 function classWith(decorators, work: (...args) => unknown = () => {}) {
   class Service {
     handle(...args) {
-      return work(...args);
+      return work.apply(this, args);
     }
   }
   Payload()(Service.prototype, "handle", 0);
@@ -116,26 +127,93 @@ describe("MillraceModule", () => {
     });
   });
 
-  it("refuses a handler with a request's scope, and an address without an object", async () => {
-    const scoped = {
-      provide: "a",
-      useClass: classWith([GroupHandler(billing)]),
-      scope: Scope.REQUEST,
-    };
-    await expect(start([scoped])).rejects.toThrow("Service.handle cannot handle records");
+  it("refuses an address without an object, and a handler without its client", async () => {
     await expect(start([], MillraceModule.forRoot(broker.url))).rejects.toThrow("bootstrap");
+    const handler = classWith([GroupHandler(billing), UseClient("eu")]);
+    await expect(start([handler])).rejects.toThrow('forClient("eu"');
+  });
+
+  it("starts handlers after the last start-up hook, and never after a failed one", async () => {
+    const consumer = vi.spyOn(Millrace.prototype, "consumer");
+    const handler = classWith([GroupHandler(billing)]);
+    const hook = (onApplicationBootstrap) => ({
+      provide: "a",
+      useValue: { onApplicationBootstrap },
+    });
+    await expect(
+      start([handler, hook(() => Promise.reject(new Error("no data")))]),
+    ).rejects.toThrow("no data");
+    expect(consumer).not.toHaveBeenCalled();
+    await start([handler, hook(() => expect(consumer).not.toHaveBeenCalled())]);
+    expect(consumer).toHaveBeenCalledOnce();
+    consumer.mockRestore();
+  });
+
+  it.each([
+    ["a class", (type) => ({ provide: "a", useClass: type, scope: Scope.REQUEST })],
+    ["a transient class", (type) => ({ provide: "a", useClass: type, scope: Scope.TRANSIENT })],
+    ["a factory", (type) => ({ provide: type, inject: [REQUEST], useFactory: () => new type() })],
+  ])("makes a scoped handler from %s for each record", async (_name, providerOf) => {
+    const instances = new Set();
+    const type = classWith([GroupHandler(billing)], function () {
+      instances.add(this);
+    });
+    await start([providerOf(type)]);
+    await Promise.all([send("tea"), send("cake")]);
+    await expect.poll(() => instances.size).toBe(2);
+  });
+
+  it("injects the record as the request", async () => {
+    const seen = [];
+    const type = classWith([GroupHandler(billing)], function () {
+      seen.push(this.request.text());
+    });
+    const useFactory = (request) => Object.assign(new type(), { request });
+    await start([{ provide: type, inject: [REQUEST], useFactory }]);
+    await send("tea");
+    await expect.poll(() => seen).toEqual(["tea"]);
+  });
+
+  it("binds a handler to the client of its name, or else of its module", async () => {
+    await using other = await createTestBroker({ topics: ["orders"] });
+    const seen = [];
+    const handler = (group, ...more) =>
+      classWith([GroupHandler({ ...billing, group }), ...more], (record) =>
+        seen.push(`${group} got ${record.text()}`),
+      );
+    const feature = (name, { url }) =>
+      moduleWith({
+        imports: [MillraceModule.forRoot({ bootstrap: url })],
+        providers: [handler(name)],
+      });
+    const imports = [
+      feature("a", broker),
+      feature("b", other),
+      MillraceModule.forClient("eu", { bootstrap: other.url }),
+    ];
+    await start([handler("c", UseClient("eu"))], moduleWith({ imports }));
+    await send("tea");
+    await app.get(clientToken("eu")).producer().send({ topic: "orders", value: "cake" });
+    await expect.poll(() => seen.toSorted()).toEqual(["a got tea", "b got cake", "c got cake"]);
+    expect(await app.get(healthToken("eu")).check()).toMatchObject({ millrace: { status: "up" } });
+    await app.close();
   });
 });
 
 describe("MillraceTransport", () => {
-  async function listen(controller, run) {
-    const strategy = new MillraceTransport({
+  let strategy: MillraceTransport;
+
+  async function listen(controller, run, providers = []) {
+    strategy = new MillraceTransport({
       client: { bootstrap: broker.url },
       consumer: { group: "billing" },
       run,
     });
     const controllers = [Reflect.decorate([Controller()], controller)];
-    app = await NestFactory.createMicroservice(moduleWith({ controllers }), { ...quiet, strategy });
+    app = await NestFactory.createMicroservice(moduleWith({ controllers, providers }), {
+      ...quiet,
+      strategy,
+    });
     await app.listen();
   }
 
@@ -186,6 +264,85 @@ describe("MillraceTransport", () => {
     await expect
       .poll(async () => (await client.deadLetters("dead")).open)
       .toMatchObject([{ attempts: 2, cause: expect.stringContaining("no card") }]);
+  });
+
+  it("finishes a running handler before a signal destroys any provider", async () => {
+    const events = [];
+    const handler = classWith([EventPattern("orders")], async () => {
+      events.push("started");
+      await vi.waitUntil(() => events.includes("closing"), { timeout: 60_000 });
+      events.push("finished");
+    });
+    const useValue = { onModuleDestroy: () => events.push("destroyed") };
+    await listen(handler, undefined, [{ provide: "database", useValue }]);
+    await send("tea");
+    await expect.poll(() => events).toEqual(["started"]);
+    events.push("closing");
+    // A signal takes this path, on which the strategy closes after the hooks.
+    await NestApplicationContext.prototype.close.call(app);
+    expect(events).toEqual(["started", "closing", "finished", "destroyed"]);
+  });
+
+  it("retries without a limit by default, and is down meanwhile", async () => {
+    let isFailing = true;
+    await listen(
+      classWith([EventPattern("orders")], () => isFailing && Promise.reject(new Error("no card"))),
+    );
+    await send("tea");
+    const health = async () => (await strategy.health.check()).millrace;
+    await expect
+      .poll(health)
+      .toEqual({ status: "down", problems: [expect.stringContaining("no card")] });
+    isFailing = false;
+    await expect.poll(health).toEqual({ status: "up", problems: [] });
+  });
+
+  it("shows a handler's own error to isRetriable, and retries a KafkaRetriableException", async () => {
+    const errors = [new KafkaRetriableException("busy"), new RangeError("no such card")];
+    const isRetriable = vi.fn(() => false);
+    const failing = classWith([EventPattern("orders")], () => Promise.reject(errors.shift()));
+    await broker.createTopic("dead");
+    await listen(failing, {
+      retry: { attempts: 9, backoffMs: 1, isRetriable },
+      deadLetter: "dead",
+    });
+    await send("tea");
+    const client = broker.client();
+    await expect
+      .poll(async () => (await client.deadLetters("dead")).open)
+      .toMatchObject([{ attempts: 2, cause: expect.stringContaining("no such card") }]);
+    expect(isRetriable).toHaveBeenCalledWith(expect.any(RangeError));
+  });
+
+  it("serves a regular expression within the hooks, and leaves other transports' handlers", async () => {
+    const seen = [];
+    class Orders extends classWith([EventPattern(/^ord/, Transport.KAFKA)], (_payload, context) =>
+      seen.push(context.getMessage().value),
+    ) {
+      sum() {}
+    }
+    const sum = Object.getOwnPropertyDescriptor(Orders.prototype, "sum");
+    MessagePattern("sum", Transport.TCP)(Orders.prototype, "sum", sum);
+    await listen(Orders);
+    strategy.setOnProcessingStartHook((_id, _context, done) => {
+      seen.push("start");
+      return done();
+    });
+    strategy.setOnProcessingEndHook(() => seen.push("end"));
+    await send("tea");
+    await expect.poll(() => seen).toEqual(["start", "tea", "end"]);
+  });
+
+  it("sends a batch through a serializer, also just before the close", async () => {
+    const serialize = async (event, { pattern }) => {
+      await setTimeout(5);
+      return { value: `${pattern}:${event}` };
+    };
+    const client = new MillraceClientProxy({ bootstrap: broker.url, serializer: { serialize } });
+    client.emitBatch("orders", { messages: ["a", "b"] });
+    await client.close();
+    const records = await broker.records("orders");
+    expect(records.map((record) => record.text())).toEqual(["orders:a", "orders:b"]);
   });
 
   it("refuses a wildcard, whose records would find no handler", async () => {

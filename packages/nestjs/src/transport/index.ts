@@ -3,6 +3,6 @@
  * services can move one by one.
  * @packageDocumentation
  */
-export { MillraceClientProxy } from "./client-proxy.js";
-export { MillraceContext } from "./context.js";
+export { MillraceClientProxy, type MillraceClientProxyOptions } from "./client-proxy.js";
+export { MillraceContext, type ParsedMessage } from "./context.js";
 export { MillraceTransport, type MillraceTransportOptions } from "./transport.js";

@@ -5,7 +5,7 @@ import type { ConsumerRecord, ProducerRecord } from "millrace";
 type HeaderValue = string | Uint8Array | undefined;
 
 /** A message as kafkajs takes it. */
-interface Message {
+export interface Message {
   readonly key?: unknown;
   readonly value?: unknown;
   readonly headers?: Readonly<Record<string, HeaderValue | HeaderValue[]>>;
@@ -14,21 +14,28 @@ interface Message {
 }
 
 const MESSAGE_FIELDS = new Set(["key", "value", "headers", "partition", "timestamp"]);
-/** The first byte of a value that a schema registry's serializer wrote. */
-const SCHEMA_MAGIC = 0;
 
-/** Returns an object or an array for its JSON, bytes for a value with a schema, and text otherwise. */
-export function payloadOf({ value }: ConsumerRecord): unknown {
-  const bytes = value && Buffer.from(value);
-  if (bytes === null || bytes[0] === SCHEMA_MAGIC) {
-    return bytes;
+const bufferOf = (bytes: Uint8Array | null): Buffer | null => bytes && Buffer.from(bytes);
+
+/** Returns the record as kafkajs hands it to NestJS' parser. */
+export function messageOf(record: ConsumerRecord): object {
+  const headers = new Map<string, (Buffer | null)[]>();
+  for (const { key, value } of record.headers) {
+    const values = headers.get(key) ?? [];
+    values.push(bufferOf(value));
+    headers.set(key, values);
   }
-  const text = bytes.toString();
-  try {
-    return /^[[{]/.test(text) ? JSON.parse(text) : text;
-  } catch {
-    return text;
-  }
+  return {
+    topic: record.topic,
+    partition: record.partition,
+    offset: String(record.offset),
+    timestamp: String(record.timestamp),
+    key: bufferOf(record.key),
+    value: bufferOf(record.value),
+    headers: Object.fromEntries(
+      [...headers].map(([name, values]) => [name, values.length === 1 ? values[0] : values]),
+    ),
+  };
 }
 
 function encode(part: unknown): string | Uint8Array | null {
@@ -51,16 +58,27 @@ function isMessage(event: unknown): event is Message {
 }
 
 /** An event is the record's value, unless it has only the fields of a message, such as `key` and `value`. */
-export function recordOf(topic: string, event: unknown): ProducerRecord {
-  if (!isMessage(event)) {
-    return { topic, value: encode(event) };
+export const serialize = (event: unknown): Message => (isMessage(event) ? event : { value: event });
+
+/** Returns the record of a serializer's message. The message's headers override `metadata`. */
+export function recordOf(
+  topic: string,
+  message: Message,
+  metadata?: Message["headers"],
+): ProducerRecord {
+  if (
+    typeof message !== "object" ||
+    message === null ||
+    !("key" in message || "value" in message)
+  ) {
+    throw new TypeError("a serializer must return a message, such as { value }");
   }
-  const { headers, key, partition, timestamp, value } = event;
+  const { headers, key, partition, timestamp, value } = message;
   return {
     topic,
     key: encode(key),
     value: encode(value),
-    headers: Object.entries(headers ?? {}).flatMap(([name, values]) =>
+    headers: Object.entries({ ...metadata, ...headers }).flatMap(([name, values]) =>
       [values].flat().map((each) => ({ key: name, value: each ?? null })),
     ),
     ...(partition !== undefined && { partition }),

@@ -1,29 +1,60 @@
-import { type CustomTransportStrategy, Server } from "@nestjs/microservices";
-import type { ConsumerRecord, Duration, Millrace, RunOptions } from "millrace";
+import {
+  type CustomTransportStrategy,
+  type Deserializer,
+  KafkaParser,
+  type MessageHandler,
+  NestMicroservice,
+  Server,
+  Transport,
+} from "@nestjs/microservices";
+import type { Consumer, ConsumerRecord, Duration, Millrace, RunOptions } from "millrace";
 import { isObservable, lastValueFrom } from "rxjs";
 import { type ClientOptions, createClient } from "../create-client.js";
 import { assertGroup, type GroupHandlerOptions } from "../decorators.js";
+import { type Application, type Lifetime, lifetimeOf, type Member } from "../lifetime.js";
 import { MillraceHealth } from "../millrace-health.js";
-import { RunningHandler } from "../running-handler.js";
-import { MillraceContext } from "./context.js";
-import { payloadOf } from "./payloads.js";
+import { CLOSE_TIMEOUT_MS, RunningHandler } from "../running-handler.js";
+import { wrapMethod } from "../wrap-method.js";
+import { MillraceContext, type ParsedMessage } from "./context.js";
+import { errorOf, retriesEndlessly, retryOf } from "./failures.js";
+import { messageOf } from "./payloads.js";
+import { assertServable, keyOf, routesOf } from "./routes.js";
 
 /** The options of the client, of its consumer, and of the consumer's `run()`. */
 export interface MillraceTransportOptions {
   readonly client?: ClientOptions;
   readonly consumer: Omit<GroupHandlerOptions, "topics">;
+  /** Without `retry` and `deadLetter`, a failing record is retried until it succeeds. */
   readonly run?: RunOptions<Duration>;
+  /** Turns a message into `{ pattern, data }`, as in NestJS' Kafka transport. */
+  readonly deserializer?: Deserializer;
+  /** With `keepBinary`, a payload is a `Buffer`. */
+  readonly parser?: { readonly keepBinary?: boolean };
 }
 
-const OPTION_NAMES: readonly string[] = ["client", "consumer", "run"];
+const OPTION_NAMES: readonly string[] = ["client", "consumer", "run", "deserializer", "parser"];
 
-/** Serves `@EventPattern(topic)` handlers from one consumer group. */
+/** The lifetime of each strategy's application. NestJS gives a strategy no reference to it. */
+const lifetimes = new WeakMap<object, Lifetime>();
+
+wrapMethod(NestMicroservice, "listen", (app: Application & { serverInstance: object }, listen) => {
+  lifetimes.set(app.serverInstance, lifetimeOf(app.container.getModules()));
+  return listen();
+});
+
+/** Serves `@EventPattern(topic)` handlers from one consumer group, in place of `Transport.KAFKA`. */
 export class MillraceTransport extends Server implements CustomTransportStrategy {
+  override transportId: Transport | symbol = Transport.KAFKA;
+  /** The run logs a failure, so NestJS need not. */
+  override readonly propagatesEventHandlerErrors: boolean = true;
   /** The health indicator of the transport's client and consumer. */
   readonly health: MillraceHealth;
   readonly #options: MillraceTransportOptions;
   readonly #client: Millrace;
+  readonly #parser: KafkaParser;
   readonly #running: RunningHandler[] = [];
+  readonly #expressions = new Map<string, RegExp>();
+  #routes: ReadonlyMap<string, string> = new Map();
 
   constructor(options: MillraceTransportOptions) {
     super();
@@ -34,18 +65,43 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
         `${unknown}: unknown option of the transport; there are ${OPTION_NAMES.join(", ")}`,
       );
     }
+    const { deserializer, parser = {} } = options;
+    if (deserializer !== undefined && typeof deserializer?.deserialize !== "function") {
+      throw new TypeError("deserializer: expected an object with a method deserialize");
+    }
+    if (Object.keys(parser).some((name) => name !== "keepBinary")) {
+      throw new TypeError(
+        "parser: its only option is keepBinary; the topic limits a record's size",
+      );
+    }
     this.#options = options;
+    this.#parser = new KafkaParser({ ...parser, maxMessageSize: Number.POSITIVE_INFINITY });
     this.#client = createClient(options.client ?? {});
     this.health = new MillraceHealth(this.#client, this.#running);
   }
 
+  override addHandler(
+    pattern: unknown,
+    handler: MessageHandler,
+    isEventHandler?: boolean,
+    extras?: Record<string, unknown>,
+  ): void {
+    if (pattern instanceof RegExp) {
+      this.#expressions.set(keyOf(pattern), pattern);
+    }
+    const key = pattern instanceof RegExp ? keyOf(pattern) : pattern;
+    super.addHandler(key, handler, isEventHandler, extras);
+  }
+
+  /** Joins the group. The handlers get records once the application has started. */
   listen(callback: (error?: unknown) => void): void {
-    this.#start().then(() => callback(), callback);
+    this.#listen().then(() => callback(), callback);
   }
 
   /** Waits for the running handlers, and leaves the group. */
-  close(): Promise<void> {
-    return this.#client.close();
+  async close(): Promise<void> {
+    await this.#client.close();
+    this._status$.next("disconnected");
   }
 
   /** Returns the `Millrace` client. */
@@ -54,47 +110,95 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   }
 
   on(): never {
-    throw new Error("the Millrace transport has no events: use its health.check()");
+    throw new Error("the Millrace transport has no events: use its status, or health.check()");
   }
 
-  async #start(): Promise<void> {
+  async #listen(): Promise<void> {
+    const { consumer: options, run } = this.#options;
     const handlers = this.getHandlers();
-    for (const [pattern, { isEventHandler }] of handlers) {
-      if (isEventHandler !== true) {
-        throw new Error(
-          `the Millrace transport carries no replies: handle ${pattern} with @EventPattern`,
-        );
-      }
-      if (/[*?]/.test(pattern)) {
-        throw new Error(
-          `@EventPattern takes the name of a topic: handle ${pattern} with @GroupHandler`,
-        );
-      }
+    assertServable(handlers);
+    const keys = [...handlers.keys()];
+    this.#routes = await routesOf(this.#client, keys, this.#expressions, run?.deadLetter);
+    if (this.#routes.size === 0) {
+      this._status$.next("connected");
+      return;
     }
-    const consumer = this.#client.consumer({
-      ...this.#options.consumer,
-      topics: [...handlers.keys()],
-    });
-    const running = consumer.run((record) => this.#handle(record), this.#options.run);
-    this.#running.push(new RunningHandler("the transport", { consumer, running }));
-    await Promise.race([consumer.ready(), running]);
+    const consumer = this.#client.consumer({ ...options, topics: [...this.#routes.keys()] });
+    consumer.on("stalled", () => this._status$.next("disconnected"));
+    consumer.on("recovered", () => this._status$.next("connected"));
+    const member: Member = {
+      start: () => this.#run(consumer),
+      stop: () => consumer.close({ timeoutMs: CLOSE_TIMEOUT_MS }),
+    };
+    try {
+      const lifetime = lifetimes.get(this);
+      const started = lifetime === undefined ? member.start() : lifetime.join(member);
+      await started;
+      await consumer.ready();
+    } catch (error) {
+      await member.stop();
+      throw error;
+    }
+    this._status$.next("connected");
+  }
+
+  async #run(consumer: Consumer): Promise<void> {
+    const { run = {} } = this.#options;
+    const running = consumer.run(
+      async (record) => {
+        await this.#handle(record);
+        handler.recover(record);
+      },
+      { ...run, retry: retryOf(run) },
+    );
+    const handler = new RunningHandler("the transport", { consumer, running });
+    this.#running.push(handler);
+    if (retriesEndlessly(run)) {
+      consumer.on("failed", (failure) => handler.stick(failure));
+    }
+    running.then(
+      () => this._status$.next("stopped"),
+      () => this._status$.next("crashed"),
+    );
+    await Promise.race([running, consumer.ready()]);
+  }
+
+  async #handle(record: ConsumerRecord): Promise<void> {
+    const message = this.#parser.parse<ParsedMessage>(messageOf(record));
+    const { deserializer } = this.#options;
+    const { data, pattern } =
+      deserializer === undefined
+        ? { pattern: record.topic, data: message.value }
+        : await deserializer.deserialize(message, { channel: record.topic });
+    const key = this.normalizePattern(pattern);
+    const handler = this.getHandlers().get(this.#routes.get(key) ?? key);
+    if (handler === undefined) {
+      throw new Error(`no @EventPattern handles ${key}`);
+    }
+    const context = new MillraceContext([record, message]);
+    let work: Promise<void> | undefined;
+    const start = (): Promise<void> => {
+      work = this.#call(handler, data, context);
+      return work;
+    };
+    // The first releases of NestJS 11 have no hooks.
+    const hook = this.onProcessingStartHook ?? start;
+    await hook(this.transportId, context, start);
+    // A hook need not wait for the handler, but the commit must.
+    await work;
   }
 
   /** NestJS passes a handler's failure on as an observable, so the record is done only at its end. */
-  async #handle(record: ConsumerRecord): Promise<void> {
-    const handler = this.getHandlers().get(record.topic);
-    if (handler === undefined) {
-      throw new Error(`no @EventPattern handles topic ${record.topic}`);
-    }
+  async #call(handler: MessageHandler, data: unknown, context: MillraceContext): Promise<void> {
     try {
-      const result = await handler(payloadOf(record), new MillraceContext([record]));
+      const result = await handler(data, context);
       if (isObservable(result)) {
         await lastValueFrom(result, { defaultValue: undefined });
       }
     } catch (cause) {
-      throw cause instanceof Error
-        ? cause
-        : new Error(Object(cause).message ?? JSON.stringify(cause), { cause });
+      throw errorOf(cause, context);
+    } finally {
+      this.onProcessingEndHook?.(this.transportId, context);
     }
   }
 }
