@@ -326,7 +326,7 @@ describe("MillraceTransport", () => {
     await listen(Orders);
     strategy.setOnProcessingStartHook((_id, _context, done) => {
       seen.push("start");
-      return done();
+      void done();
     });
     strategy.setOnProcessingEndHook(() => seen.push("end"));
     await send("tea");

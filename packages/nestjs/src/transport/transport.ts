@@ -32,6 +32,9 @@ export interface MillraceTransportOptions {
   readonly parser?: { readonly keepBinary?: boolean };
 }
 
+/** NestJS declares this hook's result as void, but its default hook returns the handler's promise. */
+type StartHook = (...args: Parameters<Server["onProcessingStartHook"]>) => unknown;
+
 const OPTION_NAMES: readonly string[] = ["client", "consumer", "run", "deserializer", "parser"];
 
 /** The lifetime of each strategy's application. NestJS gives a strategy no reference to it. */
@@ -182,7 +185,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       return work;
     };
     // The first releases of NestJS 11 have no hooks.
-    const hook = this.onProcessingStartHook ?? start;
+    const hook: StartHook = this.onProcessingStartHook ?? start;
     await hook(this.transportId, context, start);
     // A hook need not wait for the handler, but the commit must.
     await work;
