@@ -99,6 +99,7 @@ export class ConsumerCore {
       },
       checkSession: () => this.group?.checkSession(),
       onTaken: () => this.#fetcher.batchTaken(),
+      onStarved: () => this.#fetcher.starved(),
     });
     this.group = this.#createGroup();
     this.subscription = new Subscription({

@@ -61,6 +61,13 @@ export class Fetcher {
     }
   }
 
+  /** The loop has nothing to read. If waiting partitions fill the buffer, others get its reserve. */
+  starved(): void {
+    if (this.#options.buffer.isFull) {
+      this.wake();
+    }
+  }
+
   get #areAllAsked(): boolean {
     for (const leader of this.#leaders.values()) {
       if (!leader.isAsked) {
@@ -118,7 +125,7 @@ export class Fetcher {
     if (trouble !== undefined) {
       return stalled(trouble);
     }
-    const hasEnough = state.bufferedBytes > 0 || this.#options.buffer.roomBytes === 0;
+    const hasEnough = state.bufferedBytes > 0 || this.#options.buffer.isFull;
     return leader.isAskedFor(state) || !hasEnough ? fetching : paused("read-ahead");
   }
 

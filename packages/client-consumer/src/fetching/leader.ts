@@ -55,6 +55,7 @@ interface Asked {
 interface Plan {
   readonly asked: ReadonlyMap<string, Asked>;
   readonly request: SessionRequest;
+  readonly maxBytes: number;
   readonly maxWaitMs: number;
 }
 
@@ -112,11 +113,12 @@ export class Leader {
     const asked = new Map<string, Asked>();
     const wanted = new Map<string, FetchPartition>();
     const maxPartitionBytes = config.maxPartitionBytes ?? this.#answerSize.shareOf(states.length);
+    const maxBytes = Math.min(config.maxBytes, buffer.roomBytes);
     let isCrowded = false;
     for (const state of states) {
       if (state.restsUntilMs > nowMs) {
         wakeAt(state.restsUntilMs);
-      } else if (buffer.hasRoomFor(state, maxPartitionBytes)) {
+      } else if (maxBytes > 0 && buffer.hasRoomFor(state, maxPartitionBytes)) {
         asked.set(state.key, { state, generation: state.generation });
         wanted.set(state.key, fetchPartition(state, maxPartitionBytes));
       } else {
@@ -127,7 +129,7 @@ export class Leader {
       return undefined;
     }
     const maxWaitMs = isCrowded ? 0 : config.maxWaitMs;
-    return { asked, request: this.#session.plan(wanted), maxWaitMs };
+    return { asked, request: this.#session.plan(wanted), maxBytes, maxWaitMs };
   }
 
   /**
@@ -145,7 +147,7 @@ export class Leader {
 
   /** Never rejects. */
   async #request(plan: Plan): Promise<void> {
-    const { client, config, buffer } = this.#options;
+    const { client, config } = this.#options;
     const abort = new AbortSource();
     this.#current = { plan, abort };
     const askedAtMs = this.#nowMs();
@@ -158,7 +160,7 @@ export class Leader {
           replicaId: -1,
           maxWaitMs: plan.maxWaitMs,
           minBytes: config.minBytes,
-          maxBytes: Math.min(config.maxBytes, Math.max(1, buffer.roomBytes)),
+          maxBytes: plan.maxBytes,
           isolationLevel: isolationLevels[config.isolation],
           rack: null,
           ...plan.request,

@@ -1,5 +1,8 @@
 // The prefetched batches: bounded in bytes, and read one batch per partition in turn. Pure
 // accounting; reading the bytes is the batch reader's.
+//
+// Partitions that are paused, or that wait for a handler, may fill the buffer. A reserve is kept for
+// that case, so that the other partitions are still read.
 
 import type { BatchHeader } from "@millrace/protocol";
 import type { FetchedChunk, PartitionState } from "../partitions/partition-state.js";
@@ -15,6 +18,11 @@ export interface Turn {
   readonly chunk: FetchedChunk;
 }
 
+/** The reserve's share of the buffer. */
+const RESERVE_SHARE = 1 / 8;
+/** One response may take this share of the remaining reserve, since its partitions may wait, too. */
+const RESPONSE_SHARE = 1 / 4;
+
 export class PrefetchBuffer {
   readonly #limits: PrefetchLimits;
   /** Partitions with chunks; the first is next. */
@@ -29,14 +37,32 @@ export class PrefetchBuffer {
     return this.#bytes;
   }
 
-  /** Bytes that may still be fetched. */
-  get roomBytes(): number {
-    return Math.max(0, this.#limits.maxPrefetchBytes - this.#bytes);
+  /** Only the reserve is left. */
+  get isFull(): boolean {
+    return this.#unreservedBytes <= 0;
   }
 
-  /** A partition with `maxPartitionBytes` unread is not fetched. */
+  /** The bytes that the next fetch may ask for. A fetch of one byte brings one batch. */
+  get roomBytes(): number {
+    if (!this.isFull) {
+      return this.#unreservedBytes;
+    }
+    const leftBytes = this.#limits.maxPrefetchBytes - this.#bytes;
+    return this.peek() === undefined ? Math.max(1, Math.floor(leftBytes * RESPONSE_SHARE)) : 0;
+  }
+
+  get #unreservedBytes(): number {
+    return Math.ceil(this.#limits.maxPrefetchBytes * (1 - RESERVE_SHARE)) - this.#bytes;
+  }
+
+  /**
+   * A partition with `maxPartitionBytes` unread is not fetched. The reserve is for partitions whose
+   * records would be handed out at once.
+   */
   hasRoomFor(state: PartitionState, maxPartitionBytes: number): boolean {
-    return this.roomBytes > 0 && state.bufferedBytes < maxPartitionBytes;
+    return this.isFull
+      ? state.bufferedBytes === 0 && !state.hasOpenBatch
+      : state.bufferedBytes < maxPartitionBytes;
   }
 
   add(state: PartitionState, bytes: Uint8Array): void {
@@ -51,7 +77,7 @@ export class PrefetchBuffer {
    */
   peek(): Turn | undefined {
     for (const state of this.#turns) {
-      if (!state.isPaused && !state.isCrowded) {
+      if (!state.isPaused && !state.hasOpenBatch) {
         const chunk = this.#unusedChunk(state);
         if (chunk !== undefined) {
           return { state, chunk };

@@ -31,6 +31,12 @@ export type PartitionHealth = {
 export interface Work {
   /** For how many milliseconds a handler has been at work on one of them; absent: none is. */
   readonly busyMs?: number;
+  /**
+   * Why none of its records runs although some are ready. `"handler"`: other partitions occupy all
+   * handlers. `"retry"`: a failed record waits for its next attempt. `"commit"`: a transactional
+   * run must commit its results first.
+   */
+  readonly waitsFor?: "handler" | "retry" | "commit";
 }
 
 /** The state of a partition: fetching, paused, or stalled with a reason. */

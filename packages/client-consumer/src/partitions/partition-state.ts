@@ -45,8 +45,8 @@ export class PartitionState {
   logStartOffset = -1;
   /** `pause()` was called. */
   isPausedByUser = false;
-  /** True while a run has too many of its records open. No more are delivered until some finish. */
-  isCrowded = false;
+  /** True while a run takes in one of its batches. The next batch is delivered afterwards. */
+  hasOpenBatch = false;
   /** undefined: nothing is held back. */
   heldBy: HoldReason | undefined;
   #leaving: AbortSource | undefined;
@@ -210,7 +210,7 @@ export class PartitionState {
     this.chunks.length = 0;
     this.bufferedBytes = 0;
     this.isUnreadable = false;
-    this.isCrowded = false;
+    this.hasOpenBatch = false;
     this.contact.succeeded();
     this.restsUntilMs = 0;
   }

@@ -24,7 +24,7 @@ const record = (offset: number, key: string): ConsumerRecord =>
 /** Takes in records, every second one of key `a`, which fails; the others are done at once. Returns how many were taken. */
 function work(schedule: RunSchedule, state: PartitionState, count: number): number {
   for (let offset = 0; offset < count; offset++) {
-    if (state.isCrowded || !schedule.hasRoom) {
+    if (!schedule.hasRoom(state)) {
       return offset;
     }
     schedule.add(state, record(offset, offset % 2 === 0 ? "a" : `b${offset}`));
@@ -56,7 +56,7 @@ describe("the schedule of a run", () => {
     const schedule = new RunSchedule({ ...options, maxPendingRecords: 64 });
     const slow = partition(0);
     expect(work(schedule, slow, 100_000)).toBeLessThan(10_000);
-    expect([slow.isCrowded, schedule.hasRoom]).toEqual([true, true]);
+    expect(schedule.hasRoom(slow)).toBe(false);
     const other = partition(1);
     for (let offset = 0; offset < 5_000; offset++) {
       schedule.add(other, record(offset, "c"));
@@ -64,7 +64,7 @@ describe("the schedule of a run", () => {
       expect(task?.place).toBe(other);
       schedule.finish(task!);
     }
-    expect(other.isCrowded).toBe(false);
+    expect(schedule.hasRoom(other)).toBe(true);
   });
 
   it("lets no record run beside one that may end its process, whatever their partitions are", () => {
@@ -110,14 +110,9 @@ describe("the schedule of a run", () => {
     const state = partition(0);
     work(schedule, state, 100_000);
     schedule.wake(60_000);
-    let isFree = false;
-    let count = 0;
-    for (let task = schedule.next(); task !== undefined && !isFree; task = schedule.next()) {
-      isFree = schedule.finish(task);
-      count++;
-    }
-    expect([isFree, state.isCrowded]).toEqual([true, false]);
-    expect(count).toBeGreaterThan(0);
+    expect(schedule.hasRoom(state)).toBe(false);
+    schedule.finish(schedule.next()!);
+    expect(schedule.hasRoom(state)).toBe(true);
   });
 
   it("remembers no records of partitions that went to other members", async () => {

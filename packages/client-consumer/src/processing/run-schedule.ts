@@ -10,7 +10,7 @@
 import type { Offset } from "@millrace/protocol";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
-import { RunCapacity, type RunRoomOptions } from "./run-capacity.js";
+import { hasRoom, type RunRoomOptions } from "./run-capacity.js";
 import {
   type Lane,
   newLane,
@@ -27,8 +27,9 @@ export interface RunScheduleOptions extends RunRoomOptions {
 
 export class RunSchedule {
   readonly #options: RunScheduleOptions;
-  readonly #room: RunCapacity;
   readonly #progress = new Map<PartitionState, PartitionProgress>();
+  /** Partitions with records that are not done. They divide the room. */
+  readonly #occupied = new Set<PartitionProgress>();
   /**
    * Those that are not empty; the first record of a lane that is neither ready nor resting is
    * running.
@@ -45,12 +46,25 @@ export class RunSchedule {
 
   constructor(options: RunScheduleOptions) {
     this.#options = options;
-    this.#room = new RunCapacity(options, this.#progress);
   }
 
-  /** Whether another record may be taken in. */
-  get hasRoom(): boolean {
-    return this.#room.isThere;
+  /** Whether another record of this partition may be taken in. */
+  hasRoom(state: PartitionState): boolean {
+    return hasRoom(this.#progressOf(state), this.#options, Math.max(1, this.#occupied.size));
+  }
+
+  /** Whether a handler could begin a record now. Suspects run alone. */
+  get hasFreeHandler(): boolean {
+    return this.#running < (this.#careful.size === 0 ? this.#options.concurrency : 1);
+  }
+
+  /** The bytes of the records that are taken in and not done. */
+  get pendingBytes(): number {
+    let bytes = 0;
+    for (const [state, { generation, pendingBytes }] of this.#progress) {
+      bytes += generation === state.generation ? pendingBytes : 0;
+    }
+    return bytes;
   }
 
   /** Records that are being worked on, in a handler or beside. */
@@ -71,6 +85,15 @@ export class RunSchedule {
       .filter((task) => task.state === "running")
       .map(({ startedAtMs }) => nowMs - startedAtMs);
     return times.length === 0 ? undefined : Math.max(...times);
+  }
+
+  /** Returns what keeps the partition's records from starting; undefined: none waits. */
+  waitsFor(state: PartitionState): "handler" | "retry" | undefined {
+    const tasks = this.tasksOf(state);
+    if (tasks.some(({ lane }) => this.#readyLanes.has(lane))) {
+      return "handler";
+    }
+    return tasks.some((task) => task.state === "resting") ? "retry" : undefined;
   }
 
   /** Whether a handler is at work on a record of this partition. */
@@ -114,13 +137,16 @@ export class RunSchedule {
     progress.tasks.push(task);
     progress.readTo = record.offset + 1;
     progress.pendingRecords++;
+    this.#occupied.add(progress);
     progress.pendingBytes += bytes;
     lane.bytes += bytes;
     lane.tasks.push(task);
     if (lane.tasks.length === 1) {
       this.#readyLanes.add(lane);
     }
-    this.#room.take(task, progress);
+    if (lane.isSlow) {
+      this.#countSlow(task, 1);
+    }
   }
 
   /** The next record of its partition was processed before, by another member of the group. */
@@ -161,17 +187,19 @@ export class RunSchedule {
     return task;
   }
 
-  /** The record that `next` gave is done. True: a partition that waited for that goes on. */
-  finish(task: RunTask): boolean {
+  /** The record that `next` gave is done. */
+  finish(task: RunTask): void {
     const progress = this.#stop(task);
     task.state = "done";
     this.#shift(task);
     if (progress !== undefined) {
       progress.pendingRecords--;
       progress.pendingBytes -= task.bytes;
+      if (progress.pendingRecords === 0) {
+        this.#occupied.delete(progress);
+      }
       this.#advance(task.place, progress);
     }
-    return this.#room.makeAgain();
   }
 
   /**
@@ -285,8 +313,9 @@ export class RunSchedule {
   }
 
   /** Tasks that no handler has, and none shall get. */
-  #forgetAll({ tasks }: PartitionProgress): void {
-    for (const task of tasks) {
+  #forgetAll(progress: PartitionProgress): void {
+    this.#occupied.delete(progress);
+    for (const task of progress.tasks) {
       const { lane } = task;
       const at = lane.tasks.indexOf(task);
       if (at >= 0 && task.state !== "running" && task.state !== "setAside") {
@@ -336,8 +365,17 @@ export class RunSchedule {
     if (!lane.isSlow) {
       lane.isSlow = true;
       for (const each of lane.tasks) {
-        this.#room.countSlow(each, 1);
+        this.#countSlow(each, 1);
       }
+    }
+  }
+
+  /** The record is one of a slow lane now, or (-1) no longer. */
+  #countSlow({ place, generation, bytes }: RunTask, sign: 1 | -1): void {
+    const progress = this.#progress.get(place);
+    if (progress?.generation === generation) {
+      progress.slowRecords += sign;
+      progress.slowBytes += sign * bytes;
     }
   }
 
@@ -377,7 +415,7 @@ export class RunSchedule {
   #left(task: RunTask): void {
     task.lane.bytes -= task.bytes;
     if (task.lane.isSlow) {
-      this.#room.countSlow(task, -1);
+      this.#countSlow(task, -1);
     }
   }
 

@@ -14,7 +14,6 @@ import { matchesPattern } from "../group-options.js";
 import { type StalledPartition, stalled, type Work } from "../partitions/consumer-health.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
-import type { OpenBatch } from "../reading/batch-reader.js";
 import type { Delivery, LoopOwner } from "../reading/delivery.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import { deadLetterHeaders, noOutlet } from "./dead-letters.js";
@@ -28,6 +27,7 @@ import {
   type RecordHandler,
   type Send,
 } from "./record-handler.js";
+import { RunIntake } from "./run-intake.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "./run-options.js";
 import { markOf, progressOf } from "./run-progress.js";
 import { RunResults } from "./run-results.js";
@@ -68,6 +68,7 @@ export class Run implements LoopOwner {
   readonly #handler: RecordHandler;
   readonly #config: RunConfig;
   readonly #schedule: RunSchedule;
+  readonly #intake: RunIntake;
   readonly #backoff: Backoff;
   /** Ends the wait for records. */
   readonly #stop = new AbortSource();
@@ -96,6 +97,13 @@ export class Run implements LoopOwner {
       orderBy,
       maxPendingRecords: concurrency * READ_AHEAD_PER_HANDLER,
       maxPendingBytes: context.config.maxPartitionBytes ?? PENDING_BYTES,
+    });
+    this.#intake = new RunIntake({
+      schedule: this.#schedule,
+      journal: context.journal,
+      deadLetterTopic: this.#config.deadLetter,
+      onBatchEnd: () => context.delivery.notify(),
+      onError: (error) => this.fail(error),
     });
     this.#watch = new RunWatch({
       clock: context.runtime.clock,
@@ -155,12 +163,17 @@ export class Run implements LoopOwner {
    * Partitions were resumed, or the consumer was sent elsewhere: there may be something to start.
    */
   wake(): void {
+    this.#intake.fillAll();
     this.#pump();
     this.#changed();
   }
 
   holds(state: PartitionState): boolean {
     return this.#schedule.isRunning(state);
+  }
+
+  get hasBacklog(): boolean {
+    return this.#intake.hasOpenBatches && this.#schedule.busyCount > 0;
   }
 
   /** For the group: what is known of the partition beyond its processed position. */
@@ -186,7 +199,14 @@ export class Run implements LoopOwner {
       return stalled(trouble);
     }
     const busyMs = this.#schedule.busyMs(state, nowMs);
-    return busyMs === undefined ? {} : { busyMs: Math.round(busyMs) };
+    if (busyMs !== undefined) {
+      return { busyMs: Math.round(busyMs) };
+    }
+    const waitsFor = state.isPaused ? undefined : this.#schedule.waitsFor(state);
+    if (waitsFor === undefined) {
+      return {};
+    }
+    return { waitsFor: this.#results?.isFull === true ? "commit" : waitsFor };
   }
 
   /** Ends the run without waiting for the running handlers. */
@@ -206,49 +226,28 @@ export class Run implements LoopOwner {
   async #read(): Promise<void> {
     const { delivery } = this.#context;
     while (!this.#stop.signal.aborted) {
+      if (!this.#wantsBatch) {
+        await this.#nextChange();
+        continue;
+      }
       const open = await delivery.next(this, this.#stop.signal);
       if (open === undefined) {
         return;
       }
       await this.#watch.begin(open.state);
-      await this.#takeIn(open);
-    }
-  }
-
-  /** Hands a batch to the schedule, as fast as that has room. */
-  async #takeIn({ state, batch, generation }: OpenBatch): Promise<void> {
-    const isStale = (): boolean =>
-      this.#stop.signal.aborted ||
-      state.generation !== generation ||
-      state.isPaused ||
-      state.isCrowded;
-    const found = this.#context.journal?.found(state);
-    const records = batch.withExpired();
-    for (;;) {
-      while (!isStale() && !this.#schedule.hasRoom) {
-        await new Promise<void>((resolve) => {
-          this.#notify = resolve;
-        });
-      }
-      if (isStale()) {
-        return;
-      }
-      const result = records.next();
-      if (result.done === true) {
-        break;
-      }
-      const { offset } = result.value;
-      state.handedOut(offset + 1);
-      // A pattern may match the run's own dead-letter topic.
-      if (state.topic === this.#config.deadLetter || found?.isDone(offset) === true) {
-        this.#schedule.skip(state, result.value);
-      } else {
-        this.#schedule.add(state, result.value, found?.attemptsOf(offset));
+      if (!this.#stop.signal.aborted) {
+        this.#intake.open(open);
         this.#pump();
       }
     }
-    state.handedOut(batch.lastOffset + 1);
-    this.#schedule.readTo(state, batch.lastOffset + 1);
+  }
+
+  /** All partitions share one bound on memory, which only a handler without work may exceed. */
+  get #wantsBatch(): boolean {
+    return (
+      (this.#schedule.hasFreeHandler && this.#results?.isFull !== true) ||
+      this.#intake.bytes + this.#schedule.pendingBytes < this.#context.config.maxPrefetchBytes
+    );
   }
 
   /** Starts what may start. */
@@ -259,6 +258,7 @@ export class Run implements LoopOwner {
       if (task === undefined) {
         return;
       }
+      this.#intake.fill(task.place);
       const isExpired = this.#context.expiry?.hasExpired(task.record) === true;
       void (isExpired ? this.#expire(task) : this.#handleRecord(task));
     }
@@ -275,7 +275,7 @@ export class Run implements LoopOwner {
     } else {
       this.#finish(task, NO_RESULT);
     }
-    this.#afterTask();
+    this.#afterTask(task);
   }
 
   /** Never rejects. `stackOf` knows the name. */
@@ -303,12 +303,17 @@ export class Run implements LoopOwner {
       task.attempts += isCareful || place.isLeaving ? 0 : 1;
       await this.#failed(task, error);
     }
-    this.#afterTask();
+    this.#afterTask(task);
   }
 
-  #afterTask(): void {
+  #afterTask({ place }: RunTask): void {
     this.#context.delivery.checkLeavers();
+    this.#intake.fill(place);
     this.#pump();
+    if (this.#schedule.busyCount === 0) {
+      // A failure of the consumer may have waited for the backlog.
+      this.#context.delivery.notify();
+    }
     this.#changed();
   }
 
@@ -334,9 +339,7 @@ export class Run implements LoopOwner {
    */
   #finish(task: RunTask, result: unknown): void {
     this.#results?.hold(task, result as Result);
-    if (this.#schedule.finish(task)) {
-      this.#context.delivery.notify();
-    }
+    this.#schedule.finish(task);
   }
 
   /**
@@ -379,7 +382,9 @@ export class Run implements LoopOwner {
   async #bury(task: RunTask, topic: string, error: unknown): Promise<void> {
     // The handler serves others meanwhile.
     this.#schedule.setAside(task);
+    this.#intake.fill(task.place);
     this.#pump();
+    this.#changed();
     const buried = await this.#deadLetters.bury(topic, task, error);
     if (buried === undefined) {
       return this.#schedule.fail(task);
@@ -431,6 +436,7 @@ export class Run implements LoopOwner {
   /** No handler starts any more. */
   end(): void {
     this.#stop.abort("the run has ended");
+    this.#intake.close();
     this.#changed();
   }
 
@@ -440,11 +446,15 @@ export class Run implements LoopOwner {
     notify?.();
   }
 
+  #nextChange(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#notify = resolve;
+    });
+  }
+
   async #handlersDone(): Promise<void> {
     while (this.#schedule.busyCount > 0 && !this.#isAbandoned) {
-      await new Promise<void>((resolve) => {
-        this.#notify = resolve;
-      });
+      await this.#nextChange();
     }
   }
 }

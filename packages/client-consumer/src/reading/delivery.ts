@@ -30,6 +30,8 @@ export interface LoopOwner {
   holds(state: PartitionState): boolean;
   /** Marks the current record as processed. Absent: only the owner knows that. */
   settle?(): void;
+  /** It works through batches that it has opened. A failure of the consumer waits for that. */
+  readonly hasBacklog?: boolean;
 }
 
 /** The bound of a loop with `until`. */
@@ -53,6 +55,8 @@ export interface DeliveryOptions {
   checkSession(): void;
   /** A batch was taken: there is room in the buffer. */
   onTaken(): void;
+  /** The loop waits, because the buffer has nothing that it may get. */
+  onStarved(): void;
 }
 
 export class Delivery {
@@ -195,12 +199,13 @@ export class Delivery {
       }
       const next = this.#options.reader.next();
       if (next === undefined) {
-        if (this.#error !== undefined) {
+        if (this.#error !== undefined && owner.hasBacklog !== true) {
           throw this.#error;
         }
         if (this.#bound?.isReached() === true) {
           return undefined;
         }
+        this.#options.onStarved();
         await this.#news(signal);
         continue;
       }

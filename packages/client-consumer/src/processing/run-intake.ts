@@ -1,0 +1,118 @@
+// Moves records from open batches into a run's schedule, as fast as their partitions have room. The
+// batch of a full partition stays open, so that it is checked and decompressed only once, and the
+// run reads other partitions meanwhile.
+
+import type { ConsumerRecord } from "../consumer-record.js";
+import type { PartitionState } from "../partitions/partition-state.js";
+import type { OpenBatch } from "../reading/batch-reader.js";
+import type { GroupJournal } from "./group-journal.js";
+import type { RunSchedule } from "./run-schedule.js";
+
+export interface RunIntakeOptions {
+  readonly schedule: RunSchedule;
+  readonly journal: GroupJournal | undefined;
+  /** A pattern may match the run's own dead-letter topic, whose records are skipped. */
+  readonly deadLetterTopic: string | undefined;
+  /** A partition is ready for its next batch. */
+  onBatchEnd(): void;
+  /** A record cannot be read. */
+  onError(error: unknown): void;
+}
+
+interface Cursor extends OpenBatch {
+  readonly records: Iterator<ConsumerRecord>;
+}
+
+export class RunIntake {
+  readonly #options: RunIntakeOptions;
+  readonly #cursors = new Map<PartitionState, Cursor>();
+
+  constructor(options: RunIntakeOptions) {
+    this.#options = options;
+  }
+
+  get hasOpenBatches(): boolean {
+    return this.#cursors.size > 0;
+  }
+
+  /** The size of the open batches. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const { sizeBytes } of this.#cursors.values()) {
+      bytes += sizeBytes;
+    }
+    return bytes;
+  }
+
+  /** Begins a batch. Its partition gets no other batch until all its records are taken in. */
+  open(open: OpenBatch): void {
+    this.#forgetObsolete();
+    const { batch, generation, state } = open;
+    if (state.generation === generation) {
+      state.hasOpenBatch = true;
+      this.#cursors.set(state, { ...open, records: batch.withExpired() });
+      this.fill(state);
+    }
+  }
+
+  /** Takes in what fits into the partition's room. Call it when that room may have grown. */
+  fill(state: PartitionState): void {
+    const cursor = this.#cursors.get(state);
+    if (cursor === undefined) {
+      return;
+    }
+    try {
+      this.#takeIn(cursor);
+    } catch (error) {
+      this.#cursors.delete(state);
+      state.hasOpenBatch = false;
+      this.#options.onError(error);
+    }
+  }
+
+  fillAll(): void {
+    this.#forgetObsolete();
+    for (const state of this.#cursors.keys()) {
+      this.fill(state);
+    }
+  }
+
+  /** Leaves the rest of the open batches to the next loop or run. */
+  close(): void {
+    for (const state of this.#cursors.keys()) {
+      state.hasOpenBatch = false;
+    }
+    this.#cursors.clear();
+  }
+
+  #takeIn({ batch, generation, records, state }: Cursor): void {
+    const { deadLetterTopic, journal, onBatchEnd, schedule } = this.#options;
+    while (state.generation === generation && !state.isPaused && schedule.hasRoom(state)) {
+      const { done, value: record } = records.next();
+      if (done === true) {
+        state.handedOut(batch.lastOffset + 1);
+        schedule.readTo(state, batch.lastOffset + 1);
+        this.#cursors.delete(state);
+        state.hasOpenBatch = false;
+        onBatchEnd();
+        return;
+      }
+      const found = journal?.found(state);
+      state.handedOut(record.offset + 1);
+      if (state.topic === deadLetterTopic || found?.isDone(record.offset) === true) {
+        schedule.skip(state, record);
+      } else {
+        schedule.add(state, record, found?.attemptsOf(record.offset));
+      }
+    }
+  }
+
+  /** Drops the batches of partitions that were sent elsewhere, or went to other members. */
+  #forgetObsolete(): void {
+    for (const [state, { generation }] of this.#cursors) {
+      if (state.generation !== generation) {
+        this.#cursors.delete(state);
+      }
+    }
+  }
+}
