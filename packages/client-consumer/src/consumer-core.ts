@@ -29,7 +29,7 @@ import type { StartPosition } from "./partitions/start-lookup.js";
 import { Subscription } from "./partitions/subscription.js";
 import type { RecordHandler } from "./processing/record-handler.js";
 import { Run } from "./processing/run.js";
-import { settled } from "./processing/run-end.js";
+import { deadlineOf, lastRequests, settled } from "./processing/run-end.js";
 import type { RunOptions } from "./processing/run-options.js";
 import { Readiness } from "./readiness.js";
 import { BatchReader } from "./reading/batch-reader.js";
@@ -185,6 +185,7 @@ export class ConsumerCore {
   }
 
   async #close(timeoutMs: number | undefined): Promise<void> {
+    const deadlineMs = deadlineOf(this.client.runtime, timeoutMs);
     this.delivery.close();
     this.readiness.close();
     this.events.close();
@@ -194,7 +195,8 @@ export class ConsumerCore {
     await settled(this.#run?.done, this.client.runtime, timeoutMs);
     this.#run?.run.abandon();
     this.#fetcher.close();
-    await Promise.all([this.group?.close(), this.expiry?.reports.flush()]);
+    const requests = Promise.all([this.group?.close(), this.expiry?.reports.flush()]);
+    await lastRequests(requests, this.client.runtime, deadlineMs);
     this.subscription.close();
     if (this.#ownsClient) {
       await this.client.close();

@@ -1,4 +1,4 @@
-// The wait for the handlers of a run, when its consumer closes.
+// The waits of a consumer that closes: for the handlers of its run, and for its last requests.
 
 import type { ClientRuntime } from "@millrace/runtime";
 
@@ -22,5 +22,37 @@ export function settled(
       resolve();
     };
     (run ?? Promise.resolve()).then(end, end);
+  });
+}
+
+/** A consumer's last requests get this long, also when its handlers have used up the timeout. */
+const LAST_REQUESTS_MS = 2_000;
+const NOT_ANSWERED =
+  "close() timed out before the broker confirmed the consumer's last requests; processed records may be delivered again";
+
+/** Returns the deadline of a `close` that begins now, by the monotonic clock. */
+export function deadlineOf(
+  { clock }: Pick<ClientRuntime, "clock">,
+  timeoutMs: number | undefined,
+): number | undefined {
+  return timeoutMs === undefined ? undefined : clock.monotonicMs() + timeoutMs;
+}
+
+/** Waits for the last commit and for leaving the group, but not for a broker that is silent. */
+export function lastRequests(
+  requests: Promise<unknown>,
+  { clock, logger }: Pick<ClientRuntime, "clock" | "logger">,
+  deadlineMs: number | undefined,
+): Promise<unknown> {
+  if (deadlineMs === undefined) {
+    return requests;
+  }
+  return new Promise((resolve, reject) => {
+    const waitMs = Math.max(deadlineMs - clock.monotonicMs(), LAST_REQUESTS_MS);
+    const timer = clock.setTimer(waitMs, () => {
+      logger.warn({}, NOT_ANSWERED);
+      resolve(undefined);
+    });
+    requests.finally(() => timer.cancel()).then(resolve, reject);
   });
 }

@@ -17,7 +17,7 @@ import {
 } from "../partitions/consumer-health.js";
 import type { FetchHealth } from "../partitions/contact.js";
 import { MissingTopics } from "../partitions/missing-topics.js";
-import { settled } from "../processing/run-end.js";
+import { deadlineOf, lastRequests, settled } from "../processing/run-end.js";
 import type { RunOptions } from "../processing/run-options.js";
 import { Readiness } from "../readiness.js";
 import { type IterationOptions, signalOption } from "../reading/delivery.js";
@@ -164,6 +164,7 @@ export class QueueWorker {
   async #close(timeoutMs: number | undefined): Promise<void> {
     const { events, expiry, fetcher, link } = this.context;
     const reader = this.#reader;
+    const deadlineMs = deadlineOf(link.client.runtime, timeoutMs);
     this.#joined.close();
     events.close();
     reader?.end();
@@ -173,7 +174,8 @@ export class QueueWorker {
       reader.abandon();
     }
     const left = fetcher.nodeIds.map((nodeId) => this.#locks.tell(nodeId, { isLeaving: true }));
-    await Promise.all([...left, this.#member.leave(), expiry?.reports.flush()]);
+    const requests = Promise.all([...left, this.#member.leave(), expiry?.reports.flush()]);
+    await lastRequests(requests, link.client.runtime, deadlineMs);
     link.close();
   }
 
