@@ -1,18 +1,22 @@
 // Queues (share groups): their operations, their metrics and their shutdown.
 
 import type { MetricsText } from "../../monitoring/metrics-text.js";
+import { inParallel } from "../../partitions/in-parallel.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import { RateLimits } from "./control/rate-limits.js";
 import * as kafkaOperations from "./kafka/operations.js";
 import * as operations from "./operations.js";
-import { describeGroupQueues, type QueueFigures } from "./queue-figures.js";
+import { describeGroupQueues, newFigureReads, type QueueFigures } from "./queue-figures.js";
 import { QueueSettings } from "./queue-settings.js";
 import { Queues } from "./queues.js";
 import type { QueueBroker } from "./services.js";
 
 /** A scrape waits this long for a group's figures, and omits them afterwards. */
 const SCRAPE_MS = 3_000;
+const GROUPS_AT_ONCE = 128;
+/** A scrape begins no group after this time, so that it ends within Prometheus's 10 seconds. */
+const LAST_BEGIN_MS = 6_000;
 
 interface TopicFigures {
   readonly labels: { readonly group: string; readonly topic: string };
@@ -22,7 +26,12 @@ interface TopicFigures {
 export function queues(
   core: FeatureContext,
 ): RunningFeature<keyof typeof operations, keyof typeof kafkaOperations> {
-  const broker = { ...core, queues: new Queues(core), rateLimits: new RateLimits(core) };
+  const broker = {
+    ...core,
+    queues: new Queues(core),
+    rateLimits: new RateLimits(core),
+    figureReads: newFigureReads(core.runtime.clock),
+  };
   return {
     operations: withServices(broker, operations),
     kafkaOperations: withServices(broker, kafkaOperations),
@@ -65,15 +74,30 @@ function addSettings(text: MetricsText, broker: QueueBroker): void {
 }
 
 async function figuresOf(broker: QueueBroker): Promise<TopicFigures[]> {
-  const lists = coordinatedQueues(broker).map(async (group) => {
-    const described = within(broker.runtime.clock, SCRAPE_MS, describeGroupQueues(broker, group));
-    const all = (await described.catch(() => [])).filter(({ errorCode }) => errorCode === 0);
-    return [...new Set(all.map(({ topic }) => topic))].map((topic) => ({
-      labels: { group, topic },
-      partitions: all.filter((each) => each.topic === topic),
-    }));
-  });
-  return (await Promise.all(lists)).flat();
+  const { clock, logger } = broker.runtime;
+  const lastBeginMs = clock.monotonicMs() + LAST_BEGIN_MS;
+  const groups = coordinatedQueues(broker);
+  const figures = new Map<string, TopicFigures[]>();
+  const describe = async (group: string): Promise<void> => {
+    if (clock.monotonicMs() <= lastBeginMs) {
+      figures.set(group, await groupFigures(broker, group));
+    }
+  };
+  await inParallel(groups, describe, GROUPS_AT_ONCE);
+  if (figures.size < groups.length) {
+    const omitted = groups.length - figures.size;
+    logger.warn({ omitted }, "a scrape of /metrics ran out of time, and omits some queues");
+  }
+  return groups.flatMap((group) => figures.get(group) ?? []);
+}
+
+async function groupFigures(broker: QueueBroker, group: string): Promise<TopicFigures[]> {
+  const described = within(broker.runtime.clock, SCRAPE_MS, describeGroupQueues(broker, group));
+  const all = (await described.catch(() => [])).filter(({ errorCode }) => errorCode === 0);
+  return [...new Set(all.map(({ topic }) => topic))].map((topic) => ({
+    labels: { group, topic },
+    partitions: all.filter((each) => each.topic === topic),
+  }));
 }
 
 function addQueues(text: MetricsText, topics: readonly TopicFigures[], nowMs: number): void {

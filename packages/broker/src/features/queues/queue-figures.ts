@@ -8,12 +8,14 @@ import {
   type NodeId,
   type ResponseOf,
 } from "@millrace/protocol";
+import type { Clock } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
 import { openRecords } from "../../coordinators/group-lags.js";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import { within } from "../../util/within.js";
+import { FigureReads } from "./figure-reads.js";
 import type { QueueHolder } from "./queue-holder.js";
 import { windowOf } from "./queue-progress.js";
 import type { QueueDefaults } from "./queue-settings.js";
@@ -31,6 +33,13 @@ const DOWNLOAD_MS = 500;
 /** The most batches without records that the search for the oldest record passes. */
 const GAPS_MAX = 16;
 const COUNTED_BYTES = 512 * 1024;
+/** The longest wait for a read that only makes a count exact. */
+const COUNT_WAIT_MS = 250;
+
+export const newFigureReads = (clock: Clock): QueueBroker["figureReads"] => ({
+  counts: new FigureReads(clock, COUNT_WAIT_MS),
+  timestamps: new FigureReads(clock, LEADER_TIMEOUT_MS),
+});
 
 const nothing = {
   errorCode: 0,
@@ -132,10 +141,11 @@ async function describe(
 
 /**
  * Dropped duplicates, transactions and compaction leave offsets without a job. Only a read shows
- * them, so the count of a long or tiered backlog is an upper bound.
+ * them, so the count of a long or tiered backlog is an upper bound. So is a count whose read finds
+ * no place in time.
  */
 async function countUndelivered(
-  { runtime }: QueueBroker,
+  { figureReads, runtime }: QueueBroker,
   partition: Partition,
   next: number,
   isolation: Isolation,
@@ -144,9 +154,12 @@ async function countUndelivered(
   if (count === 0 || partition.wholeLog.isRemote(from)) {
     return count;
   }
-  const cursor = new BatchCursor(partition, runtime.compute, COUNTED_BYTES);
+  const key = `${partition.topicId}/${partition.partition}/${from}/${end}/${isolation}`;
+  const gaps = figureReads.counts.get(key, () =>
+    new BatchCursor(partition, runtime.compute, COUNTED_BYTES).countGaps(from, end, isolation),
+  );
   // The workers' own reads report a log that cannot be read.
-  return count - (await cursor.countGaps(from, end, isolation).catch(() => 0));
+  return count - (await gaps.catch(() => 0));
 }
 
 /** Returns the state in memory while members use it, and else the stored one. */
@@ -176,12 +189,15 @@ function oldestTimestamp(
 ): Promise<number> {
   const { logStartOffset, wholeLog } = partition;
   const offset = Math.max(start, logStartOffset);
-  const timestamp = timestampFrom(broker, partition, offset);
-  return wholeLog.isRemote(offset)
-    ? within(broker.runtime.clock, DOWNLOAD_MS, timestamp).catch(
-        () => wholeLog.copy?.tier.maxTimestamp ?? NO_TIMESTAMP,
-      )
-    : timestamp;
+  const read = (): Promise<number> => timestampFrom(broker, partition, offset);
+  if (wholeLog.isRemote(offset)) {
+    // A download takes no place among the reads, where it would hold up local queues.
+    return within(broker.runtime.clock, DOWNLOAD_MS, read()).catch(
+      () => wholeLog.copy?.tier.maxTimestamp ?? NO_TIMESTAMP,
+    );
+  }
+  const key = `${partition.topicId}/${partition.partition}/${offset}`;
+  return broker.figureReads.timestamps.get(key, read);
 }
 
 /** Returns the timestamp of the first record at or behind the offset; -1 for none. */

@@ -2,6 +2,7 @@
 
 import type { Needs } from "../../broker-services.js";
 import type { RateLimits } from "./control/rate-limits.js";
+import type { FigureReads } from "./figure-reads.js";
 import type { Queues } from "./queues.js";
 
 export type QueueBroker = Needs<
@@ -21,4 +22,6 @@ export type QueueBroker = Needs<
   readonly queues: Queues;
   /** The rate limits of the share groups that this node coordinates. */
   readonly rateLimits: RateLimits;
+  /** The reads behind `describeQueue`. Counts have their own, since a count may be left out. */
+  readonly figureReads: { readonly counts: FigureReads; readonly timestamps: FigureReads };
 };
