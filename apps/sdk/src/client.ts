@@ -24,6 +24,7 @@ import {
   type OptionTable,
   objectOf,
   optional,
+  readArgument,
   readOptions,
   rule,
   textOf,
@@ -45,6 +46,8 @@ import { Children, closeBudget } from "./children.js";
 import { createOutlet } from "./dead-letter-outlet.js";
 import { type ConsoleLike, type LineLogger, loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
+import { Queue } from "./queue/queue.js";
+import { type QueueDefinition, queueDefinition } from "./queue/queue-definition.js";
 import { Table, type TableOptions } from "./table/table.js";
 import {
   type TracedClient,
@@ -150,6 +153,7 @@ export abstract class Client implements AsyncDisposable {
   /** Consumers and tables close first, because their handlers may still send. */
   readonly #readers = new Children();
   readonly #others = new Children();
+  readonly #queues = new WeakMap<object, object>();
   #areReadersClosed = false;
   #closed: Promise<void> | undefined;
   readonly #tracing: { readonly by: Tracing; readonly about: TracedClient } | undefined;
@@ -296,6 +300,18 @@ export abstract class Client implements AsyncDisposable {
     types: TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut>,
   ): Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     return new Topic(this, name, types, this.#lookUps);
+  }
+
+  /**
+   * Returns the queue of a definition, the same one in each call.
+   * @throws MillraceError `INVALID_ARGUMENT`, `CLOSED`
+   */
+  queue<In, Out>(definition: QueueDefinition<In, Out>): Queue<In, Out> {
+    readArgument(definition, "definition", queueDefinition);
+    const parts = { lookUps: this.#lookUps, runtime: this.#open.runtime };
+    const queue = this.#queues.get(definition) ?? new Queue(this, parts, definition);
+    this.#queues.set(definition, queue);
+    return queue as Queue<In, Out>;
   }
 
   /** Opens the table of a typed topic. Its keys are text, unless the topic has a `key` codec. */

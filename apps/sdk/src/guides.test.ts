@@ -40,6 +40,7 @@ const guides = [
   "ways-to-consume",
   "retries",
   "queues",
+  "queue-mode",
   "schedules",
   "transactions",
   "typed-topics",

@@ -7,8 +7,10 @@ import type {
   Duration,
   Millrace,
   QueueConsumerOptions,
+  QueueDefinition,
   QueueRunOptions,
   RunOptions,
+  WorkOptions,
 } from "millrace";
 
 /** The options of `client.consumer()`, which must name a group. */
@@ -61,13 +63,27 @@ export function GroupHandler(
   });
 }
 
-/** Runs the method as a worker of a queue. */
+/** Runs the method as a worker of a queue of `defineQueue`. Its parameter is a `Job`. */
+export function QueueHandler<In, Out>(
+  queue: QueueDefinition<In, Out>,
+  options?: WorkOptions,
+): MethodDecorator;
+/** Runs the method as a worker of any topics, as `client.consumer(options).run(method, run)` does. */
 export function QueueHandler(
   options: QueueHandlerOptions,
   run?: QueueRunOptions<Duration>,
+): MethodDecorator;
+export function QueueHandler(
+  queue: QueueDefinition | QueueHandlerOptions,
+  run?: QueueRunOptions<Duration>,
 ): MethodDecorator {
   return mark((client, method) => {
-    const consumer = client.consumer({ ...options, mode: "queue" });
+    const consumer = isDefinition(queue)
+      ? client.queue(queue).worker()
+      : client.consumer({ ...queue, mode: "queue" });
     return { consumer, running: consumer.run(method, run) };
   });
 }
+
+const isDefinition = (queue: QueueDefinition | QueueHandlerOptions): queue is QueueDefinition =>
+  !("group" in Object(queue)) && !("topics" in Object(queue));

@@ -6,7 +6,14 @@ import { MillraceError } from "@millrace/protocol";
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import type { NodeConfig } from "@millrace/server";
-import type { ConsumerRecord, Duration, Millrace, MillraceOptions, TopicSettings } from "millrace";
+import type {
+  ConsumerRecord,
+  Duration,
+  Millrace,
+  MillraceOptions,
+  QueueDefinition,
+  TopicSettings,
+} from "millrace";
 import { type BrokerFiles, memoryFiles, temporaryFiles } from "./broker-files.js";
 import { BrokerLife } from "./broker-life.js";
 import { type DefaultObjectStore, defaultObjectStore } from "./default-object-store.js";
@@ -148,6 +155,26 @@ export class TestBroker implements AsyncDisposable {
    */
   async records(topic: string): Promise<ConsumerRecord[]> {
     return await readTopic(this.#admission(), topic);
+  }
+
+  /**
+   * Returns the data of all jobs that have reached the queue, finished ones included.
+   * @throws MillraceError as `records`; `INVALID_RECORD`
+   */
+  async jobs<In, Out>(definition: QueueDefinition<In, Out>): Promise<Out[]> {
+    const client = this.#admission();
+    await client.queue(definition).ready();
+    const topic = client.topic(definition.name, { value: definition.data });
+    const consumer = topic.consumer({ from: "earliest", onExpired: "deliver" });
+    const jobs: Out[] = [];
+    try {
+      for await (const { value } of consumer.records({ until: "end" })) {
+        jobs.push(value);
+      }
+    } finally {
+      await consumer.close();
+    }
+    return jobs;
   }
 
   /**

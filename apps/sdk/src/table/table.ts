@@ -82,7 +82,9 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   /** The reason why the table has stopped: `CLOSED`, or the error of its reader. */
   #stoppedBy: MillraceError | undefined;
   #stoppedAtMs = 0;
-  readonly #stopped = new AbortSource();
+  /** True until the first load or `close`. */
+  #isUnopened = true;
+  #stopped = new AbortSource();
   readonly #events: EventListeners<TableEvents>;
   #hasWarned = false;
 
@@ -116,12 +118,16 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
    */
   async ready(options: TableWaitOptions = {}): Promise<void> {
     const { signal } = readOptions(options, waitOptions);
-    const covering = this.#reader.hasAskedForEnds ? undefined : this.#reader;
-    // A load that has yet to ask for the end offsets covers this call.
-    const isCurrent = this.#withReader((reader) =>
-      reader === covering ? reader.checkPartitions() : reader.catchUp(),
-    );
-    await underSignal(isCurrent, signal);
+    await underSignal(this.#catchUp(), signal);
+    if (this.#isUnopened && this.#stoppedBy?.code === "UNKNOWN_TOPIC_OR_PARTITION") {
+      // The topic may have been created since the table looked for it.
+      this.#stoppedBy = undefined;
+      this.#stopped = new AbortSource();
+      this.#reader = this.#read();
+    }
+    if (this.#isUnopened && this.#stoppedBy === undefined) {
+      await underSignal(this.#catchUp(), signal);
+    }
     this.#allRows();
   }
 
@@ -226,6 +232,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
 
   /** Sends the pending writes, stops reading and frees the entries. Idempotent. */
   async close(options: CloseOptions<Duration> = {}): Promise<void> {
+    this.#isUnopened = false;
     this.#events.close();
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
@@ -252,6 +259,14 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       reader === sentWith ? reader.readBack(partition, offset) : reader.catchUp(),
     );
     await underSignal(applied, signal);
+  }
+
+  #catchUp(): Promise<void> {
+    const covering = this.#reader.hasAskedForEnds ? undefined : this.#reader;
+    // A load that has yet to ask for the end offsets covers this call.
+    return this.#withReader((reader) =>
+      reader === covering ? reader.checkPartitions() : reader.catchUp(),
+    );
   }
 
   /** Runs a wait on the loaded reader, and again if a reload replaces that reader meanwhile. */
@@ -309,6 +324,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       this.#announce(id, row);
     }
     this.#content = content;
+    this.#isUnopened = false;
   }
 
   /** An invalid record ends the loops over changes, which would otherwise keep an outdated value. */

@@ -14,9 +14,9 @@ import { JobList, JobSearch, When } from "./job-list.js";
 import { delayedJobs } from "./job-sources.js";
 import { deadCountOf, QueueView } from "./queue.js";
 
-const code = `await client
-  .consumer({ group: "mailers", topics: "emails", mode: "queue" })
-  .run(send, { concurrency: 20, retry: { attempts: 8 }, deadLetter: "emails-dead" });`;
+const code = `const queue = client.queue(defineQueue("emails"));
+await queue.add({ to: "ada@example.com" });
+await queue.work(send, { concurrency: 20 });`;
 
 const figure = (
   title: string,

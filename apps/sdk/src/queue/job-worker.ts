@@ -1,0 +1,100 @@
+// A worker of a defined queue.
+
+import type { ConsumerHealth, QueueRunOptions, RecordContext } from "@millrace/client-consumer";
+import { type Duration, readArgument, readOptions, rule } from "@millrace/client-core";
+import { retryLog } from "@millrace/client-core/internal";
+import type { CloseOptions } from "@millrace/client-producer";
+import { isMillraceError } from "@millrace/protocol";
+import type { ClientRuntime } from "@millrace/runtime";
+import { retry } from "@millrace/runtime/internal";
+import type { TypedQueueConsumer, TypedQueueRecord } from "../typed/typed-queue.js";
+import { type QueueDefinition, refuseUnknown } from "./queue-definition.js";
+
+/** A job with this type of data. */
+export interface JobOf<Data> extends TypedQueueRecord<Uint8Array | null, Data> {
+  /** The checked data of its `add`. */
+  readonly data: Data;
+  /** The `id` of its `add`. */
+  readonly id: string | undefined;
+}
+
+/** A job of a queue: `Job<typeof emails>`. */
+export type Job<Definition> =
+  Definition extends QueueDefinition<infer _In, infer Out> ? JobOf<Out> : never;
+
+/** The function that does a job. A job fails when it throws. */
+export type JobHandler<Data> = (job: JobOf<Data>, context: RecordContext) => unknown;
+
+/** The options of a worker. The queue's definition has the retries. */
+export type WorkOptions = Omit<QueueRunOptions<Duration>, "deadLetter" | "retry">;
+
+/** `run` checks the values. */
+const passed = (value: unknown): unknown => value;
+const workOptions = {
+  concurrency: passed,
+  deadLetterExpired: passed,
+  signal: passed,
+  timeoutMs: passed,
+};
+const inDefinition = "that is for defineQueue(name, { retry, limit })";
+const habits = { attempts: inDefinition, limiter: inDefinition, retry: inDefinition };
+const aFunction = rule<unknown>("a function", (value) => typeof value === "function");
+
+interface Parts<Data> {
+  readonly definition: Pick<QueueDefinition, "deadLetter" | "retry">;
+  readonly consumer: TypedQueueConsumer<Uint8Array | null, Data>;
+  readonly runtime: ClientRuntime;
+  readonly client: { readonly isClosed: boolean };
+  prepare(): Promise<void>;
+}
+
+/** A worker that can be watched and closed by itself. */
+export class JobWorker<Data> {
+  readonly #parts: Parts<Data>;
+  #isClosed = false;
+
+  /** @internal */
+  constructor(parts: Parts<Data>) {
+    this.#parts = parts;
+  }
+
+  /** As `Queue.work`. */
+  async run(handler: JobHandler<Data>, options: WorkOptions = {}): Promise<void> {
+    readArgument(handler, "handler", aFunction);
+    readOptions(options, workOptions, habits, refuseUnknown);
+    const { client, consumer, definition, prepare, runtime } = this.#parts;
+    const isOver = (): boolean =>
+      this.#isClosed || client.isClosed || options.signal?.aborted === true;
+    try {
+      await retry(
+        {
+          clock: runtime.clock,
+          report: retryLog(runtime, { operation: "creating a queue" }),
+          isRetriable: (error) => isMillraceError(error) && error.retriable && !error.fatal,
+          isOver,
+        },
+        prepare,
+      );
+    } catch (error) {
+      if (!isOver()) {
+        throw error;
+      }
+    }
+    await consumer.run(
+      (record, context) =>
+        handler(Object.assign(record, { data: record.value, id: record.recordId }), context),
+      { ...options, retry: definition.retry, deadLetter: definition.deadLetter },
+    );
+  }
+
+  /** As `QueueConsumer.health`. */
+  health(): ConsumerHealth {
+    return this.#parts.consumer.health();
+  }
+
+  /** As `QueueConsumer.close`. */
+  close(options: CloseOptions<Duration> = {}): Promise<void> {
+    this.#isClosed = true;
+    return this.#parts.consumer.close(options);
+  }
+}

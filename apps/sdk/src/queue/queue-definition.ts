@@ -1,0 +1,123 @@
+// A queue as a plain value, which senders and workers share: `defineQueue("emails", { data: Email })`.
+
+import type { RateLimit } from "@millrace/client-admin";
+import type { RetryOptions } from "@millrace/client-consumer";
+import { retryTable } from "@millrace/client-consumer/internal";
+import {
+  type Duration,
+  integerFrom,
+  type OptionHints,
+  objectOf,
+  optional,
+  type Rule,
+  readArgument,
+  readOptions,
+  refusal,
+  rule,
+  withDefault,
+} from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
+import { RATE_PERIOD_MS_MIN } from "@millrace/protocol/internal";
+import { json, type Serde, serdeLike } from "../typed/serde.js";
+import type { StandardSchema } from "../typed/standard-schema.js";
+
+/** The options of `defineQueue`. */
+export interface QueueOptions<In, Out> {
+  /** A Standard Schema validator, or a serde such as `json<Email>()`. Default: any JSON. */
+  readonly data?: Serde<In, Out> | StandardSchema<In, Out> | undefined;
+  /** The retries before a job becomes a dead letter. Default: 5 attempts. */
+  readonly retry?: RetryOptions<Duration> | undefined;
+  /**
+   * The most jobs that all workers together start, such as `"10/s"` or `"100/15m"`. A starting
+   * worker sets it, and null removes it. Default: the queue keeps its limit.
+   */
+  readonly limit?: `${number}/${string}` | null | undefined;
+  /** The partitions of a new topic. Default: the broker's. */
+  readonly partitions?: number | undefined;
+}
+
+/** The result of `defineQueue`. */
+export interface QueueDefinition<In = unknown, Out = In> {
+  /** The name of the queue's topic and of its group. */
+  readonly name: string;
+  /** The topic of the failed jobs: the name with `-dead`. */
+  readonly deadLetter: string;
+  readonly data: Serde<In, Out> | StandardSchema<In, Out>;
+  readonly retry: RetryOptions<Duration>;
+  readonly limit: RateLimit | null | undefined;
+  readonly partitions: number | undefined;
+}
+
+const INT32_MAX = 0x7fffffff;
+
+/** A topic's name has up to 249 characters, and `-dead` takes five. */
+const queueName = rule<string>(
+  'a name of up to 244 letters, digits, ".", "_" and "-", such as "emails"',
+  (value) => typeof value === "string" && /^(?!\.\.?$|__)[\w.-]{1,244}$/.test(value),
+);
+
+const limit: Rule<RateLimit | null> = (value, name) => {
+  if (value === null) {
+    return null;
+  }
+  const parts = typeof value === "string" ? /^(\d+)\/(\d*)(ms|s|m|h|d)$/.exec(value) : null;
+  if (parts === null) {
+    throw refusal(`${name}: expected jobs per period, such as "10/s" or "100/15m"`);
+  }
+  const [, max, count, unit] = parts;
+  const period = duration(integerFrom(RATE_PERIOD_MS_MIN, INT32_MAX));
+  return {
+    max: integerFrom(1, INT32_MAX)(Number(max), name),
+    perMs: period(`${count || 1}${unit}`, `the period of ${name}`),
+  };
+};
+
+const data: Rule<unknown> = (value, name) => {
+  if ("~codec" in serdeLike(value, name)) {
+    throw refusal(`${name}: a queue takes no registered schema; use client.topic(...).consumer()`);
+  }
+  return value;
+};
+
+const queueOptions = {
+  data: optional(data),
+  retry: withDefault(objectOf<RetryOptions<Duration>>(retryTable), { attempts: 5 }),
+  limit: optional(limit),
+  partitions: optional(integerFrom(1, INT32_MAX)),
+};
+
+const habits: OptionHints = {
+  attempts: "write retry: { attempts }",
+  backoff: "write retry: { attempts, backoffMs }",
+  concurrency: "that is for work(handler, { concurrency })",
+  limiter: 'write limit: "10/s"',
+  schema: "write data",
+};
+
+/** An unknown option of a queue is an error, because it might be a misspelt delay or limit. */
+export function refuseUnknown(message: string): never {
+  throw refusal(message);
+}
+
+/**
+ * Defines a queue for `client.queue()`. The call needs no client, and sends nothing.
+ * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE`
+ */
+export function defineQueue<In = unknown, Out = In>(
+  name: string,
+  options: QueueOptions<In, Out> = {},
+): QueueDefinition<In, Out> {
+  readArgument(name, "name", queueName);
+  const given = readOptions(options, queueOptions, habits, refuseUnknown);
+  return Object.freeze({
+    ...given,
+    name,
+    deadLetter: `${name}-dead`,
+    data: given.data ?? json(),
+  }) as QueueDefinition<In, Out>;
+}
+
+export const queueDefinition = rule<object>(
+  'a queue of defineQueue, such as defineQueue("emails")',
+  (value) => typeof Object(value).deadLetter === "string" && "data" in Object(value),
+);

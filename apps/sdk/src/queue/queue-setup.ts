@@ -1,0 +1,66 @@
+// Creates what a queue lacks in the cluster.
+
+import type { Admin } from "@millrace/client-admin";
+import { type ErrorName, isMillraceError } from "@millrace/protocol";
+import type { TopicClient } from "../typed/topic.js";
+import type { QueueDefinition } from "./queue-definition.js";
+
+type Definition = Pick<QueueDefinition, "limit" | "name" | "partitions">;
+
+const hasCode = (error: unknown, ...codes: readonly ErrorName[]): boolean =>
+  isMillraceError(error) && codes.includes(error.code);
+
+/** A sender may lack these permissions, and still use a queue that exists. */
+export async function createQueue(
+  client: TopicClient,
+  admin: Admin,
+  { name, partitions }: Definition,
+): Promise<void> {
+  try {
+    // Compaction by a default of the cluster would refuse jobs, which have no key.
+    await admin.createTopic(name, { partitions, config: { "cleanup.policy": "delete" } });
+  } catch (error) {
+    if (!hasCode(error, "TOPIC_ALREADY_EXISTS", "TOPIC_AUTHORIZATION_FAILED")) {
+      throw error;
+    }
+  }
+  try {
+    await createGroup(client, admin, name);
+  } catch (error) {
+    // A closing client makes no consumer, but still sends the jobs of its last handlers.
+    if (!hasCode(error, "GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "CLOSED")) {
+      throw error;
+    }
+  }
+}
+
+/** A group begins with its first member. This one takes no job. */
+async function createGroup(client: TopicClient, admin: Admin, name: string): Promise<void> {
+  try {
+    const partitions = await admin.describeQueue(name);
+    if (partitions.some(({ topic }) => topic === name)) {
+      return;
+    }
+  } catch (error) {
+    if (!hasCode(error, "GROUP_ID_NOT_FOUND")) {
+      throw error;
+    }
+  }
+  const member = client.consumer({ group: name, topics: name, mode: "queue" });
+  try {
+    await member.ready();
+  } finally {
+    await member.close();
+  }
+}
+
+/** An equal limit is left alone, so that a worker needs no permission to change it. */
+export async function applyLimit(admin: Admin, { limit, name }: Definition): Promise<void> {
+  if (limit === undefined) {
+    return;
+  }
+  const { rateLimit } = await admin.queues.settings(name);
+  if (rateLimit?.max !== limit?.max || rateLimit?.perMs !== limit?.perMs) {
+    await admin.queues.setRateLimit(name, limit);
+  }
+}

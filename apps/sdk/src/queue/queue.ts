@@ -1,0 +1,227 @@
+// A defined queue on a client. It only combines a typed topic, a queue's consumer and `admin`.
+
+import type { Admin, JobStatus, NewSchedule, ScheduleListing } from "@millrace/client-admin";
+import {
+  copyOptions,
+  type Duration,
+  readArgument,
+  readOptions,
+  textOf,
+} from "@millrace/client-core";
+import type {
+  Producer,
+  ProducerRecord,
+  RecordMetadata,
+  Transaction,
+} from "@millrace/client-producer";
+import type { ClientRuntime } from "@millrace/runtime";
+import type { PendingWork } from "../pending-work.js";
+import { Topic, type TopicClient } from "../typed/topic.js";
+import { type JobHandler, JobWorker, type WorkOptions } from "./job-worker.js";
+import { type QueueDefinition, refuseUnknown } from "./queue-definition.js";
+import { applyLimit, createQueue } from "./queue-setup.js";
+
+/** The options of a job. */
+export interface AddOptions
+  extends Pick<
+    ProducerRecord<Duration>,
+    "delayMs" | "deliverAt" | "headers" | "replace" | "ttlMs"
+  > {
+  /** The job's record id. The queue takes one job for each id within the deduplication window. */
+  readonly id?: string | undefined;
+}
+
+/** The times of a schedule: `cron` or `everyMs`. */
+export type JobSchedule = Omit<NewSchedule<Duration>, "id" | "key" | "topic" | "value">;
+
+/** The unfinished jobs of a queue, by state. */
+export type JobCounts = Readonly<Record<"delayed" | "retrying" | "running" | "waiting", number>>;
+
+interface QueueClient extends TopicClient {
+  readonly isClosed: boolean;
+  admin(): Admin;
+}
+
+/** `send` checks the values. */
+const passed = (value: unknown): unknown => value;
+const jobId = textOf("a job's id");
+const addOptions = {
+  id: (value: unknown, name: string) => (value === undefined ? value : jobId(value, name)),
+  delayMs: passed,
+  deliverAt: passed,
+  headers: passed,
+  replace: passed,
+  transaction: passed,
+  ttlMs: passed,
+};
+const habits = {
+  attempts: "that is for defineQueue(name, { retry })",
+  deduplication: "write id; for a debounce, add delayMs and replace: true",
+  delay: "write delayMs",
+  jobId: "write id",
+  recordId: "write id",
+  repeat: "call queue.schedule()",
+};
+
+/** A queue on a client. Its first use creates the topic and the group. */
+export class Queue<In, Out = In> {
+  readonly #definition: QueueDefinition<In, Out>;
+  readonly #client: QueueClient;
+  readonly #runtime: ClientRuntime;
+  readonly #lookUps: PendingWork;
+  readonly #topic: Topic<null, Uint8Array | null, In, Out>;
+  readonly #admin: Admin;
+  readonly #producer: Producer;
+  #created: Promise<void> | undefined;
+
+  /** @internal */
+  constructor(
+    client: QueueClient,
+    { lookUps, runtime }: { readonly lookUps: PendingWork; readonly runtime: ClientRuntime },
+    definition: QueueDefinition<In, Out>,
+  ) {
+    this.#definition = definition;
+    this.#client = client;
+    this.#runtime = runtime;
+    this.#lookUps = lookUps;
+    this.#topic = new Topic(client, definition.name, { value: definition.data }, lookUps);
+    this.#admin = client.admin();
+    this.#producer = client.producer();
+  }
+
+  /** The name of the queue, its topic and its group. */
+  get name(): string {
+    return this.#definition.name;
+  }
+
+  /** Creates what is missing, and sets the definition's limit. A worker does so by itself. */
+  async ready(): Promise<void> {
+    await this.#create();
+    await applyLimit(this.#admin, this.#definition);
+  }
+
+  /** Adds a job when the transaction commits. */
+  add(data: In, options: AddOptions & { readonly transaction: Transaction }): Promise<void>;
+  /**
+   * Adds a job, and resolves when it is stored.
+   * @throws MillraceError `INVALID_RECORD` for data that does not fit, and as `Producer.send`
+   */
+  add(data: In, options?: AddOptions): Promise<RecordMetadata>;
+  async add(
+    data: In,
+    options: AddOptions & { readonly transaction?: Transaction } = {},
+  ): Promise<unknown> {
+    readOptions(options, addOptions, habits, refuseUnknown);
+    const { id, transaction, ...rest } = options;
+    const record = this.#topic.record({ ...rest, recordId: id, value: data });
+    if (transaction !== undefined) {
+      transaction.send(record);
+      return await this.#create();
+    }
+    await this.#create();
+    return await this.#producer.send(record);
+  }
+
+  /**
+   * Adds a job with this data at each time of the schedule. A schedule of that id is replaced, so
+   * every instance of a program may call this at its start.
+   * @throws MillraceError `INVALID_RECORD`, `INVALID_SCHEDULE`
+   */
+  async schedule(id: string, times: JobSchedule, data: In): Promise<ScheduleListing> {
+    const { value } = this.#topic.record({ value: data });
+    const given = readArgument(times, "times", copyOptions) as JobSchedule;
+    const schedule = { ...given, id: this.#scheduleId(id), topic: this.name, value };
+    await this.#create();
+    return await this.#admin.schedules.upsert(schedule);
+  }
+
+  /** Deletes a schedule. Resolves to false if the queue has none of that id. */
+  async unschedule(id: string): Promise<boolean> {
+    return await this.#admin.schedules.delete(this.#scheduleId(id));
+  }
+
+  /**
+   * Calls `handler` for each job, until the client closes or `options.signal` aborts. A job that
+   * fails in its last attempt, or whose data does not fit, becomes a dead letter.
+   */
+  async work(handler: JobHandler<Out>, options?: WorkOptions): Promise<void> {
+    const worker = this.worker();
+    try {
+      await worker.run(handler, options);
+    } finally {
+      await worker.close();
+    }
+  }
+
+  /** Creates a worker that can be watched and closed by itself. */
+  worker(): JobWorker<Out> {
+    return new JobWorker({
+      definition: this.#definition,
+      consumer: this.#topic.consumer({ group: this.name, mode: "queue" }),
+      runtime: this.#runtime,
+      client: this.#client,
+      prepare: () => this.ready(),
+    });
+  }
+
+  /** Returns the state of the job with this id. */
+  async job(id: string): Promise<JobStatus> {
+    const recordId = readArgument(id, "id", jobId);
+    await this.#create();
+    return await this.#admin.queues.job(this.name, { topic: this.name, recordId });
+  }
+
+  /** Cancels a delayed job. Resolves to false if no job with this id is delayed. */
+  async cancel(id: string): Promise<boolean> {
+    const recordId = readArgument(id, "id", jobId);
+    await this.#create();
+    return await this.#admin.scheduled.cancel({ topic: this.name, recordId });
+  }
+
+  /** Counts the unfinished jobs. */
+  async counts(): Promise<JobCounts> {
+    await this.#create();
+    const [partitions, { counts }] = await Promise.all([
+      this.#admin.describeQueue(this.name),
+      this.#admin.scheduled.list({ topic: this.name, limit: 0 }),
+    ]);
+    const sum = (field: "delayed" | "running" | "waiting"): number =>
+      partitions.reduce((total, partition) => total + partition[field], 0);
+    return {
+      delayed: counts.get(this.name) ?? 0,
+      waiting: sum("waiting"),
+      running: sum("running"),
+      retrying: sum("delayed"),
+    };
+  }
+
+  /** Stops the delivery of jobs to all workers. Running jobs finish. */
+  async pause(): Promise<void> {
+    await this.#create();
+    await this.#admin.queues.pause(this.name);
+  }
+
+  /** Ends a pause. */
+  async resume(): Promise<void> {
+    await this.#create();
+    await this.#admin.queues.resume(this.name);
+  }
+
+  /** Schedules have one namespace in the cluster. */
+  #scheduleId(id: string): string {
+    return `${this.name}:${readArgument(id, "id", textOf("a schedule's id"))}`;
+  }
+
+  /** The next use repeats a creation that failed. A closing client waits for it. */
+  #create(): Promise<void> {
+    if (this.#created === undefined) {
+      this.#created = createQueue(this.#client, this.#admin, this.#definition);
+      this.#lookUps.add(
+        this.#created.catch(() => {
+          this.#created = undefined;
+        }),
+      );
+    }
+    return this.#created;
+  }
+}
