@@ -17,7 +17,7 @@ import {
   RECORD_BATCH_HEADER_BYTES,
   type RecordInput,
 } from "@millrace/protocol";
-import { provesNotAppended } from "@millrace/protocol/internal";
+import { provesNotAppended, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { BatchBuffers } from "./batch-buffers.js";
 import { ProducerBatch } from "./producer-batch.js";
 import { judgeFailure, SequenceCounter, type Verdict } from "./sequence.js";
@@ -313,6 +313,7 @@ export class PartitionQueue {
       code: failure.code,
       isRetriable: failure.isRetriable,
       isIdempotent: this.#isIdempotent,
+      hasEnvelopes: batch.topic === SCHEDULED_TOPIC,
       hasUncertainAttempt: batch.hasUncertainAttempt,
       hasEarlierUnresolved: batch.leftBehindUnresolved || this.#hasUnresolvedBefore(batch),
       isBehindDefiniteGap: batch.ordinal > this.#definiteGapOrdinal,
@@ -320,7 +321,7 @@ export class PartitionQueue {
   }
 
   /**
-   * Puts two halves in the place of a batch that is too large for the topic. Its sequence is
+   * Puts two halves in the place of a batch that the topic has refused. Its sequence is
    * missing at the broker, so they leave under the next epoch; without idempotence they leave next.
    */
   #split(batch: ProducerBatch): boolean {

@@ -188,7 +188,7 @@ export class ProducerBatch {
   }
 
   /**
-   * Two batches with the records of this one, which is too large for the topic, and with those who
+   * Two batches with the records of this one, which the topic has refused, and with those who
    * wait for them; undefined when it cannot be split. This batch is over: it settles when both
    * have.
    */

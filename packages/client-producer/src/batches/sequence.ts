@@ -75,7 +75,8 @@ export class SequenceCounter {
 /**
  * - `retry`: send the same bytes with the same sequence again.
  * - `renumber`: surely not stored, now or later: send it under the next epoch.
- * - `split`: surely not stored, and too large: send its records as smaller batches.
+ * - `split`: surely not stored, and too large or refused for one record: send its records as
+ *   smaller batches.
  * - `fail`: give it up.
  */
 export type Verdict = "retry" | "renumber" | "split" | "fail";
@@ -84,6 +85,8 @@ export interface FailedAttempt {
   readonly code: ErrorName;
   readonly isRetriable: boolean;
   readonly isIdempotent: boolean;
+  /** The batch holds delayed records, which may belong to different topics. */
+  readonly hasEnvelopes?: boolean;
   /** An attempt, this one included, may have appended the batch. */
   readonly hasUncertainAttempt: boolean;
   /**
@@ -109,8 +112,15 @@ export function judgeFailure(attempt: FailedAttempt): Verdict {
     case "UNKNOWN_TOPIC_ID":
     case "UNKNOWN_TOPIC_OR_PARTITION":
       return "retry";
+    // The broker refuses a batch as a whole, so halving it finds the records that are to blame.
     case "MESSAGE_TOO_LARGE":
+    case "INVALID_RECORD":
+    case "INVALID_TIMESTAMP":
+    case "TOO_MANY_RECORD_IDS":
       return attempt.hasUncertainAttempt ? "fail" : "split";
+    case "POLICY_VIOLATION":
+    case "TOPIC_AUTHORIZATION_FAILED":
+      return attempt.hasEnvelopes === true && !attempt.hasUncertainAttempt ? "split" : "fail";
     default:
       if (!attempt.isRetriable) {
         return "fail";

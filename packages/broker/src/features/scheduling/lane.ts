@@ -16,7 +16,12 @@ import {
   RecordBatchBuilder,
   reasonOf,
 } from "@millrace/protocol";
-import { type EnvelopeLabel, idTokenOf, scheduleIdOf } from "@millrace/protocol/internal";
+import {
+  type EnvelopeLabel,
+  idTokenOf,
+  RECORD_ID_HEADER,
+  scheduleIdOf,
+} from "@millrace/protocol/internal";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { Admission } from "../../partitions/admission.js";
 import { InternalProducer } from "../../partitions/internal-producer.js";
@@ -68,11 +73,14 @@ const BATCH_RECORDS_MAX = 2_000;
 const BATCH_BYTES_MAX = 1024 * 1024;
 const SEQUENCE_MODULUS = 2 ** 31;
 const SEND_TIMEOUT_MS = 20_000;
+/** Room in a full index of ids comes without notice, so records with ids ask this often. */
+const ID_RETRY_MAX_MS = 10_000;
 /** The errors by which a topic refuses a batch for its content. */
 const refusals: ReadonlySet<string> = new Set([
   "INVALID_RECORD",
   "MESSAGE_TOO_LARGE",
   "RECORD_LIST_TOO_LARGE",
+  "TOO_MANY_RECORD_IDS",
 ]);
 
 /** The partitions of the lanes that only count a topic's entries, and deliver nothing. */
@@ -281,7 +289,10 @@ export class Lane implements Target {
       }
       await this.#withdraw(delivery, isRepeated);
       const [only] = records.size === 1 ? records.values() : [];
-      if (only === undefined) {
+      if (error.code === "TOO_MANY_RECORD_IDS") {
+        this.#setIdsAside([...records.values()], topic, error);
+        this.#putBack(offsets);
+      } else if (only === undefined) {
         this.#deliverAlone(offsets);
       } else {
         this.#setAside(only, topic, error);
@@ -337,6 +348,23 @@ export class Lane implements Target {
       problem: `topic ${topic} refuses it, because ${reasonOf(cause)}`,
       remedy: `change the topic's setting, or run millrace ${isRun ? "schedules upsert" : "scheduled cancel"}`,
     });
+  }
+
+  /** Only the records with ids wait for room in the index. Health names their topic once. */
+  #setIdsAside(entries: readonly Entry[], topic: string, cause: MillraceError): void {
+    const refusal = {
+      subject: `${topic}-${this.partition}`,
+      rules: this.#admissionOf(topic).fingerprint,
+      problem: "records with ids wait",
+      remedy: reasonOf(cause),
+    };
+    for (const entry of entries) {
+      const hasId = ownHeaders(entry).some(({ key }) => key === RECORD_ID_HEADER);
+      if (hasId && this.#context.waiting.get(entry.offset) !== undefined) {
+        this.refused.add(entry.offset, refusal);
+      }
+    }
+    this.refused.retryLater(ID_RETRY_MAX_MS);
   }
 
   /** A restored schedule has the old cluster's producer ids, which every target refuses. */

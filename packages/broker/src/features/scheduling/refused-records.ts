@@ -9,7 +9,7 @@ const RETRY_MS = 5_000;
 const RETRY_MAX_MS = 600_000;
 
 interface Refusal {
-  /** The record's id, or the name of its schedule. */
+  /** The record's id, the name of its schedule, or its partition. */
   readonly subject: string;
   readonly problem: string;
   readonly remedy: string;
@@ -47,8 +47,8 @@ export class RefusedRecords {
   }
 
   /** For a refusal by another broker or by the registry, whose end this broker does not notice. */
-  retryLater(): void {
-    this.#retry ??= this.#runtime.clock.setTimer(this.#retryMs, () => {
+  retryLater(maxMs = RETRY_MAX_MS): void {
+    this.#retry ??= this.#runtime.clock.setTimer(Math.min(this.#retryMs, maxMs), () => {
       this.#retry = undefined;
       this.#retryMs = this.isEmpty ? RETRY_MS : Math.min(2 * this.#retryMs, RETRY_MAX_MS);
       this.#rules = "";
