@@ -97,7 +97,7 @@ describe("a queue", () => {
     await send("bad");
     await using worker = join();
     await expect(worker.run(() => Promise.reject(new Error("down")))).rejects.toThrow("down");
-    expect(await figures()).toMatchObject({ waiting: 1, running: 0 });
+    await expect.poll(figures, soon).toMatchObject({ waiting: 1, running: 0 });
   });
 
   it("buries a job that no worker survives, without running it again", async () => {

@@ -36,6 +36,16 @@ export interface QueueContext {
   readonly expiry: Expiry | undefined;
 }
 
+const REST_MS = 1_000;
+const REST_MAX_MS = 600_000;
+
+/**
+ * Returns how long a job waits after it has ended a run. It would otherwise be the first job of each
+ * restarted worker, and no other would ever run.
+ */
+const restMs = (earlierEnds: number): number =>
+  Math.min(REST_MS * 2 ** Math.max(0, earlierEnds), REST_MAX_MS);
+
 /** Logs a job's failure, and emits `failed`. */
 export function reportJob(
   { events, link }: QueueContext,
@@ -207,7 +217,7 @@ export class QueueRun implements JobSink {
     if (!isFinal) {
       job.settle(queueActions.release, Math.ceil(this.#backoff.delayMs(attempt - 1)));
     } else if (deadLetter === undefined) {
-      job.settle(queueActions.release);
+      job.settle(queueActions.release, restMs(attempt - retry.attempts));
       this.fail(error);
     } else {
       await this.#reject(job, error ?? new Error(String(error)));
