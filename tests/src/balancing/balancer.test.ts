@@ -34,6 +34,14 @@ describe("evening out", () => {
     expect(cluster.copies).toBe(81);
   });
 
+  it("leaves each topic's leaders even, and not only the totals", async () => {
+    for (let others = 1; others <= 12; others++) {
+      const cluster = brokers(3).create("busy", 4, 3).create("other", others, 3).add(1);
+      await cluster.rest();
+      expect(cluster.counts("leaders", "busy"), `beside ${others}`).toEqual([1, 1, 1, 1]);
+    }
+  });
+
   it("starts few moves at a time", async () => {
     const cluster = brokers(3).create("t", 40, 3).add(1);
     cluster.isCopying = false;

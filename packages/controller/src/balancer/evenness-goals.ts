@@ -50,6 +50,47 @@ export function* evenLeaders(layout: Layout, tolerance: number): Steps {
   });
 }
 
+/**
+ * Evens out the leaders within each topic, and keeps the brokers' totals as even as they are. It
+ * starts no plan of its own, because a change of leaders disturbs clients.
+ */
+export function* evenTopicLeaders(layout: Layout): Steps {
+  const ready = new Set(layout.ready);
+  for (let hasShifted = layout.changed.length > 0; hasShifted; ) {
+    hasShifted = false;
+    for (const partition of layout.partitions.filter(({ isMovable }) => isMovable)) {
+      const [source, ...followers] = partition.brokers;
+      if (source !== undefined && ready.has(source)) {
+        const targets = followers.filter((broker) => ready.has(broker));
+        const isShifted = targets.some((target) => spread(layout, partition, { source, target }));
+        hasShifted ||= isShifted;
+      }
+      yield;
+    }
+  }
+}
+
+/** Hands a partition over if that evens out its topic. The target gives one back if the totals need it. */
+function spread(layout: Layout, partition: LayoutPartition, transfer: Transfer): boolean {
+  const { source, target } = transfer;
+  if (topicGain(partition, "leaders", transfer) <= 0) {
+    return false;
+  }
+  if (source.leaders.size <= target.leaders.size) {
+    const back = { source: target, target: source };
+    const returned = sample(target.leaders, () => true).find(
+      (other) =>
+        other.isMovable && other.brokers.includes(source) && topicGain(other, "leaders", back) >= 0,
+    );
+    if (returned === undefined) {
+      return false;
+    }
+    layout.lead(returned, source);
+  }
+  layout.lead(partition, target);
+  return true;
+}
+
 const meanOf = ({ ready }: Layout, loadOf: Goal["loadOf"]): number =>
   ready.reduce((sum, broker) => sum + loadOf(broker), 0) / Math.max(1, ready.length);
 

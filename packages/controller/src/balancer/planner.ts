@@ -3,7 +3,7 @@
 import type { Move } from "../commands/balancing.js";
 import { clusterSetting } from "../image/cluster-settings.js";
 import { isEqual, without } from "../partitions/partition-state.js";
-import { evenBytes, evenLeaders, evenReplicas } from "./evenness-goals.js";
+import { evenBytes, evenLeaders, evenReplicas, evenTopicLeaders } from "./evenness-goals.js";
 import { Layout, type LayoutInput, type MoveReason, moveReasons, type Steps } from "./layout.js";
 import { relieveDisks, repair, spreadOverRacks } from "./safety-goals.js";
 
@@ -36,6 +36,7 @@ export function* planMoves(input: PlanInput): Steps<PlannedMove[]> {
     yield* evenReplicas(layout, tolerance);
     yield* evenBytes(layout, Number(clusterSetting(input.image, "balancer.disk.gap.bytes")));
     yield* evenLeaders(layout, tolerance);
+    yield* evenTopicLeaders(layout);
   }
   const moves: PlannedMove[] = [];
   for (const reason of moveReasons) {
