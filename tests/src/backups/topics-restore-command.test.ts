@@ -96,3 +96,25 @@ it("needs the rights to alter the cluster, to create the topic and to read the o
   expect(entry).toContain("ada");
   expect(entry).toContain("secrets");
 });
+
+it("points to the fuller backup from before a mistaken trim", async () => {
+  await using broker = await start();
+  const run = (argv) => runInProcess([...argv, "-b", broker.url]);
+  const records = ["a", "b", "c"].map((value) => ({ topic: "invoices", value }));
+  await broker.client().producer().send(records);
+  await run(["backup", "now"]);
+  await run(["backup", "now"]);
+  expect((await run(["topics", "restore", "invoices", "--as", "same"])).stdout).not.toContain(
+    "--at",
+  );
+
+  await broker
+    .client()
+    .admin()
+    .deleteRecords("invoices", [{ partition: 0, beforeOffset: 3 }]);
+  await run(["backup", "now"]);
+  const { stdout } = await run(["topics", "restore", "invoices", "--as", "newest"]);
+  const [, at] = /An earlier one has 3: restore with --at (\S+)\./.exec(stdout);
+  await run(["topics", "restore", "invoices", "--as", "fuller", "--at", at]);
+  expect((await broker.records("fuller")).map((record) => record.text())).toEqual(["a", "b", "c"]);
+});

@@ -1,6 +1,6 @@
 // Begins the restore of a topic: it chooses the backup, and has the controller create the topic.
 
-import { goalOf, type TopicImage } from "@millrace/controller";
+import { goalOf } from "@millrace/controller";
 import {
   brokerWithout,
   isRestoring,
@@ -9,17 +9,17 @@ import {
   type TopicRestore,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
-import { ObjectStoreError, printable } from "@millrace/runtime";
+import { ObjectStoreError } from "@millrace/runtime";
 import { parseLogConfig } from "@millrace/storage";
 import { shortId } from "../../../history/stamp.js";
 import { historyOf } from "../../../history/topic-history.js";
 import type { Caller } from "../../../requests/caller.js";
 import { blankEntry } from "../../mirrors/topics.js";
 import { stepsOf } from "../../states.js";
-import { type Archive, isDamage } from "../backups/archive.js";
-import { type Backup, incompleteOf, isOneMoment, openBackup, sizeOf } from "../backups/backups.js";
+import { incompleteOf, isOneMoment, sizeOf } from "../backups/backups.js";
 import type { BackupContext } from "../backups/uploader.js";
 import type { StorageBroker } from "../services.js";
+import { chooseBackup, type Found, timeText } from "./backup-choice.js";
 import { entriesOf } from "./part.js";
 import { restoredConfig } from "./restored-config.js";
 import { internalReader } from "./stored-records.js";
@@ -31,91 +31,6 @@ type Response = ResponseOf<"restoreTopic">;
 const PRODUCER_RANGE = 2 ** 32;
 const PRODUCER_RANGES = 2 ** 21;
 const NAMED_PARTITIONS_MAX = 3;
-/** A deleted topic's restore reads this many earlier backups for a topic of the same name. */
-const NAMESAKE_BACKUPS_MAX = 12;
-
-const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
-
-interface Found {
-  readonly backup: Backup;
-  readonly source: TopicImage;
-}
-
-/** Yields the backups that have the topic, newest first. A damaged one becomes a warning. */
-async function* backupsOf(
-  archive: Archive,
-  { atMs, topic }: Pick<Request, "atMs" | "topic">,
-  warnings: string[],
-  countMax = Number.POSITIVE_INFINITY,
-): AsyncGenerator<Found, undefined> {
-  const names = (await archive.snapshots()).filter(({ timeMs }) => atMs === null || timeMs <= atMs);
-  for (const name of names.reverse().slice(0, countMax)) {
-    try {
-      const backup = await openBackup(archive, name);
-      const source = backup.image.topicsByName.get(topic);
-      if (source !== undefined && entriesOf(backup, topic).size > 0) {
-        yield { backup, source };
-      }
-    } catch (error) {
-      if (!isDamage(error)) {
-        throw error;
-      }
-      warnings.push(`The backup of ${timeText(name.timeMs)} is left out: ${reasonOf(error)}.`);
-    }
-  }
-}
-
-/** Says if an earlier topic of that name may be the one that is meant. */
-async function namesakeWarnings(context: BackupContext, found: Found): Promise<string[]> {
-  const { clusterId, controller } = context.broker;
-  const { name: topic, topicId } = found.source;
-  const isPresent = controller.image.topicsById.has(topicId);
-  // A deleted topic that was itself restored has the records of its original.
-  const { topicIds } = historyOf({ clusterId, image: found.backup.image }, topicId);
-  const ownIds = isPresent ? [topicId] : [topicId, ...topicIds];
-  const earlier = { topic, atMs: found.backup.name.timeMs - 1 };
-  const countMax = isPresent ? undefined : NAMESAKE_BACKUPS_MAX;
-  for await (const { backup, source } of backupsOf(
-    await context.openArchive(),
-    earlier,
-    [],
-    countMax,
-  )) {
-    if (!ownIds.includes(source.topicId)) {
-      const at = `restore with --at ${timeText(backup.name.timeMs)}`;
-      return [
-        isPresent
-          ? `This is a copy of the present topic ${topic}. For the deleted topic of that name, ${at}.`
-          : `This is the last topic named ${topic}. For the one that was deleted before it, ${at}.`,
-      ];
-    }
-  }
-  return [];
-}
-
-/** Chooses the newest backup that has the topic. */
-async function choose(
-  context: BackupContext,
-  request: Request,
-  warnings: string[],
-): Promise<Found> {
-  const { atMs, topic } = request;
-  const backups = backupsOf(await context.openArchive(), request, warnings);
-  const { value: found } = await backups.next();
-  if (found === undefined) {
-    const time = atMs === null ? "" : ` up to ${timeText(atMs)}`;
-    const message = `this cluster has no backup of the topic ${printable(topic)}${time}: check the name, and the times with millrace backup list`;
-    throw new MillraceError("RESOURCE_NOT_FOUND", [message, ...warnings].join(". "));
-  }
-  if (found.source.isInternal) {
-    const message = `${topic} is an internal topic: only millrace restore brings it back, in a new cluster`;
-    throw new MillraceError("INVALID_TOPIC_EXCEPTION", message);
-  }
-  if (atMs === null) {
-    warnings.push(...(await namesakeWarnings(context, found)));
-  }
-  return found;
-}
 
 /** Returns the restore of the existing topic that the request repeats. Any other use is refused. */
 function repeatedBy({ controller: { image } }: StorageBroker, request: Request) {
@@ -209,7 +124,7 @@ export async function beginRestore(
     return repeated;
   }
   const warnings: string[] = [];
-  const found = await choose(context, request, warnings).catch((error: unknown) => {
+  const found = await chooseBackup(context, request, warnings).catch((error: unknown) => {
     const message = `cannot read the backups: ${reasonOf(error)}`;
     throw error instanceof ObjectStoreError
       ? new MillraceError("KAFKA_STORAGE_ERROR", message, { cause: error })
