@@ -269,3 +269,52 @@ describe.each(Object.keys(cases))("%s", (code) => {
     });
   });
 });
+
+it.each([
+  { order: "the advised order", isAdviceFollowed: true, kept: 20 },
+  { order: "spite of the advice", isAdviceFollowed: false, kept: 0 },
+])("restarts brokers with uneven retention in $order", ({ isAdviceFollowed, kept }) => {
+  const simulation = new Simulation({ seed: 1, maxVirtualMs: 3_600_000 });
+  return simulation.run(async () => {
+    const earlier = { planted: withoutReports };
+    const { client, fill, healthUntil, machines, run, start } = await cluster(
+      simulation,
+      3,
+      forEver,
+      earlier,
+    );
+    const admin = client.admin();
+    const restart = async (at, flags, options) => {
+      await start(at, flags, options);
+      await healthUntil((problems) => problems.every(({ severity }) => severity === "notice"));
+    };
+    await restart(
+      2,
+      { "log.retention.ms": "1000", "log.retention.check.interval.ms": "1000" },
+      earlier,
+    );
+    await admin.createTopic("orders", { partitions: 1, replicationFactor: 3 });
+    await run("partitions reassign orders --partition 0 --to 0,2,1");
+    await admin.electLeaders("preferred");
+    await fill("orders");
+    await simulation.sleep(10_000);
+
+    const { obstacles } = await admin.safeToStop([0]);
+    expect(obstacles).toEqual([
+      { code: "retention", message: expect.stringMatching(/broker 2 has 1000.*retention.ms=-1/) },
+    ]);
+    if (isAdviceFollowed) {
+      expect((await admin.safeToStop([2])).isSafe).toBe(true);
+      await machines[2].stop();
+      const { fileSystem } = simulation.node("b2").runtime();
+      await fileSystem.rename("/data/orders-0", "/orders-0");
+      await restart(2, forEver);
+      expect((await admin.safeToStop([0])).isSafe).toBe(true);
+    }
+    for (const at of [0, 1]) {
+      await restart(at, forEver);
+    }
+    const [{ offset }] = await admin.listOffsets("orders", "earliest");
+    expect(20 - offset).toBe(kept);
+  });
+});

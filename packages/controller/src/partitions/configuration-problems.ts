@@ -76,7 +76,10 @@ function problemOf(
       (best, value) => (best === undefined || deletesMore(key, best, value ?? best) ? value : best),
       undefined,
     );
-    const message = `${difference} Each broker keeps its own, and the balancer waits: ${restart}${orSet(key, safest)}.`;
+    const caution = isDeletingKey(key)
+      ? ' Replicas may differ too, so read "Upgrades" in the manual before any restart.'
+      : "";
+    const message = `${difference} Each broker keeps its own, and the balancer waits: ${restart}${orSet(key, safest)}.${caution}`;
     // An upgrade that is still under way must not look unhealthy.
     const severity = inForce !== undefined && isDeletingKey(key) ? "warning" : "notice";
     return holders.size > 1 ? { code: "config-undecided", severity, message } : undefined;

@@ -8,7 +8,7 @@ import { escapeControls } from "../../terminal/text.js";
 
 const LOOK_EVERY_MS = 1000;
 /** Only an operator ends these obstacles. */
-const LASTING: readonly string[] = ["not-drained", "drain-stopped"];
+const LASTING: readonly string[] = ["not-drained", "drain-stopped", "retention"];
 
 /** Returns the first answer that waiting cannot improve, and prints each new obstacle meanwhile. */
 export async function waitUntilSafe(
