@@ -46,8 +46,8 @@ export async function trimByRetention(
   if (count === 0) {
     return 0;
   }
-  // An evicted record has no other copy than its upload.
-  const evictedEnd = log.segments.all[count]?.baseOffset ?? marks.end;
+  // An evicted record has no other copy than its upload. Queued batches go to the next segment.
+  const evictedEnd = log.segments.all[count]?.baseOffset ?? log.segments.active.endOffset;
   assertInvariant(
     evictedEnd <= Math.max(marks.start, uploadedOffset ?? evictedEnd),
     "a tiered log evicts only uploaded records",

@@ -43,6 +43,25 @@ describe("retention by time", () => {
   });
 });
 
+describe("retention of the active segment", () => {
+  it.each([undefined, 1])("keeps a record that arrives meanwhile, with uploads to %s", (end) => {
+    const simulation = new Simulation({ seed: 1 });
+    const runtime = simulation.node("broker").runtime();
+    return simulation.run(async () => {
+      const manager = await openManager({ runtime });
+      const log = await createLog(manager, { "retention.ms": "60000" });
+      await appendFlushed(log, { values: ["old"], timestamp: runtime.clock.nowMs() - 100_000 });
+      log.uploadedOffset = end;
+      await Promise.all([
+        log.applyRetention(runtime.clock.nowMs()),
+        appendFlushed(log, { values: ["new"], timestamp: runtime.clock.nowMs() }),
+      ]);
+      expect([log.state, log.logStartOffset, log.flushedOffset]).toEqual(["online", 1, 2]);
+      await manager.close();
+    });
+  });
+});
+
 describe("forgetting idle producers", () => {
   it("keeps those found at a start, however old their records say they are", async () => {
     const simulation = new Simulation({ seed: 2 });
