@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Admin, PartitionDescription } from "@millrace/client-admin";
 import type { Fault } from "../sim/cluster/faults.js";
 import { topic } from "../sim/workload.js";
+import { slips } from "./careless-operator.js";
 import type { Disk } from "./disk.js";
 import type { Machines } from "./machines.js";
 import type { MachineNetwork } from "./network.js";
@@ -13,6 +14,7 @@ export interface Deed extends Fault<string> {
   readonly machines: Machines;
   readonly network: MachineNetwork;
   readonly admin: Admin;
+  readonly say: (line: string) => void;
 }
 
 const POLL_MS = 100;
@@ -117,6 +119,7 @@ const deeds = {
     admin.quorum.alterVoters(
       machines.numbers.filter((number) => number !== node).map((number) => machines.nodeId(number)),
     ),
+  ...slips,
   /** An operator brings a replica to power that is known to lack records: the one way to lose them, and here to show that it is seen. */
   "unclean election": async ({ admin, machines }) => {
     const state = async (): Promise<PartitionDescription> => {
@@ -156,6 +159,8 @@ export const isExclusive: ReadonlySet<ChaosKind> = new Set([
   REPLACES_ALL,
   "drained broker",
   "other voters",
+  "mistyped flag",
+  "repeated drain",
   "unclean election",
 ]);
 
@@ -171,6 +176,7 @@ export const needsSmallDisk: ReadonlySet<ChaosKind> = new Set(["full disk"]);
 export const needsFourMachines: ReadonlySet<ChaosKind> = new Set([
   "drained broker",
   "other voters",
+  "repeated drain",
 ]);
 
 export async function commit(kind: ChaosKind, deed: Deed): Promise<void> {

@@ -1,16 +1,23 @@
 // The parts of a round with `--all-features`: workloads on tiered topics, a mirror, backups and a hurried balancer.
 
+import assert from "node:assert/strict";
+import { appendFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import { type Admin, Millrace } from "millrace";
+import { millraceProcess } from "../cli/millrace.js";
 import { tiered, tieredReadBytes, verifyBackup } from "../feature-load/object-store.js";
-import { eventually } from "../feature-load/reading.js";
+import { eventually, readCounts } from "../feature-load/reading.js";
 import { topics, type Workload, workloads } from "../feature-load/workloads.js";
+import { BrokerProcess } from "../process/broker-process.js";
 import { hurryBalancer, unbalance } from "../sim/cluster/balancing.js";
 import { Standby } from "./standby.js";
 import { chaosTopics, chaosWorkloads } from "./workloads.js";
 
 const STEP_MS = 300;
+/** No record arrives in these topics after the workloads' checks. */
+const settledTopics = ["debits", "credits", "receipts", "hooks", "clicks"];
 
 /** The times exceed all clock jumps of a round together. */
 const config = {
@@ -24,6 +31,7 @@ export class Features {
   readonly counts = new Map<string, number>();
   readonly #bootstrap: readonly string[];
   readonly #store: string;
+  readonly #failuresFile: string;
   readonly #admin: Admin;
   readonly #client: Millrace;
   readonly #workloads = new Map<string, Workload>();
@@ -34,6 +42,7 @@ export class Features {
   constructor(bootstrap: readonly string[], store: string, admin: Admin) {
     this.#bootstrap = bootstrap;
     this.#store = store;
+    this.#failuresFile = join(store, "..", "failed-steps.log");
     this.#admin = admin;
     this.#client = new Millrace({ bootstrap, logger: silentLogger });
   }
@@ -75,6 +84,22 @@ export class Features {
     this.#count("backups verified");
   }
 
+  /** Throws unless a broker that is restored from the newest backup has the cluster's records. */
+  async checkRestore(dataDirectory: string): Promise<void> {
+    const restore = await millraceProcess(["restore", this.#store, "--data-dir", dataDirectory]);
+    assert.equal(restore.code, 0, restore.stdout + restore.stderr);
+    const broker = await BrokerProcess.start({ dataDirectory, logFile: `${dataDirectory}.log` });
+    try {
+      await using copy = new Millrace({ bootstrap: broker.url, logger: silentLogger });
+      for (const topic of settledTopics) {
+        assert.deepEqual(await readCounts(copy, topic), await readCounts(this.#client, topic));
+      }
+    } finally {
+      await broker.kill();
+    }
+    this.#count("clusters restored");
+  }
+
   async close(): Promise<void> {
     this.#isRunning = false;
     await this.#client.close({ timeoutMs: 0 });
@@ -86,7 +111,10 @@ export class Features {
       // Faults make steps fail, and the workload notes what that leaves open.
       await workload.step(number).then(
         () => this.#count(name),
-        () => this.#count(`${name}, failed`),
+        (error: unknown) => {
+          this.#count(`${name}, failed`);
+          appendFileSync(this.#failuresFile, `${name}, step ${number}: ${String(error)}\n`);
+        },
       );
       await sleep(STEP_MS);
     }

@@ -49,6 +49,15 @@ export class Machines {
     return this.#lives.map((_, index) => index + 1);
   }
 
+  get urls(): readonly string[] {
+    return this.#cluster.urls;
+  }
+
+  /** The data directory of the machine's broker. */
+  directory(node: number): string {
+    return this.#cluster.processOptions(node - 1).dataDirectory;
+  }
+
   isUp(node: number): boolean {
     return !this.#busy.has(node - 1);
   }
@@ -81,13 +90,22 @@ export class Machines {
   /** Ends the machine's broker, and starts it again. */
   restart(node: number, { forMs, signal, whileDown }: Outage): Promise<void> {
     return this.#next(node - 1, async () => {
-      const broker = this.#cluster.broker(node - 1);
-      this.#condemned.add(broker.pid);
-      this.#failing.delete(node - 1);
-      await broker.kill(signal);
+      await this.#end(node - 1, signal);
       await whileDown?.(this.disk(node));
       await sleep(forMs);
       await this.#start(node - 1);
+    });
+  }
+
+  /** Restarts the machine's broker with wrong flags, and after a while with its usual ones. */
+  misconfigure(node: number, flags: readonly string[], forMs: number): Promise<void> {
+    const index = node - 1;
+    return this.#next(index, async () => {
+      await this.#end(index, "SIGTERM");
+      await this.#start(index, flags);
+      await sleep(forMs);
+      await this.#end(index, "SIGTERM");
+      await this.#start(index);
     });
   }
 
@@ -156,11 +174,18 @@ export class Machines {
     return life;
   }
 
+  async #end(index: number, signal: Outage["signal"]): Promise<void> {
+    const broker = this.#cluster.broker(index);
+    this.#condemned.add(broker.pid);
+    this.#failing.delete(index);
+    await broker.kill(signal);
+  }
+
   /** As often as it takes, as a service manager does. */
-  async #start(index: number): Promise<void> {
+  async #start(index: number, flags: readonly string[] = []): Promise<void> {
     while (!this.#isOver) {
       try {
-        await this.#cluster.start(index);
+        await this.#cluster.startWith(index, flags);
         this.#watch(index);
         return;
       } catch (error) {

@@ -5,7 +5,15 @@
 // time is up. Exit code 1 when a promise was broken; all that is needed to understand it stays in the folder that is printed.
 // `--control` breaks a promise on purpose, and fails when nobody notices.
 
-import { existsSync, mkdtempSync, readdirSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { commandLine, commandOptions } from "../command/options.js";
@@ -18,10 +26,11 @@ import {
   namespacesProblem,
   runInNamespaces,
 } from "./namespaces.js";
-import { MachineNetwork } from "./network.js";
+import { addressOf, MachineNetwork } from "./network.js";
 import { drawPlan } from "./plan.js";
 import { Report } from "./report.js";
 import { type RoundResult, runRound } from "./round.js";
+import { tlsArguments, writeCertificates } from "./tls.js";
 
 const about =
   "Three or four brokers, real clients, and a storm of faults. Rounds of a minute or two, each with a new cluster.";
@@ -36,8 +45,9 @@ const values = commandOptions("chaos", about, {
   },
   "all-features": {
     kind: "flag",
-    help: "adds a client of each feature, tiering, backups, a mirror and moves",
+    help: "adds a client of each feature, tiering, backups, restores, a mirror and moves",
   },
+  tls: { kind: "flag", help: "encrypts all connections of clients and brokers" },
   keep: { kind: "flag", help: "leaves the data of rounds in which all was well, too" },
 });
 const STORM_MS_MAX = 60_000;
@@ -47,6 +57,7 @@ const MACHINES = 4;
 const STORM_SHARE = 0.6;
 /** In the folder of each round that stays. */
 const FINDINGS = "findings.txt";
+const CERTIFICATES = "certificates";
 
 /** One that did not come to its end. */
 const brokenRound = (error: unknown): RoundResult => ({
@@ -82,6 +93,7 @@ async function main(directory: string): Promise<number> {
       plan,
       topicSettings: control ?? noControl,
       hasAllFeatures: values["all-features"],
+      tlsArguments: values.tls ? tlsArguments(join(directory, CERTIFICATES)) : undefined,
       network,
       shim,
       directory: folder,
@@ -112,7 +124,12 @@ async function main(directory: string): Promise<number> {
 /** Of a run that somebody ended, only rounds with findings stay. Out here no disk is mounted on the folder of the last one. */
 async function runInside(): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), "millrace-chaos-"));
-  const code = await runInNamespaces(directory);
+  const certificates = join(directory, CERTIFICATES);
+  mkdirSync(certificates);
+  const hosts = Array.from({ length: MACHINES }, (_, index) => addressOf(index + 1));
+  const trust = values.tls ? writeCertificates(certificates, hosts) : {};
+  const code = await runInNamespaces(directory, trust);
+  rmSync(certificates, { recursive: true });
   for (const name of code === ENDED_BY_HAND ? readdirSync(directory) : []) {
     if (!existsSync(join(directory, name, FINDINGS))) {
       rmSync(join(directory, name), { recursive: true, force: true });

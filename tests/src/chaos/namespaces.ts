@@ -35,11 +35,14 @@ export function namespacesProblem(): string | undefined {
 }
 
 /** Runs this program again with the same arguments, inside. Resolves to its exit code, when nothing of it runs any more. */
-export function runInNamespaces(directory: string): Promise<number> {
+export function runInNamespaces(
+  directory: string,
+  environment: Readonly<Record<string, string>>,
+): Promise<number> {
   const child = spawn("unshare", [...unshare, process.execPath, ...process.argv.slice(1)], {
     // The channel carries nothing. It closes when this process ends, and then the one inside ends, too.
     stdio: ["inherit", "inherit", "inherit", "ipc"],
-    env: { ...process.env, [MARK]: directory },
+    env: { ...process.env, ...environment, [MARK]: directory },
   });
   for (const signal of ["SIGINT", "SIGTERM"]) {
     process.once(signal, () => child.connected && child.disconnect());

@@ -11,7 +11,7 @@ const NOBODY = "02:00:00:00:00:01";
 /** 0 is the caller, with all clients; the machines count from 1. */
 export type Machine = number;
 
-const addressOf = (machine: Machine): string => `10.77.0.${machine === 0 ? 254 : machine}`;
+export const addressOf = (machine: Machine): string => `10.77.0.${machine === 0 ? 254 : machine}`;
 const nameOf = (machine: Machine): string => `machine-${machine}`;
 
 /** `ip` on a machine. */

@@ -32,6 +32,8 @@ export interface RoundOptions {
   readonly plan: Plan;
   readonly topicSettings: Omit<Control, "kinds">;
   readonly hasAllFeatures: boolean;
+  /** The arguments that name the brokers' certificate; undefined without TLS. */
+  readonly tlsArguments: readonly string[] | undefined;
   /** A folder that it makes. */
   readonly directory: string;
   readonly network: MachineNetwork;
@@ -90,7 +92,11 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
         ...hardware[index]?.clock.environment(),
       }),
     })),
-    arguments: options.hasAllFeatures ? createStore(join(directory, STORE)) : [],
+    arguments: [
+      ...(options.hasAllFeatures ? createStore(join(directory, STORE)) : []),
+      ...(options.tlsArguments ?? []),
+    ],
+    usesTls: options.tlsArguments !== undefined,
     logDirectory: directory,
     // While two others are away none can start.
     startTimeoutMs: PATIENCE_MS,
@@ -222,7 +228,8 @@ class Round {
     await this.#machines.up(node);
     this.#say(`${kind}, broker ${node}, ${(forMs / 1_000).toFixed(1)} s`);
     try {
-      await commit(kind, { ...fault, network, admin: this.#admin, machines: this.#machines });
+      const say = (line: string): void => this.#say(line);
+      await commit(kind, { ...fault, network, admin: this.#admin, machines: this.#machines, say });
     } catch (error) {
       this.#problems.push(`${kind}, broker ${node}: ${String(error)}`);
     }
@@ -287,6 +294,8 @@ class Round {
       this.#machines.clock(node).correct();
     }
     await this.#within("every feature keeps its promise", this.#features.check());
+    const restored = join(this.#options.directory, "restored");
+    await this.#within("a restore has every record", this.#features.checkRestore(restored));
   }
 
   async #checkTrimmed(): Promise<void> {

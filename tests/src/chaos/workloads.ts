@@ -1,6 +1,7 @@
 // The workloads that only chaos runs. Their checks need topics that keep all records.
 
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Streams } from "@millrace/streams";
 import { avro } from "millrace/avro";
 import { eventually, PATIENCE_MS, readCounts } from "../feature-load/reading.js";
@@ -15,6 +16,7 @@ export const chaosTopics = ["hooks", "typed", "clicks", "totals"];
 const PAGES = 10;
 const STEPS_PER_SCHEMA = 10;
 const POST_TIMEOUT_MS = 10_000;
+const RESTORE_EVERY_MS = 10_000;
 
 function httpPosts({ bootstrap, client }: ChaosContext): Workload {
   const expected = new Expectations();
@@ -23,8 +25,8 @@ function httpPosts({ bootstrap, client }: ChaosContext): Workload {
       const body = `hook-${number}`;
       expected.set(body, [0, 1]);
       for (const turn of [number, number + 1]) {
-        const { host } = new URL(bootstrap[turn % bootstrap.length] ?? "");
-        const response = await fetch(`http://${host}/v1/topics/hooks`, {
+        const origin = bootstrap[turn % bootstrap.length]?.replace(/^ws/, "http");
+        const response = await fetch(`${origin}/v1/topics/hooks`, {
           method: "POST",
           body,
           headers: { "idempotency-key": body, connection: "close" },
@@ -92,9 +94,35 @@ function streamApplication({ client, producer }: Context): Workload {
   };
 }
 
+/** Restores a topic under a new name now and then, while the faults go on. */
+function topicRestores({ admin, client }: Context): Workload {
+  const restored: string[] = [];
+  const restore = async (as: string): Promise<void> => {
+    restored.push((await admin.restoreTopic("debits", { as })).name);
+  };
+  return {
+    async step(number) {
+      await sleep(RESTORE_EVERY_MS);
+      await restore(`debits-${number}`);
+    },
+    async check() {
+      // The faults may have left no time for a backup.
+      await eventually(() => admin.backups.create());
+      await restore("debits-last");
+      const original = await readCounts(client, "debits");
+      for (const name of restored) {
+        for (const [value, count] of await readCounts(client, name)) {
+          assert.equal(count, original.get(value), `${name} has ${value} ${count} times`);
+        }
+      }
+    },
+  };
+}
+
 /** Each starts its workload on the existing `chaosTopics`. Closing the client ends it. */
 export const chaosWorkloads: Readonly<Record<string, (context: ChaosContext) => Workload>> = {
   "HTTP posts": httpPosts,
   "typed records": schemas,
   "stream inputs": streamApplication,
+  "topic restores": topicRestores,
 };

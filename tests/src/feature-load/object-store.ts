@@ -31,7 +31,7 @@ export async function verifyBackup(directory: string): Promise<void> {
 
 /** Returns the bytes that a broker has downloaded for readers of tiered records. */
 export async function tieredReadBytes(brokerUrl: string): Promise<number> {
-  const url = new URL("/metrics", brokerUrl.replace("ws:", "http:"));
+  const url = new URL("/metrics", brokerUrl.replace(/^ws/, "http"));
   const text = await (await fetch(url, { headers: { connection: "close" } })).text();
   return Number(/^millrace_tiered_read_bytes_total (.*)$/m.exec(text)?.[1] ?? 0);
 }

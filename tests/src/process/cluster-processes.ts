@@ -21,6 +21,8 @@ export interface ClusterProcessesOptions {
   /** Each broker gets a directory in it. */
   readonly directory: string;
   readonly arguments?: readonly string[];
+  /** Whether `urls` have the scheme `wss:`. The arguments must name a certificate. */
+  readonly usesTls?: boolean;
   /** Of their first start. */
   readonly environment?: Readonly<Record<string, string>>;
   /** The CLI of their first start, as in `BrokerProcessOptions`. */
@@ -64,9 +66,12 @@ export class ClusterProcesses {
   private constructor(options: ClusterProcessesOptions, ports: readonly number[]) {
     this.#options = options;
     this.#ports = ports;
+    const scheme = options.usesTls === true ? "wss" : "ws";
     this.urls = ports
       .slice(0, options.brokers)
-      .map((port, index) => `ws://${options.places?.[index]?.address ?? "127.0.0.1"}:${port}`);
+      .map(
+        (port, index) => `${scheme}://${options.places?.[index]?.address ?? "127.0.0.1"}:${port}`,
+      );
   }
 
   static async start(options: ClusterProcessesOptions): Promise<ClusterProcesses> {
@@ -94,6 +99,15 @@ export class ClusterProcesses {
     this.#brokers[index] = await BrokerProcess.start(
       cli === undefined ? options : { ...options, cli },
     );
+  }
+
+  /** Starts a broker with further arguments, which override its usual ones. */
+  async startWith(index: number, flags: readonly string[]): Promise<void> {
+    const options = this.processOptions(index);
+    this.#brokers[index] = await BrokerProcess.start({
+      ...options,
+      arguments: [...(options.arguments ?? []), ...flags],
+    });
   }
 
   /** What starts a broker. */

@@ -3,7 +3,7 @@
 import { lstatSync, readdirSync } from "node:fs";
 import { Session } from "node:inspector/promises";
 import { join } from "node:path";
-import type { BrokerProcess } from "../process/broker-process.js";
+import type { ClusterProcesses } from "../process/cluster-processes.js";
 import { Inspector } from "../process/inspector.js";
 import { groupId } from "./load.js";
 
@@ -32,17 +32,18 @@ const MEGABYTE = 1_000_000;
 const RESOLUTION_MS = 10;
 
 export class Gauges {
-  readonly #broker: BrokerProcess;
+  readonly #urls: readonly string[];
   readonly #directory: string;
   readonly #store: string;
   readonly #inspector: Inspector;
   readonly #self = new Session();
 
-  constructor(broker: BrokerProcess, directory: string, store: string) {
-    this.#broker = broker;
+  /** All brokers have the same work, so the figures of a process are those of the first. */
+  constructor(cluster: ClusterProcesses, directory: string, store: string) {
+    this.#urls = cluster.urls;
     this.#directory = directory;
     this.#store = store;
-    this.#inspector = new Inspector(broker.log);
+    this.#inspector = new Inspector(cluster.broker(0).log);
     this.#self.connect();
   }
 
@@ -60,7 +61,8 @@ export class Gauges {
 
   /** What costs the broker next to nothing. */
   async read(): Promise<Readings> {
-    const text = await getText(this.#broker.url, "/metrics");
+    // Only the group's coordinator reports its lag.
+    const text = (await Promise.all(this.#urls.map((url) => getText(url, "/metrics")))).join("\n");
     const metric = (name: string): number =>
       Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? Number.NaN);
     return {

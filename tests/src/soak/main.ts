@@ -11,6 +11,7 @@ import { commandOptions } from "../command/options.js";
 import { scratchFolder } from "../command/scratch.js";
 import { createStore } from "../feature-load/object-store.js";
 import { BrokerProcess } from "../process/broker-process.js";
+import { ClusterProcesses } from "../process/cluster-processes.js";
 import { withInspector } from "../process/inspector.js";
 import { startFeatures } from "./features.js";
 import { type FigureName, figures, Gauges, type Readings } from "./figures.js";
@@ -22,6 +23,7 @@ const about =
   "A busy broker, while clients come and go: do its memory, open files or disk use grow?";
 const values = commandOptions("soak", about, {
   minutes: { kind: "amount", default: 60, help: "how long it lasts" },
+  brokers: { kind: "count", default: 1, help: "with 3, each partition has three replicas" },
   rate: { kind: "count", help: "records per second; by default half of what the machine can do" },
   json: { kind: "flag", help: "prints the result as JSON" },
 });
@@ -88,11 +90,13 @@ const setArguments = Object.entries(settings).flatMap(([key, value]) => [
   "--set",
   `${key}=${value}`,
 ]);
-const broker = await BrokerProcess.start({
-  dataDirectory: directory,
+const cluster = await ClusterProcesses.start({
+  brokers: values.brokers,
+  directory,
   arguments: [...setArguments, ...createStore(store)],
   environment: withInspector,
 });
+const broker = cluster.broker(0);
 const client = new Millrace({ bootstrap: broker.url, logger: silentLogger });
 const sourceBroker = await BrokerProcess.start({
   dataDirectory: scratchFolder("soak-source"),
@@ -106,7 +110,7 @@ try {
   for (const { name, ...topic } of [events, accounts]) {
     await client.admin().createTopic(name, topic);
   }
-  const gauges = new Gauges(broker, directory, store);
+  const gauges = new Gauges(cluster, directory, store);
   const load = new Load(client);
   load.goOnAt(values.rate);
   // With a given rate, this time only lets the group settle.
@@ -156,5 +160,5 @@ try {
 } finally {
   await client.close({ timeoutMs: 0 });
   await source.client.close({ timeoutMs: 0 });
-  await Promise.all([broker.kill(), sourceBroker.kill()]);
+  await Promise.all([cluster.killAll(), sourceBroker.kill()]);
 }

@@ -48,6 +48,7 @@ export const losesRecords: ReadonlySet<string> = new Set([
   "old disk",
   "damaged log",
   "lost files",
+  "wrong directory",
 ]);
 
 /** A cluster of so many nodes, and a storm of this length. */
