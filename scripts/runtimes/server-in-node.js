@@ -3,13 +3,16 @@
 import { BrokerProcess } from "../../tests/dist/process/broker-process.js";
 
 export async function startServer({ dataDirectory, port = 0, ...rest }) {
-  const { advertise, config = {} } = rest;
+  const { advertise, config = {}, tlsCert, tlsClientCa, tlsKey } = rest;
+  const flags = { advertise, "tls-cert": tlsCert, "tls-key": tlsKey, "tls-client-ca": tlsClientCa };
   const broker = await BrokerProcess.start({
     dataDirectory,
     port,
     program: "node",
     arguments: [
-      ...(advertise === undefined ? [] : ["--advertise", advertise]),
+      ...Object.entries(flags).flatMap(([flag, value]) =>
+        value === undefined ? [] : [`--${flag}`, value],
+      ),
       ...Object.entries(config).flatMap(([key, value]) => ["--set", `${key}=${value}`]),
     ],
   });

@@ -93,16 +93,18 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
     this.tell("gap", gap);
   }
 
-  /** A listener that throws harms neither the reader nor the other listeners. */
+  /** A listener that throws or rejects harms neither the reader nor the other listeners. */
   tell<Name extends keyof Events>(name: Name, event: Events[Name]): void {
+    const report = (error: unknown): void =>
+      this.#logger.error(
+        { event: name, error: describeError(error) },
+        "a listener of the consumer threw",
+      );
     for (const listener of this.#listeners.get(name) ?? []) {
       try {
-        (listener as (event: Events[Name]) => void)(event);
+        Promise.resolve((listener as (event: Events[Name]) => unknown)(event)).catch(report);
       } catch (error) {
-        this.#logger.error(
-          { event: name, error: describeError(error) },
-          "a listener of the consumer threw",
-        );
+        report(error);
       }
     }
   }

@@ -15,7 +15,7 @@ export interface ClientCertificate {
 export interface ConnectionSecurity {
   /**
    * The TLS channel binding (RFC 9266): 32 bytes that only the two ends of this connection know. A
-   * proof over them rules out a man in the middle. Undefined below TLS 1.3.
+   * proof over them rules out a man in the middle. Undefined below TLS 1.3, and on Deno.
    */
   readonly channelBinding: Uint8Array | undefined;
   /**

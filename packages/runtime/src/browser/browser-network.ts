@@ -96,12 +96,12 @@ export class BrowserNetwork implements Network {
       webSocket.onerror = unreachable;
       webSocket.onclose = unreachable;
       webSocket.onopen = () => {
-        const connection = new BrowserConnection({
-          webSocket,
-          clock: this.#clock,
-          maxFrameBytes,
-        });
         try {
+          const connection = new BrowserConnection({
+            webSocket,
+            clock: this.#clock,
+            maxFrameBytes,
+          });
           connection.attach(attach(connection));
           settle();
           resolve(connection);

@@ -34,24 +34,36 @@ export async function dialLengthPrefixed(
   attach: (connection: Connection) => ConnectionEvents,
 ): Promise<Connection> {
   const socket = await open(url, options);
-  socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
-  const connection = connectionOf(socket);
-  const events = attach(connection);
-  let error: Error | undefined;
-  const read = splitter(options.maxFrameBytes, (message) => events.onMessage(message));
-  socket.on("data", (bytes: Buffer) => {
+  try {
+    socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
+    const connection = connectionOf(socket);
+    deliver(socket, attach(connection), options.maxFrameBytes);
+    return connection;
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
+}
+
+/** Passes the socket's events on. A handler that throws costs its own connection and nothing else. */
+function deliver(socket: Socket, events: ConnectionEvents, maxFrameBytes: number): void {
+  const guarded = (listener: () => void): void => {
     try {
-      read(bytes);
+      listener();
     } catch (thrown) {
       socket.destroy(toError(thrown));
     }
-  });
+  };
+  let error: Error | undefined;
+  const read = splitter(maxFrameBytes, (message) => events.onMessage(message));
+  socket.on("data", (bytes: Buffer) => guarded(() => read(bytes)));
   socket.on("error", (cause) => {
     error = cause;
   });
-  socket.on("drain", () => events.onDrain?.());
-  socket.on("close", () => events.onClose({ code: BROKEN, reason: "", ...(error && { error }) }));
-  return connection;
+  socket.on("drain", () => guarded(() => events.onDrain?.()));
+  socket.on("close", () =>
+    guarded(() => events.onClose({ code: BROKEN, reason: "", ...(error && { error }) })),
+  );
 }
 
 function open(url: string, options: Options): Promise<Socket> {

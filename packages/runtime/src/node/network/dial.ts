@@ -160,7 +160,7 @@ function dial(
         outcome();
       }
     };
-    const fail = (error: DialError): void =>
+    const fail = (error: unknown): void =>
       settle(() => {
         reject(error);
         webSocket.terminate();
@@ -171,26 +171,31 @@ function dial(
     }, connectTimeoutMs);
     signal?.addEventListener("abort", onAbort, { once: true });
 
-    let connection: DialedConnection | undefined;
-    webSocket.on("upgrade", ({ socket }) => {
-      socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
-      connection = new DialedConnection({ webSocket, socket, direct });
-    });
-    webSocket.on("error", (error) => fail(failureOf(url, error)));
-    webSocket.on("unexpected-response", (_request, response) => {
-      readRefusal(url, response, fail);
-    });
-    webSocket.on("open", () => {
+    /** Passes a listener's error to the caller's promise. In ws's event it would end the process. */
+    const guarded = (listener: () => void): void => {
       try {
-        connection?.attach(attach(connection));
+        listener();
       } catch (error) {
-        // The caller's own error, thrown in the middle of ws's event: it belongs to the caller's
-        // promise.
-        settle(() => reject(error));
-        webSocket.terminate();
-        return;
+        fail(error);
       }
-      settle(() => connection !== undefined && resolve(connection));
-    });
+    };
+
+    let connection: DialedConnection | undefined;
+    webSocket.on("upgrade", ({ socket }) =>
+      guarded(() => {
+        socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
+        connection = new DialedConnection({ webSocket, socket, direct });
+      }),
+    );
+    webSocket.on("error", (error) => guarded(() => fail(failureOf(url, error))));
+    webSocket.on("unexpected-response", (_request, response) =>
+      guarded(() => readRefusal(url, response, fail)),
+    );
+    webSocket.on("open", () =>
+      guarded(() => {
+        connection?.attach(attach(connection));
+        settle(() => connection !== undefined && resolve(connection));
+      }),
+    );
   });
 }

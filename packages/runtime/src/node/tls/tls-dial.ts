@@ -68,9 +68,14 @@ export function connectTls({ host, port, takesAnyCertificate, trust }: TlsDialOp
   const socket = connect(options);
   if (fingerprint !== undefined && !takesAnyCertificate) {
     socket.once("secureConnect", () => {
-      const problem = pinProblem(socket, { host, fingerprint });
-      if (problem !== undefined) {
-        socket.destroy(new UntrustedError(problem));
+      try {
+        const problem = pinProblem(socket, { host, fingerprint });
+        if (problem !== undefined) {
+          socket.destroy(new UntrustedError(problem));
+        }
+      } catch (cause) {
+        const problem = `its fingerprint cannot be checked: ${toError(cause).message}`;
+        socket.destroy(new UntrustedError(problem, { cause }));
       }
     });
   }

@@ -15,9 +15,11 @@ export function securityOf(socket: Socket): ConnectionSecurity | undefined {
     return undefined;
   }
   const shown = clientCertificateOf(socket);
-  const isNew = socket.getProtocol() === "TLSv1.3";
+  // Deno's sockets export no keying material. Only brokers bind their logins to the channel.
+  const hasBinding =
+    socket.getProtocol() === "TLSv1.3" && typeof socket.exportKeyingMaterial === "function";
   return {
-    channelBinding: isNew
+    channelBinding: hasBinding
       ? new Uint8Array(socket.exportKeyingMaterial(BINDING_BYTES, BINDING_LABEL, Buffer.alloc(0)))
       : undefined,
     // At the accepting end it would speak of the client.
