@@ -22,9 +22,34 @@ export interface TransactionCoordinatorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly writeMarker: WriteMarker;
+  /** Called for each open transaction that is rolled back because it is overdue. */
+  readonly onTimeout?: (() => void) | undefined;
   readonly config?: Partial<TransactionsConfig> | undefined;
   /** Default: `createTransactionMachine`. Tests plant bugs here. */
   readonly machine?: TransactionMachine | undefined;
+}
+
+/** No client awaits the command of a timer, so only the log can tell why a transaction ended. */
+function reportingTimeouts(
+  machine: TransactionMachine,
+  { logger, onTimeout }: TransactionCoordinatorOptions,
+): TransactionMachine {
+  const decide: TransactionMachine["decide"] = (state, command, at) => {
+    if (command.kind === "overdue") {
+      const { epoch, producerId } = command;
+      const transaction = state.transactions.get(producerId);
+      if (transaction?.state === "open" && transaction.epoch === epoch) {
+        const { clientId, timeoutMs, transactionalId } = transaction;
+        logger.warn(
+          { producerId, transactionalId, clientId, timeoutMs },
+          "rolling back a transaction: its timeout has passed, or its client has disconnected",
+        );
+        onTimeout?.();
+      }
+    }
+    return machine.decide(state, command, at);
+  };
+  return { ...machine, decide };
 }
 
 export class TransactionCoordinator {
@@ -33,7 +58,9 @@ export class TransactionCoordinator {
 
   constructor(options: TransactionCoordinatorOptions) {
     const { clock, config, logger, machine, shard, writeMarker } = options;
-    this.#transactions = shard.host(machine ?? createTransactionMachine(config));
+    this.#transactions = shard.host(
+      reportingTimeouts(machine ?? createTransactionMachine(config), options),
+    );
     this.#markers = new MarkerRunner({
       transactions: this.#transactions,
       clock,

@@ -26,6 +26,8 @@ export interface GroupCoordinatorsOptions extends InternalTopicServices {
 
 export class GroupCoordinators {
   readonly transactions: Transactions;
+  /** The transactions that this node has rolled back because they were overdue. */
+  timedOutTransactions = 0;
   readonly #options: GroupCoordinatorsOptions;
   readonly #topics: TopicsView;
   readonly #host: OffsetsHost;
@@ -122,6 +124,9 @@ export class GroupCoordinators {
       config: config.transactions,
       clock,
       logger,
+      onTimeout: () => {
+        this.timedOutTransactions += 1;
+      },
       writeMarker: (place, marker) =>
         this.transactions.mark(place, { ...marker, coordinatorEpoch }),
     });

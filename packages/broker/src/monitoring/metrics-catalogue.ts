@@ -95,6 +95,9 @@ export const metricsCatalogue = {
   ),
   millrace_group_lag_records: gauge("Records that a group has not processed yet."),
   millrace_group_lag_seconds: gauge("Age of the oldest record that a group has not processed."),
+  millrace_transactions_timed_out_total: counter(
+    "Transactions rolled back because their timeout passed or their client disconnected.",
+  ),
   millrace_queue_records: gauge("Unfinished records of a queue: waiting, running or delayed."),
   millrace_queue_oldest_seconds: gauge("Age of a queue's oldest unfinished record."),
   millrace_queue_full_partitions: gauge(

@@ -25,7 +25,10 @@ const groupStates = ["empty", "assigning", "reconciling", "stable"] as const;
 export function groupsPart(broker: PartContext): Part {
   const ages = new GroupAges();
   return {
-    metrics: async (text) => addGroups(text, await ages.figures(broker)),
+    metrics: async (text) => {
+      addGroups(text, await ages.figures(broker));
+      text.add("millrace_transactions_timed_out_total", broker.groups.timedOutTransactions);
+    },
     drain: () => broker.groups.close(),
   };
 }

@@ -55,6 +55,8 @@ export class PartitionState {
   lookup: StartLookup | undefined;
   position: Offset = -1;
   processedPosition: Offset = -1;
+  /** The newest run of offsets without a record for the user, such as transaction markers. */
+  #passed: { readonly from: Offset; readonly to: Offset } | undefined;
   fetchOffset: Offset = -1;
   /** The running loop gets no record at or beyond this offset. -1: its bound is not known yet. */
   stopOffset: Offset = Number.POSITIVE_INFINITY;
@@ -149,13 +151,16 @@ export class PartitionState {
     this.lookup = undefined;
     this.position = offset;
     this.processedPosition = offset;
+    this.#passed = undefined;
     this.fetchOffset = offset;
   }
 
   /** Forgets what was fetched beyond the position. */
   unfetch(): void {
     const { position: offset, processedPosition } = this;
+    const passed = this.#passed;
     this.restart({ offset, leaderEpoch: this.epochs.before(offset) });
+    this.#passed = passed;
     this.processedPosition = processedPosition;
   }
 
@@ -189,6 +194,19 @@ export class PartitionState {
     }
   }
 
+  /**
+   * No record lies between the position and `offset`. These offsets count as processed once the
+   * records before them are, so a group that has read everything commits the log's end.
+   */
+  passTo(offset: Offset): void {
+    if (offset > this.position) {
+      const from = this.#passed?.to === this.position ? this.#passed.from : this.position;
+      this.#passed = { from, to: offset };
+      this.position = offset;
+      this.processed(this.processedPosition);
+    }
+  }
+
   /** Passes over offsets that cannot be fetched. Their leader epochs are unknown. */
   skipTo(offset: Offset): void {
     this.fetchOffset = offset;
@@ -198,8 +216,11 @@ export class PartitionState {
 
   /** The user is done with all below `offset`. Never goes back. */
   processed(offset: Offset): void {
-    if (offset > this.processedPosition) {
-      this.processedPosition = offset;
+    const passed = this.#passed;
+    const reached =
+      passed !== undefined && offset >= passed.from ? Math.max(offset, passed.to) : offset;
+    if (reached > this.processedPosition) {
+      this.processedPosition = reached;
     }
   }
 

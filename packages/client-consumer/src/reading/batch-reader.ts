@@ -84,7 +84,7 @@ export class BatchReader {
   }
 
   #passTo(state: PartitionState, offset: Offset): void {
-    state.handedOut(offset);
+    state.passTo(offset);
     this.#options.onPassed(state);
   }
 
