@@ -4,6 +4,7 @@
 import { isIP } from "node:net";
 import { CERTIFICATE_USER_DEFAULT, isLoopbackHost, parseBrokerConfig } from "@millrace/broker";
 import { mismatch } from "@millrace/client-core";
+import { plainConfig } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
@@ -26,7 +27,7 @@ import { refuseUnknown } from "./settings/known-options.js";
 import { parseListeners } from "./settings/listener-option.js";
 import { type ServerSettings, serverOptions } from "./settings/server-options.js";
 import { checkSettings } from "./settings/server-settings.js";
-import { plainConfig, readSettingFile } from "./settings/setting-files.js";
+import { readSettingFile } from "./settings/setting-files.js";
 import { parseTopicsFile, type TopicSpec } from "./settings/topics-file.js";
 import { softwareVersion } from "./software-version.js";
 import { assertRestoreFinished } from "./unfinished-restore.js";
@@ -359,7 +360,10 @@ async function topicSpecs(
     return [];
   }
   if (typeof topics !== "string") {
-    return topics;
+    return topics.map((topic) => ({
+      ...topic,
+      config: plainConfig(topic.config ?? {}, `topic ${topic.name}: `),
+    }));
   }
   return parseTopicsFile(await readSettingFile("topics file", topics), (warning) =>
     logger?.warn({}, warning),

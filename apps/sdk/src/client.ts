@@ -200,7 +200,9 @@ export abstract class Client implements AsyncDisposable {
     });
     this.schemas = new SchemaRegistry(this.#cluster);
     this.#lookUps = new PendingWork(platform.clock);
-    warnings.forEach(warnerOf(this.#cluster.runtime.logger));
+    for (const warning of warnings) {
+      warnerOf(this.#cluster.runtime.logger)(warning);
+    }
     this.#tracing = tracing && {
       by: tracing,
       about: tracedClient(rest.bootstrap, rest.clientId),

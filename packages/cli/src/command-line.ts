@@ -9,7 +9,7 @@ import type { CommandContext, CommandDefaults } from "./context.js";
 import { type ExitCode, exitCodes } from "./exit-codes.js";
 import { createProgram } from "./program.js";
 import { jsonLine } from "./terminal/json.js";
-import { wrapWords } from "./terminal/text.js";
+import { escapeKeepingLayout, wrapWords } from "./terminal/text.js";
 
 const silentCodes: ReadonlySet<string> = new Set(["CLI", "UNEXPECTED", "USAGE"]);
 
@@ -28,7 +28,11 @@ export async function printError(
   } else {
     const { dim, red } = terminal.noteColors;
     const label = silentCodes.has(code) ? "" : ` ${dim(`(${code})`)}`;
-    const texts = [`${red("error:")} ${message}${label}`, cause && `because: ${cause}`, hint];
+    // Escaped before the colours are added: an error's text has no styles of its own.
+    const [what, why, remedy] = [message, cause, hint].map(
+      (text) => text && escapeKeepingLayout(text),
+    );
+    const texts = [`${red("error:")} ${what}${label}`, why && `because: ${why}`, remedy];
     const width = terminal.noteColumns === undefined ? undefined : terminal.noteColumns - 2;
     const lines = texts.flatMap((text) => (text === undefined ? [] : wrapWords(text, width)));
     terminal.note(lines.join("\n  "));

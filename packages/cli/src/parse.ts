@@ -3,47 +3,25 @@
 // error naming the option.
 
 import {
+  type ImpliedDay,
   InputError,
+  isBareNumber,
+  momentAssumption,
   parseDuration,
   parseMoment,
+  parseCount as parseSharedCount,
   parseStartPosition as parseSharedPosition,
   type StartPosition,
+  sizePerSecond,
   tryParseDuration,
+  tryParseSize,
 } from "@millrace/client-core/internal";
 import { InvalidArgumentError } from "commander";
-
-const countUnits: Readonly<Record<string, number>> = { "": 1, k: 1e3, m: 1e6, g: 1e9 };
-const byteUnits: Readonly<Record<string, number>> = {
-  "": 1,
-  b: 1,
-  k: 1024,
-  kb: 1000,
-  kib: 1024,
-  m: 1024 ** 2,
-  mb: 1e6,
-  mib: 1024 ** 2,
-  g: 1024 ** 3,
-  gb: 1e9,
-  gib: 1024 ** 3,
-};
-
-function parseWithUnit(
-  text: string,
-  units: Readonly<Record<string, number>>,
-  example: string,
-): number {
-  const match = /^(\d[\d_]*(?:\.\d+)?)\s*([a-z]*)$/i.exec(text.trim());
-  const factor = units[(match?.[2] ?? "").toLowerCase()];
-  const value = Number((match?.[1] ?? "").replaceAll("_", "")) * (factor ?? Number.NaN);
-  if (match === null || factor === undefined || !Number.isSafeInteger(Math.round(value))) {
-    throw new InvalidArgumentError(`Expected something like ${example}.`);
-  }
-  return Math.round(value);
-}
+import { assuming } from "./assumptions.js";
 
 /** 0 or more: `250000`, `250_000`, `250k`. */
 export function parseCount(text: string): number {
-  return parseWithUnit(text, countUnits, "100000, 100_000 or 100k");
+  return asArgument(() => parseSharedCount(text));
 }
 
 /** 1 or more. */
@@ -55,10 +33,28 @@ export function parsePositiveCount(text: string): number {
   return count;
 }
 
-/** Bytes: `1024`, `64k` and `64KiB` (1024s), `64kB` (1000s). */
-export function parseBytes(text: string): number {
-  return parseWithUnit(text, byteUnits, "1024, 64k or 1MiB");
+function sizeAssumption(text: string): string | undefined {
+  const size = tryParseSize(text);
+  return (
+    size?.clearUnit &&
+    `${text} can count in 1000s or 1024s, and means ${size.bytes} bytes. The unit ${size.clearUnit} leaves no doubt.`
+  );
 }
+
+/** Bytes: `1024`, `64k` and `64KiB` (1024s), `64kB` (1000s). */
+export const parseBytes = assuming(sizeAssumption, (text: string): number => {
+  const size = asArgument(() => tryParseSize(text));
+  if (size === undefined) {
+    throw new InvalidArgumentError("Expected a size such as 1024, 64KiB or 1MiB.");
+  }
+  return size.bytes;
+});
+
+/** Bytes per second: `50MiB`, `50 MiB/s`. */
+export const parseBandwidth = assuming(
+  (text) => sizeAssumption(sizePerSecond(text)),
+  (text: string): number => parseBytes(sizePerSecond(text)),
+);
 
 /** Runs a shared parser, and reports its refusal as that of an option's value. */
 export function asArgument<Value>(parse: () => Value): Value {
@@ -69,10 +65,20 @@ export function asArgument<Value>(parse: () => Value): Value {
   }
 }
 
-/** Milliseconds: `250`, `250ms`, `10s`, `1h30m`, `7d`. */
-export function parseDurationMs(text: string): number {
+/** For an option that names its unit, as `--linger <ms>` does: `250`, `250ms`, `10s`. */
+export function parseMilliseconds(text: string): number {
   return asArgument(() => parseDuration(text));
 }
+
+function unitAssumption(text: string): string | undefined {
+  const milliseconds = parseDuration(text);
+  return isBareNumber(text) && milliseconds > 0
+    ? `${text} has no unit, so it means ${milliseconds} milliseconds. Write ${text}s for seconds.`
+    : undefined;
+}
+
+/** Milliseconds: `250ms`, `10s`, `1h30m`, `7d`, and with a note `250`. */
+export const parseDurationMs = assuming(unitAssumption, parseMilliseconds);
 
 /** Seconds, fractions allowed: `10`, `2.5`, `500ms`, `1m`. */
 export function parseSeconds(text: string): number {
@@ -124,6 +130,21 @@ export type { StartPosition };
 export function parseStartPosition(text: string, nowMs: number = Date.now()): StartPosition {
   return asArgument(() => parseSharedPosition(text, nowMs));
 }
+
+const dayAssumption =
+  (implied: ImpliedDay) =>
+  (text: string): string | undefined =>
+    momentAssumption(text, Date.now(), implied);
+
+/** `parseStartPosition` for an option. Commander's second argument is the previous value. */
+export const parseFrom = assuming(dayAssumption("today"), (text: string) =>
+  parseStartPosition(text),
+);
+
+/** A moment in the past. A time of day means its last occurrence. */
+export const parsePastMoment = assuming(dayAssumption("last"), (text: string): number =>
+  asArgument(() => parseMoment(text, Date.now(), "last")),
+);
 
 /** More than any topic has. */
 const PARTITIONS_MAX = 100_000;
@@ -221,12 +242,13 @@ export function unescapeText(text: string): string {
   return text.replace(/\\([nrt0e\\])/g, (_, letter: string) => meanings[letter] ?? letter);
 }
 
-/** `parseMoment` reads a duration as a time in the past, which no user means here. */
-export function parseDeliverAt(text: string): number {
-  if (!/^\d+$/.test(text) && tryParseDuration(text) !== undefined) {
+/** A moment of delivery. A time of day means its next occurrence. */
+export const parseDeliverAt = assuming(dayAssumption("next"), (text: string): number => {
+  // `parseMoment` reads a duration as a time in the past, which no user means here.
+  if (asArgument(() => tryParseDuration(text)) !== undefined) {
     throw new InvalidArgumentError(
       `Expected a date or a Unix time; write --delay ${text} for a duration.`,
     );
   }
-  return asArgument(() => parseMoment(text, Date.now()));
-}
+  return asArgument(() => parseMoment(text, Date.now(), "next"));
+});

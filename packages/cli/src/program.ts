@@ -2,9 +2,11 @@
 
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
+import { noteAssumptions } from "./assumptions.js";
 import { catalogue, findEntry, groups } from "./catalogue.js";
 import type { CatalogueEntry } from "./catalogue-entry.js";
 import type { CommandContext } from "./context.js";
+import { escapeKeepingLayout } from "./terminal/text.js";
 
 function version(): string {
   const path = new URL("../package.json", import.meta.url);
@@ -18,13 +20,14 @@ function version(): string {
 function configure(command: Command, context: CommandContext, asJson: boolean): void {
   const { terminal } = context;
   command.exitOverride();
+  noteAssumptions(command, (line) => terminal.note(line));
   if (!asJson) {
     command.showHelpAfterError(`(\`${commandPath(command)} --help\` shows what there is.)`);
   }
   command.configureOutput({
     writeOut: (text) => void terminal.streams.stdout.write(text),
     // With --json the caller prints the error, as JSON.
-    writeErr: (text) => void (asJson || terminal.streams.stderr.write(text)),
+    writeErr: (text) => void (asJson || terminal.streams.stderr.write(escapeKeepingLayout(text))),
     getOutHelpWidth: () => terminal.columns ?? 100,
     getErrHelpWidth: () => terminal.columns ?? 100,
   });

@@ -266,7 +266,7 @@ export class Admin implements AsyncDisposable {
     const given = readCallOptions(this.#context, options, takes.listOffsetsOptions);
     const request = {
       topic: readArgument(topic, "topic", takes.topicName),
-      at: readArgument(at, "at", takes.offsetSpec),
+      at: readArgument(at, "at", takes.offsetSpec, warnIn(this.#context)),
       partitions: given.partitions,
     };
     return partitionOffsets.listOffsets(this.#open, request, given);
@@ -399,7 +399,7 @@ export class Admin implements AsyncDisposable {
   ): Promise<readonly progress.GroupMove[]> {
     const request = {
       groupId: readArgument(groupId, "groupId", takes.groupId),
-      to: readArgument(to, "to", takes.groupTarget),
+      to: readArgument(to, "to", takes.groupTarget, warnIn(this.#context)),
     };
     return progress.planGroupMove(
       this.#open,

@@ -43,7 +43,11 @@ describe("arguments of the admin", () => {
     ["describeConfig", ["a"], 'resource: expected { topic: "name" }, { broker: id } or "cluster"'],
     ["alterConfig", ["cluster", { "retention.ms": 5 }], "the change of cluster is empty"],
     ["listOffsets", ["a", "first"], 'at: expected "earliest", "latest" or "maxTimestamp"'],
-    ["listOffsets", ["a", { timestamp: -1 }], "at.timestamp: expected an integer from 0"],
+    [
+      "listOffsets",
+      ["a", { timestamp: -1 }],
+      "at.timestamp: expected a Date or milliseconds since 1970",
+    ],
     ["deleteRecords", ["a", [{ partition: 0 }]], "deletions[0].beforeOffset: expected an integer"],
     ["listTopics", [{ timeout: 5 }], "timeout: unknown option; did you mean timeoutMs?"],
     ["describeCluster", [{ signal: "x" }], 'signal: expected an AbortSignal, got "x"'],

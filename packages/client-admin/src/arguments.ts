@@ -19,7 +19,7 @@ import {
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import { duration, plainSetting } from "@millrace/client-core/internal";
+import { duration, plainSetting, searchedMoment } from "@millrace/client-core/internal";
 import { aclOperations, reasonOf, type TokenRight } from "@millrace/protocol";
 import type { CallOptions } from "./calls/item-outcomes.js";
 import type { NodeStatsOptions } from "./cluster/stats.js";
@@ -181,17 +181,17 @@ export const resourceChanges = listOf(
 
 const offset = integerFrom(0, Number.MAX_SAFE_INTEGER);
 const namedOffset = oneOf("earliest", "latest", "maxTimestamp");
-const timestamp = objectOf<{ readonly timestamp: number }>({ timestamp: offset });
-export const offsetSpec: Rule<OffsetSpec> = (value, name) =>
-  typeof value === "object" ? timestamp(value, name) : namedOffset(value, name);
+const timestamp = objectOf<{ readonly timestamp: number }>({ timestamp: searchedMoment });
+export const offsetSpec: Rule<OffsetSpec> = (value, name, warn) =>
+  typeof value === "object" ? timestamp(value, name, warn) : namedOffset(value, name);
 
 const elsewhere = objectOf<{ offset?: number | undefined; by?: number | undefined }>({
   offset: optional(offset),
   by: optional(integerFrom(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER)),
 });
-export const groupTarget: Rule<GroupTarget> = (value, name) => {
+export const groupTarget: Rule<GroupTarget> = (value, name, warn) => {
   if (typeof value !== "object" || value === null || "timestamp" in value) {
-    return offsetSpec(value, name);
+    return offsetSpec(value, name, warn);
   }
   const target = elsewhere(value, name);
   if ((target.offset === undefined) === (target.by === undefined)) {

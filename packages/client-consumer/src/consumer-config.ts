@@ -20,7 +20,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
+import { duration, searchedMoment } from "@millrace/client-core/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { ClusterPort } from "./cluster-port.js";
 import {
@@ -122,7 +122,11 @@ const topics: Rule<string | readonly string[]> = (value, option) =>
   Array.isArray(value) ? names(value, option) : name(value, option);
 
 /** Where to begin; for `seek`, too. */
-export const startPosition: Rule<StartPosition> = (value, option) => {
+export const startPosition: Rule<StartPosition> = (value, option, warn) => {
+  const { offset, timestamp } = Object(value);
+  if (offset === undefined && timestamp !== undefined) {
+    return { timestamp: searchedMoment(timestamp, `${option}.timestamp`, warn) };
+  }
   if (value === "earliest" || value === "latest" || isStartObject(value)) {
     return value;
   }
@@ -132,8 +136,8 @@ export const startPosition: Rule<StartPosition> = (value, option) => {
 };
 
 function isStartObject(value: unknown): value is Exclude<StartPosition, string> {
-  const { offset, timestamp, last } = Object(value);
-  const number = offset ?? timestamp ?? last;
+  const { offset, last } = Object(value);
+  const number = offset ?? last;
   return Number.isSafeInteger(number) && number >= 0;
 }
 

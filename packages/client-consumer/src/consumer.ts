@@ -146,7 +146,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    *   `INVALID_CONFIG_VALUE`
    */
   seek(topic: string, partition: number, to: Offset | StartPosition): void {
-    const start = startPosition(typeof to === "number" ? { offset: to } : to, "to");
+    const warn = warnerOf(this.#core.client.runtime.logger);
+    const start = startPosition(typeof to === "number" ? { offset: to } : to, "to", warn);
     this.#core.seek({ topic, partition }, start);
   }
 

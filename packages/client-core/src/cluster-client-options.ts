@@ -151,7 +151,9 @@ export function parseClusterClientOptions(
   const config = readOptions(options, clusterClientOptions, clusterClientHabits, (message) =>
     warnings.push(message),
   );
-  warnings.forEach(warnerOf(config.runtime.logger));
+  for (const warning of warnings) {
+    warnerOf(config.runtime.logger)(warning);
+  }
   const { retryBackoffMs, retryBackoffMaxMs } = config;
   if (retryBackoffMaxMs < retryBackoffMs) {
     throw refusal(mismatch("retryBackoffMaxMs", "at least retryBackoffMs", retryBackoffMaxMs));

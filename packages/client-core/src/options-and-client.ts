@@ -47,7 +47,9 @@ export function readOptionsAndClient<Client extends object, Table extends AnyTab
     (message) => warnings.push(message),
   );
   const client = isShared ? (given["client"] as Client) : ownClient(given);
-  warnings.forEach(warnerOf((client as Partial<ClusterClient>).runtime?.logger));
+  for (const warning of warnings) {
+    warnerOf((client as Partial<ClusterClient>).runtime?.logger)(warning);
+  }
   return { client, ownsClient: !isShared, config: config as ConfigOf<Table> };
 }
 

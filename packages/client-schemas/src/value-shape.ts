@@ -15,10 +15,14 @@ export interface ValueForm {
   readonly kind: ValueKind;
   /** The value is written as `{ [tag]: value }`, as in an Avro union of similar branches. */
   readonly tag?: string | undefined;
+  /** The integer counts days since 1970, as Avro's logical type `date` does. */
+  readonly isDate?: boolean | undefined;
 }
 
 export interface ValueShape {
   readonly forms: readonly ValueForm[];
+  /** The properties that the schema names. */
+  readonly names: readonly string[];
   /** Returns the shape of a property or an item; undefined if the schema does not describe it. */
   member(key: string | number): ValueShape | undefined;
 }

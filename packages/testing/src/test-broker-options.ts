@@ -1,6 +1,7 @@
 // The options of a test broker, and the node configuration that follows from them.
 
 import { developmentConfig, parseBrokerConfig } from "@millrace/broker";
+import { plainConfig } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import { type NodeConfig, refuseUnknown, softwareVersion, type TopicSpec } from "@millrace/server";
@@ -63,7 +64,7 @@ export function nodeConfig(options: TestBrokerOptions, dataDirectory: string): N
     nodeId: 0,
     allowedOrigins: options.allowedOrigins ?? [],
     clampReplication: true,
-    broker: parseBrokerConfig({ ...developmentConfig, ...options.config }),
+    broker: parseBrokerConfig({ ...developmentConfig, ...plainConfig(options.config ?? {}) }),
     topics: (options.topics ?? []).map(topicSpec),
     softwareVersion: softwareVersion(),
   };
@@ -73,5 +74,10 @@ function topicSpec(topic: string | TestTopic): TopicSpec {
   const given: TestTopic = typeof topic === "string" ? { name: topic } : topic;
   refuseUnknown(given, topicNames, { isItem: true });
   const { name, partitions = -1, config = {} } = given;
-  return { name, partitions, replicationFactor: -1, config };
+  return {
+    name,
+    partitions,
+    replicationFactor: -1,
+    config: plainConfig(config, `topic ${name}: `),
+  };
 }

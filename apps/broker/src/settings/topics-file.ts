@@ -1,6 +1,7 @@
 // The topics file (`--topics topics.json`): topics that shall exist when the broker has started.
 // Reading it is pure; applying it creates what is missing and leaves what exists as it is.
 
+import { plainConfig } from "@millrace/client-core/internal";
 import type { ClusterMetadata, CreatedTopic, TopicImage } from "@millrace/controller";
 import { topicConfig } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
@@ -8,7 +9,6 @@ import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
 import { retry, stallReport } from "@millrace/runtime/internal";
 import { parseJsonText, type Warn } from "../internal/json-text.js";
-import { plainConfig } from "./setting-files.js";
 
 export interface TopicSpec {
   readonly name: string;

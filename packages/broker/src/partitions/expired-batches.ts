@@ -1,12 +1,10 @@
 // Warns of records that are older than their topic's retention when they arrive. Kafka stores them,
 // and so does Millrace, but the next retention pass may delete them.
 
+import { looksLikeSeconds } from "@millrace/client-core/internal";
 import type { Clock, Logger } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import { RepeatedWarnings } from "../util/repeated-warnings.js";
-
-/** As milliseconds these numbers lie in early 1970, and as seconds between 2001 and 2286. */
-const looksLikeSeconds = (timestamp: number): boolean => timestamp >= 1e9 && timestamp < 1e10;
 
 export class ExpiredBatches {
   readonly #warnings: RepeatedWarnings;

@@ -4,6 +4,7 @@ import { createInterface } from "node:readline/promises";
 import { usageError } from "../cli-error.js";
 import type { CommandContext } from "../context.js";
 import { exitCodes } from "../exit-codes.js";
+import { printable } from "./terminal.js";
 
 /**
  * True when the person at the keyboard typed y or yes. Else the command's exit code is set: 1 for
@@ -28,7 +29,7 @@ export async function confirm(context: CommandContext, question: string): Promis
   });
   prompt.once("close", () => interrupt.abort());
   try {
-    const answer = await prompt.question(`${question} [y/N] `, {
+    const answer = await prompt.question(`${printable(question, terminal.noteColors)} [y/N] `, {
       signal: AbortSignal.any([signal, interrupt.signal]),
     });
     const isYes = /^y(?:es)?$/i.test(answer.trim());

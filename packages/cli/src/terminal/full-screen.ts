@@ -2,7 +2,7 @@
 // the command ends, the terminal is as it was before.
 
 import { emitKeypressEvents } from "node:readline";
-import type { Terminal } from "./terminal.js";
+import { printable, type Terminal } from "./terminal.js";
 
 const ENTER = "\u001b[?1049h\u001b[?25l";
 const LEAVE = "\u001b[?25h\u001b[?1049l";
@@ -57,7 +57,9 @@ export class FullScreen {
   /** All lines at once: nothing flickers. */
   draw(lines: readonly string[]): void {
     if (this.#isOpen) {
-      const shown = lines.slice(0, this.rows).map((line) => line + CLEAR_REST_OF_LINE);
+      const shown = lines
+        .slice(0, this.rows)
+        .map((line) => printable(line, this.#terminal.colors) + CLEAR_REST_OF_LINE);
       this.#terminal.streams.stdout.write(HOME + shown.join("\r\n") + CLEAR_BELOW);
     }
   }

@@ -2,7 +2,13 @@
 // colours only where someone looks. Owns no cursor: bars and tables are in format/.
 
 import { createColors } from "picocolors";
-import { truncate, withoutColours, wrapWords } from "./text.js";
+import {
+  escapeKeepingLayout,
+  escapeKeepingStyles,
+  truncate,
+  withoutColours,
+  wrapWords,
+} from "./text.js";
 
 export type Colors = ReturnType<typeof createColors>;
 
@@ -33,10 +39,15 @@ export function wantsColor(
   return isTerminal && !forbidden;
 }
 
+/** Also for a terminal that reports 0 columns, as a new pseudo-terminal does. */
 const DEFAULT_COLUMNS = 80;
 
 const CLEAR_LINE = "\r\u001b[K";
 const CLEAR_LINE_ABOVE = "\u001b[A\u001b[K";
+
+/** Any line may quote outside text, which must not move the cursor, set a title or hide other text. */
+export const printable = (line: string, { isColorSupported }: Colors): string =>
+  isColorSupported ? escapeKeepingStyles(line) : escapeKeepingLayout(line);
 
 export class Terminal {
   readonly streams: TerminalStreams;
@@ -64,25 +75,25 @@ export class Terminal {
 
   /** Columns of standard output; undefined when it is a file or a pipe, which has no width. */
   get columns(): number | undefined {
-    return this.isTerminal ? (this.streams.stdout.columns ?? DEFAULT_COLUMNS) : undefined;
+    return this.isTerminal ? this.streams.stdout.columns || DEFAULT_COLUMNS : undefined;
   }
 
   /** Columns of standard error; undefined when it is a file or a pipe. */
   get noteColumns(): number | undefined {
     const { columns, isTTY } = this.streams.stderr;
-    return isTTY === true ? (columns ?? DEFAULT_COLUMNS) : undefined;
+    return isTTY === true ? columns || DEFAULT_COLUMNS : undefined;
   }
 
-  /** A line of the result. */
+  /** A line of the result. A file or a pipe gets it unescaped. */
   out(line: string): void {
     this.clearStatus();
-    this.streams.stdout.write(`${line}\n`);
+    this.streams.stdout.write(`${this.isTerminal ? printable(line, this.colors) : line}\n`);
   }
 
   /** A line beside the result. */
   note(line: string): void {
     this.clearStatus();
-    this.streams.stderr.write(`${line}\n`);
+    this.streams.stderr.write(`${printable(line, this.noteColors)}\n`);
   }
 
   /**
@@ -97,7 +108,7 @@ export class Terminal {
     this.#status = text;
     // A line that is full would move the cursor on.
     const width = (this.noteColumns ?? DEFAULT_COLUMNS) - 1;
-    const lines = wrapWords(text, width).map((line) =>
+    const lines = wrapWords(printable(text, this.noteColors), width).map((line) =>
       withoutColours(line).length > width ? truncate(withoutColours(line), width) : line,
     );
     this.#statusLines = lines.length;

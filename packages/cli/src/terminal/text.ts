@@ -14,6 +14,24 @@ export function escapeKeepingLayout(text: string): string {
   });
 }
 
+/** The styles that the CLI itself uses: bold, dim, red, green, yellow and cyan. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: styles begin with one.
+const OWN_STYLE = /(\u001b\[(?:[12]|22|3[12369])m)/;
+
+/** As `escapeKeepingLayout`, but the CLI's own styles stay. */
+export const escapeKeepingStyles = (text: string): string =>
+  text
+    .split(OWN_STYLE)
+    .map((part, at) => (at % 2 === 1 ? part : escapeKeepingLayout(part)))
+    .join("");
+
+/** Escapes the characters that `JSON.stringify` leaves, in JSON's own way. The value stays the same. */
+export const escapeJson = (json: string): string =>
+  json.replace(
+    dangerous,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+
 /** Escapes tabs and line feeds, which would break a table or a list with one line for each item. */
 export function escapeLayout(text: string): string {
   return text.replaceAll("\n", "\\n").replaceAll("\t", "\\t");

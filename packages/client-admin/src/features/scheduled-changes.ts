@@ -11,7 +11,7 @@ import {
   rule,
   textOf,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
+import { deliveryMoment, duration } from "@millrace/client-core/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import { DELAY_MS_MAX, parseScheduleId, type ScheduleId } from "@millrace/protocol/internal";
 import { refuseUnknown } from "../calls/call-options.js";
@@ -55,17 +55,9 @@ export function readRecord(record: ScheduledName | string): Change["record"] {
     : (parseScheduleId(readArgument(record, "id", scheduleId)) as ScheduleId);
 }
 
-/** A smaller number is a duration, or counts seconds. */
-const MILLISECONDS_FROM = 1e11;
-
-const isMoment = (value: unknown): boolean =>
-  typeof value !== "string" &&
-  Number(value) >= MILLISECONDS_FROM &&
-  Number(value) <= Number.MAX_SAFE_INTEGER;
-
 const timeFields = {
   delayMs: optional(duration(numberFrom(-DELAY_MS_MAX, DELAY_MS_MAX))),
-  deliverAt: optional(rule<Date | number>("a Date or milliseconds since 1970", isMoment)),
+  deliverAt: optional(deliveryMoment),
 };
 
 export function readTime(time: DeliveryTime<Duration>): Change["time"] {

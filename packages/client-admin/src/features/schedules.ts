@@ -16,7 +16,7 @@ import {
   textOf,
   withDefault,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
+import { duration, zoneDoubt } from "@millrace/client-core/internal";
 import {
   MillraceError,
   type RequestOf,
@@ -29,7 +29,7 @@ import {
   SCHEDULE_INTERVAL_MS_MIN,
 } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
-import { readCallOptions, refuseUnknown } from "../calls/call-options.js";
+import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
 import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 import { currentTopicId, leaderOf, leading, ownId, scheduleLeaders } from "./schedule-leaders.js";
 
@@ -40,7 +40,7 @@ export interface NewSchedule<Time = number> {
   readonly topic: string;
   /** Five fields from the minute to the weekday, or six with the second in front. */
   readonly cron?: string | undefined;
-  /** The IANA time zone of `cron`. Default "UTC". */
+  /** The IANA time zone of `cron`, such as "Europe/London". Default "UTC". */
   readonly timeZone?: string | undefined;
   /** The interval, from 100 ms to 366 days. The first run is one interval from now. */
   readonly everyMs?: Time | undefined;
@@ -163,6 +163,10 @@ export class ScheduleAdmin {
         { ...definition, topicId },
         attempt,
       );
+      const doubt = zoneDoubt(definition.recurrence.timeZone);
+      if (doubt !== undefined) {
+        warnIn(context)(`timeZone: ${doubt.text}`, "the schedule is stored");
+      }
       return listingOf({ ...definition, topic, nextAt: body.nextAt });
     });
   }

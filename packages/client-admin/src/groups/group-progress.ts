@@ -82,7 +82,7 @@ export async function groupLag(
   const findRanges = options.allowOffline === true ? rangesWithOffline : rangesOf;
   const rows: GroupLag[] = [];
   for (const topic of [...topics].sort()) {
-    for (const range of await findRanges(context, { topic }, options)) {
+    for (const range of await findRanges(context, { topic, offsets }, options)) {
       const { partition } = range;
       const known = offsets.find((each) => each.topic === topic && each.partition === partition);
       const memberId = owners.get(`${topic}-${partition}`) ?? null;
@@ -134,7 +134,7 @@ export async function planGroupMove(
   const topics = onlyTopic === undefined ? offsets.map(({ topic }) => topic) : [onlyTopic];
   const moves: GroupMove[] = [];
   for (const topic of new Set(topics)) {
-    const ranges = await rangesOf(context, { topic, partitions }, options);
+    const ranges = await rangesOf(context, { topic, partitions, offsets }, options);
     const at = typeof to === "object" && "timestamp" in to ? to : undefined;
     const times = at && (await listOffsets(context, { topic, at, partitions }, options));
     for (const [index, { end, partition, start }] of ranges.entries()) {
@@ -148,6 +148,13 @@ export async function planGroupMove(
     }
   }
   return moves;
+}
+
+interface RangeQuery {
+  readonly topic: string;
+  readonly partitions?: readonly number[] | undefined;
+  /** The group's committed offsets. */
+  readonly offsets: readonly GroupOffset[];
 }
 
 interface PartitionRange {
@@ -166,7 +173,7 @@ const FIRST_ATTEMPT_MS = 1_000;
 /** Asks only the partitions that have a leader. */
 function rangesWithOffline(
   context: AdminContext,
-  { topic }: { readonly topic: string },
+  { offsets, topic }: RangeQuery,
   options: CallOptions<Duration>,
 ): Promise<readonly PartitionRange[]> {
   const { metadata } = context.client;
@@ -175,7 +182,7 @@ function rangesWithOffline(
     const { partitions: all } = await metadata.topic(topic, { signal });
     const partitions = all.filter(({ leaderId }) => leaderId >= 0).map((led) => led.partition);
     const limit = { signal, timeoutMs: Math.min(timeoutMs, FIRST_ATTEMPT_MS * 2 ** number) };
-    const ranges = await rangesOf(context, { topic, partitions }, limit);
+    const ranges = await rangesOf(context, { topic, partitions, offsets }, limit);
     const found = new Map(ranges.map((range) => [range.partition, range]));
     return all.map(
       ({ partition }) => found.get(partition) ?? { partition, start: 0, end: 0, isOffline: true },
@@ -183,26 +190,33 @@ function rangesWithOffline(
   });
 }
 
+/**
+ * A group that has passed the transaction markers behind the last record is at the end, so its
+ * offset counts as the end. An offset beyond the log does not.
+ */
 async function rangesOf(
   context: AdminContext,
-  of: { readonly topic: string; readonly partitions?: readonly number[] | undefined },
+  { offsets, partitions, topic }: RangeQuery,
   options: CallOptions<Duration>,
 ): Promise<readonly PartitionRange[]> {
-  const starts = await listOffsets(
-    context,
-    { ...of, at: "earliest", partitions: of.partitions },
-    options,
+  const starts = await listOffsets(context, { topic, partitions, at: "earliest" }, options);
+  const ends = await listOffsets(context, { topic, partitions, at: "latest" }, options);
+  const committed = new Map(
+    offsets
+      .filter((each) => each.topic === topic)
+      .map(({ offset, partition }) => [partition, offset]),
   );
-  const ends = await listOffsets(
-    context,
-    { ...of, at: "latest", partitions: of.partitions },
-    options,
+  const isAhead = ends.some(
+    ({ offset, partition }) => (committed.get(partition) ?? 0) > (offset ?? 0),
   );
-  return ends.map(({ offset, partition }, index) => ({
-    partition,
-    start: starts[index]?.offset ?? 0,
-    end: offset ?? 0,
-  }));
+  const logEnds = isAhead
+    ? await listOffsets(context, { topic, partitions, at: "latest", isUncommitted: true }, options)
+    : ends;
+  return ends.map(({ offset, partition }, index) => {
+    const own = committed.get(partition) ?? 0;
+    const passed = own <= (logEnds[index]?.offset ?? 0) ? own : 0;
+    return { partition, start: starts[index]?.offset ?? 0, end: Math.max(offset ?? 0, passed) };
+  });
 }
 
 function offsetFor(

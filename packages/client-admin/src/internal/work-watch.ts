@@ -21,8 +21,8 @@ import {
 import { mapBounded, type WorkSources } from "./work-sources.js";
 
 export interface WorkProblem {
-  readonly kind: "stalled-group" | "dead-letters" | "node" | "unchecked";
-  /** The group or the topic; null when the problem concerns several. */
+  readonly kind: "stalled-group" | "dead-letters" | "node" | "schedule-zone" | "unchecked";
+  /** The group, the topic or the schedule; null when the problem concerns several. */
   readonly name: string | null;
   readonly message: string;
 }

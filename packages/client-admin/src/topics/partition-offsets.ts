@@ -33,7 +33,7 @@ export type OffsetSpec =
   | "earliest"
   | "latest"
   | "maxTimestamp"
-  | { readonly timestamp: TimestampMs };
+  | { readonly timestamp: TimestampMs | Date };
 
 /** The result of `listOffsets` for one partition. */
 export interface PartitionOffset {
@@ -61,6 +61,7 @@ export interface DeletedRecords {
 
 const TO_HIGH_WATERMARK = -1;
 /** A consumer that has read all committed records is at the end. */
+const UNCOMMITTED = 0;
 const COMMITTED = 1;
 
 export async function listOffsets(
@@ -68,6 +69,8 @@ export async function listOffsets(
   request: {
     readonly topic: string;
     readonly at: OffsetSpec;
+    /** The latest offset is the high watermark, behind any markers and uncommitted records. */
+    readonly isUncommitted?: boolean;
     readonly partitions?: readonly number[] | undefined;
   },
   options: CallOptions<Duration>,
@@ -83,7 +86,7 @@ export async function listOffsets(
       const outcomes = new Map<number, Outcome<PartitionOffset>>();
       for (let from = 0; from < partitions.length; from += OFFSET_LOOKUPS_MAX) {
         const body = {
-          isolationLevel: COMMITTED,
+          isolationLevel: request.isUncommitted === true ? UNCOMMITTED : COMMITTED,
           partitions: partitions.slice(from, from + OFFSET_LOOKUPS_MAX).map((partition) => ({
             topicId: topic.topicId,
             partition,
@@ -150,10 +153,7 @@ export async function deleteRecords(
 
 function wireTimestamp(at: OffsetSpec): number {
   if (typeof at === "object") {
-    if (!Number.isSafeInteger(at.timestamp) || at.timestamp < 0) {
-      throw new MillraceError("INVALID_ARGUMENT", "timestamp: expected whole milliseconds from 0");
-    }
-    return at.timestamp;
+    return Number(at.timestamp);
   }
   switch (at) {
     case "earliest":

@@ -11,6 +11,7 @@ import {
   refusal,
   textOf,
 } from "@millrace/client-core";
+import { searchedMoment } from "@millrace/client-core/internal";
 import type { Offset, TimestampMs } from "@millrace/protocol";
 import type { PartitionOffset } from "../partitions/offset-query.js";
 import type { IterationOptions } from "../reading/delivery.js";
@@ -19,14 +20,15 @@ import type { IterationOptions } from "../reading/delivery.js";
 export type EndPosition =
   | "end"
   | { readonly offset: Offset }
-  | { readonly timestamp: TimestampMs }
+  | { readonly timestamp: TimestampMs | Date }
   | readonly PartitionOffset[];
 
 /** Options of a consumer's loop over records or batches. */
 export interface ConsumerIterationOptions extends IterationOptions {
   /**
    * Ends the loop when every partition has reached its bound. `"end"`: the partitions' ends when the
-   * loop starts. `{ timestamp }`: before the first record at or after that time, or else the end.
+   * loop starts. `{ timestamp }`: before the first record at or after that time (a `Date`, or
+   * milliseconds since 1970), or else the end.
    * `{ offset }`: before that offset, for which the loop waits. A list, as from `endOffsets()`, gives
    * partitions their own offsets and leaves out the others. Default: the loop has no end.
    */
@@ -62,7 +64,7 @@ export const endPosition: Rule<EndPosition> = (value, name, warn) => {
     throw refusal(mismatch(name, FORMS, value));
   }
   return offset === undefined
-    ? { timestamp: count(timestamp, `${name}.timestamp`) }
+    ? { timestamp: searchedMoment(timestamp, `${name}.timestamp`, warn) }
     : { offset: count(offset, `${name}.offset`) };
 };
 

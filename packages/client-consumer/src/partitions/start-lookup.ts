@@ -29,7 +29,7 @@ export type StartPosition =
       readonly topicId?: TopicId | undefined;
       readonly leaderEpoch?: LeaderEpoch | undefined;
     }
-  | { readonly timestamp: number }
+  | { readonly timestamp: number | Date }
   | { readonly last: number };
 
 /** The position is known, but its leader does not have it. */
@@ -96,6 +96,6 @@ function questionsOf(start: LookupStart): readonly number[] {
     return [LATEST_TIMESTAMP];
   }
   return "timestamp" in start
-    ? [LATEST_TIMESTAMP, start.timestamp]
+    ? [LATEST_TIMESTAMP, Number(start.timestamp)]
     : [LATEST_TIMESTAMP, EARLIEST_TIMESTAMP];
 }

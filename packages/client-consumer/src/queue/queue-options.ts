@@ -134,6 +134,6 @@ export function readQueueOptions(options: QueueConsumerConstructorOptions<Durati
     topics: names.filter((name) => !isPattern(name)),
     ranking: names,
     pattern: patterns[0] ?? null,
-    startTimestamp: typeof from === "string" ? ends[from] : from.timestamp,
+    startTimestamp: typeof from === "string" ? ends[from] : Number(from.timestamp),
   };
 }

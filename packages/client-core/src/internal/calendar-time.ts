@@ -10,6 +10,12 @@ interface Day {
   readonly day: number;
 }
 
+/**
+ * The day of a time of day that stands alone. `today` refuses a time that has not come yet. `last`
+ * and `next` are its nearest occurrences before and after now.
+ */
+export type ImpliedDay = "today" | "last" | "next";
+
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
@@ -84,10 +90,13 @@ function dayWithMonthName(text: string): Day | undefined {
   return month === 0 ? undefined : { year: Number(year), month, day: Number(day) };
 }
 
+const daysFromToday = new Map(Object.entries({ "": 0, today: 0, yesterday: -1, tomorrow: 1 }));
+
 /** @param today the present, shifted so that its UTC fields show the user's wall clock */
 function dayOf(text: string, today: number): Day | undefined {
-  if (text === "" || text === "today" || text === "yesterday") {
-    const date = new Date(text === "yesterday" ? today - DAY_MS : today);
+  const days = daysFromToday.get(text);
+  if (days !== undefined) {
+    const date = new Date(today + days * DAY_MS);
     return { year: date.getUTCFullYear(), month: date.getUTCMonth() + 1, day: date.getUTCDate() };
   }
   const [, year, month, day] = /^(\d{4})[./-](\d{1,2})[./-](\d{1,2})$/.exec(text) ?? [];
@@ -192,18 +201,38 @@ function partsOf(text: string): Parts {
   return { weekday, dateText, clock, offsetMs };
 }
 
-/** Returns whether the text is a date or a time of day without a zone. @throws InputError */
-export const isLocalTime = (text: string, nowMs: number): boolean =>
-  tryParseCalendarTime(text, nowMs) !== undefined && partsOf(text).offsetMs === undefined;
+/** Returns the part that a valid date or time of day leaves out, if any. */
+export function omissionIn(text: string): "time zone" | "date" | undefined {
+  const { dateText, offsetMs } = partsOf(text);
+  if (offsetMs === undefined) {
+    return "time zone";
+  }
+  return dateText === "" ? "date" : undefined;
+}
+
+/** @param today as in `dayOf` */
+function nameOfDay(implied: ImpliedDay, clock: RegExpExecArray, today: number): string {
+  const hasPassed = timeOfDayMs(clock) <= today % DAY_MS;
+  const names = hasPassed
+    ? { last: "today", next: "tomorrow" }
+    : { last: "yesterday", next: "today" };
+  return implied === "today" ? implied : names[implied];
+}
 
 /**
  * Returns the moment of a date, a time of day or both, or undefined if the text is something else.
  * Without a zone they are local, and a date alone is the start of that day.
  * @throws InputError
  */
-export function tryParseCalendarTime(text: string, nowMs: number): number | undefined {
+export function tryParseCalendarTime(
+  text: string,
+  nowMs: number,
+  implied: ImpliedDay,
+): number | undefined {
   const { clock, dateText, offsetMs, weekday } = partsOf(text);
-  const day = dayOf(dateText, nowMs + (offsetMs ?? localOffsetMs(nowMs)));
+  const today = nowMs + (offsetMs ?? localOffsetMs(nowMs));
+  const isAlone = dateText === "" && clock !== null;
+  const day = dayOf(isAlone ? nameOfDay(implied, clock, today) : dateText, today);
   if (day === undefined || (clock === null && dateText === "")) {
     refuseZoneName(text, clock === null ? "" : dateText);
     return undefined;
@@ -218,7 +247,7 @@ export function tryParseCalendarTime(text: string, nowMs: number): number | unde
     return new Date(day.year, day.month - 1, day.day).getTime();
   }
   const atMs = offsetMs === undefined ? localMoment(text, wallClockMs) : wallClockMs - offsetMs;
-  if (dateText === "" && atMs > nowMs) {
+  if (isAlone && implied === "today" && atMs > nowMs) {
     throw new InputError(
       "ambiguous",
       `${quoteInput(text)} is later today. Write "yesterday ${text}", or add the date.`,

@@ -95,13 +95,16 @@ export function tryParseDuration(text: string): number | undefined {
   return milliseconds === undefined ? undefined : wholeMilliseconds(text, milliseconds);
 }
 
+/** Returns whether the text is a number without a unit. */
+export const isBareNumber = (text: string): boolean => BARE_NUMBER.test(text.trim());
+
 /**
  * Returns the milliseconds of a duration.
  * @param bareUnitMs the unit of a number that has none
  * @throws InputError
  */
 export function parseDuration(text: string, bareUnitMs = 1): number {
-  const milliseconds = BARE_NUMBER.test(text.trim())
+  const milliseconds = isBareNumber(text)
     ? wholeMilliseconds(text, amountOf(text) * bareUnitMs)
     : tryParseDuration(text);
   if (milliseconds === undefined) {

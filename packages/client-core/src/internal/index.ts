@@ -13,12 +13,14 @@ export {
 export { printableName } from "../options/wording.js";
 export { ownRecordId } from "../producer-record.js";
 export { LASTING_MS, logRetry, type RetriedWork, retryLog } from "../retry-log.js";
-export { formatMoment } from "./calendar-time.js";
-export { parseDuration, tryParseDuration } from "./duration.js";
+export { formatMoment, type ImpliedDay } from "./calendar-time.js";
+export { isBareNumber, parseDuration, tryParseDuration } from "./duration.js";
 export { duration, millisecondsOf } from "./duration-rule.js";
 export { InputError, quoteInput } from "./input-error.js";
+export { deliveryMoment, deliveryMs, looksLikeSeconds, searchedMoment } from "./moment-rule.js";
 export { type PasswordKeys, passwordKeys } from "./password-keys.js";
-export { plainSetting } from "./plain-setting.js";
+export { plainConfig, plainSetting } from "./plain-setting.js";
+export { parseCount, parseRate, sizePerSecond, tryParseSize } from "./quantity.js";
 export {
   base64Of,
   type DecodedRecord,
@@ -32,8 +34,9 @@ export {
   type StoredRecord,
 } from "./record-json.js";
 export {
-  localMomentOf,
+  momentAssumption,
   parseMoment,
   parseStartPosition,
   type StartPosition,
 } from "./start-position.js";
+export { zoneDoubt } from "./time-zone.js";

@@ -172,18 +172,21 @@ export function parseRecordLine(line: string): Readonly<Record<string, unknown>>
 
 /**
  * @param line the object's text, for messages
+ * @param further the fields that the caller has taken out, for messages
  * @throws InputError
  */
 export function decodeRecordObject(
   json: Readonly<Record<string, unknown>>,
   line: string,
+  further: readonly string[] = [],
 ): DecodedRecord {
   if (!("value" in json)) {
     throw notARecord(line);
   }
   const unknown = Object.keys(json).find((field) => !FIELDS.includes(field) && field !== "decoded");
   if (unknown !== undefined) {
-    throw malformed(`A record has no field ${quoteInput(unknown)}. It has ${FIELDS.join(", ")}.`);
+    const known = [...FIELDS, ...further].join(", ");
+    throw malformed(`A record has no field ${quoteInput(unknown)}. It has ${known}.`);
   }
   const { headers, key, partition, timestamp, value } = json;
   return {

@@ -1,8 +1,14 @@
 // Moments and start positions, for the command line and the dashboard.
 
-import { isLocalTime, tryParseCalendarTime } from "./calendar-time.js";
+import {
+  formatMoment,
+  type ImpliedDay,
+  omissionIn,
+  tryParseCalendarTime,
+} from "./calendar-time.js";
 import { TIME_TEXT_LENGTH_MAX, tryParseDuration } from "./duration.js";
 import { InputError, quoteInput } from "./input-error.js";
+import { parseCount } from "./quantity.js";
 
 /** Where reading starts, in the shape of the consumer's `from`. */
 export type StartPosition =
@@ -13,6 +19,8 @@ export type StartPosition =
   | { readonly last: number };
 
 const MOMENT_FORMS = "a duration back from now (10m), or a date (2026-01-31 12:00)";
+const FUTURE_FORMS =
+  "a time of day (18:00, tomorrow 9:00), a date (2026-01-31 12:00), or a Unix time";
 const POSITION_FORMS = `earliest, latest, offset:N, last:N, ${MOMENT_FORMS}`;
 
 /** Unix time has 10 digits in seconds and 13 in milliseconds, from 2001 to 2286. */
@@ -33,7 +41,7 @@ function unixTimeMs(digits: string, unit: string | undefined): number {
   return atMs;
 }
 
-function tryParseMoment(text: string, nowMs: number): number | undefined {
+function tryParseMoment(text: string, nowMs: number, implied: ImpliedDay): number | undefined {
   if (text.length > TIME_TEXT_LENGTH_MAX) {
     return undefined;
   }
@@ -61,7 +69,7 @@ function tryParseMoment(text: string, nowMs: number): number | undefined {
   }
   const time = text.replace(/^timestamp:\s*/i, "");
   const backMs = /^now$/i.test(time) ? 0 : tryParseDuration(time.replace(/^(?:now)?-| ago$/i, ""));
-  const atMs = backMs === undefined ? tryParseCalendarTime(time, nowMs) : nowMs - backMs;
+  const atMs = backMs === undefined ? tryParseCalendarTime(time, nowMs, implied) : nowMs - backMs;
   return atMs === undefined ? undefined : Math.max(0, atMs);
 }
 
@@ -70,19 +78,44 @@ function tryParseMoment(text: string, nowMs: number): number | undefined {
  * time. `timestamp:N` is in seconds if it has 10 digits, and else in milliseconds.
  * @throws InputError
  */
-export function parseMoment(text: string, nowMs: number): number {
-  const atMs = tryParseMoment(text.trim(), nowMs);
+export function parseMoment(text: string, nowMs: number, implied: ImpliedDay = "today"): number {
+  const atMs = tryParseMoment(text.trim(), nowMs, implied);
   if (atMs === undefined) {
-    throw new InputError("malformed", `Expected ${MOMENT_FORMS}, got ${quoteInput(text)}.`);
+    const forms = implied === "next" ? FUTURE_FORMS : MOMENT_FORMS;
+    throw new InputError("malformed", `Expected ${forms}, got ${quoteInput(text)}.`);
   }
   return atMs;
 }
 
-/** Returns the moment of a valid start position, if it depends on the local time zone. */
-export function localMomentOf(text: string, nowMs: number): number | undefined {
+/** Says how a valid moment or start position was read, if it leaves out its zone or its date. */
+export function momentAssumption(
+  text: string,
+  nowMs: number,
+  implied: ImpliedDay = "today",
+): string | undefined {
   const time = text.trim().replace(/^timestamp:\s*/i, "");
-  const isCalendarTime = !/^(?:offset:|last:|\d+$)/i.test(time) && isLocalTime(time, nowMs);
-  return isCalendarTime ? tryParseMoment(time, nowMs) : undefined;
+  const isNumber = /^(?:offset:|last:|\d+$)/i.test(time);
+  const atMs = isNumber ? undefined : tryParseCalendarTime(time, nowMs, implied);
+  const omission = atMs === undefined ? undefined : omissionIn(time);
+  return atMs === undefined || omission === undefined
+    ? undefined
+    : `${text.trim()} has no ${omission}, so it means ${formatMoment(Math.max(0, atMs))}.`;
+}
+
+const noPosition = (text: string): InputError =>
+  new InputError("malformed", `Expected ${POSITION_FORMS}, got ${quoteInput(text)}.`);
+
+/** Reads the N of `offset:N` or `last:N`. @throws InputError */
+function countIn(position: string, text: string): number {
+  // A program may print a count as JavaScript writes it: `1e3`, `0x10`, `+5`.
+  const literal = /^\s*(?:\+|0[box]|[\d.]+e)/.test(text) ? Number(text) : Number.NaN;
+  try {
+    return Number.isSafeInteger(literal) ? literal : parseCount(text);
+  } catch (error) {
+    throw error instanceof InputError && error.reason === "malformed"
+      ? noPosition(position)
+      : error;
+  }
 }
 
 /**
@@ -95,13 +128,13 @@ export function parseStartPosition(text: string, nowMs: number): StartPosition {
     return word;
   }
   const [, kind, argument] = /^(offset|last):(.+)$/.exec(word) ?? [];
-  const count = Number(argument);
-  if (Number.isSafeInteger(count) && count >= 0) {
+  if (argument !== undefined) {
+    const count = countIn(text, argument);
     return kind === "offset" ? { offset: count } : { last: count };
   }
-  const timestamp = tryParseMoment(text.trim(), nowMs);
+  const timestamp = tryParseMoment(text.trim(), nowMs, "today");
   if (timestamp === undefined) {
-    throw new InputError("malformed", `Expected ${POSITION_FORMS}, got ${quoteInput(text)}.`);
+    throw noPosition(text);
   }
   return { timestamp };
 }

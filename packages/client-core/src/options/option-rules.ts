@@ -8,12 +8,12 @@ import { mismatch } from "./wording.js";
  * Returns an option's value, or throws an error that names the option, what it takes, and what
  * came. `Missing` is what holds when the option is not given; a plain rule insists on it. `T` is
  * exact: in an `OptionTable`, a rule that takes more or less than the interface declares does not
- * compile. `warn` receives warnings about unknown members.
+ * compile. `warn` receives warnings about unknown members and doubtful values.
  */
 export type Rule<in out T, out Missing = never> = (
   value: unknown,
   name: string,
-  warn?: (message: string) => void,
+  warn?: (message: string, outcome?: string) => void,
 ) => T | Missing;
 
 /**

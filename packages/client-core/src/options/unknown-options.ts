@@ -5,8 +5,8 @@ import type { Logger } from "@millrace/runtime";
 import { refusal } from "./option-rules.js";
 import { editDistance, printableName } from "./wording.js";
 
-/** Receives the warning about an ignored option. */
-export type Warn = (message: string) => void;
+/** Receives the warning about an option. The default `outcome` is "ignored". */
+export type Warn = (message: string, outcome?: string) => void;
 
 /** The number of different warnings that one log gets. */
 const WARNINGS_MAX = 100;
@@ -25,12 +25,12 @@ const warned = new WeakMap<WarnLogger, Set<string>>();
 
 /** Returns a function that logs each warning once. The default log is the console. */
 export function warnerOf(logger: WarnLogger = consoleLogger): Warn {
-  return (message) => {
+  return (message, outcome = "ignored") => {
     const messages = warned.get(logger) ?? new Set();
     warned.set(logger, messages);
     if (!messages.has(message) && messages.size < WARNINGS_MAX) {
       messages.add(message);
-      logger.warn({}, `${message} (ignored)`);
+      logger.warn({}, `${message} (${outcome})`);
     }
   };
 }

@@ -2,7 +2,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import { kindOf } from "@millrace/client-core";
-import { parseDuration } from "@millrace/client-core/internal";
+import { deliveryMs, isBareNumber, parseDuration } from "@millrace/client-core/internal";
 import { DELAY_MS_MAX, type Envelope } from "@millrace/protocol/internal";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
@@ -18,9 +18,6 @@ export interface Schedule extends Pick<Envelope, "isDelay" | "timeMs"> {
   readonly effect?: "cancel" | "replace" | "follow cancel";
   readonly ttlMs?: number;
 }
-
-/** In milliseconds this is in 1973, and in seconds it is beyond the year 5000. */
-const MILLISECONDS_FROM = 1e11;
 
 function durationOf(name: string, given: unknown, min: number): number {
   const value = typeof given === "string" ? parsed(name, given) : given;
@@ -56,14 +53,15 @@ function scheduleOf(record: ProducerRecord<Duration>, nowMs: number): Schedule |
   if (delayMs !== undefined) {
     throw new Misfit("deliverAt", "expected either deliverAt or delayMs, got both");
   }
-  const isDate = Object.prototype.toString.call(deliverAt) === "[object Date]";
-  const timeMs = durationOf("deliverAt", isDate ? Number(deliverAt) : deliverAt, 0);
-  if (timeMs < MILLISECONDS_FROM) {
-    throw new Misfit(
-      "deliverAt",
-      `expected milliseconds since 1970, got ${timeMs}; multiply seconds by 1000, or write delayMs for a duration`,
-    );
+  // Milliseconds may come as digits, from a variable of the environment or a row of a database.
+  const isDigits = typeof deliverAt === "string" && isBareNumber(deliverAt);
+  const given = isDigits ? parsed("deliverAt", deliverAt) : deliverAt;
+  const exactMs = deliveryMs(given);
+  if (typeof exactMs !== "number") {
+    const got = typeof given === "number" ? given : kindOf(given);
+    throw new Misfit("deliverAt", `expected ${exactMs.expected}, got ${got}`);
   }
+  const timeMs = Math.ceil(exactMs);
   checkLimit("deliverAt", timeMs - nowMs);
   return { isDelay: false, timeMs };
 }

@@ -35,8 +35,12 @@ export function avroShape(type: AvroType): ValueShape {
   return {
     forms: branches.map((branch) => ({
       kind: kinds[branch.kind],
+      isDate: branch.kind === "int" && branch.logical?.name === "date",
       tag: hasTags && branch.kind !== "null" ? typeName(branch) : undefined,
     })),
+    names: branches.flatMap((branch) =>
+      branch.kind === "record" ? [...branch.fields.keys()] : [],
+    ),
     member(key) {
       const member = branches.map((branch) => memberOf(branch, key)).find(Boolean);
       return member && avroShape(member);

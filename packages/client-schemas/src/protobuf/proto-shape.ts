@@ -13,8 +13,15 @@ function kindsOf({ isRepeated, keyType, oneof, type }: ProtoField): readonly Val
 
 export const protoShape = ({ fields }: ProtoMessage): ValueShape => ({
   forms: [{ kind: "object" }],
+  names: [...fields.keys()],
   member(key) {
     const field = fields.get(String(key));
-    return field && { forms: kindsOf(field).map((kind) => ({ kind })), member: () => undefined };
+    return (
+      field && {
+        forms: kindsOf(field).map((kind) => ({ kind })),
+        names: [],
+        member: () => undefined,
+      }
+    );
   },
 });

@@ -102,6 +102,7 @@ export function decodeLine(line: string, asJson: JsonParts): DecodedLine {
   const record = decodeRecordObject(
     { ...withBytes(withBytes(fields, "key"), "value"), headers },
     line,
+    ["recordId"],
   );
   return recordId === undefined ? record : { ...record, recordId: checkedId(recordId) };
 }

@@ -1,5 +1,6 @@
 // The times of a schedule's runs.
 
+import { zoneDoubt } from "@millrace/client-core/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import {
   DELAY_MS_MAX,
@@ -68,6 +69,41 @@ export function firstRunOf(recurrence: Recurrence, nowMs: number): number {
   return Math.ceil(nowMs) + everyMs;
 }
 
+/**
+ * Refuses a valid recurrence that would not run when its author expects. Only a new or changed one
+ * is checked: a program that upserts its stored schedule at each start must keep working.
+ * @throws MillraceError `INVALID_SCHEDULE`
+ */
+export function refuseMisread({ cron, timeZone }: Recurrence): void {
+  const doubt = zoneDoubt(timeZone);
+  if (doubt?.kind === "misread") {
+    throw invalid(`timeZone: ${doubt.text}`);
+  }
+  const fields = cron.trim().split(/\s+/);
+  const subject = `the cron expression ${JSON.stringify(cron)} has six fields, so its first is the second`;
+  if (fields.length === 6 && (fields[2] === "?" || fields[4] === "?")) {
+    const five = fields.slice(0, 5).join(" ");
+    throw invalid(
+      `${subject}, but its "?" suggests the form of AWS EventBridge: write "${five}" without the year, and name weekdays (MON)`,
+    );
+  }
+  if (fields.length === 6 && /\*\s+\//.test(cron)) {
+    throw invalid(`${subject}: remove the space before "/", or write "*/" for a field of its own`);
+  }
+}
+
+/** Returns the cause of an invalid expression where `croner` names another. */
+function commonMistakeIn(cron: string): string | undefined {
+  if (/[,/-]\s|\s[,-]/.test(cron)) {
+    return 'a space ends a field, so write lists and ranges without any: "8,20", "1-5"';
+  }
+  const name =
+    /(?<![@a-z])(?:mon|tue|wed|thu|fri|sat|sun|jan|feb|mar|apr|jun|jul|aug|sep|oct|nov|dec)[a-z]+/i.exec(
+      cron,
+    )?.[0];
+  return name && `names have three letters, so write ${name.slice(0, 3)} for ${name}`;
+}
+
 function checkZone(timeZone: string): void {
   try {
     new Intl.DateTimeFormat("en", { timeZone }).format(0);
@@ -87,7 +123,8 @@ function firstMatchOf(recurrence: Recurrence, nowMs: number): number {
   try {
     firstMs = nextRunOf(recurrence, nowMs, nowMs);
   } catch (error) {
-    throw invalid(`${subject} is invalid: ${reasonOf(error).replace(/^Cron\w+: /, "")}`);
+    const cause = commonMistakeIn(recurrence.cron) ?? reasonOf(error).replace(/^Cron\w+: /, "");
+    throw invalid(`${subject} is invalid: ${cause}`);
   }
   if (firstMs === undefined) {
     throw invalid(`${subject} matches no time in the future`);

@@ -22,7 +22,7 @@ import { type Authorize, demandWritable } from "./change-checks.js";
 import type { SchedulerContext } from "./context.js";
 import { type Entry, type EntryContent, enclose, nameOf, newKey, openEnvelope } from "./entry.js";
 import type { Names } from "./names.js";
-import { firstRunOf } from "./recurrence.js";
+import { firstRunOf, refuseMisread } from "./recurrence.js";
 import type { Plan, Rounds } from "./rounds.js";
 import { afterRun, firstTimes, isAhead, type RunTimes, rewound } from "./run-times.js";
 import { type ScheduledEnvelope, tombstoneOf } from "./schedule-log.js";
@@ -91,6 +91,9 @@ export class Schedules {
       const kept = live.find(({ label }) => isSameRecurrence(recurrence, label?.recurrence));
       if (kept !== undefined && all.length === 1 && isSameRecord(kept, definition)) {
         return { carryOut: () => kept.dueAtMs };
+      }
+      if (kept === undefined) {
+        refuseMisread(recurrence);
       }
       const carryOut = async (): Promise<number> => {
         demandWritable(controller.image, topicId);

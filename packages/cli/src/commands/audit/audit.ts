@@ -3,7 +3,6 @@
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import { AUDIT_TOPIC, type AuditEvent, isMillraceError } from "@millrace/protocol";
 import { Command, Option } from "commander";
-import { notingZone } from "../../assumed-zone.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
 import {
@@ -12,7 +11,7 @@ import {
   type ClientOptions,
   type OutputOptions,
 } from "../../options.js";
-import { parseStartPosition, type StartPosition } from "../../parse.js";
+import { parseFrom, type StartPosition } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
@@ -136,7 +135,7 @@ export function auditCommand(context: CommandContext): Command {
     .description("show the audit log: changes, logins and refusals")
     .addOption(
       new Option("--from <position>", "earliest, last:N, 10m (back from now), a date")
-        .argParser(notingZone(context, parseStartPosition))
+        .argParser(parseFrom)
         .default(FROM_DEFAULT as StartPosition, "last:100"),
     )
     .option("--user <name>", "only what this user did")

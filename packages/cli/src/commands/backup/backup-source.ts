@@ -13,12 +13,13 @@ import {
   silentLogger,
 } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { Argument, InvalidArgumentError, Option } from "commander";
+import { Argument, Option } from "commander";
 import { CliError, systemErrorCode, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import type { ClientOptions } from "../../options.js";
+import { parsePastMoment } from "../../parse.js";
 import { escapeControls } from "../../terminal/text.js";
 import { PatientStore } from "./patient-store.js";
 
@@ -38,33 +39,9 @@ export const urlArgument = (): Argument =>
 export const clusterOption = (): Option =>
   new Option("--cluster <id>", "the cluster, if the store has the backups of several");
 
-/** `Date` reads February 31 as a day in March. */
-const isCalendarDay = (day: string): boolean => new Date(day).toJSON()?.startsWith(day) === true;
-
-/** Returns the last moment at which the local clock showed a time of day; NaN for other text. */
-function lastTimeOfDay(text: string): number {
-  const [, hours, minutes, seconds = 0] =
-    /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/.exec(text) ?? [];
-  const time = new Date();
-  time.setHours(Number(hours), Number(minutes), Number(seconds), 0);
-  return time.getTime() > Date.now() ? time.setDate(time.getDate() - 1) : time.getTime();
-}
-
 export const atOption = (): Option =>
   new Option("--at <time>", "the newest backup up to this time (default: the newest)").argParser(
-    (text) => {
-      const timeOfDayMs = lastTimeOfDay(text);
-      if (!Number.isNaN(timeOfDayMs)) {
-        return timeOfDayMs;
-      }
-      const timeMs = /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN;
-      if (Number.isNaN(timeMs) || !isCalendarDay(text.slice(0, 10))) {
-        throw new InvalidArgumentError(
-          "Expected a time with its zone, such as 2026-12-20T10:00Z, or a local time of day, such as 10:00.",
-        );
-      }
-      return timeMs;
-    },
+    parsePastMoment,
   );
 
 /** Asks the running cluster where its backups are. */

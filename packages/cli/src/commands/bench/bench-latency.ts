@@ -8,7 +8,7 @@ import { usageError } from "../../cli-error.js";
 import { clientAccess } from "../../client-access.js";
 import type { CommandContext } from "../../context.js";
 import { addExamples } from "../../options.js";
-import { parseDurationMs, parsePositiveCount, parseSeconds } from "../../parse.js";
+import { parseMilliseconds, parsePositiveCount, parseSeconds } from "../../parse.js";
 import { formatCount, roundTo } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import {
@@ -199,8 +199,8 @@ export function benchLatencyCommand(context: CommandContext): Command {
     .description("measure produce-to-consume latency at a steady rate, open loop")
     .option("-r, --rate <n>", "records per second", parsePositiveCount, 10_000)
     .option("--seconds <n>", "how long", parseSeconds, 10)
-    .option("--linger <ms>", "the linger time of a batch", parseDurationMs, 0)
-    .option("--slice-ms <ms>", "length of a slice of bare fdatasyncs", parseDurationMs, 1_000)
+    .option("--linger <ms>", "the linger time of a batch", parseMilliseconds, 0)
+    .option("--slice-ms <ms>", "length of a slice of bare fdatasyncs", parseMilliseconds, 1_000)
     .action((options: LatencyBenchOptions) => benchLatency(context, options));
   addBenchOptions(command, context);
   return addExamples(command, [

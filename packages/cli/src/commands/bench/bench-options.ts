@@ -2,6 +2,7 @@
 // process.
 
 import { type Command, InvalidArgumentError } from "commander";
+import { assuming } from "../../assumptions.js";
 import type { CommandContext } from "../../context.js";
 import { addOptionalClientOptions, type OutputOptions } from "../../options.js";
 import { parseBytes, parseDurationMs, parsePositiveCount } from "../../parse.js";
@@ -44,13 +45,13 @@ export function addBenchOptions(command: Command, context: CommandContext): Comm
 
 const INTERVAL_MS_MIN = 50;
 
-function parseIntervalMs(text: string): number {
+const parseIntervalMs = assuming(parseDurationMs.assumption, (text: string): number => {
   const interval = parseDurationMs(text);
   if (interval < INTERVAL_MS_MIN) {
     throw new InvalidArgumentError(`Expected ${INTERVAL_MS_MIN} ms or more.`);
   }
   return interval;
-}
+});
 
 /** User and system time of this process, in seconds. */
 export function clientCpuSeconds(): number {

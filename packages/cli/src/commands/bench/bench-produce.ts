@@ -5,7 +5,7 @@ import { Command } from "commander";
 import { clientAccess } from "../../client-access.js";
 import type { CommandContext } from "../../context.js";
 import { addExamples } from "../../options.js";
-import { parseCount, parseDurationMs, parsePositiveCount } from "../../parse.js";
+import { parseCount, parseMilliseconds, parsePositiveCount } from "../../parse.js";
 import { formatCount, roundTo } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import {
@@ -248,7 +248,7 @@ export function benchProduceCommand(context: CommandContext): Command {
       parseCount,
     )
     .option("--consumers <n>", "consumers that read along, for end-to-end latency", parseCount, 0)
-    .option("--slice-ms <ms>", "length of a disk slice", parseDurationMs, 1_000)
+    .option("--slice-ms <ms>", "length of a disk slice", parseMilliseconds, 1_000)
     .action((options: ProduceBenchOptions) => benchProduce(context, options));
   addProducerOptions(command);
   addBenchOptions(command, context);

@@ -7,7 +7,7 @@ import {
   type Acks,
   parseAcks,
   parseBytes,
-  parseDurationMs,
+  parseMilliseconds,
   parsePositiveCount,
 } from "../../parse.js";
 
@@ -35,7 +35,7 @@ export function addProducerOptions(command: Command): Command {
       parseBytes,
       DEFAULT_BATCH_BYTES,
     )
-    .option("--linger <ms>", "the linger time of a batch", parseDurationMs, 5)
+    .option("--linger <ms>", "the linger time of a batch", parseMilliseconds, 5)
     .option(
       "--window <bytes>",
       "unacknowledged bytes per producer",

@@ -9,7 +9,8 @@ import {
 } from "@millrace/client-admin";
 import { nodeProblems, type WorkProblem } from "@millrace/client-admin/internal";
 import type { ClusterClient } from "@millrace/client-core";
-import { reasonOf } from "@millrace/protocol";
+import { quoteInput, zoneDoubt } from "@millrace/client-core/internal";
+import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { Command, Option } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -32,6 +33,8 @@ interface HealthOptions extends ClientOptions, OutputOptions {
 
 /** It may have stopped just now. */
 const CONTROLLER_MS = 2_000;
+/** The command does not wait for the election of a schedule's leader. */
+const SCHEDULES_MS = 5_000;
 
 /** One line for each problem, the worst first. */
 export function healthLines(
@@ -105,18 +108,58 @@ async function workProblems(
   }
 }
 
+/** Names the schedules whose zone is an abbreviation. They keep running. */
+async function scheduleProblems(
+  client: ClusterClient,
+  signal: AbortSignal,
+): Promise<readonly WorkProblem[]> {
+  try {
+    const schedules = await new Admin({ client }).schedules.list({
+      signal,
+      timeoutMs: SCHEDULES_MS,
+    });
+    return schedules.flatMap(({ id, timeZone = "" }) => {
+      const doubt = zoneDoubt(timeZone);
+      return doubt === undefined || doubt.kind === "sign"
+        ? []
+        : [
+            {
+              kind: "schedule-zone",
+              name: id,
+              message: `Schedule ${quoteInput(id)}: ${doubt.text} in millrace schedules upsert.`,
+            },
+          ];
+    });
+  } catch (error) {
+    // A broker without schedules has none to check.
+    return isMillraceError(error) && error.code === "UNSUPPORTED_VERSION"
+      ? []
+      : [
+          {
+            kind: "unchecked",
+            name: null,
+            message: `Schedules could not be checked: ${reasonOf(error)}`,
+          },
+        ];
+  }
+}
+
 async function showHealth(context: CommandContext, options: HealthOptions): Promise<void> {
   const { terminal, signal } = context;
   const { cluster, work } = await withClient(context, options, async (client) => {
     const described = await describeCluster(client, signal);
-    const found = options.brokersOnly === true ? [] : await workProblems(client, described, signal);
-    return { cluster: described, work: found };
+    const checks =
+      options.brokersOnly === true
+        ? []
+        : [workProblems(client, described, signal), scheduleProblems(client, signal)];
+    return { cluster: described, work: (await Promise.all(checks)).flat() };
   });
   signal.throwIfAborted();
   const { problems } = cluster;
   const isHealthy = problems.every(({ severity }) => severity === "notice");
   // A stalled consumer is no reason to stop a rolling update of the brokers.
-  const hasFailed = !isHealthy || (options.strict === true && work.length > 0);
+  const hasTrouble = work.some(({ kind }) => kind !== "schedule-zone");
+  const hasFailed = !isHealthy || (options.strict === true && hasTrouble);
   context.exitCode = hasFailed ? exitCodes.FAILURE : exitCodes.OK;
   if (options.json) {
     terminal.out(jsonText({ isHealthy, problems, work }));
@@ -135,7 +178,9 @@ export function clusterHealthCommand(context: CommandContext): Command {
     .description("list problems and their remedies; exit code 1 if there are any")
     .option("--strict", "exit with 1 also for stalled groups and open dead letters")
     .addOption(
-      new Option("--brokers-only", "do not check groups and dead letters").conflicts("strict"),
+      new Option("--brokers-only", "do not check groups, dead letters and schedules").conflicts(
+        "strict",
+      ),
     )
     .action((options: HealthOptions) => showHealth(context, options));
   addClientOptions(command, context);

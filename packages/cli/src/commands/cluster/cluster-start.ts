@@ -12,6 +12,7 @@ import { BrokerProcess, type Listening } from "../../broker-process.js";
 import { CliError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import { addExamples, addJsonOption } from "../../options.js";
+import { parseCount } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { StartLog } from "./start-log.js";
 
@@ -21,7 +22,7 @@ const { USAGE, CANNOT_LISTEN, DATA_DIRECTORY } = serverExitCodes;
 const hopeless = [USAGE, CANNOT_LISTEN, DATA_DIRECTORY];
 
 interface StartOptions {
-  readonly brokers: string;
+  readonly brokers: number;
   readonly port: string;
   readonly dataDir: string;
   readonly topics?: string;
@@ -85,7 +86,7 @@ class KeptBroker {
 
 async function startCluster(context: CommandContext, options: StartOptions): Promise<void> {
   const { signal, terminal } = context;
-  const [count, port] = [Number(options.brokers), Number(options.port)];
+  const [count, port] = [options.brokers, Number(options.port)];
   if (!(Number.isInteger(count) && count >= 1 && count <= 100)) {
     throw new CliError("--brokers takes a whole number from 1 to 100");
   }
@@ -201,7 +202,7 @@ function announce(
 export function clusterStartCommand(context: CommandContext): Command {
   const command = new Command("start")
     .description("run several brokers on this machine until Ctrl-C")
-    .option("--brokers <count>", "how many", "3")
+    .option("--brokers <count>", "how many", parseCount, 3)
     .option("-p, --port <number>", "port of the first; the others follow", "9092")
     .option(
       "-d, --data-dir <path>",

@@ -2,7 +2,6 @@
 
 import { formatMoment } from "@millrace/client-core/internal";
 import { Argument, Command, Option } from "commander";
-import { notingZone } from "../../assumed-zone.js";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -12,12 +11,7 @@ import {
   type ClientOptions,
   type OutputOptions,
 } from "../../options.js";
-import {
-  parsePartitions,
-  parsePositiveCount,
-  parseStartPosition,
-  type StartPosition,
-} from "../../parse.js";
+import { parseFrom, parsePartitions, parsePositiveCount, type StartPosition } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { counted, formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
@@ -130,7 +124,7 @@ export function consumeCommand(context: CommandContext): Command {
         "--from <position>",
         "earliest, latest, offset:N, last:N (of each partition), 10m (back from now), a date, a Unix time",
       )
-        .argParser(notingZone(context, parseStartPosition))
+        .argParser(parseFrom)
         .default("latest" as StartPosition, "latest"),
     )
     .option("-g, --group <name>", "consume as a member of this group, from its committed offsets")

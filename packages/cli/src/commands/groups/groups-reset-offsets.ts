@@ -12,7 +12,7 @@ import {
   type ClientOptions,
   type OutputOptions,
 } from "../../options.js";
-import { parsePartitions, parseStartPosition } from "../../parse.js";
+import { parseCount, parsePartitions, parseStartPosition } from "../../parse.js";
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
@@ -42,8 +42,9 @@ const columns: readonly Column<GroupMove>[] = [
 ];
 
 function parseTarget(text: string): GroupTarget {
-  if (/^[+-]\d{1,15}$/.test(text)) {
-    return { by: Number(text) };
+  // No unit, since `-10m` is a time.
+  if (/^[+-]\d[\d_.,]*$/.test(text)) {
+    return { by: (text.startsWith("-") ? -1 : 1) * parseCount(text.slice(1)) };
   }
   const position = parseStartPosition(text);
   if (typeof position === "object" && "last" in position) {
@@ -64,7 +65,7 @@ async function resetOffsets(
   const isDryRun = options.dryRun === true;
   const timestamp =
     typeof options.to === "object" && "timestamp" in options.to ? options.to.timestamp : undefined;
-  const moment = timestamp === undefined ? undefined : formatMoment(timestamp);
+  const moment = timestamp === undefined ? undefined : formatMoment(Number(timestamp));
   if (moment !== undefined && (!options.json || terminal.isInteractive)) {
     terminal.note(`The position is the first record from ${moment} on.`);
   }

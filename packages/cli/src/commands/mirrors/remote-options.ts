@@ -7,7 +7,7 @@ import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { cleanPassword, decodeText } from "@millrace/server/internal";
 import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
-import { parseBytes } from "../../parse.js";
+import { parseBandwidth } from "../../parse.js";
 
 export interface RemoteOptions {
   readonly remoteUser?: string;
@@ -38,8 +38,8 @@ export const addRemoteOptions = (command: Command): Command =>
     .option("--remote-cert-key <file>", "its key, unless --remote-cert holds it, too")
     .option(
       "--bandwidth <bytes>",
-      "bytes per second on each broker, like 10MB; 0: no limit",
-      parseBytes,
+      "bytes per second on each broker, like 10MiB; 0: no limit",
+      parseBandwidth,
     );
 
 function read(path: string | undefined): string | undefined {

@@ -177,6 +177,24 @@ function oddityOf(row: Row, { names }: Layout, { separator }: CsvOptions): strin
     : undefined;
 }
 
+/** Returns the reasons why a header row may not name the columns that the user expects. */
+function headerNotes({ first, names = [], shapes, valueIndex }: Layout): string[] {
+  const [only = "", second] = names;
+  const other = second === undefined ? /[,;|\t]/.exec(only)?.[0] : undefined;
+  if (other !== undefined && other !== first.separator) {
+    return [
+      `is one column; if ${quoteInput(other)} separates its columns, use --input-format csv or --separator.`,
+    ];
+  }
+  const known = valueIndex === undefined ? (shapes.value?.names ?? []) : [];
+  return names.flatMap((name) => {
+    const meant = known[indexOfName(known, name)];
+    return meant === undefined || meant === name
+      ? []
+      : `has the column ${quoteInput(name)}, but the topic's schema spells it ${quoteInput(meant)}; letter case counts.`;
+  });
+}
+
 export async function* readCsv(
   chunks: AsyncIterable<Buffer>,
   options: CsvOptions,
@@ -192,6 +210,9 @@ export async function* readCsv(
     layout ??= layoutOf(row, options);
     const { first, keyIndex, names } = layout;
     if (rowCount === 1 && names !== undefined) {
+      for (const text of headerNotes(layout)) {
+        note(`line ${first.line} ${text}`);
+      }
       continue;
     }
     checkWidth(row, layout);

@@ -75,7 +75,11 @@ function detectSeparator(sample: string): string {
       hint: "Name it with --separator.",
     });
   }
-  return (even[0] ?? candidates[0])?.separator ?? ",";
+  // With the table's own separator, a title above it is refused before any row is sent.
+  const belowTitle = candidates.find(
+    ({ widths }) => widths[0] === 1 && new Set(widths.slice(1)).size === 1,
+  );
+  return (even[0] ?? belowTitle ?? candidates[0])?.separator ?? ",";
 }
 
 const isSampleWhole = (head: Buffer): boolean =>

@@ -21,6 +21,7 @@ const descriptions: Partial<Record<ValueKind, string>> = {
   array: "a JSON array",
   object: "a JSON object",
 };
+const DAY_MS = 86_400_000;
 const NUMBER = /^([+-]?)(?=\.?\d)0*(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i;
 /** An integer part whose thousands are set apart by a mark, a space or an apostrophe. */
 const GROUPED = /^[+-]?[1-9]\d{0,2}([.,'\u2019\s])\d{3}(?:\1\d{3})*(?!\d)/;
@@ -63,6 +64,17 @@ function numberOf(text: string, kind: ValueKind, style: NumberStyle): string | u
     return /^0*$/.test(fraction + exponent) ? integer : undefined;
   }
   return `${integer}${fraction && `.${fraction}`}${exponent}`;
+}
+
+/** Returns the days since 1970 of year-month-day; undefined for any other text. */
+function daysOf(text: string): string | undefined {
+  const day = text.trim();
+  if (!/^\d{4}-\d\d-\d\d$/.test(day)) {
+    return undefined;
+  }
+  // `parseMoment` begins in 1970, and dates of birth do not. `Date` rolls 31 June over into July.
+  const date = new Date(day);
+  return date.toJSON()?.startsWith(day) === true ? String(date.getTime() / DAY_MS) : undefined;
 }
 
 /** Returns the kind of a JSON text; undefined if the text is not JSON. */
@@ -115,13 +127,17 @@ export function fieldJson(
   const candidates = PREFERENCE.flatMap((kind) =>
     forms.filter((form) => form.kind === kind),
   ).filter(({ kind, tag }) => kind !== "integer" || tag !== undefined || !has("number"));
-  for (const { kind, tag } of candidates) {
-    const json = convert(text, kind, style);
+  for (const { isDate, kind, tag } of candidates) {
+    const json = (isDate === true ? daysOf(text) : undefined) ?? convert(text, kind, style);
     if (json !== undefined) {
       return tag === undefined ? json : `{${JSON.stringify(tag)}:${json}}`;
     }
   }
-  const expected = new Set(candidates.map(({ kind }) => descriptions[kind]));
+  const expected = new Set(
+    candidates.map(({ isDate, kind }) =>
+      isDate === true ? "a date such as 2026-03-02" : descriptions[kind],
+    ),
+  );
   throw invalid(
     `${quoteInput(text)} is not ${[...expected].join(" or ") || "empty"}, which the topic's schema expects`,
     "Correct the field, or leave it empty if it has no value.",

@@ -62,6 +62,11 @@ function allows(tree: Tree, kind: ValueKind): boolean {
   );
 }
 
+const namesIn = (tree: Tree): string[] =>
+  "schema" in tree
+    ? Object.keys(keywordsOf(keywordsOf(tree.schema)["properties"]))
+    : ("all" in tree ? tree.all : tree.any).flatMap(namesIn);
+
 function memberOf(schema: unknown, key: string | number): unknown {
   const {
     additionalItems,
@@ -116,6 +121,7 @@ class JsonShapes {
   shapeOf(tree: Tree): ValueShape {
     return {
       forms: ALL_KINDS.filter((kind) => allows(tree, kind)).map((kind) => ({ kind })),
+      names: [...new Set(namesIn(tree))],
       member: (key) => {
         const member = this.#member(tree, key);
         return member && this.shapeOf(member);

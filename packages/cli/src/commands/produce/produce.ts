@@ -301,7 +301,7 @@ export function produceCommand(context: CommandContext): Command {
         .default(1_000, "1s"),
     )
     .action((topic: string, options: ProduceOptions) => produce(context, topic, options));
-  addEncodingOptions(addFormatOptions(addTimeOptions(addLineOptions(command), context)));
+  addEncodingOptions(addFormatOptions(addTimeOptions(addLineOptions(command))));
   addClientOptions(command, context);
   return addExamples(command, [
     "echo 'hello' | millrace produce greetings",

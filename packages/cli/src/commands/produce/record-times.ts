@@ -9,8 +9,6 @@ import {
   type SentRecords,
 } from "@millrace/client-producer";
 import { type Command, Option } from "commander";
-import { notingZone } from "../../assumed-zone.js";
-import type { CommandContext } from "../../context.js";
 import { parseDeliverAt, parseDurationMs } from "../../parse.js";
 
 export interface TimeOptions {
@@ -19,7 +17,7 @@ export interface TimeOptions {
   readonly ttl?: number;
 }
 
-export const addTimeOptions = (command: Command, context: CommandContext): Command =>
+export const addTimeOptions = (command: Command): Command =>
   command
     .option(
       "--delay <duration>",
@@ -27,8 +25,11 @@ export const addTimeOptions = (command: Command, context: CommandContext): Comma
       parseDurationMs,
     )
     .addOption(
-      new Option("--deliver-at <time>", "deliver the records at this date or Unix time")
-        .argParser(notingZone(context, parseDeliverAt))
+      new Option(
+        "--deliver-at <time>",
+        "deliver the records at this time: 18:00, tomorrow 9:00, a date",
+      )
+        .argParser(parseDeliverAt)
         .conflicts("delay"),
     )
     .option(

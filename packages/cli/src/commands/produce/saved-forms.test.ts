@@ -25,10 +25,37 @@ it.each([
 it.each([
   ["a repeated header row", "id,n\n1,a\n\ufeffid,n\n", { headerRow: true }, /^line 3 /],
   ["TSV rows that a quote joins", '1\t"open\n2\tclose"\n', { separator: "\t" }, /^line 1 /],
+  ["TSV with commas", "id,total\n41,12\n", { separator: "\t", headerRow: true }, /one column/],
+  [
+    "a column in another letter case than the schema's",
+    "id,Total\n1,2\n",
+    {
+      headerRow: true,
+      shapes: { value: { forms: [], names: ["id", "total"], member: () => undefined } },
+    },
+    /"Total".*"total"/,
+  ],
 ])("notes %s", async (_, text, options, line) => {
   expect((await read(readCsv, text, options)).notes).toEqual([expect.stringMatching(line)]);
 });
 
 it("keeps carriage returns inside a line that a line feed ends", async () => {
   expect((await read(readLines, "10%\r100%\ndone\n")).values).toEqual(["10%\r100%", "done"]);
+});
+
+it("sends no row of a table with semicolons and decimal commas below a title", async () => {
+  const chunks = Readable.from([Buffer.from("Orders\nid;total\n1;12,5\n2;3,5\n")]);
+  const rows = readCsv(chunks, { topic: "t", headerRow: true }, () => {});
+  await expect(rows.next()).rejects.toThrow(/Line 2/);
+});
+
+it("converts a day for a field that counts days", async () => {
+  const date = { forms: [{ kind: "integer", isDate: true }], names: [], member: () => undefined };
+  const options = {
+    headerRow: true,
+    shapes: { value: { forms: [], names: [], member: () => date } },
+  };
+  const { values } = await read(readCsv, "day\n2026-03-02\n1969-12-31\n7\n", options);
+  expect(values).toEqual(['{"day":20514}', '{"day":-1}', '{"day":7}']);
+  await expect(read(readCsv, "day\n2026-06-31\n", options)).rejects.toThrow(/not a date/);
 });

@@ -1,5 +1,6 @@
 // The summary that `produce` prints at its end.
 
+import { formatMoment } from "@millrace/client-core/internal";
 import type { CommandContext } from "../../context.js";
 import { jsonLine } from "../../terminal/json.js";
 import { counted, formatCount, formatMs } from "../../terminal/numbers.js";
@@ -46,7 +47,10 @@ export function printSummary(
   terminal.note(
     `${counted(acknowledged, "record")} ${outcome} in ${formatMs(seconds * 1000)} (${rate}/s)${where}${repeats}${losses}`,
   );
-  if (acknowledged > 0 && (options.delay ?? options.deliverAt) !== undefined) {
+  const { delay = 0, deliverAt } = options;
+  if (acknowledged > 0 && deliverAt !== undefined && deliverAt <= Date.now()) {
+    terminal.note(`${formatMoment(deliverAt)} has passed, so delivery is immediate.`);
+  } else if (acknowledged > 0 && (delay > 0 || deliverAt !== undefined)) {
     terminal.note(`Delivery is delayed. For the times and ids: millrace scheduled list ${topic}`);
   }
 }

@@ -1,28 +1,22 @@
 // A rate limit as the command line writes it: `100/s`, `5000/1h`.
 
 import type { RateLimit } from "@millrace/client-admin";
-import { quoteInput } from "@millrace/client-core/internal";
+import { parseRate } from "@millrace/client-core/internal";
 import { RATE_PERIOD_MS_MIN } from "@millrace/protocol/internal";
 import { InvalidArgumentError } from "commander";
-import { parseDurationMs, parsePositiveCount } from "../../parse.js";
+import { asArgument } from "../../parse.js";
 
 const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 });
 
 export function parseRateLimit(text: string): RateLimit | "none" {
-  if (text === "none") {
-    return text;
+  if (text.trim().toLowerCase() === "none") {
+    return "none";
   }
-  const [, max, amount, unit] = /^([^/]+)\/([\d.]*)([a-z].*)$/i.exec(text) ?? [];
-  if (max === undefined) {
-    throw new InvalidArgumentError(
-      `Expected jobs per period, such as 100/s or 500/15m, or none, got ${quoteInput(text)}.`,
-    );
-  }
-  const perMs = parseDurationMs(`${amount || 1}${unit}`);
+  const { max, perMs } = asArgument(() => parseRate(text));
   if (perMs < RATE_PERIOD_MS_MIN) {
     throw new InvalidArgumentError(`Expected a period of at least ${RATE_PERIOD_MS_MIN}ms.`);
   }
-  return { max: parsePositiveCount(max), perMs };
+  return { max, perMs };
 }
 
 export function formatRateLimit({ max, perMs }: RateLimit): string {

@@ -3,6 +3,7 @@
 import { Admin, type QuotaDescription, type QuotaTarget } from "@millrace/client-admin";
 import { type QuotaKey, quotaKeys } from "@millrace/protocol";
 import { Argument, Command, InvalidArgumentError } from "commander";
+import { assuming } from "../../assumptions.js";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -12,7 +13,7 @@ import {
   type ClientOptions,
   type OutputOptions,
 } from "../../options.js";
-import { parseBytes, parsePositiveCount } from "../../parse.js";
+import { parseBandwidth, parsePositiveCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatBytes } from "../../terminal/numbers.js";
 import { renderTable } from "../../terminal/table.js";
@@ -46,7 +47,12 @@ function parseLimit(text: string, before: readonly Limit[] = []): readonly Limit
   if (at < 0 || value === "") {
     throw new InvalidArgumentError(`Write the limit behind it: ${key}=NUMBER.`);
   }
-  return [...before, [key, isRate(key) ? parseBytes(value) : parsePositiveCount(value)]];
+  return [...before, [key, isRate(key) ? parseBandwidth(value) : parsePositiveCount(value)]];
+}
+
+function limitAssumption(text: string): string | undefined {
+  const [key = "", value = ""] = text.split("=");
+  return isRate(parseKey(key)) ? parseBandwidth.assumption(value) : undefined;
 }
 
 function limitText(key: QuotaKey, value: number | undefined): string {
@@ -134,7 +140,7 @@ export function quotasSetCommand(context: CommandContext): Command {
   const keys = `KEY=LIMIT for each broker: ${quotaKeys.join(", ")}`;
   const command = new Command("set")
     .description("set quotas for a user or client id")
-    .addArgument(new Argument("<limit...>", keys).argParser(parseLimit))
+    .addArgument(new Argument("<limit...>", keys).argParser(assuming(limitAssumption, parseLimit)))
     .action((limits: readonly Limit[], options: Options) =>
       alterQuota(context, Object.fromEntries(limits), options),
     );

@@ -1,10 +1,9 @@
 // `millrace scheduled cancel` and `reschedule`.
 
 import { Admin, type ScheduledAdmin, type ScheduledName } from "@millrace/client-admin";
-import { quoteInput } from "@millrace/client-core/internal";
+import { formatMoment, quoteInput } from "@millrace/client-core/internal";
 import { parseScheduleId } from "@millrace/protocol/internal";
 import { Command, Option } from "commander";
-import { notingZone } from "../../assumed-zone.js";
 import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -98,14 +97,17 @@ export function scheduledRescheduleCommand(context: CommandContext): Command {
     .description("give delayed records another time")
     .option("--delay <duration>", "deliver them this long from now: 0s, 2h, 7d", parseDurationMs)
     .addOption(
-      new Option("--deliver-at <time>", "deliver them at this date or Unix time")
-        .argParser(notingZone(context, parseDeliverAt))
+      new Option("--deliver-at <time>", "deliver them at this time: 18:00, tomorrow 9:00, a date")
+        .argParser(parseDeliverAt)
         .conflicts("delay"),
     )
     .action((ids: string[], options: Options) => {
       const { delay: delayMs, deliverAt } = options;
       if (delayMs === undefined && deliverAt === undefined) {
         throw usageError("The new time needs --delay or --deliver-at.");
+      }
+      if (deliverAt !== undefined && deliverAt <= Date.now()) {
+        context.terminal.note(`${formatMoment(deliverAt)} has passed, so delivery is immediate.`);
       }
       return changeAll(context, options, {
         ids,

@@ -1,7 +1,7 @@
 // `millrace schedules ...`: records that repeat by a cron expression or at an interval.
 
 import { Admin, type ScheduleListing } from "@millrace/client-admin";
-import { quoteInput } from "@millrace/client-core/internal";
+import { quoteInput, zoneDoubt } from "@millrace/client-core/internal";
 import { Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
@@ -40,6 +40,28 @@ const columns: readonly Column<ScheduleListing>[] = [
   { title: "NextAt", value: (row) => formatTimestamp(row.nextAt) },
 ];
 
+const SHOWN_RUNS = 3;
+
+/** Returns the next runs. Several show a rhythm that one hides, such as hourly instead of daily. */
+async function nextRuns({
+  cron = "",
+  everyMs = 0,
+  nextAt,
+  timeZone = "",
+}: ScheduleListing): Promise<number[]> {
+  const { runAfter } = await import("@millrace/broker/internal");
+  const runs: number[] = [];
+  try {
+    let run: number | undefined = nextAt;
+    while (run !== undefined && runs.push(run) < SHOWN_RUNS) {
+      run = runAfter({ cron, everyMs, timeZone }, run, run);
+    }
+  } catch {
+    // The broker may know more time zones than this machine. Its own answer stands alone then.
+  }
+  return runs;
+}
+
 async function upsert(context: CommandContext, id: string, options: UpsertOptions): Promise<void> {
   const { signal, terminal } = context;
   const { cron, every: everyMs, headers, key, timeZone, topic, value = "" } = options;
@@ -50,11 +72,19 @@ async function upsert(context: CommandContext, id: string, options: UpsertOption
   const schedule = await withClient(context, options, (client) =>
     new Admin({ client }).schedules.upsert(definition, { signal }),
   );
-  terminal.out(
-    options.json
-      ? jsonText(schedule)
-      : `Schedule ${quoteInput(id)} runs next at ${formatTimestamp(schedule.nextAt)}.`,
-  );
+  const doubt = zoneDoubt(timeZone ?? "");
+  if (doubt !== undefined) {
+    terminal.note(`${doubt.text}.`);
+  }
+  if (options.json) {
+    terminal.out(jsonText(schedule));
+    return;
+  }
+  const [next, ...later] = (await nextRuns(schedule)).map((run) => formatTimestamp(run));
+  terminal.out(`Schedule ${quoteInput(id)} runs next at ${next}.`);
+  if (later.length > 0) {
+    terminal.note(`Then at ${later.join(" and ")}.`);
+  }
 }
 
 async function list(context: CommandContext, options: Options): Promise<void> {
@@ -92,7 +122,7 @@ export function schedulesUpsertCommand(context: CommandContext): Command {
     .argument("<id>", "the schedule's name in the cluster")
     .requiredOption("--topic <topic>", "the topic that gets a record for each run")
     .option("--cron <expression>", "five fields from minute to weekday, or six with seconds")
-    .option("--time-zone <zone>", "the time zone of --cron (default: UTC)")
+    .option("--time-zone <zone>", "the IANA zone of --cron: Europe/London (default: UTC)")
     .addOption(
       new Option("--every <duration>", "run at this interval: 30s, 2h, 7d")
         .argParser(parseDurationMs)

@@ -2,7 +2,7 @@
 
 import { Admin, type RecordDeletion } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { Argument, Command, InvalidArgumentError } from "commander";
+import { Argument, Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -12,7 +12,7 @@ import {
   type ClientOptions,
   type OutputOptions,
 } from "../../options.js";
-import { parsePartitions } from "../../parse.js";
+import { parseCount, parsePartitions } from "../../parse.js";
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
@@ -46,13 +46,7 @@ const columns: readonly Column<TrimPlan>[] = [
 ];
 
 function parseTrimPosition(text: string): TrimPosition {
-  if (text === "end") {
-    return "end";
-  }
-  if (!/^\d{1,15}$/.test(text)) {
-    throw new InvalidArgumentError("Expected an offset, or end.");
-  }
-  return Number(text);
+  return text === "end" ? text : parseCount(text);
 }
 
 /** Returns the ranges that trimming would delete at the current offsets. */

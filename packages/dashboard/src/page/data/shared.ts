@@ -11,5 +11,10 @@ export {
   trafficProblems,
   type WorkProblem,
 } from "@millrace/client-admin/internal";
-export { encodeRecordLine, jsonBytes, plainSetting } from "@millrace/client-core/internal";
+export {
+  encodeRecordLine,
+  jsonBytes,
+  parseCount,
+  plainSetting,
+} from "@millrace/client-core/internal";
 export type { ResponseOf } from "@millrace/protocol";

@@ -3,6 +3,7 @@
 
 import { admin, cluster, reason } from "../data/cluster.js";
 import { isUtc } from "../data/format.js";
+import { parseCount } from "../data/shared.js";
 import { typedMoment } from "../data/typed-time.js";
 import type { Range, ReadFailure } from "./read-ranges.js";
 
@@ -34,10 +35,14 @@ export function parseFrom(text: string): From {
   }
 }
 
-/** Reads a whole number, also with the thousands separators that the page prints. */
+/** Reads a count with an optional sign. Returns undefined for any other text. */
 export function typedInteger(text: string): number | undefined {
-  const isInteger = /^[+-]?(\d{1,15}|\d{1,3}(,\d{3}){1,4})$/.test(text.trim());
-  return isInteger ? Number(text.replaceAll(",", "")) : undefined;
+  const [, sign, count = ""] = /^([+-]?)(.*)$/s.exec(text.trim()) ?? [];
+  try {
+    return (sign === "-" ? -1 : 1) * parseCount(count);
+  } catch {
+    return undefined;
+  }
 }
 
 export interface Ranges {

@@ -1,10 +1,13 @@
+import { Command } from "commander";
 import { expect, it } from "vitest";
-import { notingZone } from "./assumed-zone.js";
-import { parseStartPosition } from "./parse.js";
+import { noteAssumptions } from "./assumptions.js";
+import { parseFrom } from "./parse.js";
 
 function notesFor(text: string): string[] {
   const notes: string[] = [];
-  notingZone({ terminal: { note: (line) => notes.push(line) } }, parseStartPosition)(text);
+  const command = new Command().option("--from <position>", "", parseFrom);
+  noteAssumptions(command, (line) => notes.push(line));
+  command.parse(["--from", text], { from: "user" });
   return notes;
 }
 
