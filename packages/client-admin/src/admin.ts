@@ -260,7 +260,7 @@ export class Admin implements AsyncDisposable {
    */
   async listOffsets(
     topic: string,
-    at: partitionOffsets.OffsetSpec,
+    at: partitionOffsets.OffsetSpec<Duration>,
     options: CallOptions<Duration> & { readonly partitions?: readonly number[] | undefined } = {},
   ): Promise<readonly partitionOffsets.PartitionOffset[]> {
     const given = readCallOptions(this.#context, options, takes.listOffsetsOptions);
@@ -394,7 +394,7 @@ export class Admin implements AsyncDisposable {
    */
   async planGroupMove(
     groupId: string,
-    to: progress.GroupTarget,
+    to: progress.GroupTarget<Duration>,
     options: progress.GroupMoveOptions = {},
   ): Promise<readonly progress.GroupMove[]> {
     const request = {

@@ -62,7 +62,7 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
    * (the last n of each partition). It holds for a group's very first start only. Partitions and
    * topics that appear later begin at their earliest record. Default `"latest"`.
    */
-  readonly from?: StartPosition | undefined;
+  readonly from?: StartPosition<Time> | undefined;
   /**
    * The response to a position outside the log: continue at its first record, continue at its end,
    * or throw. By default, a deleted position or recreated topic continues at the first record with
@@ -176,7 +176,9 @@ export const consumerOptions = {
   requestTimeoutMs: withDefault(delay, 30_000),
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),
-} satisfies OptionTable<ConsumerOptions<Duration> & ConsumerSurroundings>;
+} satisfies OptionTable<
+  Omit<ConsumerOptions<Duration>, "from"> & Pick<ConsumerOptions, "from"> & ConsumerSurroundings
+>;
 
 /** Options of kafkajs and of Kafka's other clients. */
 const consumerHabits: OptionHints = {

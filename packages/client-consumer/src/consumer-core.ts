@@ -126,7 +126,7 @@ export class ConsumerCore {
   }
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  readLoopOptions(options: ConsumerIterationOptions): LoopOptions {
+  readLoopOptions(options: ConsumerIterationOptions<Duration>): LoopOptions {
     const warn = warnerOf(this.client.runtime.logger);
     const { signal, until } = readOptions(options, loopOptions, {}, warn);
     return { signal, createBound: until === undefined ? until : () => this.#createBound(until) };

@@ -59,12 +59,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * Iterates over single records. With `until`, the loop ends by itself, and the next loop continues
    * at that bound.
    */
-  records(options: ConsumerIterationOptions = {}): AsyncIterableIterator<ConsumerRecord> {
+  records(options: ConsumerIterationOptions<Duration> = {}): AsyncIterableIterator<ConsumerRecord> {
     return new RecordIteration(this.#core.delivery, this.#core.readLoopOptions(options));
   }
 
   /** Iterates over the batches as producers wrote them, which is cheaper for many records. */
-  batches(options: ConsumerIterationOptions = {}): AsyncIterableIterator<ConsumerBatch> {
+  batches(options: ConsumerIterationOptions<Duration> = {}): AsyncIterableIterator<ConsumerBatch> {
     return new BatchIteration(this.#core.delivery, this.#core.readLoopOptions(options));
   }
 
@@ -145,7 +145,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * @throws MillraceError `INVALID_ARGUMENT` for a partition that is not read,
    *   `INVALID_CONFIG_VALUE`
    */
-  seek(topic: string, partition: number, to: Offset | StartPosition): void {
+  seek(topic: string, partition: number, to: Offset | StartPosition<Duration>): void {
     const warn = warnerOf(this.#core.client.runtime.logger);
     const start = startPosition(typeof to === "number" ? { offset: to } : to, "to", warn);
     this.#core.seek({ topic, partition }, start);

@@ -202,6 +202,24 @@ it.each([
   }
 });
 
+it("refuses 10m where it could be a time or a number of records", () => {
+  const places = {
+    ...inCli(/trim --before/),
+    ...inCli(/^(consume|audit) .*--from/, { text: (form) => `last:${form}` }),
+    ...inCli(/reset-offsets --to /, { text: (form) => `offset:${form}` }),
+  };
+  for (const read of Object.values(places)) {
+    expect(() => read("10m")).toThrow(/minutes or millions/);
+  }
+});
+
+it.each(["retention.bytes", "retention.ms", "leader.replication.throttled.rate"])(
+  "%s keeps Kafka's largest number",
+  (key) => {
+    expect(plainSetting(key, "9223372036854775807")).toBe("9223372036854775807");
+  },
+);
+
 it("names the zone that Intl takes for each abbreviation", () => {
   const letters = [..."ABCDEFGHIJKLMNOPQRSTUVWXYZ"];
   const names = letters.flatMap((first) => letters.map((second) => `${first}${second}T`));

@@ -114,7 +114,7 @@ export class TypedConsumer<Key, Value>
    *   `Consumer`
    */
   async *records(
-    options: ConsumerIterationOptions = {},
+    options: ConsumerIterationOptions<Duration> = {},
   ): AsyncGenerator<TypedRecord<Key, Value>, void, undefined> {
     for await (const record of this.untyped.records(options)) {
       const typed = await readTyped(record, this.#how);
@@ -126,7 +126,7 @@ export class TypedConsumer<Key, Value>
 
   /** As `Consumer.batches`. */
   async *batches(
-    options: ConsumerIterationOptions = {},
+    options: ConsumerIterationOptions<Duration> = {},
   ): AsyncGenerator<TypedBatch<Key, Value>, void, undefined> {
     for await (const batch of this.untyped.batches(options)) {
       yield await typedBatch(batch, (record) => readTyped(record, this.#how));
@@ -199,7 +199,7 @@ export class TypedConsumer<Key, Value>
   }
 
   /** As `Consumer.seek`. */
-  seek(topic: string, partition: number, to: Offset | StartPosition): void {
+  seek(topic: string, partition: number, to: Offset | StartPosition<Duration>): void {
     this.untyped.seek(topic, partition, to);
   }
 

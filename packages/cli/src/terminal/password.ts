@@ -6,6 +6,7 @@ import { addAbortSignal, type Readable, Writable } from "node:stream";
 import { cleanPassword, decodeText } from "@millrace/server/internal";
 import { usageError } from "../cli-error.js";
 import type { CommandContext } from "../context.js";
+import { printable } from "./terminal.js";
 
 /** @throws CliError when two typed ones differ, or there is none */
 export async function readNewPassword(context: CommandContext, name: string): Promise<string> {
@@ -49,7 +50,7 @@ async function readSecret({ signal, terminal }: CommandContext, question: string
     return line.trim();
   }
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
-  stderr.write(question);
+  stderr.write(printable(question, terminal.noteColors));
   const lines = createInterface({ input: stdin, output: silent, terminal: true });
   try {
     const ended = new Promise<string>((resolve) => lines.once("close", () => resolve("")));

@@ -39,7 +39,10 @@ export interface GroupLagOptions<Time = number> extends CallOptions<Time> {
 }
 
 /** Where to move a group. `{ by }`: this many records back (negative) or on from where it is. */
-export type GroupTarget = OffsetSpec | { readonly offset: Offset } | { readonly by: number };
+export type GroupTarget<Time = number> =
+  | OffsetSpec<Time>
+  | { readonly offset: Offset }
+  | { readonly by: number };
 
 /** Which part of a group to move. */
 export interface GroupMoveOptions<Time = number> extends CallOptions<Time> {

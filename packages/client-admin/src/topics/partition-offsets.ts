@@ -2,6 +2,7 @@
 // is asked at its leader; leaders that moved are found again.
 
 import type { Duration, TopicMetadata } from "@millrace/client-core";
+import type { Moment } from "@millrace/client-core/internal";
 import {
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,
@@ -29,11 +30,11 @@ import {
  * `"earliest"`: the log start; `"latest"`: the end as consumers see it; `"maxTimestamp"`: the
  * record with the largest timestamp; `{ timestamp }`: the first record not older than that.
  */
-export type OffsetSpec =
+export type OffsetSpec<Time = number> =
   | "earliest"
   | "latest"
   | "maxTimestamp"
-  | { readonly timestamp: TimestampMs | Date };
+  | { readonly timestamp: Moment<Time> };
 
 /** The result of `listOffsets` for one partition. */
 export interface PartitionOffset {
@@ -60,8 +61,8 @@ export interface DeletedRecords {
 }
 
 const TO_HIGH_WATERMARK = -1;
-/** A consumer that has read all committed records is at the end. */
 const UNCOMMITTED = 0;
+/** A consumer that has read all committed records is at the end. */
 const COMMITTED = 1;
 
 export async function listOffsets(
@@ -153,7 +154,7 @@ export async function deleteRecords(
 
 function wireTimestamp(at: OffsetSpec): number {
   if (typeof at === "object") {
-    return Number(at.timestamp);
+    return at.timestamp;
   }
   switch (at) {
     case "earliest":

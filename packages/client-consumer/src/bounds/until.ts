@@ -11,20 +11,20 @@ import {
   refusal,
   textOf,
 } from "@millrace/client-core";
-import { searchedMoment } from "@millrace/client-core/internal";
-import type { Offset, TimestampMs } from "@millrace/protocol";
+import { type Moment, searchedMoment } from "@millrace/client-core/internal";
+import type { Offset } from "@millrace/protocol";
 import type { PartitionOffset } from "../partitions/offset-query.js";
 import type { IterationOptions } from "../reading/delivery.js";
 
 /** Where a loop ends; see `ConsumerIterationOptions.until`. */
-export type EndPosition =
+export type EndPosition<Time = number> =
   | "end"
   | { readonly offset: Offset }
-  | { readonly timestamp: TimestampMs | Date }
+  | { readonly timestamp: Moment<Time> }
   | readonly PartitionOffset[];
 
 /** Options of a consumer's loop over records or batches. */
-export interface ConsumerIterationOptions extends IterationOptions {
+export interface ConsumerIterationOptions<Time = number> extends IterationOptions {
   /**
    * Ends the loop when every partition has reached its bound. `"end"`: the partitions' ends when the
    * loop starts. `{ timestamp }`: before the first record at or after that time (a `Date`, or
@@ -32,7 +32,7 @@ export interface ConsumerIterationOptions extends IterationOptions {
    * `{ offset }`: before that offset, for which the loop waits. A list, as from `endOffsets()`, gives
    * partitions their own offsets and leaves out the others. Default: the loop has no end.
    */
-  readonly until?: EndPosition | undefined;
+  readonly until?: EndPosition<Time> | undefined;
 }
 
 export const isOffsetList = (until: unknown): until is readonly PartitionOffset[] =>

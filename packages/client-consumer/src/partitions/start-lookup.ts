@@ -1,6 +1,7 @@
 // Where reading begins in a partition: what to ask its leader, and what follows from the responses.
 // Pure.
 
+import type { Moment } from "@millrace/client-core/internal";
 import {
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,
@@ -17,7 +18,7 @@ export interface LogRange {
 }
 
 /** Where to begin in a partition; see `ConsumerOptions.from`. */
-export type StartPosition =
+export type StartPosition<Time = number> =
   | "earliest"
   | "latest"
   /**
@@ -29,7 +30,7 @@ export type StartPosition =
       readonly topicId?: TopicId | undefined;
       readonly leaderEpoch?: LeaderEpoch | undefined;
     }
-  | { readonly timestamp: number | Date }
+  | { readonly timestamp: Moment<Time> }
   | { readonly last: number };
 
 /** The position is known, but its leader does not have it. */
@@ -96,6 +97,6 @@ function questionsOf(start: LookupStart): readonly number[] {
     return [LATEST_TIMESTAMP];
   }
   return "timestamp" in start
-    ? [LATEST_TIMESTAMP, Number(start.timestamp)]
+    ? [LATEST_TIMESTAMP, start.timestamp]
     : [LATEST_TIMESTAMP, EARLIEST_TIMESTAMP];
 }

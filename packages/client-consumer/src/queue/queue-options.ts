@@ -12,7 +12,8 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, type TimestampMs } from "@millrace/protocol";
+import type { Moment } from "@millrace/client-core/internal";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "@millrace/protocol";
 import {
   type ConsumerOptions,
   type ConsumerSurroundings,
@@ -46,7 +47,7 @@ export interface QueueConsumerOptions<Time = number>
   /**
    * Where a new queue starts. The first worker decides this and `isolation`. Default `"earliest"`.
    */
-  readonly from?: "earliest" | "latest" | { readonly timestamp: TimestampMs } | undefined;
+  readonly from?: "earliest" | "latest" | { readonly timestamp: Moment<Time> } | undefined;
 }
 
 /** Options of `run` in queue mode. */
@@ -81,7 +82,7 @@ const queueOptions = {
   aroundAttempt,
 } satisfies OptionTable<
   Partial<Omit<QueueConsumerOptions<Duration>, "from">> &
-    Pick<ConsumerOptions<Duration>, "from"> &
+    Pick<ConsumerOptions, "from"> &
     ConsumerSurroundings
 >;
 
@@ -134,6 +135,6 @@ export function readQueueOptions(options: QueueConsumerConstructorOptions<Durati
     topics: names.filter((name) => !isPattern(name)),
     ranking: names,
     pattern: patterns[0] ?? null,
-    startTimestamp: typeof from === "string" ? ends[from] : Number(from.timestamp),
+    startTimestamp: typeof from === "string" ? ends[from] : from.timestamp,
   };
 }

@@ -17,10 +17,16 @@ export { formatMoment, type ImpliedDay } from "./calendar-time.js";
 export { isBareNumber, parseDuration, tryParseDuration } from "./duration.js";
 export { duration, millisecondsOf } from "./duration-rule.js";
 export { InputError, quoteInput } from "./input-error.js";
-export { deliveryMoment, deliveryMs, looksLikeSeconds, searchedMoment } from "./moment-rule.js";
+export {
+  deliveryMoment,
+  deliveryMs,
+  looksLikeSeconds,
+  type Moment,
+  searchedMoment,
+} from "./moment-rule.js";
 export { type PasswordKeys, passwordKeys } from "./password-keys.js";
 export { plainConfig, plainSetting } from "./plain-setting.js";
-export { parseCount, parseRate, sizePerSecond, tryParseSize } from "./quantity.js";
+export { parseCount, parseOffset, parseRate, sizePerSecond, tryParseSize } from "./quantity.js";
 export {
   base64Of,
   type DecodedRecord,

@@ -17,7 +17,8 @@ function plainDuration(value: string, unit: string, unitMs: number): string {
 }
 
 function plainSize(value: string): string {
-  const size = tryParseSize(value);
+  // Digits stay a text: Kafka's "no limit", 9223372036854775807, is not a safe integer.
+  const size = /^\d+$/.test(value) ? undefined : tryParseSize(value);
   if (size?.clearUnit !== undefined) {
     const clear = value.trim().replace(/\s*[a-z]+$/i, size.clearUnit);
     throw new InputError(

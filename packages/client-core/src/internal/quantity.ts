@@ -68,6 +68,17 @@ export function parseCount(text: string): number {
   return whole(text, numerator / denominator);
 }
 
+/** As `parseCount`, for a place in a log, where `10m` could be a time. @throws InputError */
+export function parseOffset(text: string): number {
+  if (quantityOf(text)?.unit === "m") {
+    throw new InputError(
+      "ambiguous",
+      `${quoteInput(text)} can mean minutes or millions. Write a number of records in digits.`,
+    );
+  }
+  return parseCount(text);
+}
+
 /** A number of bytes. */
 export interface Size {
   readonly bytes: number;

@@ -8,7 +8,7 @@ import {
 } from "./calendar-time.js";
 import { TIME_TEXT_LENGTH_MAX, tryParseDuration } from "./duration.js";
 import { InputError, quoteInput } from "./input-error.js";
-import { parseCount } from "./quantity.js";
+import { parseOffset } from "./quantity.js";
 
 /** Where reading starts, in the shape of the consumer's `from`. */
 export type StartPosition =
@@ -108,9 +108,9 @@ const noPosition = (text: string): InputError =>
 /** Reads the N of `offset:N` or `last:N`. @throws InputError */
 function countIn(position: string, text: string): number {
   // A program may print a count as JavaScript writes it: `1e3`, `0x10`, `+5`.
-  const literal = /^\s*(?:\+|0[box]|[\d.]+e)/.test(text) ? Number(text) : Number.NaN;
+  const literal = /^\s*(?:\+|0[box]|[\d.]+e|\d+\.$)/.test(text) ? Number(text) : Number.NaN;
   try {
-    return Number.isSafeInteger(literal) ? literal : parseCount(text);
+    return Number.isSafeInteger(literal) ? literal : parseOffset(text);
   } catch (error) {
     throw error instanceof InputError && error.reason === "malformed"
       ? noPosition(position)

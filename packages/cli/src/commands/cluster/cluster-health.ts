@@ -146,20 +146,21 @@ async function scheduleProblems(
 
 async function showHealth(context: CommandContext, options: HealthOptions): Promise<void> {
   const { terminal, signal } = context;
-  const { cluster, work } = await withClient(context, options, async (client) => {
+  const { cluster, findings } = await withClient(context, options, async (client) => {
     const described = await describeCluster(client, signal);
     const checks =
       options.brokersOnly === true
         ? []
         : [workProblems(client, described, signal), scheduleProblems(client, signal)];
-    return { cluster: described, work: (await Promise.all(checks)).flat() };
+    return { cluster: described, findings: await Promise.all(checks) };
   });
   signal.throwIfAborted();
+  const [trouble = [], doubts = []] = findings;
+  const work = [...trouble, ...doubts];
   const { problems } = cluster;
   const isHealthy = problems.every(({ severity }) => severity === "notice");
   // A stalled consumer is no reason to stop a rolling update of the brokers.
-  const hasTrouble = work.some(({ kind }) => kind !== "schedule-zone");
-  const hasFailed = !isHealthy || (options.strict === true && hasTrouble);
+  const hasFailed = !isHealthy || (options.strict === true && trouble.length > 0);
   context.exitCode = hasFailed ? exitCodes.FAILURE : exitCodes.OK;
   if (options.json) {
     terminal.out(jsonText({ isHealthy, problems, work }));

@@ -2,6 +2,7 @@
 
 import { Admin, type RecordDeletion } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
+import { parseOffset } from "@millrace/client-core/internal";
 import { Argument, Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
@@ -12,7 +13,7 @@ import {
   type ClientOptions,
   type OutputOptions,
 } from "../../options.js";
-import { parseCount, parsePartitions } from "../../parse.js";
+import { asArgument, parsePartitions } from "../../parse.js";
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
@@ -46,7 +47,7 @@ const columns: readonly Column<TrimPlan>[] = [
 ];
 
 function parseTrimPosition(text: string): TrimPosition {
-  return text === "end" ? text : parseCount(text);
+  return text === "end" ? text : asArgument(() => parseOffset(text));
 }
 
 /** Returns the ranges that trimming would delete at the current offsets. */

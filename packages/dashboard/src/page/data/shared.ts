@@ -14,7 +14,7 @@ export {
 export {
   encodeRecordLine,
   jsonBytes,
-  parseCount,
+  parseOffset,
   plainSetting,
 } from "@millrace/client-core/internal";
 export type { ResponseOf } from "@millrace/protocol";

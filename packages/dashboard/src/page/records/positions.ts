@@ -3,7 +3,7 @@
 
 import { admin, cluster, reason } from "../data/cluster.js";
 import { isUtc } from "../data/format.js";
-import { parseCount } from "../data/shared.js";
+import { parseOffset } from "../data/shared.js";
 import { typedMoment } from "../data/typed-time.js";
 import type { Range, ReadFailure } from "./read-ranges.js";
 
@@ -39,7 +39,7 @@ export function parseFrom(text: string): From {
 export function typedInteger(text: string): number | undefined {
   const [, sign, count = ""] = /^([+-]?)(.*)$/s.exec(text.trim()) ?? [];
   try {
-    return (sign === "-" ? -1 : 1) * parseCount(count);
+    return (sign === "-" ? -1 : 1) * parseOffset(count);
   } catch {
     return undefined;
   }
