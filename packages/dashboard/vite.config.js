@@ -22,25 +22,8 @@ const compressedCopies = {
   },
 };
 
-/** The forms of records and their headers, which only the views with records read. */
-const recordForms =
-  /protocol.dist.(dead-letter-marks|duplicates|envelope-label|id-mark|replay-target|scheduled-record|schema-mismatch)/;
-
-/**
- * What the first page needs is smaller in one file than in several. Other views bring what reads and sends records, tables, dialogs
- * and the words for rights.
- */
-const first = {
-  name: "first",
-  test: (id) =>
-    /node_modules|apps.sdk|packages.(client-|protocol|runtime|dashboard.src.page.(ui|data))/.test(
-      id,
-    ) &&
-    !/codecs|client-(consumer|producer|schemas)|record-batch|right-text|ui.(table|dialog|date-picker)|data.(records|work|queues)|client-admin.dist.internal.(work-watch|group-health|dead-letter)|client-core.dist.internal.(calendar|duration|input|record|start)|data.(typed-time|shared)/.test(
-      id,
-    ) &&
-    !recordForms.test(id),
-};
+/** All that the first page imports statically, which is smaller in one file than in several. */
+const first = { name: "first", tags: ["$initial"] };
 /** The other half of the client: for views with records. It loads dead letters and transactions later. */
 const records = {
   name: "records",

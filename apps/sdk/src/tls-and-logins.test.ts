@@ -73,18 +73,19 @@ it.each([
 });
 
 it("logs in with a password, a token and a certificate", async () => {
-  const ownerOf = async (admin) => (await admin.tokens.create()).owner;
+  const question = { principal: null, operation: "describe", resourceType: "cluster", name: "" };
+  const userOf = async (admin) => (await admin.acls.check(question)).principal;
   const alice = { tls: { ca }, auth: { username: "alice", password } };
   const { owner, token } = await withAdmin(alice, (admin) => admin.tokens.create());
   expect(owner).toBe("alice");
-  expect(await withAdmin({ tls: { ca }, auth: { token } })).toEqual([]);
+  expect(await withAdmin({ tls: { ca }, auth: { token } }, userOf)).toBe("alice");
   const { certificate: cert, key } = createCertificate({
     name: "till",
     issuer: authority,
     ...validity,
     isClient: true,
   });
-  expect(await withAdmin({ tls: { ca, cert, key } }, ownerOf)).toBe("till");
+  expect(await withAdmin({ tls: { ca, cert, key } }, userOf)).toBe("till");
 });
 
 it("refuses a wrong password", async () => {

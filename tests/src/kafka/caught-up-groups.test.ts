@@ -11,6 +11,13 @@ const kafkaOf = ({ url }) =>
 
 const readers = {
   run: (consumer, handle) => consumer.run(handle),
+  "transactional run": (consumer, handle) => consumer.run(handle, { transactional: true }),
+  "concurrent run": (consumer, handle) => consumer.run(handle, { concurrency: 4 }),
+  async batches(consumer, handle) {
+    for await (const batch of consumer.batches()) {
+      await handle(batch);
+    }
+  },
   async loop(consumer, handle) {
     for await (const record of consumer) {
       await handle(record);

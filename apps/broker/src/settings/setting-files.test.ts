@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { plainConfig } from "@millrace/client-core/internal";
 import { afterAll, describe, expect, it } from "vitest";
 import { readServerSettings } from "./command-line.js";
-import { plainConfig, readSettingFile } from "./setting-files.js";
+import { readSettingFile } from "./setting-files.js";
 import { parseTopicsFile } from "./topics-file.js";
 
 const directory = mkdtempSync(join(tmpdir(), "millrace-settings-"));

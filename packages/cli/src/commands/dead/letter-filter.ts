@@ -2,12 +2,12 @@
 
 import { DeadLetterTopic, type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { formatMoment } from "@millrace/client-core/internal";
-import { type Command, InvalidArgumentError } from "commander";
+import { formatMoment, parseMoment } from "@millrace/client-core/internal";
+import type { Command } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import type { OutputOptions } from "../../options.js";
-import { parseStartPosition, type StartPosition } from "../../parse.js";
+import { asArgument } from "../../parse.js";
 
 export interface LetterFilter {
   readonly cause?: string;
@@ -29,11 +29,7 @@ export function addFilterOptions(command: Command): Command {
 }
 
 function parseSince(text: string): number {
-  const position: StartPosition = parseStartPosition(text);
-  if (typeof position === "object" && "timestamp" in position) {
-    return position.timestamp;
-  }
-  throw new InvalidArgumentError("Expected a time: 10m (back from now), or a date.");
+  return asArgument(() => parseMoment(text, Date.now()));
 }
 
 /** Shows the moment that `--since` was understood as. */
