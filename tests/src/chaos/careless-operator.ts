@@ -4,8 +4,8 @@
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { millrace, type Result } from "../cli/millrace.js";
+import type { Deed } from "./deed.js";
 import type { Disk } from "./disk.js";
-import type { Deed } from "./faults.js";
 
 const REPEAT_MS = 1_000;
 /** A broker with the mistyped retention would delete its records several times in this time. */

@@ -2,20 +2,10 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Admin, PartitionDescription } from "@millrace/client-admin";
-import type { Fault } from "../sim/cluster/faults.js";
 import { topic } from "../sim/workload.js";
 import { slips } from "./careless-operator.js";
+import type { Deed } from "./deed.js";
 import type { Disk } from "./disk.js";
-import type { Machines } from "./machines.js";
-import type { MachineNetwork } from "./network.js";
-
-/** One fault on its way. Machines count from 1. */
-export interface Deed extends Fault<string> {
-  readonly machines: Machines;
-  readonly network: MachineNetwork;
-  readonly admin: Admin;
-  readonly say: (line: string) => void;
-}
 
 const POLL_MS = 100;
 /** For so long one replica alone takes records. */

@@ -1,0 +1,12 @@
+import type { Admin } from "@millrace/client-admin";
+import type { Fault } from "../sim/cluster/faults.js";
+import type { Machines } from "./machines.js";
+import type { MachineNetwork } from "./network.js";
+
+/** One fault on its way. Machines count from 1. */
+export interface Deed extends Fault<string> {
+  readonly machines: Machines;
+  readonly network: MachineNetwork;
+  readonly admin: Admin;
+  readonly say: (line: string) => void;
+}
