@@ -41,7 +41,10 @@ export default defineConfig({
     // The content policy allows neither inline scripts nor `data:`.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    rolldownOptions: { output: { codeSplitting: { groups: [first, records] } } },
+    rolldownOptions: {
+      // The first page lists every chunk, so their names are short.
+      output: { chunkFileNames: "assets/[hash].js", codeSplitting: { groups: [first, records] } },
+    },
     target: ["chrome123", "firefox120", "safari17.5"],
   },
 });
