@@ -5,6 +5,7 @@ import type {
   Consumer,
   ConsumerOptions,
   Duration,
+  JobHandler,
   Millrace,
   QueueConsumerOptions,
   QueueDefinition,
@@ -17,6 +18,13 @@ import type {
 export type GroupHandlerOptions = ConsumerOptions<Duration> & { readonly group: string };
 /** The options of `client.consumer()` for a queue. */
 export type QueueHandlerOptions = Omit<QueueConsumerOptions<Duration>, "mode">;
+
+/** Decorates a method that takes jobs with this data. A method for other data does not compile. */
+export type JobMethodDecorator<Data> = <Handler extends JobHandler<Data>>(
+  target: object,
+  name: string | symbol,
+  descriptor: TypedPropertyDescriptor<Handler>,
+) => void;
 
 export type Method = (...args: unknown[]) => unknown;
 
@@ -67,7 +75,7 @@ export function GroupHandler(
 export function QueueHandler<In, Out>(
   queue: QueueDefinition<In, Out>,
   options?: WorkOptions,
-): MethodDecorator;
+): JobMethodDecorator<Out>;
 /** Runs the method as a worker of any topics, as `client.consumer(options).run(method, run)` does. */
 export function QueueHandler(
   options: QueueHandlerOptions,

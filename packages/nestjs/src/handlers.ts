@@ -24,6 +24,7 @@ export class Handlers implements Member, OnApplicationBootstrap, OnApplicationSh
   }
 
   start(): void {
+    this.running.length = 0;
     for (const { client, method, name, start } of this.#found) {
       this.running.push(new RunningHandler(name, start(client, method)));
     }

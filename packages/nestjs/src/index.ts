@@ -8,6 +8,7 @@ export type { ClientOptions } from "./create-client.js";
 export {
   GroupHandler,
   type GroupHandlerOptions,
+  type JobMethodDecorator,
   QueueHandler,
   type QueueHandlerOptions,
 } from "./decorators.js";

@@ -1,15 +1,15 @@
-// The time in which handlers may run: from the end of an application's last start-up hook to its
-// first shutdown hook. NestJS has no hook for either moment, and tells a transport of neither, so
-// this file wraps the methods that call the hooks.
+// The time in which handlers may run: from the end of an application's start to its first shutdown
+// hook. NestJS has no hook for either moment, and tells a transport of neither, so this file wraps
+// the methods that start and close an application.
 
 import { NestApplication, NestApplicationContext } from "@nestjs/core";
 import { logger } from "./create-client.js";
-import { wrapMethod } from "./wrap-method.js";
+import { type Class, wrapMethod } from "./wrap-method.js";
 
 /** A hybrid application may start its transports, and never call `init()` or `listen()`. */
 const INIT_GRACE_MS = 5_000;
 
-/** Something that runs handlers. */
+/** Something that runs handlers. A start that is repeated after a failure starts it again. */
 export interface Member {
   start(): void | Promise<void>;
   /** Resolves when the running handlers have finished. It may precede `start`. */
@@ -17,99 +17,153 @@ export interface Member {
 }
 
 /** An application of any kind. A hybrid one shares its modules with its microservices. */
-export interface Application {
+interface Application {
+  readonly constructor: Class;
   readonly container: { getModules(): object };
+  /** The strategy of a microservice. */
+  readonly serverInstance?: object;
 }
 
 export class Lifetime {
-  #state: "created" | "starting" | "running" | "ended" = "created";
+  #state: "starting" | "failed" | "running" | "ended" = "starting";
   readonly #members = new Set<Member>();
+  /** The application of each step of the start that is in progress. */
+  readonly #steps: Application[] = [];
+  /** The application that has called the start-up hooks. */
+  #initialized: Application | undefined;
+  #grace: ReturnType<typeof setTimeout> | undefined;
 
   /** Starts the member when the application has started, which may be now. */
   async join(member: Member): Promise<void> {
-    if (this.#members.has(member)) {
-      return;
-    }
-    this.#members.add(member);
-    if (this.#state === "running") {
-      await member.start();
-    } else if (this.#state === "created") {
-      setTimeout(() => this.#runWithoutInit(), INIT_GRACE_MS).unref();
+    if (!this.#members.has(member)) {
+      this.#members.add(member);
+      if (this.#state === "running") {
+        await member.start();
+      }
     }
   }
 
-  /** Runs a part of the start. Its failure stops the members. */
-  async starting<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#state === "created") {
-      this.#state = "starting";
-    }
+  /** Runs a step of the start, such as `init()` or `listen()`. Steps nest and overlap. */
+  async step<T>(app: Application, work: () => Promise<T>): Promise<T> {
+    clearTimeout(this.#grace);
+    this.#steps.push(app);
     try {
-      return await work();
+      const result = await work().finally(() => this.#steps.splice(this.#steps.indexOf(app), 1));
+      await this.#afterStep(app);
+      return result;
     } catch (error) {
-      await this.#stopMembers();
+      // A running application outlives a microservice that it connects later.
+      if (this.#state === "starting" || this.#state === "failed") {
+        await this.#stop("failed");
+      }
       throw error;
     }
   }
 
-  async run(): Promise<void> {
-    if (this.#state === "created" || this.#state === "starting") {
-      this.#state = "running";
-      await Promise.all([...this.#members].map(async (member) => member.start()));
-    }
+  markInitialized(app: Application): void {
+    this.#initialized = app;
   }
 
   end(): Promise<void> {
-    this.#state = "ended";
-    return this.#stopMembers();
+    return this.#stop("ended");
+  }
+
+  async #afterStep(app: Application): Promise<void> {
+    if (this.#state === "running" || this.#state === "ended") {
+      return;
+    }
+    if (app === this.#initialized && !this.#steps.includes(app)) {
+      await this.#run();
+    } else if (this.#steps.length === 0 && this.#state === "failed") {
+      // A transport has joined its group since another step failed.
+      await this.#stop("failed");
+    } else if (this.#steps.length === 0 && this.#members.size > 0) {
+      this.#grace = setTimeout(() => this.#runWithoutInit(), INIT_GRACE_MS).unref();
+    }
+  }
+
+  async #run(): Promise<void> {
+    this.#state = "running";
+    try {
+      await Promise.all([...this.#members].map(async (member) => member.start()));
+    } catch (error) {
+      if (this.#state === "running") {
+        await this.#stop("failed");
+      }
+      throw error;
+    }
   }
 
   /** A member that fails to stop must keep neither the others nor the providers from stopping. */
-  async #stopMembers(): Promise<void> {
+  async #stop(state: "failed" | "ended"): Promise<void> {
+    this.#state = state;
+    clearTimeout(this.#grace);
     await Promise.all([...this.#members].map((member) => member.stop().catch(logFailure)));
-    this.#members.clear();
   }
 
   #runWithoutInit(): void {
-    if (this.#state === "created") {
-      logger.warn(
-        "the handlers start without the application's start-up hooks: call app.init() before startAllMicroservices()",
-      );
-      this.run().catch(logFailure);
-    }
+    logger.warn(
+      "the handlers start without the application's start-up hooks: call app.init() before startAllMicroservices()",
+    );
+    this.#run().catch(logFailure);
   }
 }
 
 const logFailure = (error: unknown): void => logger.error(error);
 
-const lifetimes = new WeakMap<object, Lifetime>();
+const byModules = new WeakMap<object, Lifetime>();
+const byStrategy = new WeakMap<object, Lifetime>();
 
 /** Returns the lifetime of the application that has this `ModulesContainer`. */
 export function lifetimeOf(modules: object): Lifetime {
-  const lifetime = lifetimes.get(modules) ?? new Lifetime();
-  lifetimes.set(modules, lifetime);
+  const lifetime = byModules.get(modules) ?? new Lifetime();
+  byModules.set(modules, lifetime);
   return lifetime;
 }
 
-function around(
-  type: { readonly name: string; readonly prototype: object },
-  name: string,
-  wrapper: (lifetime: Lifetime, original: () => Promise<unknown>) => Promise<unknown>,
-): void {
-  wrapMethod<Application, Promise<unknown>>(type, name, ({ container }, original) =>
-    wrapper(lifetimeOf(container.getModules()), original),
+/** Returns the lifetime of a strategy's application, if the strategy belongs to one. */
+export const lifetimeOfStrategy = (strategy: object): Lifetime | undefined =>
+  byStrategy.get(strategy);
+
+const lifetimeOfApp = (app: Application): Lifetime => lifetimeOf(app.container.getModules());
+
+function wrapAsStep(type: Class, name: string): void {
+  wrapMethod<Application, Promise<unknown>>(type, name, (app, work) =>
+    lifetimeOfApp(app).step(app, work),
   );
 }
 
-around(NestApplication, "init", (lifetime, init) => lifetime.starting(init));
+function endHandlersBefore(type: Class, name: string): void {
+  wrapMethod<Application, Promise<unknown>>(type, name, async (app, close) => {
+    await lifetimeOfApp(app).end();
+    return await close();
+  });
+}
 
-around(NestApplicationContext, "callBootstrapHook", (lifetime, callHooks) =>
-  lifetime.starting(async () => {
-    await callHooks();
-    await lifetime.run();
+wrapMethod<Application, Promise<void>>(NestApplicationContext, "callBootstrapHook", (app, call) =>
+  lifetimeOfApp(app).step(app, async () => {
+    await call();
+    lifetimeOfApp(app).markInitialized(app);
   }),
 );
+wrapAsStep(NestApplication, "init");
+wrapAsStep(NestApplication, "listen");
+endHandlersBefore(NestApplicationContext, "callDestroyHook");
 
-around(NestApplicationContext, "callDestroyHook", async (lifetime, callHooks) => {
-  await lifetime.end();
-  await callHooks();
+// `@nestjs/microservices` is optional, so its class is found through a call of its constructor.
+const microserviceClasses = new WeakSet<Class>();
+
+wrapMethod<Application, void>(NestApplicationContext, "selectContextModule", (app, select) => {
+  const { constructor: type, serverInstance } = app;
+  if (serverInstance !== undefined) {
+    byStrategy.set(serverInstance, lifetimeOfApp(app));
+    if (!microserviceClasses.has(type)) {
+      microserviceClasses.add(type);
+      wrapAsStep(type, "init");
+      wrapAsStep(type, "listen");
+      // This method closes the clients of `@Client()` before it calls any hook.
+      endHandlersBefore(type, "closeApplication");
+    }
+  }
+  select();
 });

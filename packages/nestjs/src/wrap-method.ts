@@ -1,11 +1,16 @@
 type Method = (this: never, ...args: never[]) => unknown;
 
+export interface Class {
+  readonly name: string;
+  readonly prototype: object;
+}
+
 /**
  * Runs `wrapper` in place of a method of NestJS, where NestJS offers no hook.
  * @throws Error if this release of NestJS lacks the method
  */
 export function wrapMethod<Self, Result>(
-  type: { readonly name: string; readonly prototype: object },
+  type: Class,
   name: string,
   wrapper: (self: Self, original: () => Result, args: readonly unknown[]) => Result,
 ): void {

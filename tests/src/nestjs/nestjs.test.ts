@@ -1,3 +1,4 @@
+import { createServer } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import {
   clientToken,
@@ -11,8 +12,9 @@ import {
 import { MillraceClientProxy, MillraceTransport } from "@millrace/nestjs/transport";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
 import { Controller, type INestApplicationContext, Module, Scope } from "@nestjs/common";
-import { NestApplicationContext, NestFactory, REQUEST } from "@nestjs/core";
+import { AbstractHttpAdapter, NestApplicationContext, NestFactory, REQUEST } from "@nestjs/core";
 import {
+  Client,
   ClientKafka,
   Ctx,
   EventPattern,
@@ -22,7 +24,7 @@ import {
   RpcException,
   Transport,
 } from "@nestjs/microservices";
-import { Millrace } from "millrace";
+import { defineQueue, Millrace } from "millrace";
 import { lastValueFrom } from "rxjs";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 
@@ -90,6 +92,15 @@ describe("MillraceModule", () => {
     await app.get(Millrace).producer().send({ topic: "orders", value: "tea" });
     await expect.poll(() => seen).toEqual(["tea", "tea"]);
     await expect.poll(health).toEqual({ status: "up", problems: [] });
+  });
+
+  it("works on a defined queue, which it creates", async () => {
+    const seen = [];
+    const emails = defineQueue("emails");
+    await start([classWith([QueueHandler(emails)], ({ data }) => seen.push(data))]);
+    await app.get(Millrace).queue(emails).add({ to: "a" });
+    await expect.poll(() => seen).toEqual([{ to: "a" }]);
+    expect(await health()).toEqual({ status: "up", problems: [] });
   });
 
   it("finishes a running handler before any provider is destroyed", async () => {
@@ -359,5 +370,110 @@ describe("MillraceTransport", () => {
 
   it("refuses a handler that replies", async () => {
     await expect(listen(classWith([MessagePattern("orders")]))).rejects.toThrow("@EventPattern");
+  });
+});
+
+describe("the start and the end of an application", () => {
+  /** An HTTP server without routes. */
+  class Adapter extends AbstractHttpAdapter {
+    initHttpServer = () => this.setHttpServer(createServer());
+    listen = (port, host, callback) => this.httpServer.listen(port, host, callback);
+    close = () => void this.httpServer.close();
+    getType = () => "none";
+    getRequestMethod = () => "GET";
+    createMiddlewareFactory = () => () => {};
+    setErrorHandler = () => {};
+    setNotFoundHandler = () => {};
+  }
+  let seen: string[];
+  beforeEach(() => {
+    seen = [];
+  });
+  afterEach(() => {
+    vi.useRealTimers();
+    vi.restoreAllMocks();
+  });
+
+  const transport = () => ({
+    strategy: new MillraceTransport({
+      client: { bootstrap: broker.url },
+      consumer: { group: "events", from: "earliest" },
+    }),
+  });
+  const root = (topic, providers = []) =>
+    moduleWith({
+      imports: [MillraceModule.forRoot({ bootstrap: broker.url })],
+      providers: [classWith([GroupHandler(billing)], () => seen.push("decorator")), ...providers],
+      controllers: [
+        Reflect.decorate(
+          [Controller()],
+          classWith([EventPattern(topic)], () => seen.push("transport")),
+        ),
+      ],
+    });
+  async function hybrid(topic) {
+    app = await NestFactory.create(root(topic), new Adapter(), { ...quiet, bodyParser: false });
+    app.connectMicroservice(transport());
+  }
+  async function spyOnRuns() {
+    const consumer = broker.client().consumer({ topics: "orders" });
+    await consumer.close();
+    return vi.spyOn(Object.getPrototypeOf(consumer), "run");
+  }
+
+  it("starts no handler while its port is taken, and all at the next try", async () => {
+    await send("tea");
+    const run = await spyOnRuns();
+    await hybrid("orders");
+    await app.startAllMicroservices();
+    const taken = Number(new URL(broker.url).port);
+    await expect(app.listen(taken, "127.0.0.1")).rejects.toMatchObject({ code: "EADDRINUSE" });
+    expect(run).not.toHaveBeenCalled();
+    await app.listen(0, "127.0.0.1");
+    await expect.poll(() => seen.toSorted()).toEqual(["decorator", "transport"]);
+  });
+
+  it("starts no decorated handler when the transport fails to listen", async () => {
+    const run = await spyOnRuns();
+    app = await NestFactory.createMicroservice(root("missing"), { ...quiet, ...transport() });
+    await expect(app.listen()).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
+    expect(run).not.toHaveBeenCalled();
+  });
+
+  it("counts the wait for init() from the end of a slow startAllMicroservices()", async () => {
+    await send("tea");
+    const run = await spyOnRuns();
+    await hybrid("orders");
+    broker.freeze();
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"], shouldAdvanceTime: true });
+    const started = app.startAllMicroservices();
+    await vi.advanceTimersByTimeAsync(6_000);
+    broker.heal();
+    await started;
+    expect(run).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(6_000);
+    await expect.poll(() => seen).toEqual(["transport"]);
+  });
+
+  it("finishes a running handler before the client of @Client() closes", async () => {
+    const sender = classWith([GroupHandler({ ...billing, group: "sender" })], async function () {
+      seen.push("started");
+      await vi.waitUntil(() => seen.includes("closing"), { timeout: 60_000 });
+      await setTimeout(100);
+      await lastValueFrom(this.events.emit("receipts", "tea"));
+    });
+    const options = { bootstrap: broker.url };
+    Client({ customClass: MillraceClientProxy, options })(sender.prototype, "events");
+    await broker.createTopic("receipts");
+    app = await NestFactory.createMicroservice(root("orders", [sender]), {
+      ...quiet,
+      ...transport(),
+    });
+    await app.listen();
+    await send("tea");
+    await expect.poll(() => seen).toContain("started");
+    seen.push("closing");
+    await app.close();
+    expect(await broker.records("receipts")).toHaveLength(1);
   });
 });

@@ -3,7 +3,6 @@ import {
   type Deserializer,
   KafkaParser,
   type MessageHandler,
-  NestMicroservice,
   Server,
   Transport,
 } from "@nestjs/microservices";
@@ -11,10 +10,9 @@ import type { Consumer, ConsumerRecord, Duration, Millrace, RunOptions } from "m
 import { isObservable, lastValueFrom } from "rxjs";
 import { type ClientOptions, createClient } from "../create-client.js";
 import { assertGroup, type GroupHandlerOptions } from "../decorators.js";
-import { type Application, type Lifetime, lifetimeOf, type Member } from "../lifetime.js";
+import { lifetimeOfStrategy, type Member } from "../lifetime.js";
 import { MillraceHealth } from "../millrace-health.js";
 import { CLOSE_TIMEOUT_MS, RunningHandler } from "../running-handler.js";
-import { wrapMethod } from "../wrap-method.js";
 import { MillraceContext, type ParsedMessage } from "./context.js";
 import { errorOf, retriesEndlessly, retryOf } from "./failures.js";
 import { messageOf } from "./payloads.js";
@@ -37,14 +35,6 @@ type StartHook = (...args: Parameters<Server["onProcessingStartHook"]>) => unkno
 
 const OPTION_NAMES: readonly string[] = ["client", "consumer", "run", "deserializer", "parser"];
 
-/** The lifetime of each strategy's application. NestJS gives a strategy no reference to it. */
-const lifetimes = new WeakMap<object, Lifetime>();
-
-wrapMethod(NestMicroservice, "listen", (app: Application & { serverInstance: object }, listen) => {
-  lifetimes.set(app.serverInstance, lifetimeOf(app.container.getModules()));
-  return listen();
-});
-
 /** Serves `@EventPattern(topic)` handlers from one consumer group, in place of `Transport.KAFKA`. */
 export class MillraceTransport extends Server implements CustomTransportStrategy {
   override transportId: Transport | symbol = Transport.KAFKA;
@@ -58,6 +48,8 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   readonly #running: RunningHandler[] = [];
   readonly #expressions = new Map<string, RegExp>();
   #routes: ReadonlyMap<string, string> = new Map();
+  #consumer: Consumer | undefined;
+  #left: Promise<void> = Promise.resolve();
 
   constructor(options: MillraceTransportOptions) {
     super();
@@ -117,7 +109,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   }
 
   async #listen(): Promise<void> {
-    const { consumer: options, run } = this.#options;
+    const { run } = this.#options;
     const handlers = this.getHandlers();
     assertServable(handlers);
     const keys = [...handlers.keys()];
@@ -126,26 +118,39 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       this._status$.next("connected");
       return;
     }
-    const consumer = this.#client.consumer({ ...options, topics: [...this.#routes.keys()] });
-    consumer.on("stalled", () => this._status$.next("disconnected"));
-    consumer.on("recovered", () => this._status$.next("connected"));
-    const member: Member = {
-      start: () => this.#run(consumer),
-      stop: () => consumer.close({ timeoutMs: CLOSE_TIMEOUT_MS }),
-    };
+    const member: Member = { start: () => this.#run(), stop: () => this.#leave() };
     try {
-      const lifetime = lifetimes.get(this);
-      const started = lifetime === undefined ? member.start() : lifetime.join(member);
-      await started;
-      await consumer.ready();
+      // The start fails here for a missing topic or permission.
+      await this.#joined().ready();
+      const lifetime = lifetimeOfStrategy(this);
+      await (lifetime === undefined ? member.start() : lifetime.join(member));
     } catch (error) {
-      await member.stop();
+      await this.#leave();
       throw error;
     }
     this._status$.next("connected");
   }
 
-  async #run(consumer: Consumer): Promise<void> {
+  #joined(): Consumer {
+    if (this.#consumer === undefined) {
+      const topics = [...this.#routes.keys()];
+      this.#consumer = this.#client.consumer({ ...this.#options.consumer, topics });
+      this.#consumer.on("stalled", () => this._status$.next("disconnected"));
+      this.#consumer.on("recovered", () => this._status$.next("connected"));
+    }
+    return this.#consumer;
+  }
+
+  #leave(): Promise<void> {
+    if (this.#consumer !== undefined) {
+      this.#left = this.#consumer.close({ timeoutMs: CLOSE_TIMEOUT_MS });
+      this.#consumer = undefined;
+    }
+    return this.#left;
+  }
+
+  async #run(): Promise<void> {
+    const consumer = this.#joined();
     const { run = {} } = this.#options;
     const running = consumer.run(
       async (record) => {
@@ -155,7 +160,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       { ...run, retry: retryOf(run) },
     );
     const handler = new RunningHandler("the transport", { consumer, running });
-    this.#running.push(handler);
+    this.#running[0] = handler;
     if (retriesEndlessly(run)) {
       consumer.on("failed", (failure) => handler.stick(failure));
     }
