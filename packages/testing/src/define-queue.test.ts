@@ -73,6 +73,50 @@ describe("defineQueue", () => {
     expect(await broker.jobs(emails)).toEqual([{ to: "a" }]);
   });
 
+  it("stores a later job that was added just before the close", async () => {
+    const client = broker.client();
+    await client.queue(emails).add({ to: "a" });
+    await Promise.all([client.queue(emails).add({ to: "b" }), client.close()]);
+    expect(await broker.jobs(emails)).toEqual([{ to: "a" }, { to: "b" }]);
+  });
+
+  it("ends a worker that waits for its broker", async () => {
+    const client = broker.client();
+    await broker.kill();
+    const stop = new AbortController();
+    const aborted = client.queue(emails).work(() => {}, { signal: stop.signal });
+    const closed = client.queue(emails).work(() => {});
+    stop.abort();
+    await expect(aborted).resolves.toBeUndefined();
+    await client.close();
+    await expect(closed).resolves.toBeUndefined();
+  });
+
+  it("reports a deleted group, and creates it at the next call", async () => {
+    const client = broker.client();
+    const queue = client.queue(emails);
+    await queue.add({ to: "a" });
+    await client.admin().deleteGroup("emails");
+    await expect(queue.counts()).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
+    expect(await queue.counts()).toMatchObject({ waiting: 1 });
+  });
+
+  it("skips the runs of a schedule that have outlived their ttlMs", async () => {
+    const queue = broker.client().queue(emails);
+    await queue.schedule("sweep", { everyMs: "1h", ttlMs: "1h" }, { to: "all" });
+    for (const runs of [1, 2, 3]) {
+      await broker.advance("61m");
+      await expect.poll(() => broker.jobs(emails)).toHaveLength(runs);
+    }
+    const offsets = [];
+    const worker = queue.worker();
+    const running = worker.run(({ offset }) => offsets.push(offset));
+    await expect.poll(() => queue.counts()).toMatchObject({ waiting: 0, running: 0 });
+    await worker.close();
+    await running;
+    expect(offsets).toHaveLength(1);
+  });
+
   it("refuses a wrong name, schema, option or job", async () => {
     expect(() => defineQueue("e:mails")).toThrow("name");
     expect(() => defineQueue("a", { data: { to: "string" } })).toThrow("data");
@@ -83,6 +127,8 @@ describe("defineQueue", () => {
     const queue = broker.client().queue(emails);
     await expect(queue.add({ to: 1 })).rejects.toMatchObject({ code: "INVALID_RECORD" });
     await expect(queue.add({ to: "a" }, { delay: 5 })).rejects.toThrow("delayMs");
+    const times = { everyMs: "1h", topic: "other" };
+    await expect(queue.schedule("a", times, { to: "a" })).rejects.toThrow("topic");
     await expect(queue.work(() => {}, { retry: { attempts: 1 } })).rejects.toThrow("defineQueue");
   });
 });

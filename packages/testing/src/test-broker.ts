@@ -163,7 +163,8 @@ export class TestBroker implements AsyncDisposable {
    */
   async jobs<In, Out>(definition: QueueDefinition<In, Out>): Promise<Out[]> {
     const client = this.#admission();
-    await client.queue(definition).ready();
+    // `ready()` would also set the limit, which the test may have changed.
+    await client.queue(definition).counts();
     const topic = client.topic(definition.name, { value: definition.data });
     const consumer = topic.consumer({ from: "earliest", onExpired: "deliver" });
     const jobs: Out[] = [];

@@ -1,14 +1,24 @@
 // A worker of a defined queue.
 
 import type { ConsumerHealth, QueueRunOptions, RecordContext } from "@millrace/client-consumer";
-import { type Duration, readArgument, readOptions, rule } from "@millrace/client-core";
+import {
+  AbortSource,
+  abortSignal,
+  type Duration,
+  linkSignals,
+  optional,
+  readArgument,
+  readOptions,
+  rule,
+  underSignal,
+} from "@millrace/client-core";
 import { retryLog } from "@millrace/client-core/internal";
 import type { CloseOptions } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
-import type { ClientRuntime } from "@millrace/runtime";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import type { TypedQueueConsumer, TypedQueueRecord } from "../typed/typed-queue.js";
-import { type QueueDefinition, refuseUnknown } from "./queue-definition.js";
+import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
 
 /** A job with this type of data. */
 export interface JobOf<Data> extends TypedQueueRecord<Uint8Array | null, Data> {
@@ -28,12 +38,10 @@ export type JobHandler<Data> = (job: JobOf<Data>, context: RecordContext) => unk
 /** The options of a worker. The queue's definition has the retries. */
 export type WorkOptions = Omit<QueueRunOptions<Duration>, "deadLetter" | "retry">;
 
-/** `run` checks the values. */
-const passed = (value: unknown): unknown => value;
 const workOptions = {
   concurrency: passed,
   deadLetterExpired: passed,
-  signal: passed,
+  signal: optional(abortSignal),
   timeoutMs: passed,
 };
 const inDefinition = "that is for defineQueue(name, { retry, limit })";
@@ -51,7 +59,7 @@ interface Parts<Data> {
 /** A worker that can be watched and closed by itself. */
 export class JobWorker<Data> {
   readonly #parts: Parts<Data>;
-  #isClosed = false;
+  readonly #closed = new AbortSource();
 
   /** @internal */
   constructor(parts: Parts<Data>) {
@@ -62,24 +70,8 @@ export class JobWorker<Data> {
   async run(handler: JobHandler<Data>, options: WorkOptions = {}): Promise<void> {
     readArgument(handler, "handler", aFunction);
     readOptions(options, workOptions, habits, refuseUnknown);
-    const { client, consumer, definition, prepare, runtime } = this.#parts;
-    const isOver = (): boolean =>
-      this.#isClosed || client.isClosed || options.signal?.aborted === true;
-    try {
-      await retry(
-        {
-          clock: runtime.clock,
-          report: retryLog(runtime, { operation: "creating a queue" }),
-          isRetriable: (error) => isMillraceError(error) && error.retriable && !error.fatal,
-          isOver,
-        },
-        prepare,
-      );
-    } catch (error) {
-      if (!isOver()) {
-        throw error;
-      }
-    }
+    const { consumer, definition } = this.#parts;
+    await this.#prepare(options.signal);
     await consumer.run(
       (record, context) =>
         handler(Object.assign(record, { data: record.value, id: record.recordId }), context),
@@ -94,7 +86,32 @@ export class JobWorker<Data> {
 
   /** As `QueueConsumer.close`. */
   close(options: CloseOptions<Duration> = {}): Promise<void> {
-    this.#isClosed = true;
+    this.#closed.abort("the worker is closed");
     return this.#parts.consumer.close(options);
+  }
+
+  /** Waits for a broker that is down, as the consumer would, but not beyond the worker's end. */
+  async #prepare(outer: AbortSignalLike | undefined): Promise<void> {
+    const { client, prepare, runtime } = this.#parts;
+    const { signal, unlink } = linkSignals([outer, this.#closed.signal]);
+    const isOver = (): boolean => signal.aborted || client.isClosed;
+    const prepared = retry(
+      {
+        clock: runtime.clock,
+        report: retryLog(runtime, { operation: "creating a queue" }),
+        isRetriable: (error) => isMillraceError(error) && error.retriable && !error.fatal,
+        isOver,
+      },
+      prepare,
+    );
+    try {
+      await underSignal(prepared, signal);
+    } catch (error) {
+      if (!isOver()) {
+        throw error;
+      }
+    } finally {
+      unlink();
+    }
   }
 }

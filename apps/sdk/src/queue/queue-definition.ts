@@ -94,6 +94,9 @@ const habits: OptionHints = {
   schema: "write data",
 };
 
+/** Lets an option pass to the call that checks its value. */
+export const passed = (value: unknown): unknown => value;
+
 /** An unknown option of a queue is an error, because it might be a misspelt delay or limit. */
 export function refuseUnknown(message: string): never {
   throw refusal(message);

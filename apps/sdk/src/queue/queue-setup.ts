@@ -10,25 +10,42 @@ type Definition = Pick<QueueDefinition, "limit" | "name" | "partitions">;
 const hasCode = (error: unknown, ...codes: readonly ErrorName[]): boolean =>
   isMillraceError(error) && codes.includes(error.code);
 
-/** A sender may lack these permissions, and still use a queue that exists. */
+/** Returns whether the error shows that the queue's topic or group has been deleted. */
+export const isMissing = (error: unknown): boolean =>
+  hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION", "GROUP_ID_NOT_FOUND");
+
 export async function createQueue(
   client: TopicClient,
   admin: Admin,
-  { name, partitions }: Definition,
+  definition: Definition,
 ): Promise<void> {
+  await createTopic(admin, definition);
   try {
-    // Compaction by a default of the cluster would refuse jobs, which have no key.
-    await admin.createTopic(name, { partitions, config: { "cleanup.policy": "delete" } });
+    await createGroup(client, admin, definition.name);
   } catch (error) {
-    if (!hasCode(error, "TOPIC_ALREADY_EXISTS", "TOPIC_AUTHORIZATION_FAILED")) {
+    // A sender needs no permission to read. A closing client makes no consumer, but still sends
+    // the jobs of its last handlers.
+    if (!hasCode(error, "GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "CLOSED")) {
+      throw error;
+    }
+  }
+}
+
+/** The look-up comes first, so that an existing topic needs no permission to create it. */
+async function createTopic(admin: Admin, { name, partitions }: Definition): Promise<void> {
+  try {
+    await admin.describeTopic(name);
+    return;
+  } catch (error) {
+    if (!isMissing(error)) {
       throw error;
     }
   }
   try {
-    await createGroup(client, admin, name);
+    // Compaction by a default of the cluster would refuse jobs, which have no key.
+    await admin.createTopic(name, { partitions, config: { "cleanup.policy": "delete" } });
   } catch (error) {
-    // A closing client makes no consumer, but still sends the jobs of its last handlers.
-    if (!hasCode(error, "GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "CLOSED")) {
+    if (!hasCode(error, "TOPIC_ALREADY_EXISTS")) {
       throw error;
     }
   }
@@ -42,7 +59,7 @@ async function createGroup(client: TopicClient, admin: Admin, name: string): Pro
       return;
     }
   } catch (error) {
-    if (!hasCode(error, "GROUP_ID_NOT_FOUND")) {
+    if (!isMissing(error)) {
       throw error;
     }
   }

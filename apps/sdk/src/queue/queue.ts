@@ -4,6 +4,7 @@ import type { Admin, JobStatus, NewSchedule, ScheduleListing } from "@millrace/c
 import {
   copyOptions,
   type Duration,
+  optional,
   readArgument,
   readOptions,
   textOf,
@@ -18,8 +19,8 @@ import type { ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import { Topic, type TopicClient } from "../typed/topic.js";
 import { type JobHandler, JobWorker, type WorkOptions } from "./job-worker.js";
-import { type QueueDefinition, refuseUnknown } from "./queue-definition.js";
-import { applyLimit, createQueue } from "./queue-setup.js";
+import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
+import { applyLimit, createQueue, isMissing } from "./queue-setup.js";
 
 /** The options of a job. */
 export interface AddOptions
@@ -42,11 +43,9 @@ interface QueueClient extends TopicClient {
   admin(): Admin;
 }
 
-/** `send` checks the values. */
-const passed = (value: unknown): unknown => value;
 const jobId = textOf("a job's id");
 const addOptions = {
-  id: (value: unknown, name: string) => (value === undefined ? value : jobId(value, name)),
+  id: optional(jobId),
   delayMs: passed,
   deliverAt: passed,
   headers: passed,
@@ -54,7 +53,7 @@ const addOptions = {
   transaction: passed,
   ttlMs: passed,
 };
-const habits = {
+const addHabits = {
   attempts: "that is for defineQueue(name, { retry })",
   deduplication: "write id; for a debounce, add delayMs and replace: true",
   delay: "write delayMs",
@@ -62,6 +61,14 @@ const habits = {
   recordId: "write id",
   repeat: "call queue.schedule()",
 };
+const scheduleOptions = {
+  cron: passed,
+  everyMs: passed,
+  headers: passed,
+  timeZone: passed,
+  ttlMs: passed,
+};
+const scheduleHabits = { every: "write everyMs", pattern: "write cron", tz: "write timeZone" };
 
 /** A queue on a client. Its first use creates the topic and the group. */
 export class Queue<In, Out = In> {
@@ -96,11 +103,10 @@ export class Queue<In, Out = In> {
 
   /** Creates what is missing, and sets the definition's limit. A worker does so by itself. */
   async ready(): Promise<void> {
-    await this.#create();
-    await applyLimit(this.#admin, this.#definition);
+    await this.#use(() => applyLimit(this.#admin, this.#definition));
   }
 
-  /** Adds a job when the transaction commits. */
+  /** Adds a job when the transaction commits. Await it within the callback. */
   add(data: In, options: AddOptions & { readonly transaction: Transaction }): Promise<void>;
   /**
    * Adds a job, and resolves when it is stored.
@@ -111,15 +117,17 @@ export class Queue<In, Out = In> {
     data: In,
     options: AddOptions & { readonly transaction?: Transaction } = {},
   ): Promise<unknown> {
-    readOptions(options, addOptions, habits, refuseUnknown);
+    readOptions(options, addOptions, addHabits, refuseUnknown);
     const { id, transaction, ...rest } = options;
     const record = this.#topic.record({ ...rest, recordId: id, value: data });
     if (transaction !== undefined) {
       transaction.send(record);
       return await this.#create();
     }
-    await this.#create();
-    return await this.#producer.send(record);
+    const sent = this.#use(() => this.#producer.send(record));
+    // A closing client waits until its producer has the job.
+    this.#lookUps.add(this.#create().catch(() => {}));
+    return await sent;
   }
 
   /**
@@ -130,9 +138,9 @@ export class Queue<In, Out = In> {
   async schedule(id: string, times: JobSchedule, data: In): Promise<ScheduleListing> {
     const { value } = this.#topic.record({ value: data });
     const given = readArgument(times, "times", copyOptions) as JobSchedule;
+    readOptions(given, scheduleOptions, scheduleHabits, refuseUnknown);
     const schedule = { ...given, id: this.#scheduleId(id), topic: this.name, value };
-    await this.#create();
-    return await this.#admin.schedules.upsert(schedule);
+    return await this.#use(() => this.#admin.schedules.upsert(schedule));
   }
 
   /** Deletes a schedule. Resolves to false if the queue has none of that id. */
@@ -167,24 +175,23 @@ export class Queue<In, Out = In> {
   /** Returns the state of the job with this id. */
   async job(id: string): Promise<JobStatus> {
     const recordId = readArgument(id, "id", jobId);
-    await this.#create();
-    return await this.#admin.queues.job(this.name, { topic: this.name, recordId });
+    return await this.#use(() => this.#admin.queues.job(this.name, { topic: this.name, recordId }));
   }
 
   /** Cancels a delayed job. Resolves to false if no job with this id is delayed. */
   async cancel(id: string): Promise<boolean> {
     const recordId = readArgument(id, "id", jobId);
-    await this.#create();
-    return await this.#admin.scheduled.cancel({ topic: this.name, recordId });
+    return await this.#use(() => this.#admin.scheduled.cancel({ topic: this.name, recordId }));
   }
 
   /** Counts the unfinished jobs. */
   async counts(): Promise<JobCounts> {
-    await this.#create();
-    const [partitions, { counts }] = await Promise.all([
-      this.#admin.describeQueue(this.name),
-      this.#admin.scheduled.list({ topic: this.name, limit: 0 }),
-    ]);
+    const [partitions, { counts }] = await this.#use(() =>
+      Promise.all([
+        this.#admin.describeQueue(this.name),
+        this.#admin.scheduled.list({ topic: this.name, limit: 0 }),
+      ]),
+    );
     const sum = (field: "delayed" | "running" | "waiting"): number =>
       partitions.reduce((total, partition) => total + partition[field], 0);
     return {
@@ -197,14 +204,12 @@ export class Queue<In, Out = In> {
 
   /** Stops the delivery of jobs to all workers. Running jobs finish. */
   async pause(): Promise<void> {
-    await this.#create();
-    await this.#admin.queues.pause(this.name);
+    await this.#use(() => this.#admin.queues.pause(this.name));
   }
 
   /** Ends a pause. */
   async resume(): Promise<void> {
-    await this.#create();
-    await this.#admin.queues.resume(this.name);
+    await this.#use(() => this.#admin.queues.resume(this.name));
   }
 
   /** Schedules have one namespace in the cluster. */
@@ -212,15 +217,26 @@ export class Queue<In, Out = In> {
     return `${this.name}:${readArgument(id, "id", textOf("a schedule's id"))}`;
   }
 
-  /** The next use repeats a creation that failed. A closing client waits for it. */
+  /** Runs a call on the created queue. If the queue has been deleted, the next call creates it. */
+  async #use<T>(call: () => Promise<T>): Promise<T> {
+    await this.#create();
+    try {
+      return await call();
+    } catch (error) {
+      if (isMissing(error)) {
+        this.#created = undefined;
+      }
+      throw error;
+    }
+  }
+
+  /** The next use repeats a creation that failed. */
   #create(): Promise<void> {
     if (this.#created === undefined) {
       this.#created = createQueue(this.#client, this.#admin, this.#definition);
-      this.#lookUps.add(
-        this.#created.catch(() => {
-          this.#created = undefined;
-        }),
-      );
+      this.#created.catch(() => {
+        this.#created = undefined;
+      });
     }
     return this.#created;
   }

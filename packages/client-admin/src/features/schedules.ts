@@ -27,6 +27,7 @@ import {
   DELAY_MS_MAX,
   RECURRENCE_LENGTH_MAX,
   SCHEDULE_INTERVAL_MS_MIN,
+  TTL_HEADER,
 } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
@@ -44,6 +45,8 @@ export interface NewSchedule<Time = number> {
   readonly timeZone?: string | undefined;
   /** The interval, from 100 ms to 366 days. The first run is one interval from now. */
   readonly everyMs?: Time | undefined;
+  /** Consumers skip a run that has waited this long in its topic, so that runs do not pile up. */
+  readonly ttlMs?: Time | undefined;
   /** The key of each run's record. Default null. */
   readonly key?: Uint8Array | string | null | undefined;
   /** The value of each run's record. */
@@ -85,6 +88,7 @@ const scheduleFields = {
   cron: optional(rule<string>('a cron expression such as "0 8 * * 1"', isShortText)),
   timeZone: optional(rule<string>('a time zone such as "Europe/Berlin"', isShortText)),
   everyMs: optional(duration(integerFrom(SCHEDULE_INTERVAL_MS_MIN, DELAY_MS_MAX))),
+  ttlMs: optional(duration(integerFrom(1, Number.MAX_SAFE_INTEGER))),
   key: withDefault(content, null),
   value: content,
   headers: withDefault(listOf(header), []),
@@ -104,13 +108,14 @@ function readSchedule(
   schedule: NewSchedule<Duration>,
 ): Omit<RequestOf<"upsertSchedule">, "topicId"> & { readonly topic: string } {
   const fields = readOptions(schedule, scheduleFields, habits, refuseUnknown);
-  const { cron, everyMs, headers, id, key, timeZone, topic, value } = fields;
+  const { cron, everyMs, headers, id, key, timeZone, topic, ttlMs, value } = fields;
   if ((cron === undefined) === (everyMs === undefined)) {
     throw refusal("a schedule needs either cron or everyMs");
   }
   if (cron === undefined && timeZone !== undefined) {
     throw refusal("timeZone: an interval has no time zone; write cron for a time of day");
   }
+  const ttl = ttlMs === undefined ? [] : [{ key: TTL_HEADER, value: String(ttlMs) }];
   return {
     id,
     topic,
@@ -121,7 +126,7 @@ function readSchedule(
     },
     key: bytesOf(key),
     value: bytesOf(value),
-    headers: headers.map((each) => ({ key: each.key, value: bytesOf(each.value) })),
+    headers: [...headers, ...ttl].map((each) => ({ key: each.key, value: bytesOf(each.value) })),
   };
 }
 

@@ -26,6 +26,8 @@ export interface GroupHealth extends GroupSummary {
   readonly stall: "no-members" | "no-progress" | "missing-topic" | null;
   /** The topics that members subscribe to, and that do not exist. Absent if there is none. */
   readonly missingTopics?: readonly string[];
+  /** A queue's topics with an unfinished job past half of `retention.ms`. Absent if there is none. */
+  readonly expiringTopics?: readonly string[];
   /** The reason why the group could not be checked. */
   readonly failure: string | null;
   /** Set when a stall is possible, but the age of the waiting records could not be read. */
@@ -133,6 +135,35 @@ async function intendedWaitMs(
   return limit ? (waiting.length * limit.perMs) / limit.max : 0;
 }
 
+function oldestAgeOf(rows: readonly PartitionLag[]): number | null {
+  const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
+  return ages.length === 0 ? null : ages.reduce((most, age) => Math.max(most, age));
+}
+
+/** Retention deletes unfinished jobs too, also those of a queue that is paused, limited or busy. */
+async function expiringTopicsOf(
+  { admin }: WorkSources,
+  rows: readonly PartitionLag[],
+  signal: AbortSignalLike,
+): Promise<string[]> {
+  const ages = new Map<string, number>();
+  for (const { lagMs, queue, topic } of rows) {
+    if (queue !== undefined && lagMs !== null && lagMs >= STALLED_AFTER_MS) {
+      ages.set(topic, Math.max(lagMs, ages.get(topic) ?? 0));
+    }
+  }
+  if (ages.size === 0) {
+    return [];
+  }
+  const topics = [...ages.keys()].map((topic) => ({ topic }));
+  const configs = await admin.describeConfigs(topics, { keys: ["retention.ms"], signal });
+  return configs.flatMap((config) => {
+    // A user who may not see a topic's settings still gets the rest of the check.
+    const retentionMs = config.ok ? Number(config.entries[0]?.value) : -1;
+    return retentionMs > 0 && (ages.get(config.name) ?? 0) > retentionMs / 2 ? [config.name] : [];
+  });
+}
+
 /** Checks one group repeatedly. Earlier checks reveal stalls that a single check cannot see. */
 export class GroupCheck {
   readonly #sources: WorkSources;
@@ -190,16 +221,17 @@ export class GroupCheck {
         STALLED_AFTER_MS + (await intendedWaitMs(this.#sources, groupId, waiting, signal));
     const stall =
       isAbandoned && waiting.length > 0 ? "no-members" : hasWaitedLong ? "no-progress" : null;
-    const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
+    const expiringTopics = await expiringTopicsOf(this.#sources, rows, signal);
     return {
       groupId,
       state,
       memberCount,
       topics: [...new Set(rows.map(({ topic }) => topic))],
       lag: rows.reduce((sum, { lag }) => sum + lag, 0),
-      lagMs: ages.length === 0 ? null : ages.reduce((most, age) => Math.max(most, age)),
+      lagMs: oldestAgeOf(rows),
       stall,
       ...(missingTopics.length > 0 && { stall: stall ?? "missing-topic", missingTopics }),
+      ...(expiringTopics.length > 0 && { expiringTopics }),
       ...(stall === null && mayHaveWaitedLong && { isUncertain: true }),
       isEstimate: false,
       failure: null,

@@ -27,7 +27,10 @@ export interface RecordProbe {
 }
 
 export interface WorkSources {
-  readonly admin: Pick<Admin, "describeGroup" | "groupLag" | "listGroupOffsets" | "listOffsets"> & {
+  readonly admin: Pick<
+    Admin,
+    "describeConfigs" | "describeGroup" | "groupLag" | "listGroupOffsets" | "listOffsets"
+  > & {
     readonly acls: Pick<Admin["acls"], "check">;
     readonly queues: Pick<Admin["queues"], "settings">;
   };

@@ -17,6 +17,7 @@ function setUp(change = {}) {
     seesAll: true,
     isOffline: false,
     running: 0,
+    retentionMs: -1,
     /** Makes the group a queue. */
     settings: undefined as object | undefined,
     failure: undefined as Error | undefined,
@@ -28,6 +29,9 @@ function setUp(change = {}) {
     admin: {
       acls: { check: async () => ({ isAllowed: state.seesAll }) },
       queues: { settings: async () => state.settings },
+      describeConfigs: async () => [
+        { ok: true, name: "orders", entries: [{ value: String(state.retentionMs) }] },
+      ],
       describeGroup: async () => ({ state: "stable", members: [] }),
       groupLag: async () => {
         if (state.failure) {
@@ -93,6 +97,15 @@ describe("a group", () => {
     ["has only a transaction marker ahead", 0, { committed: 9, recordAtMs: null }, null],
   ])("that %s", async (_, memberCount, change, expected) => {
     expect(await setUp(change).stall(memberCount)).toBe(expected);
+  });
+
+  test.each([
+    [1.5 * HOUR, [{ kind: "expiring-jobs", name: "billing" }]],
+    [3 * HOUR, []],
+    [-1, []],
+  ])("that is a paused queue is checked against a retention of %i ms", async (retentionMs, all) => {
+    const { read } = setUp({ settings: { paused: true }, retentionMs });
+    expect((await read(1)).problems).toMatchObject(all);
   });
 
   test("that commits the same offset again and again stalls", async () => {

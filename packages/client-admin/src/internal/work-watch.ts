@@ -21,7 +21,13 @@ import {
 import { mapBounded, type WorkSources } from "./work-sources.js";
 
 export interface WorkProblem {
-  readonly kind: "stalled-group" | "dead-letters" | "node" | "schedule-zone" | "unchecked";
+  readonly kind:
+    | "stalled-group"
+    | "expiring-jobs"
+    | "dead-letters"
+    | "node"
+    | "schedule-zone"
+    | "unchecked";
   /** The group, the topic or the schedule; null when the problem concerns several. */
   readonly name: string | null;
   readonly message: string;
@@ -212,6 +218,12 @@ function problemsOf(
   for (const { groupId, lag } of groups.filter(({ isUncertain }) => isUncertain)) {
     const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown; reading it requires the permission "read" on their topic.`;
     problems.push({ kind: "unchecked", name: groupId, message });
+  }
+  for (const { expiringTopics = [], groupId } of groups) {
+    for (const topic of expiringTopics) {
+      const message = `Queue ${groupId} has jobs older than half the retention.ms of ${topic}, which will delete them. Finish the jobs, or raise that setting.`;
+      problems.push({ kind: "expiring-jobs", name: groupId, message });
+    }
   }
   for (const { failure, isUpperBound, open, topic } of deadLetters) {
     if (open === null) {
