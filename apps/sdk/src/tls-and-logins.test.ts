@@ -1,13 +1,15 @@
 // TLS and logins over real sockets. Bun and Deno run this file too, with their own `node:tls`.
 
 import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createServer } from "node:tls";
 import { silentLogger } from "@millrace/runtime";
 import { createCertificate } from "@millrace/runtime/node";
 import { type RunningServer, startServer } from "@millrace/server";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { Millrace } from "./index.js";
 
 const directory = mkdtempSync(join(tmpdir(), "millrace-sdk-tls-"));
@@ -70,6 +72,22 @@ it.each([
   ["fingerprint", { fingerprint: fingerprintOf(other) }],
 ])("refuses a broker of another %s", async (_, tls) => {
   await expect(withAdmin({ tls })).rejects.toThrow(/certificate/);
+});
+
+it("refuses a server with a client's certificate of the pinned authority", async () => {
+  const { certificate, key } = createCertificate({
+    name: "till",
+    hosts: ["127.0.0.1"],
+    issuer: authority,
+    isClient: true,
+    ...validity,
+  });
+  const impostor = createServer({ cert: certificate + ca, key });
+  await once(impostor.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void impostor.close());
+  const bootstrap = `wss://127.0.0.1:${impostor.address().port}`;
+  const tls = { fingerprint: fingerprintOf(authority) };
+  await expect(withAdmin({ bootstrap, tls })).rejects.toThrow("is not for servers");
 });
 
 it("logs in with a password, a token and a certificate", async () => {

@@ -2,6 +2,7 @@
 // what it signs. One fixed shape each, on the curve P-256. Libraries for it are 20 packages, or
 // know no curves.
 
+import assert from "node:assert";
 import {
   createHash,
   createPrivateKey,
@@ -12,10 +13,13 @@ import {
   X509Certificate,
 } from "node:crypto";
 import { isIP } from "node:net";
+import { bitString, bits, childrenOf, integer, objectId, sequence, TRUE, tagged } from "./der.js";
 
 const DAY_MS = 86_400_000;
 /** Clocks differ: it holds since an hour ago. */
 const CLOCK_SKEW_MS = 3_600_000;
+const EXTENSIONS_TAG = 0xa3;
+const EXTENDED_KEY_USAGE = [0x55, 0x1d, 0x25];
 
 /** Both in PEM. */
 export interface CertificateAndKey {
@@ -57,7 +61,7 @@ export function createCertificate(options: CertificateOptions): CertificateAndKe
     subject,
     keyInfo,
     tagged(
-      0xa3,
+      EXTENSIONS_TAG,
       sequence(
         ...extensions({ hosts, isAuthority: issuer === undefined, isClient, keyInfo, issuerInfo }),
       ),
@@ -99,7 +103,7 @@ function extensions({
     extension([0x55, 0x1d, 0x23], sequence(tagged(0x80, keyId(issuerInfo)))),
   ];
   if (!isAuthority) {
-    all.push(extension([0x55, 0x1d, 0x25], sequence(isClient ? clientAuth : serverAuth)));
+    all.push(extension(EXTENDED_KEY_USAGE, sequence(isClient ? clientAuth : serverAuth)));
   }
   if (hosts.length > 0) {
     all.push(extension([0x55, 0x1d, 0x11], sequence(...hosts.map(alternativeName))));
@@ -135,42 +139,35 @@ function ipv6Bytes(host: string): Buffer {
  * algorithm, issuer and times.
  */
 function subjectOf(certificate: string): Buffer {
-  const { raw } = new X509Certificate(certificate);
-  let at = contentAt(raw, contentAt(raw, 0));
-  for (let skipped = 0; skipped < 5; skipped++) {
-    at = endOf(raw, at);
+  const subject = fieldsOf(new X509Certificate(certificate))[5];
+  assert(subject !== undefined, "a certificate has a subject");
+  return subject;
+}
+
+/** Returns the DER elements of the certificate's signed part. */
+function fieldsOf({ raw }: X509Certificate): Buffer[] {
+  return childrenOf(raw).slice(0, 1).flatMap(childrenOf);
+}
+
+/**
+ * Whether the certificate's extended key usage (RFC 5280, section 4.2.1.12) allows a server. A
+ * certificate without that extension allows every use. The bytes are read here, because Deno's
+ * `X509Certificate` does not show the extension.
+ */
+export function isForServers(certificate: X509Certificate): boolean {
+  const value = fieldsOf(certificate)
+    .filter((field) => field[0] === EXTENSIONS_TAG)
+    .flatMap(childrenOf)
+    .flatMap(childrenOf)
+    .map(childrenOf)
+    .find(([id]) => id?.equals(objectId(...EXTENDED_KEY_USAGE)))
+    ?.at(-1);
+  if (value === undefined) {
+    return true;
   }
-  return raw.subarray(at, endOf(raw, at));
+  const usages = childrenOf(value).flatMap(childrenOf);
+  return usages.some((usage) => usage.equals(serverAuth));
 }
-
-/** Where the content of the element at `at` begins, and where the element ends. */
-function contentAt(der: Buffer, at: number): number {
-  const first = der[at + 1] ?? 0;
-  return at + 2 + (first < 0x80 ? 0 : first & 0x7f);
-}
-
-function endOf(der: Buffer, at: number): number {
-  const start = contentAt(der, at);
-  const isShort = start === at + 2;
-  return start + (isShort ? (der[at + 1] ?? 0) : der.readUIntBE(at + 2, start - at - 2));
-}
-
-// DER (X.690): each element is a tag, a length and a content.
-
-function tagged(tag: number, ...contents: readonly Uint8Array[]): Buffer {
-  const content = Buffer.concat(contents);
-  const { length } = content;
-  const size =
-    length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 255];
-  return Buffer.concat([Buffer.from([tag, ...size]), content]);
-}
-
-const sequence = (...items: readonly Uint8Array[]): Buffer => tagged(0x30, ...items);
-const integer = (bytes: Uint8Array): Buffer => tagged(0x02, bytes);
-const bitString = (bytes: Uint8Array): Buffer => tagged(0x03, Buffer.of(0), bytes);
-const bits = (byte: number, unused: number): Buffer => tagged(0x03, Buffer.of(unused, byte));
-const objectId = (...bytes: readonly number[]): Buffer => tagged(0x06, Buffer.from(bytes));
-const TRUE = tagged(0x01, Buffer.of(0xff));
 
 const ecdsaWithSha256 = sequence(objectId(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02));
 const serverAuth = objectId(0x2b, 0x06, 0x01, 0x05, 0x05, 0x07, 0x03, 0x01);

@@ -13,10 +13,8 @@ import {
 import { toError } from "../../errors.js";
 import { errnoOf } from "../file-errors.js";
 import { nowMs } from "../real-time.js";
+import { isForServers } from "./certificates.js";
 import type { TlsDialOptions, TlsTrust } from "./tls-trust.js";
-
-/** RFC 5280, section 4.2.1.12: `id-kp-serverAuth`. */
-const SERVER_USAGE = "1.3.6.1.5.5.7.3.1";
 
 /** Why a certificate is not accepted, in the words of the caller's log. */
 export class UntrustedError extends Error {
@@ -113,10 +111,8 @@ function pinProblem(
   if (!isSigned) {
     return `its certificate has another fingerprint: ${shown.fingerprint256}`;
   }
-  // An authority may also sign for clients: none of them is a broker. Types know no certificate
-  // without usages.
-  const usages = shown.keyUsage as readonly string[] | undefined;
-  if (usages !== undefined && !usages.includes(SERVER_USAGE)) {
+  // An authority may also sign for clients: none of them is a broker.
+  if (!isForServers(shown)) {
     return "its certificate is not for servers";
   }
   const now = nowMs();
