@@ -158,6 +158,9 @@ function checkManifest(rules, folder) {
   if (scripts.length > 0) {
     problems.push(`package.json: install scripts are not allowed (${scripts.join(", ")})`);
   }
+  for (const field of ["repository", "homepage", "bugs"].filter((name) => name in manifest)) {
+    problems.push(`package.json: remove "${field}": the workflow Publish sets the address`);
+  }
   return { name: manifest.name, problems };
 }
 
@@ -188,6 +191,9 @@ function checkLinks() {
   const problems = [];
   for (const path of files(root, /\.md$/)) {
     const text = readFileSync(path, "utf8").replace(/```[\s\S]*?```/g, "");
+    if (text.includes("github.com/millrace/millrace")) {
+      problems.push(`${relative(root, path)}: a link to another project's repository`);
+    }
     for (const match of text.matchAll(/\]\((?!https?:|mailto:|#)([^)\s#]+)/g)) {
       if (!existsSync(resolve(dirname(path), match[1]))) {
         problems.push(`${relative(root, path)}: dead link ${match[1]}`);

@@ -16,7 +16,8 @@ jobs:
     # The script installs its tools from Debian's packages, as root.
     container:
       image: node:20-bookworm
-      options: --init --shm-size 1g
+      # The step `chaos` gives each broker a network namespace, which Docker refuses by default.
+      options: --init --shm-size 1g --privileged
     steps:
       - uses: actions/checkout@v4
         with:

@@ -18,21 +18,30 @@ jobs:
     needs: ci
     runs-on: ubuntu-latest
     permissions:
-      contents: write
+      contents: write # pushes the tags
+      id-token: write # npm's trusted publishing
     steps:
       - uses: actions/checkout@v4
+      # Trusted publishing needs npm 11.5.1 or later.
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 24
       - run: npm install --global npm@11
       - run: npm run check:packages
-      - uses: changesets/action@v1
-        with:
-          publish: npx changeset publish
-          # The packages share the changelog at the root.
-          createGithubReleases: false
+      - name: Name this repository in each package, as npm's provenance check demands
+        run: |
+          for folder in packages/* apps/*; do
+            npm pkg set --workspace "$folder" repository.type=git \
+              "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" "repository.directory=$folder"
+          done
+      - name: Name the author of the annotated tags
+        run: |
+          git config user.name "github-actions[bot]"
+          git config user.email "41898282+github-actions[bot]@users.noreply.github.com"
+      - run: npx changeset publish
         env:
-          GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           # The packages are built and checked. Their concurrent prepack scripts would remove each other's builds.
           npm_config_ignore_scripts: "true"
+      - name: Push the tags, also those of a partial publication
+        if: ${{ !cancelled() }}
+        run: git push origin --tags
