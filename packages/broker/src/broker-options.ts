@@ -48,6 +48,8 @@ export interface BrokerOptions extends LoginSettings {
   readonly nodeUrl?: string | null | undefined;
   /** The metadata service for other nodes. Default: there are none. */
   readonly controllerLink?: ControllerLink | undefined;
+  /** @internal A smaller limit for the unfinished jobs of a partition, in tests. */
+  readonly queuePlaces?: number | undefined;
 }
 
 export interface MonitoredOptions extends BrokerOptions {

@@ -43,6 +43,8 @@ export interface BrokerServices {
   readonly clusterId: string;
   readonly softwareVersion: string;
   readonly config: BrokerConfig;
+  /** A smaller limit for the unfinished jobs of a partition, in tests. */
+  readonly queuePlaces?: number | undefined;
   readonly controller: ClusterMetadata;
   readonly freshMetadata: FreshMetadata;
   readonly partitions: PartitionSet;

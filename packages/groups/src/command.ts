@@ -10,6 +10,7 @@ import type {
   TopicId,
   WireErrorName,
 } from "@millrace/protocol";
+import type { QueuePage } from "@millrace/protocol/internal";
 import type {
   ClassicDescription,
   ClassicJoin,
@@ -84,6 +85,11 @@ interface Exchanges {
   ];
   readonly fetch: [{ readonly request: RequestOf<"offsetFetch"> }, ResponseOf<"offsetFetch">];
   readonly queueState: [{ readonly request: RequestOf<"queueState"> }, ResponseOf<"queueState">];
+  /** Returns a rate limit's stored bucket, and stores `emptyAtMs` if it is given. null: none. */
+  readonly queueBucket: [
+    { readonly groupId: string; readonly emptyAtMs?: number | null | undefined },
+    number | null,
+  ];
   /** The partitions in which a share group has started. */
   readonly queuePartitions: [
     { readonly groupId: string },
@@ -115,6 +121,7 @@ interface Exchanges {
         readonly offset: number;
         readonly metadata: string | null;
         readonly progress: Uint8Array | null;
+        readonly pages?: readonly QueuePage[] | undefined;
       }[];
     },
     undefined,

@@ -133,6 +133,11 @@ export class GroupCoordinator {
     return this.#submit({ kind: "queueState", request });
   }
 
+  /** @internal Returns a rate limit's stored bucket, and stores `emptyAtMs` if it is given. */
+  queueBucket(groupId: string, emptyAtMs?: number | null): Promise<number | null> {
+    return this.#submit({ kind: "queueBucket", groupId, emptyAtMs });
+  }
+
   /** Returns the partitions in which a share group has started. */
   queuePartitions(groupId: string): Promise<AnswerOf<"queuePartitions">> {
     return this.#submit({ kind: "queuePartitions", groupId });

@@ -35,6 +35,8 @@ import { fetchOffsets } from "./offsets/fetch.js";
 import { commitLater, transactionEnded } from "./offsets/pending.js";
 import { restoreOffsets } from "./offsets/restore.js";
 import { describe, list } from "./operations/describe.js";
+import { queueBucket } from "./queues/queue-buckets.js";
+import { orphanedPages } from "./queues/queue-pages.js";
 import { queuePartitions, queueState, resetQueue } from "./queues/queue-state.js";
 import { applyRecord, type StateRecord } from "./state/apply.js";
 import { createGroupState, type GroupState } from "./state/group-state.js";
@@ -68,6 +70,7 @@ const deciders: Deciders = {
   transactionEnded,
   fetch: fetchOffsets,
   queueState,
+  queueBucket,
   queuePartitions,
   resetQueue,
   restoreOffsets,
@@ -121,11 +124,26 @@ export function createGroupMachine({
         command: GroupCommand,
         at: Moment,
       ) => GroupDecision<CommandKind>;
-      return decide(state, command, at);
+      const decision = decide(state, command, at);
+      // The writers of pages delete those that they do not need.
+      const keepsPages = command.kind === "queueState" || command.kind === "restoreOffsets";
+      return keepsPages || state.pages.size === 0 ? decision : withoutOrphans(state, decision);
     },
     apply: applyRecord,
     lead: (state, at) => ({ answer: undefined, timers: [...firstTimers(state, at, isAlone())] }),
   };
+}
+
+/** A queue's pages go with the offset that is reset or deleted, whichever command does that. */
+function withoutOrphans(
+  state: GroupState,
+  decision: GroupDecision<CommandKind>,
+): GroupDecision<CommandKind> {
+  const records = "error" in decision ? [] : (decision.records ?? []);
+  const orphans = orphanedPages(state, records);
+  return orphans.length === 0
+    ? decision
+    : { ...decision, records: [...orphans, ...records], isDivisible: true };
 }
 
 /**

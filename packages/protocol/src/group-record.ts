@@ -18,6 +18,8 @@ const kinds = {
   target: recordKind(7, schemas.targetRecordKey, schemas.targetRecord),
   current: recordKind(8, schemas.currentRecordKey, schemas.currentRecord),
   pending: recordKind(9, schemas.pendingRecordKey, schemas.pendingRecord),
+  page: recordKind(20, schemas.pageRecordKey, schemas.pageRecord),
+  bucket: recordKind(21, schemas.bucketRecordKey, schemas.bucketRecord),
 } as const;
 
 export type GroupRecordKind = keyof typeof kinds;

@@ -210,7 +210,10 @@ export const withOptional = <Body, Name extends keyof Body>(
   ..._: readonly Name[]
 ): Schema<Omit<Body, Name> & Partial<Pick<Body, Name>>> => schema as never;
 
-/** As `optional`, for a field of a map that mostly has this value: it is then left out. */
+/**
+ * As `optional`, for a field of a map, or the last one of a tuple, that mostly has this value: it is
+ * then left out.
+ */
 export function sparse<T>(inner: Schema<T>, absent: T): Schema<T> {
   const isEmpty = (value: unknown): boolean => Array.isArray(value) && value.length === 0;
   return {
@@ -288,7 +291,8 @@ function composite<S extends AnyShape>(kind: "map" | "tuple", shape: S): Schema<
       const wire = (isMap ? {} : []) as Values;
       for (const { name, schema, key } of fields) {
         try {
-          if (!isMap || schema.isLeftOut?.(value[name]) !== true) {
+          const mayBeLeftOut = isMap || key === fields.length - 1;
+          if (!mayBeLeftOut || schema.isLeftOut?.(value[name]) !== true) {
             wire[key] = schema.toWire(value[name]);
           }
         } catch (error) {

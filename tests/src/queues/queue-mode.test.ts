@@ -112,13 +112,13 @@ describe("a queue", () => {
     expect(await letters()).toHaveLength(1);
   });
 
-  it("stores a release's delay, and hands out no new record while too many wait", async () => {
+  it("stores a release's delay, and parks the jobs that the window cannot hold", async () => {
     await send(...Array.from({ length: 3_600 }, () => "later"));
     const worker = join();
     void worker.run((record) => void record.release({ delayMs: 2e9 }), { concurrency: 500 });
-    await expect.poll(figures, soon).toMatchObject({ delayed: 3_500, waiting: 100, isFull: true });
+    await expect.poll(figures, soon).toMatchObject({ delayed: 3_600, waiting: 0, isFull: false });
     await worker.close();
-    expect(await figures()).toMatchObject({ delayed: 3_500, running: 0 });
+    expect(await figures()).toMatchObject({ delayed: 3_600, running: 0 });
   });
 
   it("passes over aborted records and markers", async () => {

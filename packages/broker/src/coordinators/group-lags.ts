@@ -29,12 +29,13 @@ export function openRecords(
 }
 
 /** Returns the number of records that a queue has finished beyond its offset. */
-const finishedIn = (progress: Uint8Array | null | undefined): number =>
-  progress
-    ? checkedItem(progress)
-        .as(queueProgress, "progress")
-        .done.reduce((sum, { done }) => sum + done, 0)
-    : 0;
+function finishedIn(progress: Uint8Array | null | undefined): number {
+  if (!progress) {
+    return 0;
+  }
+  const { done, paged } = checkedItem(progress).as(queueProgress, "progress");
+  return paged?.finished ?? done.reduce((sum, pair) => sum + pair.done, 0);
+}
 
 export function lagOf(group: GroupOverview, find: FindPartition): GroupLag {
   const { epoch, groupId, memberCount, state } = group;

@@ -11,11 +11,14 @@ import {
   type ProducerId,
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
+import type { QueuePage } from "@millrace/protocol/internal";
 
 type Stored<Kind extends GroupRecord["kind"]> = Extract<GroupRecord, { kind: Kind }> & {
   readonly body: object;
 };
 export type OffsetRecord = Stored<"offset">;
+/** A committed offset, with the parked jobs of a queue. */
+export type Position = OffsetRecord["body"] & { readonly pages?: readonly QueuePage[] | undefined };
 export type PendingRecord = Stored<"pending">;
 type QueueSettings = Stored<"group">["body"]["share"];
 
@@ -34,6 +37,9 @@ export function isAmong(commits: readonly TransactionName[]): IsCommitted {
 
 export class CoordinatorState {
   readonly #offsets = new Map<string, OffsetRecord>();
+  /** By the key of their offset, and then by number. */
+  readonly #pages = new Map<string, Map<number, QueuePage>>();
+  readonly #buckets = new Map<string, Stored<"bucket">["body"]>();
   readonly #pending = new Map<string, PendingRecord>();
   readonly #queues = new Map<string, QueueSettings>();
   /** The epoch of each producer's transaction that is committed but may lack markers, or null. */
@@ -61,6 +67,17 @@ export class CoordinatorState {
     );
   }
 
+  /** The queues whose rate limit has a stored bucket. */
+  get groupsWithBuckets(): Iterable<string> {
+    return this.#buckets.keys();
+  }
+
+  /** Returns the offset's body together with its pages. */
+  positionOf(record: OffsetRecord): Position {
+    const pages = this.#pages.get(offsetKey(record));
+    return pages === undefined ? record.body : { ...record.body, pages: [...pages.values()] };
+  }
+
   isQueue(groupId: string): boolean {
     return this.#queues.has(groupId);
   }
@@ -86,6 +103,10 @@ export class CoordinatorState {
     const record = decodeGroupRecord(key, value) ?? decodeTransactionRecord(key, value);
     if (record?.kind === "offset") {
       store(this.#offsets, offsetKey(record), record.body && (record as OffsetRecord));
+    } else if (record?.kind === "page") {
+      this.#applyPage(record);
+    } else if (record?.kind === "bucket") {
+      store(this.#buckets, record.groupId, record.body);
     } else if (record?.kind === "pending") {
       const id = `${record.producerId} ${record.groupId}`;
       store(this.#pending, id, record.body && (record as PendingRecord));
@@ -100,6 +121,13 @@ export class CoordinatorState {
     } else if (record?.kind === "transaction") {
       this.#producers.delete(record.producerId);
     }
+  }
+
+  #applyPage(record: Extract<GroupRecord, { kind: "page" }>): void {
+    const { body, number } = record;
+    const pages = this.#pages.get(offsetKey(record)) ?? new Map<number, QueuePage>();
+    store(pages, number, body && { number, jobs: body.jobs });
+    store(this.#pages, offsetKey(record), pages.size === 0 ? null : pages);
   }
 
   /** Returns the groups' positions. The offsets of a committed transaction count. */
@@ -120,7 +148,7 @@ export class CoordinatorState {
 const offsetKey = (place: Pick<OffsetRecord, "groupId" | "partition" | "topicId">): string =>
   `${place.topicId} ${place.partition} ${place.groupId}`;
 
-function store<T>(map: Map<string, T>, key: string, value: T | null): void {
+function store<Key, T>(map: Map<Key, T>, key: Key, value: T | null): void {
   if (value === null) {
     map.delete(key);
   } else {

@@ -7,7 +7,7 @@ import type { GroupRecordBody, Offset, ProducerId, RecordInput, TopicId } from "
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Log, LogConfig } from "@millrace/storage";
 import type { Needs } from "../broker-services.js";
-import type { CoordinatorState, IsCommitted } from "../cuts/coordinator-state.js";
+import type { CoordinatorState, IsCommitted, Position } from "../cuts/coordinator-state.js";
 import type { Place } from "../cuts/cut.js";
 import type { StoredCut } from "../cuts/stored-cut.js";
 import type { Partition } from "../partitions/partition.js";
@@ -87,7 +87,7 @@ export interface StoredGroup {
   /** The settings of a queue. */
   readonly share: GroupRecordBody<"group">["share"];
   /** By partition. */
-  readonly offsets: Map<number, GroupRecordBody<"offset">>;
+  readonly offsets: Map<number, Position>;
 }
 
 export interface TopicPart {

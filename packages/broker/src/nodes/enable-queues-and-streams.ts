@@ -1,4 +1,8 @@
-import { areQueuesAndStreamsEnabled } from "@millrace/controller/internal";
+import {
+  allBrokersSupport,
+  areQueuesAndStreamsEnabled,
+  isParkingEnabled,
+} from "@millrace/controller/internal";
 import type { Needs } from "../broker-services.js";
 
 type Services = Needs<"controller">;
@@ -7,5 +11,12 @@ type Services = Needs<"controller">;
 export async function enableQueuesAndStreams({ controller }: Services): Promise<void> {
   if (!areQueuesAndStreamsEnabled(controller.image)) {
     await controller.submit("enableQueuesAndStreams", {});
+  }
+}
+
+/** Raises `metadata.version` before the first parked job, unless a broker runs an older release. */
+export async function enableParking({ controller }: Services): Promise<void> {
+  if (!isParkingEnabled(controller.image) && allBrokersSupport(controller.image, "parkedJobs")) {
+    await controller.submit("enableQueuesAndStreams", { parks: true });
   }
 }

@@ -126,6 +126,7 @@ export function createServices(
     nodeId: logs.nodeId,
     clusterId: logs.clusterId,
     softwareVersion: options.softwareVersion,
+    queuePlaces: options.queuePlaces,
     config,
     controller,
     freshMetadata,

@@ -2,11 +2,11 @@
 
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import {
-  areQueuesAndStreamsEnabled,
   type GroupConfigKey,
   groupConfig,
   groupConfigKeys,
   groupConfigs,
+  parkedJobsMark,
   queuesMark,
 } from "../image/group-config.js";
 import type { MetadataImage } from "../image/metadata-image.js";
@@ -21,8 +21,13 @@ const RESOURCES_MAX = 200_000;
 const keys: ReadonlyMap<string, GroupConfigKey> = new Map(Object.entries(groupConfigKeys));
 
 /** Raises `metadata.version` before the first record that a release without them would misread. */
-export function enableQueuesAndStreams(image: MetadataImage, _: Record<string, never>): Done {
-  const records = areQueuesAndStreamsEnabled(image) ? [] : [queuesMark.record("enabled", "true")];
+export function enableQueuesAndStreams(
+  image: MetadataImage,
+  { parks = false }: { readonly parks?: boolean },
+): Done {
+  const records = (parks ? [queuesMark, parkedJobsMark] : [queuesMark])
+    .filter((mark) => !mark.has(image, "enabled"))
+    .map((mark) => mark.record("enabled", "true"));
   return { ok: true, records, response: {} };
 }
 

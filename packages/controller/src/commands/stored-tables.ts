@@ -4,7 +4,7 @@
 import { backupCopies, backupRoundsTable } from "../backups/backup-entries.js";
 import { restoreParts, restores } from "../backups/restore-entries.js";
 import { clusterSettings } from "../image/cluster-settings.js";
-import { groupConfigs, queuesMark } from "../image/group-config.js";
+import { groupConfigs, parkedJobsMark, queuesMark } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { DeclaredTable } from "../image/stored-table.js";
@@ -41,6 +41,7 @@ const tables: readonly DeclaredTable[] = [
   restores,
   schedulesMark,
   replacementsMark,
+  parkedJobsMark,
   schemaIds,
   strandedReplicas,
   tightDisks,

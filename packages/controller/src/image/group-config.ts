@@ -25,6 +25,17 @@ export const groupConfigs = storedTables({
 /** Its only row records that the cluster has had a queue or a stream application. */
 export const queuesMark = storedTable({ ...queues, resource: "queues" });
 
+/** An older release would deliver the finished jobs between the parked ones again. */
+export const parkedJobsMark = storedTable({
+  ...queues,
+  resource: "parked-jobs",
+  needs: "parkedJobs",
+  subject: "a queue with more than 3,500 delayed jobs in a partition",
+});
+
+export const isParkingEnabled = (image: MetadataImage): boolean =>
+  parkedJobsMark.has(image, "enabled");
+
 export interface GroupConfigKey {
   /** The accepted values, for an error message. */
   readonly expected: string;

@@ -66,6 +66,8 @@ export const versionOf = {
   sharedConfiguration: 13,
   /** A delayed record may replace the waiting one with its id, and is placed again at its delivery. */
   replacements: 13,
+  /** A queue parks jobs in pages, and stores the bucket of a slow rate limit. */
+  parkedJobs: 13,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;

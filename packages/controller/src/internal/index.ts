@@ -52,6 +52,7 @@ export {
   type GroupConfigKeyName,
   groupConfig,
   groupConfigKeys,
+  isParkingEnabled,
   PAUSED_KEY,
   parseRateLimit,
   RATE_LIMIT_KEY,

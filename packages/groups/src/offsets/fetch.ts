@@ -2,6 +2,7 @@
 
 import { errorCode } from "@millrace/protocol";
 import type { CommandOf, GroupDecision } from "../command.js";
+import { pagesOf } from "../queues/queue-pages.js";
 import type { CommittedOffset, Group, GroupState } from "../state/group-state.js";
 import { pendingIn } from "./pending.js";
 
@@ -35,7 +36,10 @@ export function fetchOffsets(
         }
         const committed = group?.offsets.get(topicId)?.get(partition) ?? NOTHING;
         const progress = request.withProgress ? committed.progress : null;
-        return { topicId, partition, ...committed, progress, errorCode: 0, errorMessage: null };
+        const place = { topicId, partition };
+        const pages = progress && pagesOf(state, { groupId: request.groupId, ...place });
+        const stored = { ...committed, progress, ...(pages && { pages }) };
+        return { ...place, ...stored, errorCode: 0, errorMessage: null };
       }),
       ...(request.withProgress && group?.share && { queueDefaults: group.share }),
     },

@@ -2,19 +2,20 @@
 // yet, so a group takes them while it has members.
 
 import type { CommandOf, GroupDecision } from "../command.js";
+import { replacePages } from "../queues/queue-pages.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import type { GroupState } from "../state/group-state.js";
 
 /** Keeps an offset that the group has, so that a late repetition takes no progress back. */
 export function restoreOffsets(
-  { groups }: GroupState,
+  state: GroupState,
   { groupId, offsets, replaces = false, share, topicId }: CommandOf<"restoreOffsets">,
 ): GroupDecision<"restoreOffsets"> {
-  const group = groups.get(groupId);
+  const group = state.groups.get(groupId);
   const isSameKind = group === undefined || (group.share === undefined) === (share === undefined);
   const records = offsets
     .filter(({ partition }) => replaces || group?.offsets.get(topicId)?.has(partition) !== true)
-    .map(({ metadata, offset, partition, progress }): StateRecord => {
+    .flatMap(({ metadata, offset, pages, partition, progress }): StateRecord[] => {
       // A queue's metadata is the claim of a leader, and the new topic has other leader epochs.
       const body = {
         offset,
@@ -22,7 +23,9 @@ export function restoreOffsets(
         metadata: isSameKind && share === undefined ? metadata : null,
         progress: isSameKind ? progress : null,
       };
-      return { kind: "offset", groupId, topicId, partition, body };
+      const place = { groupId, topicId, partition };
+      const changed = replacePages(state, place, isSameKind ? pages : undefined);
+      return [...changed, { kind: "offset", ...place, body }];
     });
   const created = group === undefined ? [groupRecord(groupId, 0, share)] : [];
   return { answer: undefined, records: [...created, ...records], isDivisible: true };

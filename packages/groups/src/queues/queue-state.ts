@@ -10,6 +10,10 @@ import { kindProblem } from "../members/membership.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import { type CommittedOffset, type GroupState, memberCountOf } from "../state/group-state.js";
 import { freeBytes, sizeOfOffset } from "../state/size.js";
+import { arePagesFull, pageRecords, pagesOf, replacePages } from "./queue-pages.js";
+
+/** A write of more pages may exceed a batch, so it is not atomic. Only retention causes one. */
+const ATOMIC_PAGES_MAX = 256;
 
 /** The settings of a mirrored queue whose source does not report its own: they skip no record. */
 export const mirroredDefaults = {
@@ -35,6 +39,9 @@ export const queueStart = (offset: number): GroupRecordBody<"offset"> => ({
 const noShareGroup = (groupId: string): ReturnType<typeof refused> =>
   refused("GROUP_ID_NOT_FOUND", `there is no share group (queue) ${groupId}`);
 
+const wantedPages = (state: GroupState, request: CommandOf<"queueState">["request"]) =>
+  request.step === steps.claim || request.withPages ? pagesOf(state, request) : undefined;
+
 export function queueState(
   state: GroupState,
   { request }: CommandOf<"queueState">,
@@ -49,11 +56,16 @@ export function queueState(
     return noShareGroup(groupId);
   }
   const stored = group.offsets.get(topicId)?.get(partition);
-  const known = { defaults: group.share, formerLeaderEpoch: stored?.leaderEpoch ?? -1 };
+  const known = {
+    defaults: group.share,
+    formerLeaderEpoch: stored?.leaderEpoch ?? -1,
+    ...(arePagesFull(state, groupId) && { arePagesFull: true }),
+  };
+  const pages = wantedPages(state, request);
   const { sequence, stateEpoch } = claimOf(stored);
   const position = step === steps.claim ? (stored ?? request.position) : request.position;
   if (step === steps.read || position === null) {
-    return { answer: { ...known, stateEpoch, position: stored ?? null } };
+    return { answer: { ...known, stateEpoch, position: stored ? { ...stored, pages } : null } };
   }
   const recordOf = (metadata: string): StateRecord => {
     const body = { offset: position.offset, leaderEpoch, metadata, progress: position.progress };
@@ -71,16 +83,21 @@ export function queueState(
     }
     // The record's offset is an epoch that no earlier claim had, even in a deleted group.
     return {
-      answer: { ...known, stateEpoch: at.offset, position },
+      answer: { ...known, stateEpoch: at.offset, position: { ...position, pages } },
       records: [recordOf(`${at.offset}.0`)],
     };
   }
   if (request.stateEpoch !== stateEpoch) {
     return refused("FENCED_STATE_EPOCH", "the queue was reset, or another leader has claimed it");
   }
+  const changed = pageRecords(request, request.position?.pages ?? []);
   return {
     answer: { ...known, stateEpoch, position: null },
-    records: request.sequence > sequence ? [recordOf(`${stateEpoch}.${request.sequence}`)] : [],
+    records:
+      request.sequence > sequence
+        ? [...changed, recordOf(`${stateEpoch}.${request.sequence}`)]
+        : [],
+    isDivisible: changed.length > ATOMIC_PAGES_MAX,
   };
 }
 
@@ -97,10 +114,12 @@ function replaceState(
   const defaults = group?.share ?? request.defaults ?? mirroredDefaults;
   const created = group === undefined ? [groupRecord(groupId, 0, defaults)] : [];
   const body = position && { ...queueStart(position.offset), progress: position.progress };
+  const changed = replacePages(state, request, position?.pages);
   return (
     kindProblem(state, groupId, true) ?? {
       answer: { defaults, formerLeaderEpoch: -1, stateEpoch: -1, position: null },
-      records: [...created, { kind: "offset", groupId, topicId, partition, body }],
+      records: [...created, ...changed, { kind: "offset", groupId, topicId, partition, body }],
+      isDivisible: changed.length > ATOMIC_PAGES_MAX,
     }
   );
 }

@@ -11,6 +11,7 @@ import {
   type Group,
   type GroupState,
   NEWS,
+  pagesKey,
   type QueueDefaults,
   type Session,
   type WallClock,
@@ -21,6 +22,7 @@ import {
   sizeOfClassicMember,
   sizeOfMember,
   sizeOfOffset,
+  sizeOfPage,
   sizeOfPending,
 } from "./size.js";
 
@@ -165,6 +167,23 @@ const appliers: Appliers = {
     topic.set(partition, { ...body, progress, committedAtMs: timestampMs });
   },
 
+  page(state, record) {
+    const { body, groupId, number } = record;
+    const key = pagesKey(record);
+    const pages = state.pages.get(key) ?? state.store.map(`pages/${key}`);
+    const added = sizeOf(body ?? undefined, sizeOfPage) - sizeOf(pages.get(number), sizeOfPage);
+    const groupBytes = (state.pageBytes.get(groupId) ?? 0) + added;
+    fill(state, added);
+    // A copy frees the buffer from which the record was read.
+    setOrDelete(pages, number, body && { jobs: new Uint8Array(body.jobs) });
+    setOrDelete(state.pages, key, pages.size === 0 ? null : pages);
+    setOrDelete(state.pageBytes, groupId, groupBytes === 0 ? null : groupBytes);
+  },
+
+  bucket({ buckets }, { groupId, body }) {
+    setOrDelete(buckets, groupId, body);
+  },
+
   pending(state, { groupId, producerId, body }) {
     const key = `${producerId}/${groupId}`;
     fill(state, -sizeOf(state.pendingOffsets.get(key), sizeOfPending));
@@ -230,6 +249,14 @@ const appliers: Appliers = {
     joins.set("newest", commandId);
   },
 };
+
+function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: Value | null): void {
+  if (value === null) {
+    map.delete(key);
+  } else {
+    map.set(key, value);
+  }
+}
 
 function groupOf(state: GroupState, groupId: string): Group {
   let group = state.groups.get(groupId);

@@ -129,6 +129,12 @@ export interface GroupState {
   readonly groups: StoreMap<string, Group>;
   /** By producer and group. */
   readonly pendingOffsets: StoreMap<string, PendingOffsets>;
+  /** The parked jobs of queues, by `pagesKey` and then by page. A page may be loaded before its group. */
+  readonly pages: StoreMap<string, StoreMap<number, GroupRecordBody<"page">>>;
+  /** The memory of each group's pages. */
+  readonly pageBytes: StoreMap<string, number>;
+  /** The token buckets of slow rate limits, by group. Like the limits, they outlast their groups. */
+  readonly buckets: StoreMap<string, GroupRecordBody<"bucket">>;
   /**
    * Volatile: producers whose transactions ended a while ago, each with the epoch of its next one.
    * Requests with an older epoch are too late.
@@ -170,6 +176,9 @@ export function createGroupState(
     store,
     groups: store.map("groups"),
     pendingOffsets: store.map("pending offsets"),
+    pages: store.map("pages"),
+    pageBytes: store.map("page bytes"),
+    buckets: store.map("buckets"),
     endedEpochs: store.map("ended epochs"),
     unassigned: store.map("unassigned"),
     joins: store.map("joins"),
@@ -192,3 +201,13 @@ export function createGroup(store: Store, groupId: string): Group {
     classicMembers: store.map(`classic/${groupId}`),
   };
 }
+
+/** One partition of one queue. */
+export interface QueuePlace {
+  readonly groupId: string;
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+export const pagesKey = ({ groupId, partition, topicId }: QueuePlace): string =>
+  `${topicId}/${partition}/${groupId}`;

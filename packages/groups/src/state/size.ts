@@ -10,6 +10,7 @@ export const GROUP_BYTES = 1_500;
 const MEMBER_BYTES = 1_500;
 /** With the map of its topic. */
 const OFFSET_BYTES = 700;
+const PAGE_BYTES = 300;
 const CHARACTER_BYTES = 2;
 
 /** Returns the bytes that clients may still fill; negative beyond the limit. */
@@ -33,6 +34,8 @@ export function sizeOfClassicMember({ assignment, protocols }: ClassicMember): n
 export function sizeOfOffset({ metadata, progress }: GroupRecordBody<"offset">): number {
   return OFFSET_BYTES + CHARACTER_BYTES * (metadata?.length ?? 0) + (progress?.length ?? 0);
 }
+
+export const sizeOfPage = ({ jobs }: GroupRecordBody<"page">): number => PAGE_BYTES + jobs.length;
 
 export const sizeOfPending = ({ offsets }: GroupRecordBody<"pending">): number =>
   offsets.reduce((sum, offset) => sum + sizeOfOffset({ ...offset, progress: null }), OFFSET_BYTES);

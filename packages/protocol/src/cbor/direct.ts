@@ -128,14 +128,16 @@ function arrayCodec(element: Codec, maxLength: number): Codec {
 
 function compositeCodec(kind: "map" | "tuple", fields: readonly Field[]): Codec {
   const isMap = kind === "map";
-  const isSparse = isMap && fields.some(({ schema }) => schema.isLeftOut !== undefined);
+  const isSparse = fields.some(({ schema }) => schema.isLeftOut !== undefined);
+  const isWritten = ({ name, schema }: Field, index: number, value: Values): boolean =>
+    (!isMap && index < fields.length - 1) || schema.isLeftOut?.(value[name]) !== true;
   return {
     write(writer, value: Values) {
       if (typeof value !== "object" || value === null) {
         throw unwritable("", "an object");
       }
       const written = isSparse
-        ? fields.filter(({ name, schema }) => schema.isLeftOut?.(value[name]) !== true)
+        ? fields.filter((field, index) => isWritten(field, index, value))
         : fields;
       writer[isMap ? "map" : "array"](written.length);
       let name = "";

@@ -16,7 +16,7 @@ import {
   tuple,
   uuid,
 } from "../schema.js";
-import { count, int32 } from "./fields.js";
+import { count, int32, safeInteger } from "./fields.js";
 import {
   groupEpoch,
   groupId,
@@ -41,6 +41,23 @@ export const offsetRecord = tuple({
   metadata: optional(nullable(text()), null),
   /** One `offset-progress` as CBOR. */
   progress: optional(nullable(bytes(65536)), null),
+});
+
+/** The parked jobs among 256 offsets of a queue's partition. */
+export const pageRecordKey = tuple({
+  type: integer(20, 20),
+  groupId,
+  topicId: uuid,
+  partition: count,
+  number: integer(0),
+});
+export const pageRecord = tuple({ jobs: bytes(2048) });
+
+/** The token bucket of a queue with a slow rate limit. */
+export const bucketRecordKey = tuple({ type: integer(21, 21), groupId });
+export const bucketRecord = tuple({
+  /** The bucket holds the tokens that have arrived since this time. */
+  emptyAtMs: safeInteger,
 });
 
 /** Offsets that count once a transaction of a client of Kafka is committed. */

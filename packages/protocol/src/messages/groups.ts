@@ -198,23 +198,37 @@ export const queueDefaults = map({
   startOnlyFor: optional(nullable(array(tuple({ topicId, partitions: count }))), null),
 });
 
+/** `[number, jobs]`: the parked jobs among 256 offsets of a queue's partition. */
+export const queuePage = tuple({ number: integer(0), jobs: bytes(2048) });
+export type QueuePage = Infer<typeof queuePage>;
+/** The pages that belong to a `queue-progress` with the field `paged`. */
+export const queuePages = sparse<readonly QueuePage[] | undefined>(
+  array(queuePage, 200_000),
+  undefined,
+);
+
 export const offsetFetchResponse = withOptional(
   map({
     partitions: array(
-      tuple({
-        topicId,
-        partition: count,
-        errorCode: errorNumber,
-        /** The offset of the next record to process; -1 if none is committed. */
-        offset: safeInteger,
-        leaderEpoch: int32,
-        metadata: nullable(text()),
-        /** When it was committed; -1: never. */
-        committedAtMs: safeInteger,
-        /** null: none committed, or not asked for. */
-        progress: offsetProgressBytes,
-        errorMessage,
-      }),
+      withOptional(
+        tuple({
+          topicId,
+          partition: count,
+          errorCode: errorNumber,
+          /** The offset of the next record to process; -1 if none is committed. */
+          offset: safeInteger,
+          leaderEpoch: int32,
+          metadata: nullable(text()),
+          /** When it was committed; -1: never. */
+          committedAtMs: safeInteger,
+          /** null: none committed, or not asked for. */
+          progress: offsetProgressBytes,
+          errorMessage,
+          /** The parked jobs of a queue, with `withProgress`. */
+          pages: queuePages,
+        }),
+        "pages",
+      ),
     ),
     /** Only for a share group, and only with `withProgress`. */
     queueDefaults: sparse<Infer<typeof queueDefaults> | undefined>(queueDefaults, undefined),

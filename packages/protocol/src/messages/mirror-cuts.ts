@@ -13,8 +13,10 @@ import {
   sparse,
   text,
   tuple,
+  withOptional,
 } from "../schema.js";
 import { count, int32, safeInteger, topicId, topicName } from "./fields.js";
+import { queuePages } from "./groups.js";
 
 const ENTRIES_MAX = 1_000_000;
 const cutId = text(64);
@@ -56,15 +58,20 @@ export const readMirrorCutRequest = map({
 });
 
 /** A group's position in a partition. */
-export const sourceCutPosition = tuple({
-  groupId: text(32_767),
-  isQueue: boolean,
-  topicId,
-  partition: count,
-  offset: integer(0),
-  metadata: nullable(text()),
-  progress: nullable(bytes(65_536)),
-});
+export const sourceCutPosition = withOptional(
+  tuple({
+    groupId: text(32_767),
+    isQueue: boolean,
+    topicId,
+    partition: count,
+    offset: integer(0),
+    metadata: nullable(text()),
+    progress: nullable(bytes(65_536)),
+    /** The parked jobs of a queue. */
+    pages: queuePages,
+  }),
+  "pages",
+);
 
 /** A batch of delayed records, by its target and its sequence. */
 const deliveryFields = {

@@ -24,7 +24,14 @@ import {
   topicIdPartition,
   topicName,
 } from "./fields.js";
-import { groupEpoch, groupId, memberId, memberSettings, queueDefaults } from "./groups.js";
+import {
+  groupEpoch,
+  groupId,
+  memberId,
+  memberSettings,
+  queueDefaults,
+  queuePages,
+} from "./groups.js";
 
 /** The most partitions of one request, which keeps its work short. */
 const PARTITIONS_MAX = 20_000;
@@ -218,43 +225,69 @@ export const describeQueueResponse = map({
 });
 
 /**
+ * The progress of a partition with parked jobs, which pages hold. The other fields of its
+ * `queue-progress` are empty, so a reader without the pages delivers all records from the offset on.
+ */
+export const pagedProgress = map({
+  /** The first unfinished offset that is not parked. */
+  offset,
+  /** The `queue-progress` from `offset` on, in which the parked jobs count as finished. */
+  progress: nullable(bytes(65536)),
+  /** The finished records beyond the position's offset. */
+  finished: offset,
+  /** The sum of each page's murmur2 times (2 * number + 1), modulo 2^32. */
+  checksum: offset,
+  /** The time at `atMs` on the clock of the pages' due times. */
+  timeMs: offset,
+});
+
+/**
  * The unfinished records of a queue's partition, beyond its start offset. It extends
  * `offset-progress`.
  */
-export const queueProgress = map({
-  /** As in `offset-progress`. */
-  done: array(tuple({ open: count, done: offset })),
-  /**
-   * `[length, attempts, delayMs, interruptions]`, for all open records in order: the next `length`
-   * of them were delivered `attempts` times, of which `interruptions` ended without an outcome.
-   * They are due `delayMs` after `atMs`.
-   */
-  tried: optional(
-    array(
-      tuple({
-        length: count,
-        attempts: count,
-        delayMs: milliseconds,
-        interruptions: optional(count, 0),
-      }),
+export const queueProgress = withOptional(
+  map({
+    /** As in `offset-progress`. */
+    done: array(tuple({ open: count, done: offset })),
+    /**
+     * `[length, attempts, delayMs, interruptions]`, for all open records in order: the next `length`
+     * of them were delivered `attempts` times, of which `interruptions` ended without an outcome.
+     * They are due `delayMs` after `atMs`.
+     */
+    tried: optional(
+      array(
+        tuple({
+          length: count,
+          attempts: count,
+          delayMs: milliseconds,
+          interruptions: optional(count, 0),
+        }),
+      ),
+      [],
     ),
-    [],
-  ),
-  atMs: optional(safeInteger, 0),
-  /** A finished record at or behind this offset is done, unless `failed` has it; -1: unknown. */
-  outcomesFrom: sparse(safeInteger, -1),
-  /**
-   * `[gap, length, attempts]`, from `outcomesFrom` on: after `gap` other offsets, `length` records
-   * failed in their delivery number `attempts`.
-   */
-  failed: sparse(array(tuple({ gap: offset, length: offset, attempts: count })), []),
-});
+    atMs: optional(safeInteger, 0),
+    /** A finished record at or behind this offset is done, unless `failed` has it; -1: unknown. */
+    outcomesFrom: sparse(safeInteger, -1),
+    /**
+     * `[gap, length, attempts]`, from `outcomesFrom` on: after `gap` other offsets, `length` records
+     * failed in their delivery number `attempts`.
+     */
+    failed: sparse(array(tuple({ gap: offset, length: offset, attempts: count })), []),
+    paged: sparse<Infer<typeof pagedProgress> | undefined>(pagedProgress, undefined),
+  }),
+  "paged",
+);
 
-const queuePosition = map({
-  offset,
-  /** One `queue-progress` as CBOR. */
-  progress: nullable(bytes(65536)),
-});
+const queuePosition = withOptional(
+  map({
+    offset,
+    /** One `queue-progress` as CBOR. */
+    progress: nullable(bytes(65536)),
+    /** All pages. In a write only the changed ones, and an empty one is deleted. */
+    pages: queuePages,
+  }),
+  "pages",
+);
 
 export const queueStateSteps = { read: 0, claim: 1, write: 2, replace: 3 } as const;
 
@@ -275,16 +308,24 @@ export const queueStateRequest = withOptional(
     position: nullable(queuePosition),
     /** For a mirror's copy that creates the group: its settings at the source. */
     defaults: sparse<Infer<typeof queueDefaults> | undefined>(queueDefaults, undefined),
+    /** For a read: the response has the pages, as that of a claim does. */
+    withPages: sparse(boolean, false),
   }),
   "defaults",
+  "withPages",
 );
 
-export const queueStateResponse = map({
-  defaults: queueDefaults,
-  /** -1 while no leader has claimed the state. */
-  stateEpoch: safeInteger,
-  /** The epoch of the leader that had the state before this request; -1 for none. */
-  formerLeaderEpoch: int32,
-  /** null: the group has not started here, or this was a write. */
-  position: nullable(queuePosition),
-});
+export const queueStateResponse = withOptional(
+  map({
+    defaults: queueDefaults,
+    /** -1 while no leader has claimed the state. */
+    stateEpoch: safeInteger,
+    /** The epoch of the leader that had the state before this request; -1 for none. */
+    formerLeaderEpoch: int32,
+    /** null: the group has not started here, or this was a write. */
+    position: nullable(queuePosition),
+    /** The group's pages have reached their limit, so no more jobs may be parked. */
+    arePagesFull: sparse(boolean, false),
+  }),
+  "arePagesFull",
+);

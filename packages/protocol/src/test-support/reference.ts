@@ -29,7 +29,12 @@ function toWire(schema: AnySchema, value: unknown): unknown {
     case "array":
       return (value as readonly unknown[]).map((item) => toWire(node.element, item));
     case "tuple":
-      return node.fields.map(([name, field]) => toWire(field, (value as Values)[name]));
+      return node.fields
+        .filter(
+          ([name, field], index) =>
+            index < node.fields.length - 1 || field.isLeftOut?.((value as Values)[name]) !== true,
+        )
+        .map(([name, field]) => toWire(field, (value as Values)[name]));
     case "map":
       return Object.fromEntries(
         node.fields

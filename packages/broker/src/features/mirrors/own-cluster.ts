@@ -13,7 +13,7 @@ import {
   type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
-import { queueStateSteps } from "@millrace/protocol/internal";
+import { type QueuePage, queueStateSteps } from "@millrace/protocol/internal";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { Isolation } from "../../partitions/partition.js";
@@ -33,6 +33,8 @@ export interface GroupOffset {
   readonly metadata: string | null;
   /** The records beyond the offset that the group has finished or tried. */
   readonly progress: Uint8Array | null;
+  /** The parked jobs of a queue. The progress has their checksum. */
+  readonly pages?: readonly QueuePage[] | undefined;
 }
 
 /** @throws MillraceError the first error among a response's items */
@@ -177,8 +179,14 @@ export class OwnCluster {
     await enableQueuesAndStreams(this.#broker);
     const nodeId = await this.#broker.groups.locate(groupId);
     const unused = { leaderEpoch: -1, stateEpoch: -1, sequence: 0 };
-    await inParallel(offsets, async ({ offset, partition, progress, topicId }) => {
-      const state = { groupId, topicId, partition, position: { offset, progress }, defaults };
+    await inParallel(offsets, async ({ offset, pages, partition, progress, topicId }) => {
+      const state = {
+        groupId,
+        topicId,
+        partition,
+        position: { offset, progress, pages },
+        defaults,
+      };
       await this.request(nodeId, "queueState", {
         ...state,
         ...unused,

@@ -21,20 +21,26 @@ export function cutProgress<Position extends QueuePosition>(
   endOffset: Offset,
 ): Position {
   const { offset, progress } = position;
-  const bare = { ...position, offset: Math.min(offset, endOffset), progress: null };
+  const bare = {
+    ...position,
+    offset: Math.min(offset, endOffset),
+    progress: null,
+    pages: undefined,
+  };
   if (progress === null) {
     return offset <= endOffset ? position : bare;
   }
   try {
     const stored = checkedItem(progress).as(queueProgress, "the group's progress");
-    const isQueue = stored.tried.length > 0 || stored.outcomesFrom >= 0;
+    const isQueue =
+      stored.tried.length > 0 || stored.outcomesFrom >= 0 || stored.paged !== undefined;
     if (!isQueue && offset >= endOffset) {
       return bare;
     }
     const cut = isQueue
       ? cutQueue(position, stored.atMs, endOffset)
       : cutGroup(progress, endOffset - offset);
-    return cut === undefined ? position : { ...bare, progress: cut };
+    return cut === undefined ? position : { ...bare, ...cut };
   } catch (error) {
     if (!isMillraceError(error)) {
       throw error;
@@ -44,7 +50,7 @@ export function cutProgress<Position extends QueuePosition>(
 }
 
 /** The new progress; undefined if the old one fits. */
-type Cut = Uint8Array | null | undefined;
+type Cut = Omit<QueuePosition, "offset"> | undefined;
 
 function cutQueue(position: QueuePosition, atMs: number, endOffset: Offset): Cut {
   // The clock stands at the time of the stored state, so that all due times stay.
@@ -54,7 +60,8 @@ function cutQueue(position: QueuePosition, atMs: number, endOffset: Offset): Cut
     return undefined;
   }
   window.truncateTo(endOffset);
-  return positionOf(window, clock).progress;
+  const { count, pages } = window.parked;
+  return { progress: positionOf(window, clock).progress, pages: count === 0 ? undefined : pages };
 }
 
 /** @param length the number of offsets that remain behind the committed one */
@@ -72,7 +79,6 @@ function cutGroup(progress: Uint8Array, length: number): Cut {
   if (left >= 0 && attempts.length === stored.attempts.length) {
     return undefined;
   }
-  return done.length + attempts.length === 0
-    ? null
-    : encodeOffsetProgress({ ...stored, done, attempts });
+  const isEmpty = done.length + attempts.length === 0;
+  return { progress: isEmpty ? null : encodeOffsetProgress({ ...stored, done, attempts }) };
 }

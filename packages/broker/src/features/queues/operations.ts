@@ -10,6 +10,7 @@ import { jobClock } from "@millrace/runtime/internal";
 import type { ConnectionOperation, NativeOperation } from "../../handlers/base/handler.js";
 import { refuseRepeats } from "../../handlers/base/repeats.js";
 import { memberAuthorization } from "../../handlers/groups/groups.js";
+import { enableParking } from "../../nodes/enable-queues-and-streams.js";
 import { groupResource, ofGroup } from "../../requests/authorization.js";
 import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
@@ -20,7 +21,7 @@ import type { QueueHolder } from "./queue-holder.js";
 import { listJobs } from "./queue-jobs.js";
 import { attachQueue, pollQueues } from "./queue-poll.js";
 import { QueueSettings } from "./queue-settings.js";
-import type { QueueRange } from "./queue-window.js";
+import type { QueueWindow } from "./queue-window.js";
 import type { QueueBroker } from "./services.js";
 
 export { alterQueueSettings, describeQueueSettings, queuePermits } from "./control/operations.js";
@@ -111,10 +112,27 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge", QueueBrok
   },
 };
 
-const isPostponed = (range: QueueRange<QueueHolder>, attempt: number, clock: Clock): boolean =>
-  range.holder === undefined &&
-  range.attempts === attempt - 1 &&
-  range.untilMs > clock.monotonicMs();
+/**
+ * A repeated request finds its record finished, postponed or parked. Any other outcome of a parked
+ * job comes too late, and the job runs again.
+ */
+function isRepeated(
+  window: QueueWindow<QueueHolder>,
+  { action, attempt, offset }: Acknowledged["records"][number],
+  clock: Clock,
+): boolean {
+  const range = window.find(offset) ?? window.parked.find(offset);
+  if (range === undefined) {
+    const finishes = action === queueActions.accept || action === queueActions.reject;
+    return finishes && offset < window.next;
+  }
+  if (range.holder !== undefined) {
+    return false;
+  }
+  return action === queueActions.postpone
+    ? range.attempts === attempt - 1 && range.untilMs > clock.monotonicMs()
+    : action === queueActions.release && range.attempts === attempt;
+}
 
 /**
  * Returns the offsets that the member has lost. A member whose lock has ended may still settle or
@@ -131,15 +149,9 @@ async function acknowledge(
   const queue = attached instanceof Promise ? await attached : attached;
   const window = queue.openWindow();
   const lost: number[] = [];
-  for (const { action, attempt, delayMs, isComplete, offset } of entry.records) {
+  for (const record of entry.records) {
+    const { action, attempt, delayMs, isComplete, offset } = record;
     const range = window.find(offset);
-    const finishes = action === queueActions.accept || action === queueActions.reject;
-    // A repeated request finds its record finished or postponed.
-    const isRepeated =
-      range === undefined
-        ? finishes && offset < window.next
-        : action === queueActions.postpone &&
-          isPostponed(range, attempt, jobClock(broker.runtime.clock));
     // A Kafka client that lost one record would have all its acknowledgements refused.
     const isLate =
       isComplete === true &&
@@ -148,7 +160,7 @@ async function acknowledge(
       range?.holder?.isKafkaClient !== true;
     if (isLate || (range?.attempts === attempt && (range.holder ?? holder) === holder)) {
       queue.settle({ first: offset, last: offset }, holder, action, delayMs);
-    } else if (!isRepeated) {
+    } else if (!isRepeated(window, record, jobClock(broker.runtime.clock))) {
       lost.push(offset);
     }
   }
@@ -195,7 +207,11 @@ export const queueState: NativeOperation<"queueState", QueueBroker> = {
     const position = given && {
       ...given,
       progress: given.progress && new Uint8Array(given.progress),
+      pages: given.pages?.map(({ jobs, number }) => ({ number, jobs: new Uint8Array(jobs) })),
     };
+    if (request.step === queueStateSteps.replace && position?.pages !== undefined) {
+      await enableParking(broker);
+    }
     const { groupId, partition, step, topicId } = request;
     const groups = broker.groups.of(groupId);
     if (

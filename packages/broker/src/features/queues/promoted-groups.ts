@@ -38,7 +38,7 @@ export async function restoreGroups(round: Switch, cut: StoredCut | undefined): 
       atCut.get(topicId)?.partitions[partition]?.startOffset ?? 0;
     const offsets = [
       ...wanted,
-      ...later.map((it) => ({ ...it, offset: startOf(it), progress: null })),
+      ...later.map((it) => ({ ...it, offset: startOf(it), progress: null, pages: undefined })),
     ];
     const isQueue = here.get(groupId) ?? wanted[0]?.isQueue;
     await (offsets.length > 0 &&

@@ -21,7 +21,7 @@ import { windowOf } from "./queue-progress.js";
 import type { QueueDefaults } from "./queue-settings.js";
 import { QueueSettings } from "./queue-settings.js";
 import { QueueStore } from "./queue-store.js";
-import { lengthOf, type QueueWindow, UNFINISHED_MAX } from "./queue-window.js";
+import { lengthOf, type QueueWindow } from "./queue-window.js";
 import type { QueuePlace } from "./queues.js";
 import type { QueueBroker } from "./services.js";
 
@@ -121,12 +121,13 @@ async function describe(
   if (window === undefined) {
     return { ...nameOf(broker, place), ...nothing };
   }
-  const { lockedCount, next, ranges, releasedCount, start } = window;
+  const { isFull, lockedCount, next, parked, ranges, start } = window;
+  const releasedCount = window.releasedCount + parked.count;
   const isolation = new QueueSettings(groupId, broker).isolation(defaults);
   const nowMs = jobClock(broker.runtime.clock).monotonicMs();
   const delayed = ranges
     .filter(({ holder, untilMs }) => holder === undefined && untilMs > nowMs)
-    .reduce((sum, range) => sum + lengthOf(range), 0);
+    .reduce((sum, range) => sum + lengthOf(range), parked.count - parked.countDue(nowMs));
   return {
     ...nameOf(broker, place),
     ...nothing,
@@ -134,7 +135,7 @@ async function describe(
     waiting: (await countUndelivered(broker, partition, next, isolation)) + releasedCount - delayed,
     running: lockedCount,
     delayed,
-    isFull: lockedCount + releasedCount >= UNFINISHED_MAX,
+    isFull,
     oldestTimestamp: await oldestTimestamp(broker, partition, start),
   };
 }
@@ -168,14 +169,18 @@ export async function currentState(
   groupId: string,
   partition: Partition,
 ): Promise<{ defaults: QueueDefaults; window: QueueWindow<QueueHolder> | undefined }> {
-  const { defaults, position, stateEpoch } = await new QueueStore(
-    broker,
-    groupId,
-    partition,
-  ).read();
-  const used = stateEpoch < 0 ? undefined : broker.queues.find(groupId, partition)?.window;
+  const store = new QueueStore(broker, groupId, partition);
+  const inMemory = (): QueueWindow<QueueHolder> | undefined =>
+    broker.queues.find(groupId, partition)?.window;
+  const withPages = inMemory() === undefined;
+  const first = await store.read({ withPages });
+  const used = first.stateEpoch < 0 ? undefined : inMemory();
+  if (used !== undefined) {
+    return { defaults: first.defaults, window: used };
+  }
+  const { defaults, position } = withPages ? first : await store.read({ withPages: true });
   const clock = jobClock(broker.runtime.clock);
-  return { defaults, window: used ?? (position === null ? undefined : windowOf(position, clock)) };
+  return { defaults, window: position === null ? undefined : windowOf(position, clock) };
 }
 
 /**

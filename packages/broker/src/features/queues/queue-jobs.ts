@@ -41,6 +41,8 @@ const SEARCH_READ_BYTES = 256 * 1024;
 const BATCH_COST_BYTES = 512;
 const DONE = jobStates.indexOf("done");
 const WAITING = jobStates.indexOf("waiting");
+const RETRYING = jobStates.indexOf("retrying");
+const NEVER = Number.POSITIVE_INFINITY;
 
 const decoder = createTextDecoder();
 
@@ -66,7 +68,7 @@ function statusAt(window: Window, offset: Offset, clock: Clock): Status | undefi
   if (offset >= window.next) {
     return inState("waiting", 0);
   }
-  const range = window.find(offset);
+  const range = window.find(offset) ?? window.parked.find(offset);
   if (range !== undefined) {
     return statusIn(range, clock);
   }
@@ -82,8 +84,16 @@ function firstIn(window: Window, state: number, from: Offset, clock: Clock): Off
   const range = window.ranges.find(
     (each) => each.last >= from && statusIn(each, clock).state === state,
   );
-  const undelivered = state === WAITING ? window.next : Number.POSITIVE_INFINITY;
-  return Math.max(from, range?.first ?? undelivered);
+  const undelivered = state === WAITING ? window.next : NEVER;
+  const parked = firstParkedIn(window, state, from, clock.monotonicMs());
+  return Math.max(from, Math.min(range?.first ?? undelivered, parked));
+}
+
+function firstParkedIn({ parked }: Window, state: number, from: Offset, nowMs: number): Offset {
+  if (state === WAITING) {
+    return parked.firstDueWithin(from, -NEVER, nowMs);
+  }
+  return state === RETRYING ? parked.firstDueWithin(from, nowMs, NEVER) : NEVER;
 }
 
 function jobOf({ headers, key, offset, timestamp, value }: DecodedRecord, status: Status): Job {
@@ -175,7 +185,8 @@ async function searchJobs(
     : Number.POSITIVE_INFINITY;
   const seek = (offset: Offset): Offset => {
     const unfinished = window.ranges.find(({ last }) => last >= offset)?.first ?? window.next;
-    return Math.max(offset, partition.logStartOffset, Math.min(finishedFrom, unfinished));
+    const parked = window.parked.firstDueWithin(offset, -NEVER, NEVER);
+    return Math.max(offset, partition.logStartOffset, Math.min(finishedFrom, unfinished, parked));
   };
   const cursor = new BatchCursor(partition, runtime.compute, SEARCH_READ_BYTES);
   const jobs: Job[] = [];

@@ -8,10 +8,11 @@ import { jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { QueueGate } from "./control/queue-gate.js";
+import type { ParkingPermit } from "./parking-permit.js";
 import type { HeldQueue, QueueHolder } from "./queue-holder.js";
 import { positionOf, windowOf } from "./queue-progress.js";
 import type { QueueDefaults, QueueSettings } from "./queue-settings.js";
-import { LEASE_MS, type QueueStore } from "./queue-store.js";
+import { LEASE_MS, type QueueStore, type Snapshot } from "./queue-store.js";
 import {
   culpritDelayMs,
   interrupted,
@@ -43,6 +44,8 @@ export interface QueuePartitionOptions {
   readonly partition: Partition;
   readonly settings: QueueSettings;
   readonly gate: QueueGate;
+  readonly parking: ParkingPermit;
+  readonly places: number;
   readonly store: QueueStore;
   readonly counts: QueueCounts;
   onClosed(): void;
@@ -72,6 +75,8 @@ interface Taking {
 
 /** An idle queue checks this often whether it was reset. */
 const CONFIRMED_MS = 10_000;
+const PAGES_LOST =
+  "the queue's parked jobs were not stored whole, so all jobs from this offset on are delivered again";
 const READ_AHEAD_BYTES = 256 * 1024;
 const READ_BEHIND_BYTES = 32 * 1024;
 
@@ -179,7 +184,10 @@ export class QueuePartition implements HeldQueue {
 
   /** Whether the holder's next record is a suspect. */
   hasSuspectFor(holder: QueueHolder): boolean {
-    const offer = this.#isOpen && this.#window.releasedCount > 0 ? this.#offer(holder) : undefined;
+    const offer =
+      this.#isOpen && this.#window.releasedCount + this.#window.parked.count > 0
+        ? this.#offer(holder)
+        : undefined;
     return offer !== undefined && this.#isSuspect(offer, holder);
   }
 
@@ -280,9 +288,8 @@ export class QueuePartition implements HeldQueue {
    * @throws MillraceError when the queue is no longer this leader's
    */
   store(): Promise<void> {
-    const { runtime, store } = this.#options;
-    return store
-      .write(() => positionOf(this.#window, jobClock(runtime.clock)))
+    return this.#options.store
+      .write(() => this.#snapshot())
       .catch((error: unknown) => this.#fail(error));
   }
 
@@ -329,7 +336,11 @@ export class QueuePartition implements HeldQueue {
     }
     this.#assertOpen();
     this.#defaults = stored.defaults;
-    this.#window = windowOf(stored.position, jobClock(runtime.clock));
+    const { offset } = stored.position;
+    this.#window = windowOf(stored.position, jobClock(runtime.clock), () =>
+      this.#warn(PAGES_LOST, offset),
+    );
+    this.#window.places = this.#options.places;
     this.#isOpen = true;
     if (this.#window.next > partition.log.logEndOffset) {
       this.#window.truncateTo(partition.log.logEndOffset);
@@ -359,8 +370,59 @@ export class QueuePartition implements HeldQueue {
     this.#assertOpen();
   }
 
+  /** Jobs are parked here, so that the window and the pages change in one write. */
+  #snapshot(): Snapshot {
+    const { parking, runtime, store } = this.#options;
+    const { parked } = this.#window;
+    if (!store.arePagesFull && parking.isGiven) {
+      this.#window.park(this.#nowMs());
+    }
+    const { changes } = parked;
+    const position = positionOf(this.#window, jobClock(runtime.clock));
+    if (changes.length === 0) {
+      return { position, onStored: () => undefined };
+    }
+    const onStored = (): void => {
+      parked.stored(changes);
+      if (this.#isOpen) {
+        this.#wakeForParked(this.#nowMs());
+        this.wake();
+      }
+    };
+    return { position: { ...position, pages: changes }, onStored };
+  }
+
+  /** Brings due jobs into the window, and begins to park the delayed jobs of a full one. */
+  #moveJobs(): void {
+    const { parking, store } = this.#options;
+    const nowMs = this.#nowMs();
+    if (this.#window.parked.count > 0) {
+      this.#window.recall(nowMs);
+      this.#wakeForParked(nowMs);
+      if (this.#window.parked.needsWrite) {
+        this.#storeLater();
+      }
+    }
+    if (!store.arePagesFull && this.#window.needsParking(nowMs)) {
+      if (parking.isGiven) {
+        this.#storeLater();
+      } else {
+        parking.request();
+      }
+    }
+  }
+
+  /** A job that is due already waits for room or for a write, and both wake the queue. */
+  #wakeForParked(nowMs: number): void {
+    const { nextDueMs } = this.#window.parked;
+    if (nextDueMs > nowMs) {
+      this.#wakeAt(nextDueMs);
+    }
+  }
+
   #offer(holder?: QueueHolder): Offer | undefined {
     const { settings } = this.#options;
+    this.#moveJobs();
     const end = this.partition.readableEnd(settings.isolation(this.#defaults));
     const offer = this.#window.offer(this.#nowMs(), end, settings.locksMax, holder?.skipsSuspects);
     // The end of the download wakes the queue.
@@ -502,6 +564,7 @@ export class QueuePartition implements HeldQueue {
     }
     const times = this.#window.ranges.map(({ untilMs }) => untilMs);
     this.#wakeAt(Math.min(...times.filter((untilMs) => untilMs > nowMs)));
+    this.#wakeForParked(nowMs);
   }
 
   async #closeWhenStored(): Promise<void> {

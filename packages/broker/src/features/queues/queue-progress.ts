@@ -1,9 +1,17 @@
 // Converts a queue's window to its stored form and back. Locks are not stored: a record that was
 // locked is available to the next leader, with its delivery counted as an interruption.
 
-import { checkedItem, encodeCbor, MillraceError, type RequestOf } from "@millrace/protocol";
-import { queueProgress } from "@millrace/protocol/internal";
+import {
+  checkedItem,
+  encodeCbor,
+  type Infer,
+  MillraceError,
+  type RequestOf,
+} from "@millrace/protocol";
+import { type QueuePage, queueProgress } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
+import { checksumOf } from "./job-page.js";
+import { ParkedJobs } from "./parked-jobs.js";
 import { type FailedRun, QueueOutcomes } from "./queue-outcomes.js";
 import { interrupted, lengthOf, type QueueRange, QueueWindow } from "./queue-window.js";
 
@@ -34,8 +42,27 @@ function outcomesOf(from: number, stored: readonly StoredRun[]): QueueOutcomes {
   return new QueueOutcomes(from, runs);
 }
 
+/** Returns the position without its pages. */
 export function positionOf(window: QueueWindow<unknown>, clock: Times): QueuePosition {
-  const { next, outcomes, ranges, start } = window;
+  const { lockedCount, next, parked, releasedCount, start } = window;
+  const unparked = positionOfRanges(window, clock);
+  if (parked.count === 0) {
+    return unparked;
+  }
+  const paged = {
+    ...unparked,
+    finished: next - start - lockedCount - releasedCount - parked.count,
+    checksum: parked.checksum,
+    timeMs: Math.floor(parked.timeAt(clock.monotonicMs())),
+  };
+  const atMs = Math.floor(clock.nowMs());
+  const progress = { done: [], tried: [], atMs, outcomesFrom: -1, failed: [], paged };
+  return { offset: start, progress: encodeCbor(progress, queueProgress) };
+}
+
+function positionOfRanges(window: QueueWindow<unknown>, clock: Times): QueuePosition {
+  const { next, outcomes, ranges } = window;
+  const start = ranges[0]?.first ?? next;
   if (ranges.length === 0 && outcomes.from === start) {
     return { offset: start, progress: null };
   }
@@ -60,20 +87,56 @@ export function positionOf(window: QueueWindow<unknown>, clock: Times): QueuePos
   return { offset: start, progress: encodeCbor(progress, queueProgress) };
 }
 
-/** @throws MillraceError `CORRUPT_MESSAGE`, `INVALID_REQUEST` if the bytes hold something else */
+const decoded = (progress: Uint8Array): Infer<typeof queueProgress> =>
+  checkedItem(progress).as(queueProgress, "the queue's progress");
+
+/** Returns a stored time by the monotonic clock. A wall clock that went back lengthens no delay. */
+const monotonicOf = (atMs: number, clock: Times): number =>
+  clock.monotonicMs() - Math.max(0, clock.nowMs() - atMs);
+
+/**
+ * Returns the window. If the pages are not those of the progress, all records from the position's
+ * offset on count as undelivered, and `onLostPages` is called.
+ * @throws MillraceError `CORRUPT_MESSAGE`, `INVALID_REQUEST` if the bytes hold something else
+ */
 export function windowOf<Holder>(
-  { offset: start, progress }: QueuePosition,
+  position: QueuePosition,
   clock: Times,
+  onLostPages?: () => void,
 ): QueueWindow<Holder> {
-  if (progress === null) {
-    return new QueueWindow(start);
+  const { offset, pages = [], progress } = position;
+  const stored = progress === null ? undefined : decoded(progress);
+  const paged = stored?.paged;
+  if (stored === undefined || paged === undefined) {
+    return windowOfRanges(offset, stored, clock, withoutJobs(pages));
   }
-  const { atMs, done, failed, outcomesFrom, tried } = checkedItem(progress).as(
-    queueProgress,
-    "the queue's progress",
-  );
-  // A wall clock that went back must not lengthen a delay.
-  const storedMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - atMs);
+  const checksum = pages.reduce((sum, page) => (sum + checksumOf(page)) >>> 0, 0);
+  if (pages.length === 0 || checksum !== paged.checksum) {
+    onLostPages?.();
+    return windowOfRanges(offset, undefined, clock, withoutJobs(pages));
+  }
+  const parked = new ParkedJobs(pages, monotonicOf(stored.atMs, clock) - paged.timeMs);
+  const unparked = paged.progress === null ? undefined : decoded(paged.progress);
+  return windowOfRanges(paged.offset, unparked, clock, parked);
+}
+
+function withoutJobs(strayPages: readonly QueuePage[]): ParkedJobs {
+  const parked = new ParkedJobs();
+  parked.discard(strayPages);
+  return parked;
+}
+
+function windowOfRanges<Holder>(
+  start: number,
+  progress: Infer<typeof queueProgress> | undefined,
+  clock: Times,
+  parked: ParkedJobs,
+): QueueWindow<Holder> {
+  if (progress === undefined) {
+    return new QueueWindow(start, [], new QueueOutcomes(start), parked);
+  }
+  const { atMs, done, failed, outcomesFrom, tried } = progress;
+  const storedMs = monotonicOf(atMs, clock);
   const ranges: QueueRange<Holder>[] = [];
   let first = start;
   let pair = 0;
@@ -106,5 +169,6 @@ export function windowOf<Holder>(
     first,
     ranges,
     outcomesOf(outcomesFrom < 0 ? first : outcomesFrom, failed),
+    parked,
   );
 }

@@ -29,11 +29,19 @@ type Stored = ResponseOf<"queueState">;
  */
 export const LEASE_MS = 2_000;
 
+export interface Snapshot {
+  /** With the changed pages. */
+  readonly position: QueuePosition;
+  onStored(): void;
+}
+
 const REQUEST_TIMEOUT_MS = 5_000;
 
 export class QueueStore {
   /** When the last request left whose response showed that the state is still this leader's. */
   confirmedAtMs = Number.NEGATIVE_INFINITY;
+  /** The coordinator's last word on whether it takes more parked jobs. */
+  arePagesFull = false;
   readonly #services: QueueStoreServices;
   readonly #name: Omit<Request, "step" | "stateEpoch" | "sequence" | "position">;
   #stateEpoch = -1;
@@ -51,8 +59,8 @@ export class QueueStore {
     this.#name = { groupId, topicId, partition, leaderEpoch };
   }
 
-  read(): Promise<Stored> {
-    return this.#ask(steps.read, null);
+  read({ withPages = false } = {}): Promise<Stored> {
+    return this.#ask(steps.read, null, withPages);
   }
 
   /**
@@ -84,7 +92,7 @@ export class QueueStore {
    * coordinator is away.
    * @throws MillraceError when the state is no longer this leader's
    */
-  write(snapshot: () => QueuePosition): Promise<void> {
+  write(snapshot: () => Snapshot): Promise<void> {
     this.#next ??= this.#writing.then(() => {
       this.#writing = this.#next as Promise<void>;
       this.#next = undefined;
@@ -106,7 +114,7 @@ export class QueueStore {
     this.confirmedAtMs = Math.max(this.confirmedAtMs, askedAtMs);
   }
 
-  async #persist(snapshot: () => QueuePosition): Promise<void> {
+  async #persist(snapshot: () => Snapshot): Promise<void> {
     const { clock, stalls } = this.#services.runtime;
     const work = { operation: "storing a queue's state", subject: this.#name.groupId };
     const isStored = await retry(
@@ -121,7 +129,9 @@ export class QueueStore {
       async () => {
         const askedAtMs = this.#nowMs();
         this.#sequence += 1;
-        await this.#ask(steps.write, snapshot());
+        const { onStored, position } = snapshot();
+        await this.#ask(steps.write, position);
+        onStored();
         this.confirmedAtMs = Math.max(this.confirmedAtMs, askedAtMs);
         return true;
       },
@@ -134,15 +144,17 @@ export class QueueStore {
     }
   }
 
-  async #ask(step: number, position: QueuePosition | null): Promise<Stored> {
+  async #ask(step: number, position: QueuePosition | null, withPages = false): Promise<Stored> {
     const { groups, nodes } = this.#services;
     const { groupId } = this.#name;
     const epochs = { stateEpoch: this.#stateEpoch, sequence: this.#sequence };
-    const request = { ...this.#name, ...epochs, step, position };
+    const request = { ...this.#name, ...epochs, step, position, withPages };
     const nodeId = await groups.locate(groupId);
     try {
       const options = { channel: "control", timeoutMs: REQUEST_TIMEOUT_MS } as const;
-      return (await nodes.request(nodeId, "queueState", request, options)).body;
+      const { body } = await nodes.request(nodeId, "queueState", request, options);
+      this.arePagesFull = body.arePagesFull === true;
+      return body;
     } catch (cause) {
       throw isMillraceError(cause) && cause.code in wireErrors
         ? cause

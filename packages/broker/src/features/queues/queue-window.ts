@@ -1,22 +1,29 @@
 // The unfinished records of one share group in one partition. Pure: times come in as arguments, by
-// the monotonic clock. An offset below `next` that is in no range is finished; one from `next` on
-// was never delivered.
+// the monotonic clock. An offset below `next` that is neither in a range nor parked is finished; one
+// from `next` on was never delivered.
 //
 // Two rules keep jobs, because an offset that drops out of the ranges counts as finished:
-//   1. The ranges are in order, do not overlap, and end before `next`.
+//   1. The ranges are in order, do not overlap, and end before `next`. No range has a parked job.
 //   2. `next` passes an offset only by delivering or finishing it, or when the log has deleted it.
 
 import type { Offset } from "@millrace/protocol";
 import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/storage/internal";
 import { firstIndexWhere } from "../../util/first-index.js";
+import { PARKED_ATTEMPTS_MAX } from "./job-page.js";
+import { ParkedJobs } from "./parked-jobs.js";
 import { QueueOutcomes } from "./queue-outcomes.js";
 
 /**
- * The most records that may be locked or released at once. Each takes up to 18 bytes of the stored
- * progress, which holds 64 KiB.
+ * The most records that may be locked or released at once, without the parked ones. Each takes up to
+ * 18 bytes of the stored progress, which holds 64 KiB.
  */
 export const UNFINISHED_MAX = 3_500;
+
+/** A job with a shorter delay stays in the window. */
+const PARKED_DELAY_MS_MIN = 500;
+/** The most due jobs that return to the window at once. */
+const RECALLED_MAX = 1_000;
 
 /** The largest number that takes one byte of the stored progress. */
 const INTERRUPTIONS_MAX = 23;
@@ -65,8 +72,18 @@ export function culpritDelayMs(interruptions: number): number {
   return crashes <= 0 ? 0 : Math.min(CULPRIT_DELAY_MS * 2 ** (crashes - 1), CULPRIT_DELAY_MAX_MS);
 }
 
+/** A job that outlasts its locks stays, because its worker may still accept it. */
+const mayBeParked = (range: QueueRange<unknown>, nowMs: number): boolean =>
+  range.holder === undefined &&
+  range.untilMs >= nowMs + PARKED_DELAY_MS_MIN &&
+  range.interruptions <= SUSPECT_INTERRUPTIONS &&
+  range.attempts <= PARKED_ATTEMPTS_MAX;
+
 export class QueueWindow<Holder> {
   readonly outcomes: QueueOutcomes;
+  readonly parked: ParkedJobs;
+  /** The most records that may be locked or released at once. */
+  places = UNFINISHED_MAX;
   /** In the order of their offsets. */
   #ranges: QueueRange<Holder>[] = [];
   #next: Offset;
@@ -77,7 +94,9 @@ export class QueueWindow<Holder> {
     next: Offset,
     ranges: readonly QueueRange<Holder>[] = [],
     outcomes: QueueOutcomes = new QueueOutcomes(next),
+    parked: ParkedJobs = new ParkedJobs(),
   ) {
+    this.parked = parked;
     this.outcomes = outcomes;
     this.#next = next;
     this.#replaceAll(ranges);
@@ -94,15 +113,49 @@ export class QueueWindow<Holder> {
 
   /** The first unfinished offset. */
   get start(): Offset {
-    return this.#ranges[0]?.first ?? this.#next;
+    return Math.min(this.#ranges[0]?.first ?? this.#next, this.parked.first);
   }
 
   get lockedCount(): number {
     return this.#locked;
   }
 
+  /** Does not count the parked jobs. */
   get releasedCount(): number {
     return this.#unfinished - this.#locked;
+  }
+
+  /** Whether the window has no place for a record that was never delivered. */
+  get isFull(): boolean {
+    return this.#unfinished >= this.places;
+  }
+
+  /** Whether `park` would make room in the full window. */
+  needsParking(nowMs: number): boolean {
+    return this.isFull && this.#ranges.some((range) => mayBeParked(range, nowMs));
+  }
+
+  /** Parks delayed jobs, from the moment that the window is full until the last one has returned. */
+  park(nowMs: number): void {
+    if (this.isFull || this.parked.count > 0) {
+      const delayed = this.#ranges.filter((range) => mayBeParked(range, nowMs));
+      const parked = this.parked.add(delayed, nowMs);
+      this.#replaceAll(this.#ranges.filter((range) => !parked.has(range)));
+    }
+  }
+
+  /** Returns due parked jobs to the window, once those that have returned before are delivered. */
+  recall(nowMs: number): void {
+    const isWaiting = ({ holder, interruptions, untilMs }: QueueRange<Holder>): boolean =>
+      holder === undefined && untilMs <= nowMs && interruptions < SUSPECT_INTERRUPTIONS;
+    if (this.parked.nextDueMs > nowMs || this.#ranges.some(isWaiting)) {
+      return;
+    }
+    const room = Math.min(this.places - this.#unfinished, RECALLED_MAX);
+    const due = this.parked.takeDue(nowMs, room);
+    if (due.length > 0) {
+      this.#replaceAll([...this.#ranges, ...due].sort((one, other) => one.first - other.first));
+    }
   }
 
   /** Returns the oldest deliverable offsets. `end` is the end of the readable log. */
@@ -125,7 +178,7 @@ export class QueueWindow<Holder> {
             last: end - 1,
             attempts: 0,
             interruptions: 0,
-            room: Math.min(room, UNFINISHED_MAX - this.#unfinished),
+            room: Math.min(room, this.places - this.#unfinished),
           }
         : {
             first: due.first,
@@ -138,7 +191,7 @@ export class QueueWindow<Holder> {
   }
 
   /**
-   * Returns the range that holds the offset; undefined if it is finished or was never delivered.
+   * Returns the range that holds the offset; undefined if it is parked, finished or undelivered.
    */
   find(offset: Offset): QueueRange<Holder> | undefined {
     const range = this.#ranges[this.#indexOf(offset)];
@@ -186,18 +239,22 @@ export class QueueWindow<Holder> {
     if (logStart <= this.start) {
       return 0;
     }
-    const before = this.#unfinished + Math.max(0, logStart - this.#next);
+    const before = this.#unfinished + this.parked.count + Math.max(0, logStart - this.#next);
+    if (this.parked.first < logStart) {
+      this.parked.keepWithin(logStart, Number.POSITIVE_INFINITY);
+    }
     this.#next = Math.max(this.#next, logStart);
     this.update((range) => {
       const rest = range.holder ? range : { ...range, first: Math.max(range.first, logStart) };
       return lengthOf(rest) > 0 ? rest : undefined;
     });
-    return before - this.#unfinished;
+    return before - this.#unfinished - this.parked.count;
   }
 
   /** Forgets offsets that the log has lost, so that the records that replace them are delivered. */
   truncateTo(logEnd: Offset): void {
     this.outcomes.truncateTo(logEnd);
+    this.parked.keepWithin(0, logEnd);
     this.#next = Math.min(this.#next, logEnd);
     this.update((range) =>
       range.first < logEnd ? { ...range, last: Math.min(range.last, logEnd - 1) } : undefined,

@@ -4,13 +4,16 @@ import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol
 import type { BrokerConfig } from "../../config/broker-config.js";
 import type { Partition } from "../../partitions/partition.js";
 import { QueueGate } from "./control/queue-gate.js";
+import { ParkingPermit } from "./parking-permit.js";
 import { QueueHolder } from "./queue-holder.js";
 import { type QueueCounts, QueuePartition } from "./queue-partition.js";
 import { QueueSettings } from "./queue-settings.js";
 import { QueueStore, type QueueStoreServices } from "./queue-store.js";
+import { UNFINISHED_MAX } from "./queue-window.js";
 
 export interface QueueServices extends QueueStoreServices {
   readonly config: BrokerConfig;
+  readonly queuePlaces?: number | undefined;
 }
 
 export interface QueuePlace {
@@ -53,11 +56,20 @@ export class Queues {
   readonly #holders = new WeakMap<MemberConnection, Map<string, QueueHolder>>();
   /** By group, while it has an open queue. */
   readonly #gates = new Map<string, QueueGate>();
+  readonly #parking: ParkingPermit;
   readonly #unsubscribe: () => void;
 
   constructor(services: QueueServices) {
     this.#services = services;
+    this.#parking = new ParkingPermit(services);
+    let mayPark = this.#parking.isGiven;
     this.#unsubscribe = services.controller.subscribe(() => {
+      if (!mayPark && this.#parking.isGiven) {
+        mayPark = true;
+        for (const queue of this.#all()) {
+          queue.wake();
+        }
+      }
       for (const gate of this.#gates.values()) {
         gate.refresh();
       }
@@ -126,9 +138,13 @@ export class Queues {
 
   close(): void {
     this.#unsubscribe();
-    for (const queue of [...this.#open.values()].flatMap((queues) => [...queues.values()])) {
+    for (const queue of this.#all()) {
       queue.close(new MillraceError("BROKER_NOT_AVAILABLE"));
     }
+  }
+
+  #all(): QueuePartition[] {
+    return [...this.#open.values()].flatMap((queues) => [...queues.values()]);
   }
 
   #attach(holder: QueueHolder, place: QueuePlace): QueuePartition | Promise<QueuePartition> {
@@ -154,6 +170,8 @@ export class Queues {
       partition,
       settings,
       gate,
+      parking: this.#parking,
+      places: this.#services.queuePlaces ?? UNFINISHED_MAX,
       store: new QueueStore(this.#services, groupId, partition),
       counts: this.counts,
       onClosed: () => {

@@ -1,8 +1,9 @@
 // Fits the positions of groups and queues to restored logs.
 
-import { encodeGroupRecord } from "@millrace/protocol";
+import { encodeGroupRecord, type GroupRecord } from "@millrace/protocol";
 import { deadLetterMarksGroup } from "@millrace/protocol/internal";
-import type { OffsetRecord } from "../../cuts/coordinator-state.js";
+import type { OffsetRecord, Position } from "../../cuts/coordinator-state.js";
+import { enableParking } from "../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { RestoredCluster, RestoredLog, StoredGroup, TopicPart } from "../feature-state.js";
 import { cutProgress } from "./cut-progress.js";
@@ -11,23 +12,41 @@ import { cutProgress } from "./cut-progress.js";
 export async function repairGroups(cluster: RestoredCluster): Promise<void> {
   for (const { shard, state } of cluster.shards) {
     const stored = new Set(state.offsets);
-    const records = [];
-    for (const position of state.positions(cluster.isCommitted)) {
-      const body = withinLog(position.body, cluster.logAt(position));
-      if (body !== position.body || !stored.has(position)) {
-        records.push(encodeGroupRecord({ ...position, body }));
+    // The old cluster may have granted permits after the backup.
+    const records = Array.from(state.groupsWithBuckets, (groupId) =>
+      encodeGroupRecord({ kind: "bucket", groupId, body: null }),
+    );
+    for (const record of state.positions(cluster.isCommitted)) {
+      const position = state.positionOf(record);
+      const body = withinLog(position, cluster.logAt(record));
+      if (body !== position || !stored.has(record)) {
+        for (const page of changedPages(record, position, body)) {
+          records.push(encodeGroupRecord(page));
+        }
+        records.push(encodeGroupRecord({ ...record, body }));
       }
-      cluster.report.loweredOffsets += Number(body !== null && body !== position.body);
+      cluster.report.loweredOffsets += Number(body !== null && body !== position);
     }
     await cluster.append(shard, records);
   }
 }
 
+/** Returns the records of the pages that a cut has shortened or removed. */
+function changedPages(
+  { groupId, partition, topicId }: OffsetRecord,
+  before: Position,
+  after: Position | null,
+): GroupRecord[] {
+  const kept = new Map(after?.pages?.map((page) => [page.number, page]));
+  return (before.pages ?? [])
+    .filter(({ jobs, number }) => kept.get(number)?.jobs.length !== jobs.length)
+    .map(({ number }) => {
+      return { kind: "page", groupId, topicId, partition, number, body: kept.get(number) ?? null };
+    });
+}
+
 /** New records get the offsets beyond the log's end, so a position must say nothing about those. */
-function withinLog(
-  position: OffsetRecord["body"],
-  target: RestoredLog | undefined,
-): OffsetRecord["body"] | null {
+function withinLog(position: Position, target: RestoredLog | undefined): Position | null {
   if (target === undefined) {
     return null;
   }
@@ -50,6 +69,9 @@ export async function loadGroups(part: TopicPart): Promise<void> {
       ...cutProgress(position, part.endOffsetOf(number)),
       partition: number,
     }));
+    if (offsets.some(({ pages }) => pages !== undefined)) {
+      await enableParking(broker);
+    }
     const coordinator = await broker.groups.whenLoaded(groupId);
     part.assertCurrent();
     await coordinator.restoreOffsets({ groupId, share: group.share, topicId, offsets });

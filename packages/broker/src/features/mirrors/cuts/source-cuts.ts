@@ -123,10 +123,10 @@ export class SourceCuts {
     return {
       committing: states.flatMap(({ commits }) => commits.map(({ producerId }) => producerId)),
       positions: states.flatMap((state) =>
-        [...state.offsets].filter(isWanted).map(({ body, ...place }) => ({
-          ...place,
-          ...body,
-          isQueue: state.isQueue(place.groupId),
+        [...state.offsets].filter(isWanted).map((record) => ({
+          ...record,
+          ...state.positionOf(record),
+          isQueue: state.isQueue(record.groupId),
         })),
       ),
       pending: states.flatMap((state) =>

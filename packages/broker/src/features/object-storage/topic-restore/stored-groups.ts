@@ -33,9 +33,10 @@ export async function readGroups(backup: Backup, topicId: TopicId): Promise<Stor
   const groups = new Map<string, StoredGroup>();
   for (const state of states) {
     const positions = state.positions(isCommitted).filter((it) => it.topicId === topicId);
-    for (const { body, groupId, partition } of positions) {
+    for (const record of positions) {
+      const { groupId, partition } = record;
       const group = groups.get(groupId) ?? { share: state.settingsOf(groupId), offsets: new Map() };
-      group.offsets.set(partition, body);
+      group.offsets.set(partition, state.positionOf(record));
       groups.set(groupId, group);
     }
   }

@@ -48,14 +48,14 @@ export const alterQueueSettings: NativeOperation<"alterQueueSettings", QueueBrok
     }
     const settings = new QueueSettings(groupId, broker);
     if (settings.rateLimit === null && request.rateLimit !== null) {
-      broker.rateLimits.begin(groupId);
+      await broker.rateLimits.begin(groupId, request.rateLimit);
     }
     try {
       const changes = changesOf(request);
       await broker.controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
     } finally {
       if (settings.rateLimit === null) {
-        broker.rateLimits.forget(groupId);
+        await broker.rateLimits.forget(groupId);
       }
     }
     await whenApplied(broker, groupId);
@@ -80,5 +80,8 @@ export const queuePermits: NativeOperation<"queuePermits", QueueBroker> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  handle: ({ rateLimits }, request) => ({ body: rateLimits.grant(request) }),
+  handle({ rateLimits }, request) {
+    const permits = rateLimits.grant(request);
+    return permits instanceof Promise ? permits.then((body) => ({ body })) : { body: permits };
+  },
 };

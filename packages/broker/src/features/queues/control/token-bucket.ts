@@ -3,7 +3,7 @@
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 
-type Demand = Omit<RequestOf<"queuePermits">, "groupId">;
+export type Demand = Omit<RequestOf<"queuePermits">, "groupId">;
 
 /** The bucket holds this share of the limit, which makes up for leaders that ask late. */
 const BURST_SHARE = 1 / 20;
@@ -13,6 +13,14 @@ const WAIT_MS_MIN = 2;
 const WAIT_MS_MAX = 500;
 /** A node that is this late has no more work, and loses its place. */
 const GRACE_MS = 100;
+
+type Limit = Demand["rateLimit"];
+
+const capacityOf = ({ max }: Limit): number => Math.ceil(max * BURST_SHARE);
+
+/** A full bucket and the tokens that arrive within one period add up to the limit. */
+export const tokensPerMsOf = (limit: Limit): number =>
+  (limit.max - capacityOf(limit) + 1) / limit.perMs;
 
 export class TokenBucket {
   /** The nodes that got less than they wanted, longest wait first, with the end of their places. */
@@ -26,11 +34,9 @@ export class TokenBucket {
   }
 
   take({ nodeId, rateLimit, returned, wanted }: Demand, nowMs: number): ResponseOf<"queuePermits"> {
-    const capacity = Math.ceil(rateLimit.max * BURST_SHARE);
-    // A full bucket and the tokens that arrive within one period add up to the limit.
-    const tokensPerMs = (rateLimit.max - capacity + 1) / rateLimit.perMs;
+    const tokensPerMs = tokensPerMsOf(rateLimit);
     const added = returned + (nowMs - this.#filledAtMs) * tokensPerMs;
-    this.#tokens = Math.min(capacity, this.#tokens + added);
+    this.#tokens = Math.min(capacityOf(rateLimit), this.#tokens + added);
     this.#filledAtMs = nowMs;
     if (wanted === 0) {
       return { granted: 0, waitMs: 0 };
@@ -48,6 +54,11 @@ export class TokenBucket {
     const waitMs = Math.min(Math.max(turnInMs, WAIT_MS_MIN), WAIT_MS_MAX);
     this.#line.set(nodeId, nowMs + waitMs + GRACE_MS);
     return { granted, waitMs };
+  }
+
+  /** Returns the `emptyAtMs` with which a new bucket would hold as many tokens. */
+  emptyAtMs(limit: Limit): number {
+    return this.#filledAtMs - this.#tokens / tokensPerMsOf(limit);
   }
 
   /** Returns the node's place in the line, from 1. A new node comes last. */
