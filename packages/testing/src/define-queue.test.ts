@@ -117,16 +117,25 @@ describe("defineQueue", () => {
     expect(offsets).toHaveLength(1);
   });
 
+  it.each([{ id: "1" }, { delayMs: 500 }])("refuses a debounce with only %o", async (options) => {
+    const queue = broker.client().queue(emails);
+    await queue.ready();
+    await expect(queue.add({ to: "a" }, { ...options, replace: true })).rejects.toThrow("replace");
+    expect(await queue.counts()).toMatchObject({ delayed: 0, waiting: 0 });
+  });
+
   it("refuses a wrong name, schema, option or job", async () => {
     expect(() => defineQueue("e:mails")).toThrow("name");
     expect(() => defineQueue("a", { data: { to: "string" } })).toThrow("data");
-    expect(() => defineQueue("a", { limit: "10 a second" })).toThrow('"10/s"');
+    expect(() => defineQueue("a", { limit: "10 a second" })).toThrow("such as 100/s");
+    expect(() => defineQueue("a", z.string())).toThrow("{ data: schema }");
     expect(() => defineQueue("a", { attempts: 3 })).toThrow("retry");
     expect(() => defineQueue("a", { retry: { attempts: 3, backof: 1 } })).toThrow("backof");
     expect(() => broker.client().queue("emails")).toThrow("defineQueue");
     const queue = broker.client().queue(emails);
     await expect(queue.add({ to: 1 })).rejects.toMatchObject({ code: "INVALID_RECORD" });
     await expect(queue.add({ to: "a" }, { delay: 5 })).rejects.toThrow("delayMs");
+    await expect(queue.add("welcome", { to: "a" })).rejects.toThrow("a job has no name");
     const times = { everyMs: "1h", topic: "other" };
     await expect(queue.schedule("a", times, { to: "a" })).rejects.toThrow("topic");
     await expect(queue.work(() => {}, { retry: { attempts: 1 } })).rejects.toThrow("defineQueue");

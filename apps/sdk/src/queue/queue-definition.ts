@@ -14,9 +14,10 @@ import {
   readOptions,
   refusal,
   rule,
+  textOf,
   withDefault,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
+import { asOption, parseRate } from "@millrace/client-core/internal";
 import { RATE_PERIOD_MS_MIN } from "@millrace/protocol/internal";
 import { json, type Serde, serdeLike } from "../typed/serde.js";
 import type { StandardSchema } from "../typed/standard-schema.js";
@@ -60,15 +61,11 @@ const limit: Rule<RateLimit | null> = (value, name) => {
   if (value === null) {
     return null;
   }
-  const parts = typeof value === "string" ? /^(\d+)\/(\d*)(ms|s|m|h|d)$/.exec(value) : null;
-  if (parts === null) {
-    throw refusal(`${name}: expected jobs per period, such as "10/s" or "100/15m"`);
-  }
-  const [, max, count, unit] = parts;
-  const period = duration(integerFrom(RATE_PERIOD_MS_MIN, INT32_MAX));
+  const text = textOf('jobs per period, such as "10/s" or "100/15m"')(value, name);
+  const { max, perMs } = asOption(name, () => parseRate(text));
   return {
-    max: integerFrom(1, INT32_MAX)(Number(max), name),
-    perMs: period(`${count || 1}${unit}`, `the period of ${name}`),
+    max: integerFrom(1, INT32_MAX)(max, name),
+    perMs: integerFrom(RATE_PERIOD_MS_MIN, INT32_MAX)(perMs, `the milliseconds of ${name}`),
   };
 };
 
@@ -111,6 +108,9 @@ export function defineQueue<In = unknown, Out = In>(
   options: QueueOptions<In, Out> = {},
 ): QueueDefinition<In, Out> {
   readArgument(name, "name", queueName);
+  if ("~standard" in Object(options)) {
+    throw refusal("options: expected an object of options, got a schema; write { data: schema }");
+  }
   const given = readOptions(options, queueOptions, habits, refuseUnknown);
   return Object.freeze({
     ...given,

@@ -7,6 +7,7 @@ import {
   optional,
   readArgument,
   readOptions,
+  refusal,
   textOf,
 } from "@millrace/client-core";
 import type {
@@ -70,6 +71,17 @@ const scheduleOptions = {
 };
 const scheduleHabits = { every: "write everyMs", pattern: "write cron", tz: "write timeZone" };
 
+function checkAddOptions(data: unknown, options: AddOptions): void {
+  // BullMQ's form is `add(name, data)`, which puts the fields of the data in place of the options.
+  const hint = typeof data === "string" ? "; a job has no name, so write add(data, options)" : "";
+  readOptions(options, addOptions, addHabits, (message) => refuseUnknown(`${message}${hint}`));
+  const { delayMs, deliverAt, id, replace } = options;
+  const isDelayed = delayMs !== undefined || deliverAt !== undefined;
+  if (replace === true && (id === undefined || !isDelayed)) {
+    throw refusal("replace: a debounce needs an id, and delayMs or deliverAt");
+  }
+}
+
 /** A queue on a client. Its first use creates the topic and the group. */
 export class Queue<In, Out = In> {
   readonly #definition: QueueDefinition<In, Out>;
@@ -117,7 +129,7 @@ export class Queue<In, Out = In> {
     data: In,
     options: AddOptions & { readonly transaction?: Transaction } = {},
   ): Promise<unknown> {
-    readOptions(options, addOptions, addHabits, refuseUnknown);
+    checkAddOptions(data, options);
     const { id, transaction, ...rest } = options;
     const record = this.#topic.record({ ...rest, recordId: id, value: data });
     if (transaction !== undefined) {

@@ -11,15 +11,23 @@ import { InputError } from "./input-error.js";
 export type Duration = number | string;
 
 /**
+ * Runs the reader of a typed value, and names the option in its error.
+ * @throws MillraceError `INVALID_CONFIG_VALUE`
+ */
+export function asOption<T>(name: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof InputError ? refusal(`${name}: ${error.message}`) : error;
+  }
+}
+
+/**
  * Converts a duration's text to milliseconds, and returns any other value as it is.
  * @throws MillraceError `INVALID_CONFIG_VALUE`
  */
 export function millisecondsOf<T>(value: T | string, name: string): T | number {
-  try {
-    return typeof value === "string" ? parseDuration(value) : value;
-  } catch (error) {
-    throw error instanceof InputError ? refusal(`${name}: ${error.message}`) : error;
-  }
+  return typeof value === "string" ? asOption(name, () => parseDuration(value)) : value;
 }
 
 /** Returns the rule for a `Duration` whose milliseconds `read` checks. */

@@ -15,7 +15,7 @@ export { ownRecordId } from "../producer-record.js";
 export { LASTING_MS, logRetry, type RetriedWork, retryLog } from "../retry-log.js";
 export { formatMoment, type ImpliedDay } from "./calendar-time.js";
 export { isBareNumber, parseDuration, tryParseDuration } from "./duration.js";
-export { duration, millisecondsOf } from "./duration-rule.js";
+export { asOption, duration, millisecondsOf } from "./duration-rule.js";
 export { InputError, quoteInput } from "./input-error.js";
 export {
   deliveryMoment,
