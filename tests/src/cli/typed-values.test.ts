@@ -3,6 +3,7 @@
 import { duration, millisecondsOf, plainSetting, zoneDoubt } from "@millrace/client-core/internal";
 import { silentLogger } from "@millrace/runtime";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
+import { defineQueue } from "millrace";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { createProgram } from "../../../packages/cli/dist/program.js";
 import { typedMoment } from "../../../packages/dashboard/src/page/data/typed-time.js";
@@ -123,6 +124,10 @@ const kinds = {
     places: {
       ...inCli(/^queues limit <limit>/, { value: ({ max, perMs }) => `${max}/${perMs}` }),
       "share.rate.limit": (form) => plainSetting("share.rate.limit", form),
+      defineQueue: (form) => {
+        const { max, perMs } = defineQueue("emails", { limit: form }).limit;
+        return `${max}/${perMs}`;
+      },
     },
   },
   moment: {
@@ -297,6 +302,14 @@ describe("with a broker", () => {
       await expect(place("2026-12-29T10:00:00Z")).rejects.toThrow(/new Date/);
       await expect(place(NINE / 1000)).rejects.toThrow(/multiply seconds/);
     }
+  });
+
+  it("config set refuses a wrong value or broker before it asks for a confirmation", async () => {
+    const wrong = await run("config", "set", "log.retention.ms=soon");
+    expect(wrong).toMatchObject({ code: 1, stderr: expect.stringMatching(/INVALID_CONFIG/) });
+    expect(wrong.stderr).not.toMatch(/can delete/);
+    const { stderr } = await run("config", "set", "log.level=debug", "--node", "9");
+    expect(stderr).toMatch(/millrace brokers list/);
   });
 
   it("produce says that a time has passed", async () => {

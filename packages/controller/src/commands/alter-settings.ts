@@ -49,7 +49,10 @@ export function alterSettings(
 ): MetadataRecord[] | ItemResult {
   const nodeId = [...image.brokers.keys()].find((id) => String(id) === name);
   if (type === "broker" && nodeId === undefined) {
-    return failure("INVALID_REQUEST", `the cluster has no broker "${name}"`);
+    return failure(
+      "INVALID_REQUEST",
+      `the cluster has no broker "${name}"; \`millrace brokers list\` shows their numbers`,
+    );
   }
   if (type === "cluster" && name !== "") {
     return failure("INVALID_REQUEST", 'the cluster has the name ""');

@@ -68,14 +68,24 @@ async function changeSettings(
 ): Promise<void> {
   const { signal, terminal } = context;
   const { dryRun: validateOnly = false, node } = options;
-  const asks = options.yes !== true && warnOf(context, change) && !validateOnly;
-  if (asks && !(await confirm(context, "Change it?"))) {
+  const resource = node === undefined ? "cluster" : { broker: node };
+  const isDeclined = await withClient(context, options, async (client) => {
+    const admin = new Admin({ client });
+    // A change that the cluster refuses gets its error, and no warning or question.
+    await admin.alterConfig(resource, change, { validateOnly: true, signal });
+    const asks = options.yes !== true && warnOf(context, change);
+    if (validateOnly) {
+      return false;
+    }
+    if (asks && !(await confirm(context, "Change it?"))) {
+      return true;
+    }
+    await admin.alterConfig(resource, change, { signal });
+    return false;
+  });
+  if (isDeclined) {
     return;
   }
-  await withClient(context, options, (client) => {
-    const resource = node === undefined ? "cluster" : { broker: node };
-    return new Admin({ client }).alterConfig(resource, change, { validateOnly, signal });
-  });
   const { set = {}, delete: unset = [] } = change;
   if (options.json) {
     terminal.out(jsonText({ broker: node ?? null, applied: !validateOnly, set, unset }));
