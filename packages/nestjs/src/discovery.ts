@@ -1,7 +1,14 @@
 // Finds the decorated methods of an application, and the client of each.
 
 import type { InjectionToken } from "@nestjs/common";
-import { ContextIdFactory, MetadataScanner, ModuleRef, type ModulesContainer } from "@nestjs/core";
+import {
+  ContextIdFactory,
+  INQUIRER,
+  MetadataScanner,
+  ModuleRef,
+  type ModulesContainer,
+  REQUEST,
+} from "@nestjs/core";
 import type { Millrace } from "millrace";
 import { clientNameOf, clientToken } from "./clients.js";
 import { logger } from "./create-client.js";
@@ -32,7 +39,7 @@ export function findHandlers(modules: ModulesContainer): FoundHandler[] {
         continue;
       }
       seen.add(identity);
-      hasScopedFactory ||= provider.isFactory && !isShared(provider);
+      hasScopedFactory ||= isScopedFactory(provider);
       const prototype = prototypeOf(provider);
       if (prototype !== null) {
         prototypes.push(prototype);
@@ -48,6 +55,13 @@ export function findHandlers(modules: ModulesContainer): FoundHandler[] {
 
 const isShared = (provider: Provider): boolean =>
   provider.isDependencyTreeStatic() && !provider.isTransient;
+
+/** Every application has NestJS' own two scoped factories, which make no handlers. */
+const isScopedFactory = (provider: Provider): boolean =>
+  provider.isFactory &&
+  !isShared(provider) &&
+  provider.token !== REQUEST &&
+  provider.token !== INQUIRER;
 
 /** A scoped factory has made no instance yet, so only its token can name its class. */
 function prototypeOf(provider: Provider): Instance | null {

@@ -11,7 +11,7 @@ import {
 } from "@millrace/nestjs";
 import { MillraceClientProxy, MillraceTransport } from "@millrace/nestjs/transport";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
-import { Controller, type INestApplicationContext, Module, Scope } from "@nestjs/common";
+import { Controller, type INestApplicationContext, Logger, Module, Scope } from "@nestjs/common";
 import { AbstractHttpAdapter, NestApplicationContext, NestFactory, REQUEST } from "@nestjs/core";
 import {
   Client,
@@ -101,6 +101,16 @@ describe("MillraceModule", () => {
     await app.get(Millrace).queue(emails).add({ to: "a" });
     await expect.poll(() => seen).toEqual([{ to: "a" }]);
     expect(await health()).toEqual({ status: "up", problems: [] });
+  });
+
+  it("warns of a class without a provider only if a scoped factory may make it", async () => {
+    using warn = vi.spyOn(Logger.prototype, "warn");
+    const Handler = classWith([GroupHandler(billing)]);
+    await start([]);
+    expect(warn).not.toHaveBeenCalled();
+    await app.close();
+    await start([{ provide: "shop", scope: Scope.REQUEST, useFactory: () => new Handler() }]);
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("provide: Service"));
   });
 
   it("finishes a running handler before any provider is destroyed", async () => {
@@ -476,4 +486,10 @@ describe("the start and the end of an application", () => {
     await app.close();
     expect(await broker.records("receipts")).toHaveLength(1);
   });
+});
+
+it("the transport warns that its consumer's topics have no effect", async () => {
+  using warn = vi.spyOn(Logger.prototype, "warn");
+  await new MillraceTransport({ client: { bootstrap: broker.url }, consumer: billing }).close();
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("consumer.topics"));
 });

@@ -8,7 +8,7 @@ import {
 } from "@nestjs/microservices";
 import type { Consumer, ConsumerRecord, Duration, Millrace, RunOptions } from "millrace";
 import { isObservable, lastValueFrom } from "rxjs";
-import { type ClientOptions, createClient } from "../create-client.js";
+import { type ClientOptions, createClient, logger } from "../create-client.js";
 import { assertGroup, type GroupHandlerOptions } from "../decorators.js";
 import { lifetimeOfStrategy, type Member } from "../lifetime.js";
 import { MillraceHealth } from "../millrace-health.js";
@@ -59,6 +59,9 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       throw new TypeError(
         `${unknown}: unknown option of the transport; there are ${OPTION_NAMES.join(", ")}`,
       );
+    }
+    if ("topics" in options.consumer) {
+      logger.warn("consumer.topics: the transport reads the topics of @EventPattern (ignored)");
     }
     const { deserializer, parser = {} } = options;
     if (deserializer !== undefined && typeof deserializer?.deserialize !== "function") {
