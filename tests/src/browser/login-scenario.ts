@@ -3,7 +3,7 @@
 import { silentLogger } from "@millrace/runtime";
 import { startServer } from "@millrace/server";
 import { Millrace } from "millrace";
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
 import type { DashboardOptions } from "./dashboard-scenario.js";
@@ -32,6 +32,12 @@ async function logIn(page: Page, password: string): Promise<void> {
   await page.getByLabel("User").fill("root");
   await page.getByLabel("Password").fill(password);
   await page.getByRole("button", { name: "Log in" }).click();
+}
+
+/** `2.000` is two or two thousand, so the browser must not submit it as a count. */
+async function refusesPoint(field: Locator): Promise<boolean> {
+  await field.fill("2.000");
+  return (await field.and(field.page().locator(":invalid")).count()) === 1;
 }
 
 export async function loginScenario(options: DashboardOptions): Promise<void> {
@@ -89,7 +95,9 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     await dialog.getByRole("button", { name: "Set it" }).click();
     await page.getByRole("button", { name: "Change the quota for billing" }).click();
     await dialog.getByLabel("Writes, MB/s").fill("5");
-    await dialog.getByLabel("Connections", { exact: true }).fill("10");
+    const connections = dialog.getByLabel("Connections", { exact: true });
+    report.check("a quota refuses a count with a point", await refusesPoint(connections));
+    await connections.fill("10");
     await dialog.getByRole("button", { name: "Set it" }).click();
     await dialog.waitFor({ state: "detached" });
     await using root = clientOf(server.url, "root");
@@ -98,6 +106,13 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     const isSet =
       JSON.stringify(quotas) === JSON.stringify([{ user: "billing", clientId: null, limits }]);
     report.check("and a quota", isSet, quotas);
+
+    await root.admin().createTopic("orders");
+    await page.goto(`http://127.0.0.1:${server.port}/#/topics/orders/partitions`);
+    await page.getByRole("button", { name: "Add partitions…" }).click();
+    const total = dialog.getByLabel("Partitions in all");
+    report.check("added partitions refuse a count with a point", await refusesPoint(total));
+    await page.keyboard.press("Escape");
 
     const { tokens } = root.admin();
     const tab = await context.newPage();

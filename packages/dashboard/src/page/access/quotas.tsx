@@ -98,6 +98,10 @@ const fields = [
   ["max_connections", "Connections", 1],
 ] as const;
 
+const anyNumber = { type: "number", min: "0", step: "any" } as const;
+/** A field of the type `number` would read `1.000` as 1. */
+const wholeNumber = { inputMode: "numeric", pattern: "\\d*" } as const;
+
 function SetQuota({
   quota,
   onClose,
@@ -128,7 +132,7 @@ function SetQuota({
   };
   const target = [user && `--user ${quoted(user)}`, clientId && `--client-id ${quoted(clientId)}`];
   const given = Object.entries(limits).flatMap(([key, value]) =>
-    value === null ? [] : `${key}=${value}`,
+    value === null || Number.isNaN(value) ? [] : `${key}=${value}`,
   );
   const name = (label: string, value: string, change: (value: string) => void): JSX.Element => (
     <Field label={label}>
@@ -153,12 +157,10 @@ function SetQuota({
           goes.
         </p>
         <div class="row">
-          {fields.map(([key, label]) => (
+          {fields.map(([key, label, unit]) => (
             <Field key={key} label={label}>
               <input
-                type="number"
-                min="0"
-                step="any"
+                {...(unit === 1 ? wholeNumber : anyNumber)}
                 placeholder="no limit"
                 value={typed[key]}
                 onInput={(event) => setTyped({ ...typed, [key]: event.currentTarget.value })}

@@ -122,6 +122,7 @@ function AddPartitions({
           <input
             class="short"
             inputMode="numeric"
+            pattern="\d+"
             value={total}
             onInput={(event) => setTotal(event.currentTarget.value)}
           />
