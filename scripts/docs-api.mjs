@@ -150,7 +150,7 @@ let problems = 0;
 for (const entry of documented) {
   const { app, project } = await convert(entry, tsconfig);
   const page = sdkPage(project);
-  const missing = [...undocumented(project), ...undescribed(page)];
+  const missing = [...undocumented(project), ...undescribed(project)];
   for (const name of missing) {
     console.error(`docs: ${entry.name}: ${name} has no docstring`);
   }

@@ -22,7 +22,7 @@ const introduction = (name) => `# Reference: \`${name}\`
 <!-- Generated from the doc comments by \`npm run docs:update\`. -->
 
 The [SDK](sdk.md), [streams](sdk-streams.md) and the [test broker](sdk-testing.md) each have a page with all their classes, methods, options and functions.
-In a clone, \`npm run docs:api\` adds the types of results, in \`docs/api\`. [Errors](errors.md) lists the error codes.
+[Errors](errors.md) lists the error codes.
 Guides describe the entries for [Avro and Protobuf](../guides/schema-registry.md#avro-and-protobuf), [OpenTelemetry](../guides/tracing.md) and [NestJS](../guides/frameworks.md).
 `;
 
@@ -43,63 +43,99 @@ function summaryOf(comment) {
   return deprecation === undefined ? text : `Deprecated. ${text}`;
 }
 
+/** @param {import("typedoc").SomeType | undefined} type @returns {string} */
+const typeText = (type) =>
+  String(type)
+    .replace(/<(ArrayBufferLike|Time)>/g, "")
+    // Methods fill this type parameter with `Duration`.
+    .replace(/^Time$/, "Duration");
+
+/** @param {string} type @returns {string} the type of an optional member */
+const withoutUndefined = (type) => type.replace(/^undefined \| | \| undefined$/, "");
+
 /**
  * @param {import("typedoc").ParameterReflection} parameter
- * @returns {string} its name; a destructured one is named by the last word of its type
+ * @returns {string} its name and type; a destructured one is named by the last word of its type
  */
 function parameterText({ defaultValue, flags, name, type }) {
   const lastWord = type?.name?.match(/[A-Z][a-z]+$/)?.[0].toLowerCase() ?? "options";
   const text = name === "__namedParameters" ? lastWord : name;
-  return flags.isOptional || defaultValue !== undefined ? `${text}?` : text;
+  return flags.isOptional || defaultValue !== undefined
+    ? `${text}?: ${withoutUndefined(typeText(type))}`
+    : `${flags.isRest ? "..." : ""}${text}: ${typeText(type)}`;
+}
+
+/** @param {Comment | undefined} comment @returns {string[]} a sentence for each `@throws` */
+const throwsOf = (comment) =>
+  (comment?.getTags("@throws") ?? []).map(
+    ({ content }) => `**Throws** ${content.map((part) => part.text).join("")}`,
+  );
+
+/**
+ * @param {string} declaration
+ * @param {string} description
+ * @param {Set<string>} sections the names that have a section
+ * @returns {string} a table row, with links to the declaration's types
+ */
+function rowOf(declaration, description, sections) {
+  const types = new Set(declaration.match(/\b[A-Z]\w+/g));
+  const links = [...types]
+    .filter((name) => sections.has(name))
+    .map((name) => `[${name}](#${name.toLowerCase()})`);
+  return `| \`${cell(declaration)}\` | ${cell(description)} | ${links.join(", ")} |`;
 }
 
 /**
  * @param {Declaration} member
+ * @param {Set<string>} sections the names that have a section
  * @returns {string[]} one table row for a property, or one for each overload of a method
  */
-function rowsOf(member) {
+function rowsOf(member, sections) {
   if (member.signatures !== undefined) {
-    return member.signatures.map(({ comment, parameters = [] }) => {
-      const names = parameters.map(parameterText);
+    return member.signatures.map(({ comment, parameters = [], type }) => {
+      const signature = `${member.name}(${parameters.map(parameterText).join(", ")}): ${typeText(type)}`;
       // An overload without a comment shares that of another.
       const summary = [comment, ...member.signatures.map((each) => each.comment)].map(summaryOf);
-      return `| \`${member.name}(${names.join(", ")})\` | ${cell(summary.find(Boolean) ?? "")} |`;
+      return rowOf(signature, [summary.find(Boolean), ...throwsOf(comment)].join(" "), sections);
     });
   }
   const { comment, type } = member.getSignature ?? member;
-  const typeName = String(type)
-    .replace(/undefined \| | \| undefined/, "")
-    .replace(/<(ArrayBufferLike|Time)>/g, "")
-    // Methods fill this type parameter with `Duration`.
-    .replace(/^Time$/, "Duration");
-  const declaration = `${member.name}${member.flags.isOptional ? "?" : ""}: ${typeName}`;
-  const summary = summaryOf(comment) || summaryOf(type?.reflection?.comment);
-  return [`| \`${cell(declaration)}\` | ${cell(summary)} |`];
+  const declaration = member.flags.isOptional
+    ? `${member.name}?: ${withoutUndefined(typeText(type))}`
+    : `${member.name}: ${typeText(type)}`;
+  return [rowOf(declaration, summaryOf(comment) || summaryOf(type?.reflection?.comment), sections)];
 }
 
 /**
- * @param {string} title
  * @param {Declaration} declaration
+ * @param {Set<string>} sections the names that have a section
  * @returns {string}
  */
-function sectionOf(title, declaration) {
-  const members = (declaration.children ?? []).filter(
-    (member) => !member.kindOf(ReflectionKind.Constructor) && !member.name.startsWith("["),
-  );
-  const table = ["| member | description |", "| --- | --- |", ...new Set(members.flatMap(rowsOf))];
-  const paragraphs = [title, summaryOf(declaration.comment), table.join("\n")];
+function sectionOf({ children = [], comment, name, type }, sections) {
+  const rows = children
+    .filter((member) => !member.kindOf(ReflectionKind.Constructor) && !member.name.startsWith("["))
+    .flatMap((member) => rowsOf(member, sections));
+  const table = ["| member | description | types |", "| --- | --- | --- |", ...new Set(rows)];
+  const paragraphs = [
+    `## ${name}`,
+    summaryOf(comment),
+    type === undefined ? "" : `\`type ${name} = ${typeText(type)}\``,
+    rows.length === 0 ? "" : table.join("\n"),
+  ];
   return `${paragraphs.filter((paragraph) => paragraph !== "").join("\n\n")}\n`;
 }
 
-/** @param {Declaration} declaration @returns {boolean} */
-function hasSection({ children = [], kind, name }) {
+/** @param {Declaration} declaration @returns {boolean} whether a program calls or fills it */
+function needsDescriptions({ children = [], kind, name }) {
   const hasMethods = children.some((member) => member.kindOf(ReflectionKind.Method));
   const isUsed = hasMethods || name.endsWith("Options") || leading.includes(name);
-  return (
-    kind === ReflectionKind.Class ||
-    (kind === ReflectionKind.Interface && isUsed && !platform.has(name))
-  );
+  return kind === ReflectionKind.Class || (kind === ReflectionKind.Interface && isUsed);
 }
+
+/** @param {Declaration} declaration @returns {boolean} */
+const hasSection = (declaration) =>
+  declaration.kindOf([ReflectionKind.Class, ReflectionKind.Interface, ReflectionKind.TypeAlias]) &&
+  !platform.has(declaration.name);
 
 /** @param {Declaration} declaration @returns {number} */
 const rankOf = ({ name }) => (leading.includes(name) ? leading.indexOf(name) : leading.length);
@@ -109,25 +145,25 @@ const rankOf = ({ name }) => (leading.includes(name) ? leading.indexOf(name) : l
  * @returns {string} the content of the package's page
  */
 export function sdkPage({ children = [], name }) {
-  const sections = children
+  const types = children
     .filter(hasSection)
-    .sort((one, other) => rankOf(one) - rankOf(other) || one.name.localeCompare(other.name, "en"))
-    .map((declaration) => sectionOf(`## ${declaration.name}`, declaration));
+    .sort((one, other) => rankOf(one) - rankOf(other) || one.name.localeCompare(other.name, "en"));
+  const names = new Set(types.map((type) => type.name));
   const functions = children.filter((child) => child.kindOf(ReflectionKind.Function));
-  const last = sectionOf("## Functions", { children: functions });
-  return [introduction(name), ...sections, last].join("\n");
+  const sections = [...types, { name: "Functions", children: functions }];
+  return [introduction(name), ...sections.map((each) => sectionOf(each, names))].join("\n");
 }
 
 /**
- * @param {string} page
+ * @param {import("typedoc").ProjectReflection} project
  * @returns {string[]} the members whose description is empty, as `Section.member`
  */
-export const undescribed = (page) =>
-  page
-    .split(/^## /m)
-    .flatMap((section) =>
+export const undescribed = ({ children = [] }) =>
+  children
+    .filter((declaration) => hasSection(declaration) && needsDescriptions(declaration))
+    .flatMap((declaration) =>
       Array.from(
-        section.matchAll(/^\| `(\w+).*\| {2}\|$/gm),
-        ([, member]) => `${section.split("\n", 1)[0]}.${member}`,
+        sectionOf(declaration, new Set()).matchAll(/^\| `(\w+).*` \| {2}\| {2}\|$/gm),
+        ([, member]) => `${declaration.name}.${member}`,
       ),
     );

@@ -11,6 +11,10 @@ import { Terminal } from "./terminal/terminal.js";
 
 const page = fileURLToPath(new URL("../../../docs/reference/cli.md", import.meta.url));
 
+/** Most commands have these options, so the page prints them once. */
+const connectionLines =
+  /^ {2}-b, --bootstrap <url> +broker to talk to.*\n(?: {2}(?: |--(?:profile|ca|fingerprint|cert|cert-key) ).*\n)+/m;
+
 async function helpOf(path: readonly string[]) {
   const env = { XDG_CONFIG_HOME: "/nowhere" };
   const stdout = new PassThrough();
@@ -36,9 +40,12 @@ it("has the help of every command in docs/reference/cli.md", async () => {
   const rows = commands.map(
     ({ path, summary }) => `| [${path.join(" ")}](#${path.join("-")}) | ${summary} |`,
   );
+  const connection = connectionLines.exec(await helpOf(["topics", "trim"]))?.[0];
+  expect(connection).toContain("--profile");
   const sections = [];
   for (const { path } of commands) {
-    sections.push(`## ${path.join(" ")}\n\n\`\`\`text\n${await helpOf(path)}\n\`\`\`\n`);
+    const help = (await helpOf(path)).replace(connectionLines, "  (connection options)\n");
+    sections.push(`## ${path.join(" ")}\n\n\`\`\`text\n${help}\n\`\`\`\n`);
   }
   await expect(`# CLI reference
 
@@ -49,6 +56,11 @@ This page has the \`--help\` of every command. [The guide](../operate/command-li
 | command | purpose |
 | --- | --- |
 ${rows.join("\n")}
+
+## Connection options
+
+\`\`\`text
+${connection}\`\`\`
 
 ${sections.join("\n")}`).toMatchFileSnapshot(page);
 });

@@ -105,7 +105,12 @@ const withoutEffect = <Key extends TopicConfigKey>(key: Key): Key => ({
 });
 
 const compressionLevel = (range: { default: number; min: number; max: number }): IntegerKey =>
-  withoutEffect(integer({ ...range, example: range.max }, "the producer chooses the level."));
+  withoutEffect(
+    integer(
+      { ...range, example: range.max, unlimited: "the codec's default" },
+      "the producer chooses the level.",
+    ),
+  );
 
 const throttledReplicas = withoutEffect<ListKey>({
   type: "list",
