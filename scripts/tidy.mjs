@@ -6,6 +6,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { drawArchitecture, picture } from "./draw-architecture.js";
+import { slugOf } from "./heading-slug.js";
 import { folderProblem, importCycles } from "./import-rules.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -173,7 +174,9 @@ function checkEveryFile() {
     const name = relative(root, path);
     const text = readFileSync(path, "utf8");
     // The entries for Node.js and for browsers share one list of names.
-    if (/^export\s+\*(?! from "\.\/shared-exports\.js")/m.test(text)) {
+    const hasStar = /^export\s+\*(?! from "\.\/shared-exports\.js")/m.test(text);
+    // An entry that forwards to a whole package adds no name.
+    if (hasStar && !name.startsWith("apps/sdk/forward/")) {
       problems.push(`${name}: export *: list the names`);
     }
     if (/\b(TODO|FIXME|XXX)\b/.test(text)) {
@@ -187,6 +190,16 @@ function checkEveryFile() {
   return [...problems, ...cycles];
 }
 
+/** @param {string} path a Markdown file's @returns {string[]} */
+function anchorsOf(path) {
+  const headings = readFileSync(path, "utf8").matchAll(/^#+ (.+)$/gm);
+  const slugs = Array.from(headings, ([, heading]) => slugOf(heading));
+  return slugs.map((slug, index) => {
+    const repeats = slugs.slice(0, index).filter((earlier) => earlier === slug).length;
+    return repeats === 0 ? `#${slug}` : `#${slug}-${repeats}`;
+  });
+}
+
 function checkLinks() {
   const problems = [];
   for (const path of files(root, /\.md$/)) {
@@ -194,9 +207,12 @@ function checkLinks() {
     if (text.includes("github.com/millrace/millrace")) {
       problems.push(`${relative(root, path)}: a link to another project's repository`);
     }
-    for (const match of text.matchAll(/\]\((?!https?:|mailto:|#)([^)\s#]+)/g)) {
-      if (!existsSync(resolve(dirname(path), match[1]))) {
-        problems.push(`${relative(root, path)}: dead link ${match[1]}`);
+    for (const [, file, anchor] of text.matchAll(/\]\((?!\w+:)([^)\s#]*)(#[^)\s]+)?/g)) {
+      const target = file === "" ? path : resolve(dirname(path), file);
+      if (!existsSync(target)) {
+        problems.push(`${relative(root, path)}: dead link ${file}`);
+      } else if (anchor !== undefined && !anchorsOf(target).includes(anchor)) {
+        problems.push(`${relative(root, path)}: no heading for the link ${file}${anchor}`);
       }
     }
   }
