@@ -57,7 +57,8 @@ function isModule(file) {
  */
 function entriesOf(exported, ending) {
   if (typeof exported === "string") {
-    return exported.endsWith(ending) ? [exported.slice("./dist/".length, -ending.length)] : [];
+    const isBuilt = exported.startsWith("./dist/") && exported.endsWith(ending);
+    return isBuilt ? [exported.slice("./dist/".length, -ending.length)] : [];
   }
   return Object.values(exported).flatMap((each) => entriesOf(each, ending));
 }

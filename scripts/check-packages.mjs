@@ -176,7 +176,10 @@ try {
   failures += checkDeclarations(entries, {
     label: "dom",
     compilerOptions: { lib: ["ES2022", "DOM"], types: [] },
-    skip: (name, path) => serverOnly.has(name) || path === "./node",
+    skip: (name, path) =>
+      serverOnly.has(name) ||
+      path === "./node" ||
+      (name === "millrace" && serverOnly.has(`@millrace/${path.split("/")[1]}`)),
   });
   failures += checkDeclarations(entries, {
     label: "node",

@@ -41,7 +41,7 @@ export function reachedFiles(packages, roots) {
   const reached = new Map();
   /** @param {string} name @param {string} path */
   function visit(name, path) {
-    const { files, folder } = packages.get(name);
+    const { files, folder, manifest } = packages.get(name);
     const seen = reached.get(name) ?? new Set();
     if (seen.has(path) || !files.has(path) || !CODE.test(path)) {
       return;
@@ -53,6 +53,10 @@ export function reachedFiles(packages, roots) {
       visit(name, DECLARATIONS.test(path) ? next.replace(/\.js$/, ".d.ts") : next);
     }
     for (const [, other, entry = ""] of text.matchAll(IMPORTED)) {
+      // The user installs an optional peer, such as the target of `millrace/testing`.
+      if (manifest.peerDependenciesMeta?.[other]?.optional) {
+        continue;
+      }
       for (const target of targetsOf(packages.get(other)?.manifest.exports[`.${entry}`])) {
         if (DECLARATIONS.test(target) === DECLARATIONS.test(path)) {
           visit(other, target);

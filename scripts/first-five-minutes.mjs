@@ -8,6 +8,7 @@
 
 import assert from "node:assert/strict";
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -15,7 +16,6 @@ import {
   readFileSync,
   rmSync,
   statSync,
-  writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,22 +30,19 @@ const SDK_BYTES_MAX = 5_000_000;
 const MILLRACE = "npx --no-install millrace";
 const work = mkdtempSync(join(tmpdir(), "millrace-newcomer-"));
 
-/** @typedef {{ install: string, testing: string, clone: () => string }} Way */
+/** @typedef {{ install: string, clone: () => string }} Way */
 /** @type {Record<string, Way>} */
 const ways = {
   git: {
     install: 'npm install "git+file://$CLONE"',
-    testing: "millrace/testing",
     clone: () => root,
   },
   tarballs: {
     install: 'npm install "$CLONE"/tarballs/*.tgz',
-    testing: "@millrace/testing",
     clone: packed,
   },
   "all-in-one": {
     install: 'npm install "$CLONE/deploy/millrace.tgz"',
-    testing: "millrace/testing",
     clone: packed,
   },
 };
@@ -88,13 +85,9 @@ function assertRealCopies(folder) {
   }
 }
 
-/** @param {string} folder @param {Way} way */
-function writePrograms(folder, { testing }) {
-  const programs = join(root, "scripts/newcomer/project");
-  for (const name of readdirSync(programs)) {
-    const text = readFileSync(join(programs, name), "utf8");
-    writeFileSync(join(folder, name), text.replaceAll("@millrace/testing", testing));
-  }
+/** @param {string} folder */
+function writePrograms(folder) {
+  cpSync(join(root, "scripts/newcomer/project"), folder, { recursive: true });
 }
 
 /**
@@ -175,7 +168,7 @@ async function useTools(shell, url) {
 /** Reads the flights with the SDK's own tarball. @param {string} url the broker's */
 async function useSdkAlone(url) {
   const folder = mkdtempSync(join(work, "sdk-"));
-  writePrograms(folder, ways.tarballs);
+  writePrograms(folder);
   const shell = new Shell(folder, { CLONE: packed(), FLIGHTS, MILLRACE_BOOTSTRAP: url });
   await type(shell, 'npm install "$CLONE/deploy/millrace-sdk.tgz"');
   const bytes = readdirSync(join(folder, "node_modules"), { recursive: true, withFileTypes: true })
@@ -195,7 +188,7 @@ async function follow(name) {
   console.log(`\nFrom ${name}, in an empty folder:`);
   const folder = join(work, name);
   mkdirSync(folder);
-  writePrograms(folder, way);
+  writePrograms(folder);
   const port = await freePort();
   const url = `ws://127.0.0.1:${port}`;
   const shell = new Shell(folder, { CLONE: way.clone(), FLIGHTS, MILLRACE_BOOTSTRAP: url });

@@ -91,7 +91,7 @@ async function install(name, packages) {
 /** @param {string} page @param {number} port */
 function firstExample(page, port) {
   const [, code] = /^```[jt]s\n(.*?)^```/ms.exec(readFileSync(join(root, page), "utf8"));
-  return code.replace("9092", port).replace('"millrace/nestjs"', '"@millrace/nestjs"');
+  return code.replace("9092", port);
 }
 
 try {

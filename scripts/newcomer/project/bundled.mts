@@ -1,7 +1,7 @@
 // A program that is type-checked, and then bundled and run without node_modules.
 
-import { createTestBroker } from "@millrace/testing";
 import { Millrace, type RecordMetadata } from "millrace";
+import { createTestBroker } from "millrace/testing";
 
 async function main(): Promise<void> {
   const broker = await createTestBroker({ topics: ["orders"] });

@@ -1,6 +1,6 @@
 // Fake timers are active before the packages load, as with Jest's `fakeTimers.enableGlobally`.
 jest.useFakeTimers();
-const { createTestBroker } = require("@millrace/testing");
+const { createTestBroker } = require("millrace/testing");
 
 test("a record is sent over a restart", async () => {
   const broker = await createTestBroker({ dataDirectory: "temporary", topics: ["orders"] });

@@ -1,4 +1,4 @@
-const { createTestBroker, createTestCluster } = require("@millrace/testing");
+const { createTestBroker, createTestCluster } = require("millrace/testing");
 const { MillraceError } = require("millrace");
 
 jest.setTimeout(60_000);
