@@ -1,10 +1,11 @@
-// npm run docs:run
+// npm run docs:run [-- [--tarballs] PAGE...]
 //
 // Does what the documents say, to the letter and in their order: packs the packages, and for each document types its
 // commands, writes its files and runs its programs in an empty folder. Exit code 1 when a step fails.
 //
 // Three things differ. The port is a free one. `npm run pack` runs once for all documents. The git URL is replaced by the
 // tarball of the same package, which needs no build; `npm run first-five-minutes` installs from git itself.
+// `--tarballs` puts the separate packages in its place. With pages, only their readers run.
 
 import {
   chmodSync,
@@ -17,6 +18,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { parseArgs } from "node:util";
 import ts from "typescript";
 import { followDockerfile } from "./newcomer/dockerfile.js";
 import { stepsOf } from "./newcomer/document.js";
@@ -24,7 +26,7 @@ import { freePort, freePortRange, isServing } from "./newcomer/port.js";
 import { Shell } from "./newcomer/shell.js";
 import { packInto, root } from "./packing.js";
 
-/** What a reader reads, one page after the other, in the same folder. */
+/** What a reader reads, one page after the other, in the same folder. `#` selects a section. */
 const readers = [
   ["README.md", "docs/guides/http.md"],
   [
@@ -35,16 +37,33 @@ const readers = [
   ],
   [
     "docs/operate/command-line.md",
+    "docs/operate/production.md",
+    "docs/operate/import-export.md",
+    "docs/guides/designing-topics.md",
+    "docs/operate/erasing-records.md",
+    "docs/operate/cluster-secret.md",
     "docs/operate/switch-over.md",
-    "docs/operate/backups.md",
-    "docs/operate/tiered-storage.md",
   ],
+  ["docs/install.md#On a machine", "docs/operate/backups.md", "docs/operate/tiered-storage.md"],
   ["docs/operate/deployment.md"],
   ["docs/tutorial.md"],
 ];
 
+const { positionals: wanted, values: flags } = parseArgs({
+  allowPositionals: true,
+  options: { tarballs: { type: "boolean" } },
+});
+const unknown = wanted.find((page) => !readers.flat().includes(page));
+if (unknown !== undefined) {
+  throw new Error(`no reader follows ${unknown}; they follow ${readers.flat().join(", ")}`);
+}
+const chosen = readers.filter(
+  (pages) => wanted.length === 0 || pages.some((page) => wanted.includes(page)),
+);
+const packages = flags.tarballs ? '"$CLONE"/tarballs/*.tgz' : '"$CLONE/deploy/millrace.tgz"';
+
 /** Sections for a clone, for several machines or for a damaged disk, and those that take minutes. */
-const withoutSections = ["Start", "Several brokers", "Repairing", "Measuring"];
+const withoutSections = ["Start", "Several brokers", "Repairing"];
 
 /** A program as one saves it: TypeScript without its types. */
 function javaScriptOf(text) {
@@ -75,7 +94,7 @@ class Reader {
     const local = text
       .replace(/\b[\w.-]+\.example\b/g, "127.0.0.1")
       .replace('npm run --prefix "$CLONE" pack', "true")
-      .replace("git+file://$CLONE", "$CLONE/deploy/millrace.tgz")
+      .replace('"git+file://$CLONE"', packages)
       .replace(/\b9092\b/g, this.#port)
       .replace(/\b910\d\b/g, (port) => this.#otherPorts + (port - 9100));
     if (kind === "file") {
@@ -144,8 +163,11 @@ class Reader {
 
 async function readPage(reader, path, log) {
   log(`\n${path}`);
-  const steps = stepsOf(readFileSync(join(root, path), "utf8"));
-  for (const step of steps.filter(({ section }) => !withoutSections.includes(section))) {
+  const [file, only] = path.split("#");
+  const steps = stepsOf(readFileSync(join(root, file), "utf8")).filter(({ section }) =>
+    only === undefined ? !withoutSections.includes(section) : section === only,
+  );
+  for (const step of steps) {
     const startedMs = performance.now();
     const title = step.name ?? step.text.trim().split("\n")[0];
     try {
@@ -188,11 +210,11 @@ try {
   const clone = folderOf("clone");
   packInto(clone);
   const results = await Promise.all(
-    readers.map((pages, index) => read(pages, folderOf(String(index)), clone)),
+    chosen.map((pages, index) => read(pages, folderOf(String(index)), clone)),
   );
   const good = results.filter((isGood) => isGood).length;
-  console.log(`\n${good} of ${readers.length} readers found everything as written`);
-  process.exitCode = good === readers.length ? 0 : 1;
+  console.log(`\n${good} of ${chosen.length} readers found everything as written`);
+  process.exitCode = good === chosen.length ? 0 : 1;
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -116,7 +116,7 @@ npm run bench:peers -- --report                    # this page from ${resultFile
 
 ${roundsText(results)}
 
-These stretches are too short to warm a JVM up. [Performance](../operate/performance.md#sustained-load) has the comparison with Apache Kafka.
+These stretches are too short to warm a JVM up. [Sustained load](sustained-load.md) has the comparison with Apache Kafka.
 `;
 }
 
