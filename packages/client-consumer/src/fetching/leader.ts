@@ -57,6 +57,9 @@ interface Plan {
   readonly request: SessionRequest;
   readonly maxBytes: number;
   readonly maxWaitMs: number;
+  readonly endsAtMs: number;
+  /** The partitions that were left out after a failure. The poll ends with the first rest. */
+  readonly resting: ReadonlySet<PartitionState>;
 }
 
 export class Leader {
@@ -86,12 +89,26 @@ export class Leader {
     return this.#current?.plan.asked.get(key)?.generation === generation;
   }
 
-  /** Asks for the partitions that have room, unless a request is under way. */
+  /** Asks for the partitions that have room. A long poll that lacks one of them is ended first. */
   fetch(states: readonly PartitionState[]): void {
-    const plan = this.#current === undefined ? this.#plan(states) : undefined;
-    if (plan !== undefined) {
-      void this.#request(plan);
+    if (this.#current === undefined) {
+      const plan = this.#plan(states);
+      if (plan !== undefined) {
+        void this.#request(plan);
+      }
+    } else if (this.#isHeldUp(this.#current.plan, states)) {
+      this.interrupt();
     }
+  }
+
+  /** Whether the long poll outlasts the rest of a partition that has started or moved here since. */
+  #isHeldUp({ endsAtMs, maxWaitMs, resting }: Plan, states: readonly PartitionState[]): boolean {
+    return (
+      maxWaitMs > 0 &&
+      states.some(
+        (state) => !this.isAskedFor(state) && !resting.has(state) && state.restsUntilMs < endsAtMs,
+      )
+    );
   }
 
   /** Ends the long poll: something else is to be asked for. */
@@ -114,10 +131,14 @@ export class Leader {
     const wanted = new Map<string, FetchPartition>();
     const maxPartitionBytes = config.maxPartitionBytes ?? this.#answerSize.shareOf(states.length);
     const maxBytes = Math.min(config.maxBytes, buffer.roomBytes);
+    const resting = new Set<PartitionState>();
+    let endsAtMs = nowMs + config.maxWaitMs;
     let isCrowded = false;
     for (const state of states) {
       if (state.restsUntilMs > nowMs) {
         wakeAt(state.restsUntilMs);
+        resting.add(state);
+        endsAtMs = Math.min(endsAtMs, state.restsUntilMs);
       } else if (maxBytes > 0 && buffer.hasRoomFor(state, maxPartitionBytes)) {
         asked.set(state.key, { state, generation: state.generation });
         wanted.set(state.key, fetchPartition(state, maxPartitionBytes));
@@ -128,8 +149,8 @@ export class Leader {
     if (wanted.size === 0 || !this.#mayPoll(isCrowded, nowMs)) {
       return undefined;
     }
-    const maxWaitMs = isCrowded ? 0 : config.maxWaitMs;
-    return { asked, request: this.#session.plan(wanted), maxBytes, maxWaitMs };
+    const maxWaitMs = isCrowded ? 0 : Math.min(config.maxWaitMs, Math.ceil(endsAtMs - nowMs));
+    return { asked, request: this.#session.plan(wanted), maxBytes, maxWaitMs, endsAtMs, resting };
   }
 
   /**
