@@ -49,6 +49,12 @@ export function cutProgress<Position extends QueuePosition>(
   }
 }
 
+/** Returns the number of offsets that a queue has finished, counted from 0. */
+export function countFinished(position: QueuePosition): number {
+  const window = windowOf(position, { monotonicMs: () => 0, nowMs: () => 0 });
+  return window.next - window.lockedCount - window.releasedCount - window.parked.count;
+}
+
 /** The new progress; undefined if the old one fits. */
 type Cut = Omit<QueuePosition, "offset"> | undefined;
 

@@ -1,5 +1,7 @@
 import { MillraceError } from "@millrace/protocol";
 import { expect, it } from "vitest";
+import { positionOf } from "../../queues/queue-progress.js";
+import { QueueWindow } from "../../queues/queue-window.js";
 import { causeOf } from "../problems.js";
 import { GroupFollower } from "./follow-groups.js";
 
@@ -59,5 +61,40 @@ it.each([
     const last = roundWith(own);
     await follower.follow(last, view);
     expect([here.offset, last.notes.length]).toEqual([expected, notes]);
+  },
+);
+
+it.each([
+  { finishedHere: 1, expected: 3 },
+  { finishedHere: 4, expected: 4 },
+])(
+  "copies a queue's refused progress behind an unfinished job, unless $finishedHere here are more",
+  async ({ expected, finishedHere }) => {
+    // The job at offset 0 waits for a retry, and the given number of jobs behind it are finished.
+    const positionAfter = (finished: number) => {
+      const waiting = { first: 0, last: 0, attempts: 1, interruptions: 0, untilMs: 0 };
+      const window = new QueueWindow(1 + finished, [waiting]);
+      const clock = { monotonicMs: () => 0, nowMs: () => 0 };
+      return { partition: 0, metadata: null, ...positionOf(window, clock) };
+    };
+    const here = { position: positionAfter(finishedHere), hasMembers: true };
+    const own = {
+      offsets: async () => [{ ...here.position, topicId: "here" }],
+      async replaceQueue(_, [position]) {
+        if (here.hasMembers) {
+          throw new MillraceError("NON_EMPTY_GROUP");
+        }
+        here.position = position;
+      },
+    };
+    const offsets = async () => [{ ...positionAfter(3), topic: "orders" }];
+    const groups = async () => [{ groupId: "mail", isQueue: true, offsets }];
+    const follower = new GroupFollower({ groups });
+    await follower.follow(roundWith(own), view);
+    await follower.follow(roundWith(own), view);
+
+    here.hasMembers = false;
+    await follower.follow(roundWith(own), view);
+    expect(here.position.progress).toEqual(positionAfter(expected).progress);
   },
 );

@@ -9,7 +9,7 @@ import {
   GROUP_ID_LENGTH_MAX,
 } from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
-import { cutProgress } from "../../queues/cut-progress.js";
+import { countFinished, cutProgress } from "../../queues/cut-progress.js";
 import type { QueueDefaults } from "../../queues/queue-settings.js";
 import type { GroupOffset } from "../own-cluster.js";
 import type { Source, SourceGroup, SourceView } from "../sources/source.js";
@@ -24,6 +24,14 @@ const positionOf = ({ metadata, offset, progress }: GroupOffset): string =>
 
 const keyOf = (groupId: string, { partition, topicId }: GroupOffset): string =>
   `${topicId} ${partition} ${groupId}`;
+
+/** One unfinished job holds a queue's offset, while its progress and its attempts go on. */
+function hasReached(here: GroupOffset, there: GroupOffset, isQueue: boolean): boolean {
+  if (!isQueue) {
+    return here.offset >= there.offset;
+  }
+  return here.offset >= there.offset && countFinished(here) > countFinished(there);
+}
 
 export class GroupFollower {
   readonly #source: Source;
@@ -101,7 +109,7 @@ export class GroupFollower {
       throw new MillraceError("INVALID_GROUP_ID", reason);
     }
     if (offsets.some((each) => this.#refused.has(keyOf(groupId, each)))) {
-      await this.#reviewRefused(round, groupId, offsets);
+      await this.#reviewRefused(round, group, offsets);
     }
     const changed = offsets.filter(
       (each) => this.#copied.get(keyOf(groupId, each)) !== positionOf(each),
@@ -135,7 +143,7 @@ export class GroupFollower {
    */
   async #reviewRefused(
     { own }: Round,
-    groupId: string,
+    { groupId, isQueue }: SourceGroup,
     offsets: readonly GroupOffset[],
   ): Promise<void> {
     let positions: readonly GroupOffset[];
@@ -152,7 +160,7 @@ export class GroupFollower {
     for (const there of offsets) {
       const key = keyOf(groupId, there);
       const here = reached.get(key);
-      const isReached = here !== undefined && here.offset >= there.offset;
+      const isReached = here !== undefined && hasReached(here, there, isQueue);
       if (this.#refused.delete(key) && !isReached) {
         this.#copied.delete(key);
       }
