@@ -21,6 +21,8 @@ type Place = Pick<WaitingRecord, "dueAtMs" | "offset">;
 const REMOVED = 0;
 const CAPACITY_MIN = 64;
 const GROWTH = 1.5;
+/** The share of entries that a page may scan, because they came after the last sort. */
+const UNSORTED_SHARE = 1 / 16;
 
 const precedes = (a: Place, b: Place): boolean =>
   a.dueAtMs < b.dueAtMs || (a.dueAtMs === b.dueAtMs && a.offset < b.offset);
@@ -34,6 +36,8 @@ export class WaitingRecords {
   /** Indexes of entries, with the earliest at the root. */
   #heap = new Uint32Array(0);
   #heapLength = 0;
+  /** Indexes of the first entries in the order of delivery. A list's second page sorts them. */
+  #sorted = new Uint32Array(0);
   /** Counts removed entries too, until they are the majority. */
   #length = 0;
   #size = 0;
@@ -99,13 +103,18 @@ export class WaitingRecords {
    * Returns the first `limit` records of some lanes that follow `after`, in the order of delivery.
    */
   list(isWanted: (lane: number) => boolean, limit: number, after?: Place): WaitingRecord[] {
-    const found: WaitingRecord[] = [];
+    if (after !== undefined && this.#length - this.#sorted.length > this.#length * UNSORTED_SHARE) {
+      this.#sorted = new Uint32Array(this.#length)
+        .map((_, index) => index)
+        .sort((a, b) => (this.#isEarlier(a, b) ? -1 : 1));
+    }
+    const found = this.#listSorted(isWanted, limit, after);
     const trim = (): void => {
       found.sort((a, b) => (precedes(a, b) ? -1 : 1));
       found.length = Math.min(found.length, limit);
     };
     let boundMs = Number.POSITIVE_INFINITY;
-    for (let index = 0; index < this.#length && limit > 0; index++) {
+    for (let index = this.#sorted.length; index < this.#length && limit > 0; index++) {
       const lane = this.#lanes[index] as number;
       if (lane !== REMOVED && (this.#dueTimes[index] as number) < boundMs && isWanted(lane)) {
         const record = this.#at(index);
@@ -116,6 +125,23 @@ export class WaitingRecords {
       }
     }
     trim();
+    return found;
+  }
+
+  #listSorted(isWanted: (lane: number) => boolean, limit: number, after?: Place): WaitingRecord[] {
+    const sorted = this.#sorted;
+    const follows = (at: number): boolean =>
+      after === undefined || precedes(after, this.#at(sorted[at] as number));
+    const found: WaitingRecord[] = [];
+    for (const index of sorted.subarray(firstIndexWhere(sorted.length, follows))) {
+      if (found.length === limit) {
+        break;
+      }
+      const lane = this.#lanes[index] as number;
+      if (lane !== REMOVED && isWanted(lane)) {
+        found.push(this.#at(index));
+      }
+    }
     return found;
   }
 
@@ -166,6 +192,7 @@ export class WaitingRecords {
     this.#labelled = new Uint8Array(capacity);
     this.#heap = new Uint32Array(capacity);
     this.#heapLength = 0;
+    this.#sorted = new Uint32Array(0);
     this.#length = 0;
     for (let from = 0; from < isInHeap.length; from++) {
       if (lanes[from] !== REMOVED) {

@@ -1,0 +1,52 @@
+import { expect, it } from "vitest";
+import { WaitingRecords } from "./waiting-records.js";
+
+const recordAt = (offset: number) => ({
+  offset,
+  dueAtMs: (offset * 7_919) % 1_000,
+  lane: 1 + (offset % 2),
+  sizeBytes: 1,
+  isLabelled: false,
+});
+
+function indexOf(count: number) {
+  const index = new WaitingRecords();
+  for (let offset = 0; offset < count; offset++) {
+    index.add(recordAt(offset));
+  }
+  return index;
+}
+
+it("lists all pages with about one visit of each record", () => {
+  const index = indexOf(20_000);
+  let visits = 0;
+  const next = (after) => index.list(() => ++visits > 0, 100, after);
+  let count = 0;
+  for (let page = next(undefined); page.length > 0; page = next(page.at(-1))) {
+    count += page.length;
+  }
+  expect(count).toBe(20_000);
+  expect(visits).toBeLessThanOrEqual(40_000);
+});
+
+it("keeps pages in order while records come and go", () => {
+  const index = indexOf(2_000);
+  const model = new Map(Array.from({ length: 2_000 }, (_, at) => [at, recordAt(at)]));
+  let after = { dueAtMs: -1, offset: -1 };
+  for (let round = 0; round < 40; round++) {
+    const expected = [...model.values()]
+      .filter((it) => it.lane === 1 && (it.dueAtMs - after.dueAtMs || it.offset - after.offset) > 0)
+      .sort((a, b) => a.dueAtMs - b.dueAtMs || a.offset - b.offset)
+      .slice(0, 10);
+    expect(index.list((lane) => lane === 1, 10, after)).toEqual(expected);
+    after = expected.at(-1);
+    for (let offset = 50 * round; offset < 50 * (round + 1); offset++) {
+      index.remove(offset);
+      model.delete(offset);
+    }
+    for (let offset = 2_000 + 20 * round; offset < 2_020 + 20 * round; offset++) {
+      index.add(recordAt(offset));
+      model.set(offset, recordAt(offset));
+    }
+  }
+});
