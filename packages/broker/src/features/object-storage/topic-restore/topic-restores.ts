@@ -9,6 +9,7 @@ import {
   type TopicRestore,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Caller } from "../../../requests/caller.js";
 import type { TopicPart } from "../../feature-state.js";
@@ -81,7 +82,7 @@ export class TopicRestores {
           return;
         }
         const lookup = partitions.find(name.topicId, name.partition);
-        const isFree = lookup.ok && !this.#busy.has(lookup.partition);
+        const isFree = lookup.ok && this.#mayStart(lookup.partition);
         if (isFree && restorePartOf(image, restoreId, name)?.isDone !== true) {
           this.#busy.add(lookup.partition);
           void this.#attempt(job, lookup.partition).then((isDone) => {
@@ -91,6 +92,13 @@ export class TopicRestores {
         }
       }
     }
+  }
+
+  /** A part of the schedule reads every topic's delayed records twice, so those parts take turns. */
+  #mayStart(partition: Partition): boolean {
+    return partition.topic === SCHEDULED_TOPIC
+      ? ![...this.#busy].some(({ topic }) => topic === SCHEDULED_TOPIC)
+      : !this.#busy.has(partition);
   }
 
   /** Returns whether the metadata shows the part as done. It never rejects. */
