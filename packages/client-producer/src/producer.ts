@@ -105,7 +105,9 @@ export class Producer implements AsyncDisposable {
     this.#warn = warnerOf(runtime.logger);
     this.#channel = runtime.diagnostics.channel("millrace:producer:batch");
     this.#partitioner = createPartitioner(this.#config.partitioner, runtime.random);
-    this.#space = new BufferSpace(this.#config.bufferBytes);
+    this.#space = new BufferSpace(this.#config.bufferBytes, (topic, partition, enough) =>
+      this.#accumulator.heldBytes(topic, partition, enough),
+    );
     this.#buffers = new BatchBuffers(this.#config.bufferBytes * KEPT_BUFFERS_SHARE);
     const report = (batch: ProducerBatch): void => this.#batchSettled(batch);
     this.#accumulator = new Accumulator({

@@ -3,6 +3,7 @@
 import { expect, it } from "vitest";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
+import { placeOf } from "./hosts.js";
 
 /** Reads "mail" with long polls of 20 seconds. Returns the values so far. */
 function read(site, options) {
@@ -30,7 +31,7 @@ it("follows a partition to a leader whose fetch is parked", () =>
       const { seen } = read(prod);
       await simulation.sleep(1_000);
       const [{ leaderId }] = (await prod.admin.describeTopic("mail")).partitions;
-      prod.host.hosts[leaderId].crash({}, 600_000);
+      prod.host.hosts[await placeOf(prod, leaderId)].crash({}, 600_000);
       await prod.write("mail", ["a"]);
       await simulation.sleep(2_000);
       expect(seen).toEqual(["a"]);
@@ -45,8 +46,10 @@ it("reads the other brokers' partitions while one broker is frozen", () =>
       const { seen } = read(prod);
       await simulation.sleep(1_000);
       const { partitions } = await prod.admin.describeTopic("mail");
-      const { partition } = partitions.find(({ leaderId }) => leaderId === 0);
-      prod.machines[2].pause(600_000);
+      const { controllerId } = await prod.admin.describeCluster();
+      const { partition } = partitions.find(({ leaderId }) => leaderId === controllerId);
+      const frozenId = partitions.find(({ leaderId }) => leaderId !== controllerId).leaderId;
+      prod.machines[await placeOf(prod, frozenId)].pause(600_000);
       for (const value of numbered(20)) {
         await prod.write("mail", [value], partition);
         await simulation.sleep(100);

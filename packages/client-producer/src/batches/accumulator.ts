@@ -106,6 +106,21 @@ export class Accumulator {
     }
   }
 
+  /** Counts a partition's buffer space up to `enough`. A negative partition means the whole topic. */
+  heldBytes(topic: string, partition: number, enough: number): number {
+    const queues = this.#queues.get(topic) ?? [];
+    let bytes = 0;
+    for (const queue of partition < 0 ? queues : [queues[partition]]) {
+      for (const batch of queue?.batches() ?? []) {
+        bytes += batch.reservedBytes;
+        if (bytes >= enough) {
+          return bytes;
+        }
+      }
+    }
+    return bytes;
+  }
+
   /**
    * Encodes the record into its partition's batch, as that batch's last record so far.
    * @throws MillraceError `INVALID_ARGUMENT` as the batch builder; nothing is kept then.

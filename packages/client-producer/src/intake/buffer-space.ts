@@ -1,23 +1,49 @@
 // The producer's memory: how many bytes of records it holds, and the line of calls that wait for
-// room. First come, first served: a small record never overtakes a large one, and a call keeps its
-// place until its last record has room. Counts only; the bytes are in the batches.
+// room. First come, first served, and a call keeps its place until its last record has room. The
+// buffer's last eighth is a reserve for partitions that hold little: their calls leave the line
+// early, so a partition without a leader holds up no other. Counts only; the bytes are in the batches.
+
+/** Stands for all partitions of a topic, in a call whose partitions are not known yet. */
+export const ANY_PARTITION = -1;
+
+const RESERVE_SHARE = 1 / 8;
+/** A partition may overtake while it holds less than this share of the free bytes. */
+const PARTITION_SHARE = 1 / 4;
 
 export interface SpaceWaiter {
+  readonly topic: string;
+  readonly partition: number;
   /** The bytes that it needs next; undefined when it leaves the queue. */
   readonly nextBytes: number | undefined;
   /** There is room for `nextBytes`, and it has been reserved. */
   admit(): void;
 }
 
+/** Returns the bytes that a partition's batches hold. It may stop counting at `enough`. */
+export type HeldBytes = (topic: string, partition: number, enough: number) => number;
+
+/** The waiters of one partition, which keep their order. */
+interface Lane {
+  readonly topic: string;
+  readonly partition: number;
+  readonly waiters: Set<SpaceWaiter>;
+}
+
 export class BufferSpace {
   readonly capacityBytes: number;
-  readonly #waiters = new Set<SpaceWaiter>();
+  readonly #unreservedBytes: number;
+  readonly #heldBytes: HeldBytes;
+  readonly #line = new Map<SpaceWaiter, Lane>();
+  /** By topic and partition. A lane for any partition comes behind its topic's other lanes. */
+  readonly #lanes = new Map<string, Map<number, Lane>>();
   #usedBytes = 0;
   /** Space that an admission frees is given out by the same loop, and so to the same call first. */
   #isAdmitting = false;
 
-  constructor(capacityBytes: number) {
+  constructor(capacityBytes: number, heldBytes: HeldBytes) {
     this.capacityBytes = capacityBytes;
+    this.#unreservedBytes = capacityBytes * (1 - RESERVE_SHARE);
+    this.#heldBytes = heldBytes;
   }
 
   get usedBytes(): number {
@@ -25,27 +51,36 @@ export class BufferSpace {
   }
 
   get waiterCount(): number {
-    return this.#waiters.size;
+    return this.#line.size;
   }
 
   /**
    * Reserves `bytes` unless there is no room, or a call waits already. A lone record always fits.
    */
   tryReserve(bytes: number): boolean {
-    if (this.#waiters.size > 0 || !this.#fits(bytes)) {
+    if (this.#line.size > 0 || !this.#fits(bytes)) {
       return false;
     }
     this.#usedBytes += bytes;
     return true;
   }
 
+  /** Joins the line. The reserve may admit the waiter before this returns. */
   wait(waiter: SpaceWaiter): void {
-    this.#waiters.add(waiter);
+    const { partition, topic } = waiter;
+    const lanes = this.#lanes.get(topic) ?? new Map<number, Lane>();
+    const lane = lanes.get(ANY_PARTITION) ??
+      lanes.get(partition) ?? { topic, partition, waiters: new Set() };
+    this.#lanes.set(topic, lanes.set(lane.partition, lane));
+    this.#line.set(waiter, lane);
+    if (lane.waiters.add(waiter).size === 1) {
+      this.#admitWaiters();
+    }
   }
 
   /** Leaves the line. Those behind may now fit. */
   cancel(waiter: SpaceWaiter): void {
-    this.#waiters.delete(waiter);
+    this.#remove(waiter);
     this.#admitWaiters();
   }
 
@@ -55,27 +90,64 @@ export class BufferSpace {
   }
 
   #fits(bytes: number): boolean {
-    return this.#usedBytes + bytes <= this.capacityBytes || this.#usedBytes === 0;
+    return this.#usedBytes + bytes <= this.#unreservedBytes || this.#usedBytes === 0;
+  }
+
+  #remove(waiter: SpaceWaiter): void {
+    const lane = this.#line.get(waiter);
+    this.#line.delete(waiter);
+    lane?.waiters.delete(waiter);
+    if (lane?.waiters.size === 0) {
+      const lanes = this.#lanes.get(lane.topic);
+      lanes?.delete(lane.partition);
+      if (lanes?.size === 0) {
+        this.#lanes.delete(lane.topic);
+      }
+    }
   }
 
   #admitWaiters(): void {
-    if (this.#isAdmitting || this.#waiters.size === 0) {
+    if (this.#isAdmitting || this.#line.size === 0) {
       return;
     }
     this.#isAdmitting = true;
     try {
-      for (const waiter of this.#waiters) {
-        for (let bytes = waiter.nextBytes; bytes !== undefined; bytes = waiter.nextBytes) {
-          if (!this.#fits(bytes)) {
-            return;
-          }
-          this.#usedBytes += bytes;
-          waiter.admit();
-        }
-        this.#waiters.delete(waiter);
-      }
+      this.#admitWhile(this.#line.keys(), (bytes) => this.#fits(bytes));
+      this.#admitToReserve();
     } finally {
       this.#isAdmitting = false;
+    }
+  }
+
+  #admitToReserve(): void {
+    for (const lanes of this.#lanes.values()) {
+      for (const { partition, topic, waiters } of lanes.values()) {
+        if (partition === ANY_PARTITION && lanes.size > 1) {
+          continue;
+        }
+        this.#admitWhile(waiters, (bytes) => {
+          const freeBytes = this.capacityBytes - this.#usedBytes;
+          const share = freeBytes * PARTITION_SHARE;
+          return bytes <= freeBytes && this.#heldBytes(topic, partition, share) < share;
+        });
+        // Small records must not keep a large one of an empty partition from its room.
+        if (waiters.size > 0 && this.#heldBytes(topic, partition, 1) === 0) {
+          return;
+        }
+      }
+    }
+  }
+
+  #admitWhile(waiters: Iterable<SpaceWaiter>, fits: (bytes: number) => boolean): void {
+    for (const waiter of waiters) {
+      for (let bytes = waiter.nextBytes; bytes !== undefined; bytes = waiter.nextBytes) {
+        if (!fits(bytes)) {
+          return;
+        }
+        this.#usedBytes += bytes;
+        waiter.admit();
+      }
+      this.#remove(waiter);
     }
   }
 }

@@ -1,6 +1,6 @@
 // The way of a call's records into their batches: topic metadata, partition, size, room in the
 // buffer. With all at hand it is one synchronous step; else the call waits in line, first come,
-// first served within its topic.
+// first served within its partition.
 
 import { AbortSource, type TopicMetadata } from "@millrace/client-core";
 import {
@@ -14,10 +14,10 @@ import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import type { Accumulator } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import { sizeProblem } from "../batches/record-size.js";
-import type { BufferSpace, SpaceWaiter } from "./buffer-space.js";
-import { choosePartition, type Partitioner } from "./partitioner.js";
+import { ANY_PARTITION, type BufferSpace, type SpaceWaiter } from "./buffer-space.js";
+import { choosePartition, isPlacedByKey, type Partitioner } from "./partitioner.js";
 import { dropMark } from "./record-id.js";
-import { refuseAll, type SendCall } from "./send-calls.js";
+import { refuseAll, type SendCall, SingleCall } from "./send-calls.js";
 import { exceedsMetadata } from "./stale-metadata.js";
 import type { TakenRecord } from "./taken-record.js";
 
@@ -255,6 +255,8 @@ export class RecordIntake {
   #waitForRoom(call: SendCall, topic: TopicMetadata, bytes: number): void {
     const { lastError, maxWaitMs, onFull, space } = this.#options;
     const waiter: SpaceWaiter & { nextBytes: number | undefined } = {
+      topic: topic.name,
+      partition: this.#partitionOf(call, topic),
       nextBytes: bytes,
       admit: () => {
         this.#append(call, topic, waiter.nextBytes ?? 0, this.#sinceMs(call));
@@ -275,9 +277,23 @@ export class RecordIntake {
         return tooLong(call.topic, "BUFFER_FULL", problem, lastError());
       },
     };
-    space.wait(waiter);
     this.#wait(call, waiting);
+    if (call.record !== undefined) {
+      space.wait(waiter);
+    }
     onFull();
+  }
+
+  /** A partitioner with a state is asked only when the record has room. */
+  #partitionOf(call: SendCall, { partitions }: TopicMetadata): number {
+    const { partitioner } = this.#options;
+    const record = call.record as TakenRecord;
+    if (!(call instanceof SingleCall)) {
+      return ANY_PARTITION;
+    }
+    return isPlacedByKey(record, partitioner)
+      ? partitioner.partition(record, partitions.length)
+      : (record.partition ?? ANY_PARTITION);
   }
 
   /** A call that changes from one line to the other keeps its time. */
