@@ -1,36 +1,17 @@
 // The records of a dead-letter topic, and which of them are done with: a group of their own
 // remembers it.
 
-import { type ClusterClient, throwIfAborted, underSignal } from "@millrace/client-core";
+import type { ClusterClient } from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
-import type { Offset } from "@millrace/protocol";
-import { type AbortSignalLike, createTextDecoder } from "@millrace/runtime";
-import { Consumer } from "./consumer.js";
-import type { ConsumerRecord } from "./consumer-record.js";
-import { DeadLetterMarks, type Span, type Spans } from "./dead-letter-marks.js";
-import { type DeadLetter, deadLetterHeaders, originalHeaders } from "./processing/dead-letters.js";
+import { RecordBatchBuilder } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { Span, Spans } from "./dead-letter-marks.js";
+import { findRepeats, type Repeats } from "./dead-letter-repeats.js";
+import { type Entry, type FailedRecord, LetterSource, storyOf } from "./dead-letter-source.js";
+import { type DeadLetter, originalHeaders } from "./processing/dead-letters.js";
 import { replayTargetHeader } from "./replay-target.js";
 
-const decoder = createTextDecoder();
-
-/** One record that could not be processed, as its dead-letter topic has it. */
-export interface FailedRecord {
-  readonly record: ConsumerRecord;
-  /** Where it came from; undefined: something else wrote it. */
-  readonly origin:
-    | { readonly topic: string; readonly partition: number; readonly offset: number }
-    | undefined;
-  /** The consumer group; null: none, or unknown. */
-  readonly group: string | null;
-  /** How often it was tried; null: unknown. */
-  readonly attempts: number | null;
-  /** The error of the last attempt. */
-  readonly cause: string;
-  /** The stack of that error, with its causes; undefined if it had none. */
-  readonly stack?: string | undefined;
-  /** Milliseconds since 1970. */
-  readonly failedAtMs: number;
-}
+export type { FailedRecord };
 
 /**
  * Returns the original record, addressed to `topic`, for a replay. It has a new time: with the old
@@ -67,28 +48,23 @@ const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
 export const kindOfFailure = (cause: string): string =>
   cause.replace(numbers, (_, code?: string) => code ?? "#");
 
-/** A letter is larger than its record, which may be as large as a consumer reads by default. */
-const DECOMPRESSED_BYTES_MAX = 128 * 1024 * 1024;
-
-/** A letter that was open when it was read. */
-interface Entry {
-  readonly letter: FailedRecord;
-  /** Its offset and the offsets without a record before it, so that neighbours' marks join. */
-  readonly span: Span;
-}
+/** A page of `readPages` ends with this many letters, or with this many bytes of them. */
+const PAGE_LETTERS = 10_000;
+const PAGE_BYTES = 32 * 1024 * 1024;
 
 /**
  * The content of a dead-letter topic at the time of reading, and the marks of its finished letters.
  */
 export class DeadLetterTopic {
-  readonly #marks: DeadLetterMarks;
+  readonly #source: LetterSource;
   /** The letters of each failure. */
   readonly #byStory = new Map<string, Entry[]>();
-  #hasRecords = false;
-  #hasOrigin = false;
+  /** Of a page: the letters that other pages leave out, because one of this page stands for them. */
+  readonly #repeats: Repeats;
 
-  private constructor(marks: DeadLetterMarks) {
-    this.#marks = marks;
+  private constructor(source: LetterSource, repeats: Repeats = new Map()) {
+    this.#source = source;
+    this.#repeats = repeats;
   }
 
   /** Reads the open letters. @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
@@ -97,39 +73,48 @@ export class DeadLetterTopic {
     topic: string,
     signal?: AbortSignalLike | undefined,
   ): Promise<DeadLetterTopic> {
-    await using consumer = new Consumer({
-      onExpired: "deliver",
-      client,
-      topics: topic,
-      from: "earliest",
-      maxDecompressedBytes: DECOMPRESSED_BYTES_MAX,
-    });
-    const ends = await client.retry(() => underSignal(consumer.endOffsets(), signal), {
-      timeoutMs: client.requestTimeoutMs,
-      signal,
-    });
-    const marks = new DeadLetterMarks(client, await client.metadata.topic(topic, { signal }));
-    await marks.load(signal);
-    for (const { offset: end, partition } of ends) {
-      const start = Math.min(marks.firstOpen(partition), end);
-      if (start > (consumer.position(topic, partition) ?? 0)) {
-        consumer.seek(topic, partition, start);
-      }
+    const source = await LetterSource.open({ client, topic, signal });
+    const letters = new DeadLetterTopic(source);
+    for await (const entry of source.read()) {
+      letters.#take(entry);
     }
-    const letters = new DeadLetterTopic(marks);
-    const readTo = new Map<number, Offset>();
-    for await (const record of consumer.records({ signal, until: ends })) {
-      const { offset, partition } = record;
-      letters.#take(record, { from: readTo.get(partition) ?? 0, to: offset + 1 });
-      readTo.set(partition, offset + 1);
-    }
-    throwIfAborted(signal);
     return letters;
+  }
+
+  /**
+   * @internal As `read`, with one page in memory at a time. Each failure is on one page, and each
+   * iteration reads the letters again.
+   */
+  static async readPages(
+    client: ClusterClient,
+    topic: string,
+    { pageLetters = PAGE_LETTERS, signal }: { pageLetters?: number; signal?: AbortSignalLike },
+  ): Promise<AsyncIterable<DeadLetterTopic> & { readonly isForeign: boolean }> {
+    const source = await LetterSource.open({ client, topic, signal });
+    const repeats = await findRepeats(() => source.read());
+    async function* pages(): AsyncGenerator<DeadLetterTopic> {
+      let page = new DeadLetterTopic(source, repeats);
+      let bytes = 0;
+      for await (const entry of source.read()) {
+        const last = repeats.get(entry.story)?.at(-1) ?? entry;
+        if (last.partition === entry.partition && last.span.to === entry.span.to) {
+          page.#take(entry);
+          bytes += RecordBatchBuilder.estimateBytes(entry.letter.record);
+        }
+        if (page.#byStory.size >= pageLetters || bytes >= PAGE_BYTES) {
+          yield page;
+          page = new DeadLetterTopic(source, repeats);
+          bytes = 0;
+        }
+      }
+      yield page;
+    }
+    return { isForeign: source.isForeign, [Symbol.asyncIterator]: pages };
   }
 
   /** It has records, and none of them names a source topic: something else is in this topic. */
   get isForeign(): boolean {
-    return this.#hasRecords && !this.#hasOrigin;
+    return this.#source.isForeign;
   }
 
   /**
@@ -138,7 +123,7 @@ export class DeadLetterTopic {
    */
   get open(): readonly FailedRecord[] {
     const isOpen = ({ letter: { record } }: Entry): boolean =>
-      !this.#marks.isDone(record.partition, record.offset);
+      !this.#source.marks.isDone(record.partition, record.offset);
     return [...this.#byStory.values()]
       .flatMap((entries) => entries.findLast(isOpen)?.letter ?? [])
       .sort((one, other) => one.failedAtMs - other.failedAtMs);
@@ -150,7 +135,7 @@ export class DeadLetterTopic {
    *   would alternate more than about 21,000 times
    */
   checkFinish(letters: readonly FailedRecord[]): void {
-    this.#marks.check(this.#spansOf(letters));
+    this.#source.marks.check(this.#spansOf(letters));
   }
 
   /**
@@ -158,24 +143,22 @@ export class DeadLetterTopic {
    * @throws MillraceError as `checkFinish`; no letter is marked then
    */
   async finish(letters: readonly FailedRecord[]): Promise<void> {
-    await this.#marks.add(this.#spansOf(letters));
+    await this.#source.marks.add(this.#spansOf(letters));
   }
 
-  #take(record: ConsumerRecord, span: Span): void {
-    this.#hasRecords = true;
-    this.#hasOrigin ||= record.header(deadLetterHeaders.topic) !== null;
-    if (!this.#marks.isDone(record.partition, record.offset)) {
-      const letter = letterOf(record.copy());
-      append(this.#byStory, storyOf(letter), { letter, span });
-    }
+  #take(entry: Entry): void {
+    const letter = { ...entry.letter, record: entry.letter.record.copy() };
+    append(this.#byStory, entry.story, { ...entry, letter });
   }
 
   #spansOf(letters: readonly FailedRecord[]): Spans {
     const spans = new Map<number, Span[]>();
-    for (const { letter, span } of letters.flatMap(
-      (each) => this.#byStory.get(storyOf(each)) ?? [],
-    )) {
-      append(spans, letter.record.partition, span);
+    for (const story of letters.map(storyOf)) {
+      for (const { partition, span } of this.#repeats.get(story) ??
+        this.#byStory.get(story) ??
+        []) {
+        append(spans, partition, span);
+      }
     }
     return spans;
   }
@@ -185,40 +168,4 @@ function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void 
   const list = lists.get(key) ?? [];
   lists.set(key, list);
   list.push(item);
-}
-
-function letterOf(record: ConsumerRecord): FailedRecord {
-  const headers = new Map(
-    record.headers.map(({ key, value }) => [key, value === null ? "" : decoder.decode(value)]),
-  );
-  const number = (name: string): number => Number(headers.get(name) ?? Number.NaN);
-  const topic = headers.get(deadLetterHeaders.topic);
-  const attempts = number(deadLetterHeaders.attempts);
-  const failedAtMs = number(deadLetterHeaders.failedAt);
-  return {
-    record,
-    origin:
-      topic === undefined
-        ? undefined
-        : {
-            topic,
-            partition: number(deadLetterHeaders.partition),
-            offset: number(deadLetterHeaders.offset),
-          },
-    group: headers.get(deadLetterHeaders.group) ?? null,
-    attempts: Number.isNaN(attempts) ? null : attempts,
-    cause: headers.get(deadLetterHeaders.message) ?? "unknown",
-    stack: headers.get(deadLetterHeaders.stack),
-    failedAtMs: Number.isNaN(failedAtMs) ? record.timestamp : failedAtMs,
-  };
-}
-
-/**
- * The same for two dead letters of one failure. The record's timestamp tells apart two records at
- * the same offset of a topic that was created again.
- */
-function storyOf({ group, origin, record }: FailedRecord): string {
-  return origin === undefined
-    ? `${record.partition}@${record.offset}`
-    : JSON.stringify([group, origin, record.header(deadLetterHeaders.recordTimestamp)]);
 }

@@ -13,13 +13,7 @@ import {
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
-import {
-  addFilterOptions,
-  type LetterFilter,
-  matches,
-  noteSince,
-  readLetters,
-} from "./letter-filter.js";
+import { addFilterOptions, type LetterFilter, noteSince, readLetters } from "./letter-filter.js";
 
 interface DropOptions extends ClientOptions, OutputOptions, LetterFilter {
   readonly yes?: boolean;
@@ -28,21 +22,23 @@ interface DropOptions extends ClientOptions, OutputOptions, LetterFilter {
 async function drop(context: CommandContext, topic: string, options: DropOptions): Promise<void> {
   const { signal, terminal } = context;
   await withClient(context, options, async (client) => {
-    const letters = await readLetters(client, topic, signal);
+    const pages = await readLetters(client, topic, options, signal);
     noteSince(context, options);
-    const chosen = letters.open.filter((letter) => matches(letter, options));
-    const question = `Drop ${counted(chosen.length, "record")} of ${topic}?`;
-    if (chosen.length > 0 && options.yes !== true && !(await confirm(context, question))) {
+    let count = 0;
+    for await (const { chosen, letters } of pages) {
+      letters.checkFinish(chosen);
+      count += chosen.length;
+    }
+    const question = `Drop ${counted(count, "record")} of ${topic}?`;
+    if (count > 0 && options.yes !== true && !(await confirm(context, question))) {
       terminal.note("Nothing was dropped.");
       return;
     }
-    if (chosen.length > 0) {
+    for await (const { chosen, letters } of pages) {
       await letters.finish(chosen);
     }
     terminal.out(
-      options.json
-        ? jsonText({ topic, dropped: chosen.length })
-        : `Dropped ${counted(chosen.length, "record")}.`,
+      options.json ? jsonText({ topic, dropped: count }) : `Dropped ${counted(count, "record")}.`,
     );
   });
 }

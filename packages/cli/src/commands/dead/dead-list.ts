@@ -14,7 +14,12 @@ import { jsonBytes, jsonText } from "../../terminal/json.js";
 import { counted, formatCount, formatTimestamp } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
-import { addFilterOptions, type LetterFilter, matches, readLetters } from "./letter-filter.js";
+import {
+  addFilterOptions,
+  type ChosenPage,
+  type LetterFilter,
+  readLetters,
+} from "./letter-filter.js";
 
 interface ListOptions extends ClientOptions, OutputOptions, LetterFilter {
   readonly records?: boolean;
@@ -23,13 +28,14 @@ interface ListOptions extends ClientOptions, OutputOptions, LetterFilter {
 interface Cause {
   readonly cause: string;
   readonly origin: string;
-  readonly letters: FailedRecord[];
+  readonly count: number;
+  readonly lastMs: number;
 }
 
 const causeColumns: readonly Column<Cause>[] = [
-  { title: "Records", value: (row) => formatCount(row.letters.length), align: "right" },
+  { title: "Records", value: (row) => formatCount(row.count), align: "right" },
   { title: "From", value: (row) => escapeControls(row.origin) },
-  { title: "Last", value: (row) => formatTimestamp(row.letters.at(-1)?.failedAtMs ?? -1) },
+  { title: "Last", value: (row) => formatTimestamp(row.lastMs) },
   { title: "Cause", value: (row) => escapeControls(row.cause), isFlexible: true },
 ];
 
@@ -49,29 +55,63 @@ const letterColumns: readonly Column<FailedRecord>[] = [
 ];
 
 /** The most frequent first. */
-function byCause(letters: readonly FailedRecord[]): readonly Cause[] {
+async function byCause(pages: AsyncIterable<ChosenPage>): Promise<readonly Cause[]> {
   const causes = new Map<string, Cause>();
-  for (const letter of letters) {
-    const origin = letter.origin?.topic ?? "-";
-    const kind = kindOfFailure(letter.cause);
-    const name = JSON.stringify([origin, kind]);
-    const known = causes.get(name);
-    const { cause = letter.cause, letters = [] } = known ?? {};
-    letters.push(letter);
-    causes.set(name, { cause: cause === letter.cause ? cause : kind, origin, letters });
+  for await (const { chosen } of pages) {
+    for (const letter of chosen) {
+      const origin = letter.origin?.topic ?? "-";
+      const kind = kindOfFailure(letter.cause);
+      const name = JSON.stringify([origin, kind]);
+      const { cause = letter.cause, count = 0, lastMs = -1 } = causes.get(name) ?? {};
+      causes.set(name, {
+        cause: cause === letter.cause ? cause : kind,
+        origin,
+        count: count + 1,
+        lastMs: Math.max(lastMs, letter.failedAtMs),
+      });
+    }
   }
-  return [...causes.values()].sort((one, other) => other.letters.length - one.letters.length);
+  return [...causes.values()].sort((one, other) => other.count - one.count);
 }
 
-async function listLetters(
-  context: CommandContext,
-  topic: string,
-  options: ListOptions,
-): Promise<void> {
+async function oldestFirst(pages: AsyncIterable<ChosenPage>): Promise<readonly FailedRecord[]> {
+  const letters: FailedRecord[] = [];
+  for await (const { chosen } of pages) {
+    letters.push(...chosen);
+  }
+  return letters.sort((one, other) => one.failedAtMs - other.failedAtMs);
+}
+
+function listLetters(context: CommandContext, topic: string, options: ListOptions): Promise<void> {
   const { signal, terminal } = context;
-  const letters = await withClient(context, options, async (client) =>
-    (await readLetters(client, topic, signal)).open.filter((one) => matches(one, options)),
-  );
+  return withClient(context, options, async (client) => {
+    const pages = await readLetters(client, topic, options, signal);
+    if (options.json || options.records === true) {
+      printLetters(context, topic, await oldestFirst(pages), options);
+      return;
+    }
+    const causes = await byCause(pages);
+    const total = causes.reduce((sum, { count }) => sum + count, 0);
+    if (total === 0) {
+      terminal.note(noneIn(topic));
+      return;
+    }
+    const { colors, columns: width } = terminal;
+    terminal.out(renderTable(causes, causeColumns, { colors, width }));
+    terminal.note(
+      `${counted(total, "record")}; --records shows each, \`millrace dead replay\` sends them again.`,
+    );
+  });
+}
+
+const noneIn = (topic: string): string => `No open dead letters in ${topic}.`;
+
+function printLetters(
+  { terminal }: CommandContext,
+  topic: string,
+  letters: readonly FailedRecord[],
+  options: ListOptions,
+): void {
   if (options.json) {
     const shown = letters.map(({ record, ...story }) => ({
       partition: record.partition,
@@ -84,18 +124,11 @@ async function listLetters(
     return;
   }
   if (letters.length === 0) {
-    terminal.note(`No open dead letters in ${topic}.`);
+    terminal.note(noneIn(topic));
     return;
   }
   const { colors, columns: width } = terminal;
-  if (options.records === true) {
-    terminal.out(renderTable(letters, letterColumns, { colors, width }));
-    return;
-  }
-  terminal.out(renderTable(byCause(letters), causeColumns, { colors, width }));
-  terminal.note(
-    `${counted(letters.length, "record")}; --records shows each, \`millrace dead replay\` sends them again.`,
-  );
+  terminal.out(renderTable(letters, letterColumns, { colors, width }));
 }
 
 export function deadListCommand(context: CommandContext): Command {

@@ -21,8 +21,8 @@ import { counted, formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import {
   addFilterOptions,
+  type ChosenPage,
   type LetterFilter,
-  matches,
   noteSince,
   readLetters,
 } from "./letter-filter.js";
@@ -76,14 +76,15 @@ function replayError(sentCount: number, openCount: number, errors: readonly unkn
 interface Replay {
   readonly client: ClusterClient;
   readonly context: CommandContext;
-  readonly letters: DeadLetterTopic;
+  /** The number of chosen letters. */
+  readonly count: number;
   readonly options: ReplayOptions;
 }
 
 /** @throws CliError when some letters stay open */
 async function sendAll(
-  chosen: readonly FailedRecord[],
-  { client, context: { signal, terminal }, letters, options }: Replay,
+  pages: AsyncIterable<ChosenPage>,
+  { client, context: { signal, terminal }, count, options }: Replay,
 ): Promise<void> {
   const progress = new Progress({ terminal, label: "sending", format: formatCount });
   await using producer = new Producer({ client, compressToFit: true });
@@ -94,20 +95,42 @@ async function sendAll(
   const errors: unknown[] = [];
   let triedCount = 0;
   try {
-    while (triedCount < chosen.length && errors.every(isOfOneRecord)) {
-      signal.throwIfAborted();
-      const step = chosen.slice(triedCount, triedCount + STEP);
-      errors.push(...(await sendStep(step, letters, send)));
-      triedCount += step.length;
-      progress.update(triedCount, "records");
+    for await (const { chosen, letters } of pages) {
+      for (let from = 0; from < chosen.length && errors.every(isOfOneRecord); from += STEP) {
+        signal.throwIfAborted();
+        const step = chosen.slice(from, from + STEP);
+        errors.push(...(await sendStep(step, letters, send)));
+        triedCount += step.length;
+        progress.update(triedCount, "records");
+      }
+      if (!errors.every(isOfOneRecord)) {
+        break;
+      }
     }
   } finally {
     progress.stop();
   }
   if (errors.length > 0) {
     const sentCount = triedCount - errors.length;
-    throw replayError(sentCount, chosen.length - sentCount, errors);
+    throw replayError(sentCount, count - sentCount, errors);
   }
+}
+
+/** Counts the chosen letters and names their targets, before the first one is sent. */
+async function survey(
+  pages: AsyncIterable<ChosenPage>,
+  options: ReplayOptions,
+): Promise<{ count: number; topics: string[] }> {
+  const topics = new Set<string>();
+  let count = 0;
+  for await (const { chosen, letters } of pages) {
+    for (const letter of chosen) {
+      topics.add(topicFor(letter, options));
+    }
+    letters.checkFinish(chosen);
+    count += chosen.length;
+  }
+  return { count, topics: [...topics] };
 }
 
 async function replay(
@@ -117,28 +140,26 @@ async function replay(
 ): Promise<void> {
   const { signal, terminal } = context;
   await withClient(context, options, async (client) => {
-    const letters = await readLetters(client, topic, signal);
+    const pages = await readLetters(client, topic, options, signal);
     noteSince(context, options);
-    const chosen = letters.open.filter((letter) => matches(letter, options));
-    const topics = [...new Set(chosen.map((letter) => topicFor(letter, options)))];
-    letters.checkFinish(chosen);
-    if (chosen.length > 0 && options.to === undefined) {
+    const { count, topics } = await survey(pages, options);
+    if (count > 0 && options.to === undefined) {
       terminal.note(
         options.group === undefined
           ? `Every group that reads ${topics.join(", ")} gets them, not only the one that failed. --group addresses one group; --to sends them elsewhere.`
           : "Other groups pass over them. Consumers without a group and Kafka's clients get them, too.",
       );
     }
-    const question = `Send ${counted(chosen.length, "record")} to ${topics.join(", ")}?`;
-    if (chosen.length > 0 && options.yes !== true && !(await confirm(context, question))) {
+    const question = `Send ${counted(count, "record")} to ${topics.join(", ")}?`;
+    if (count > 0 && options.yes !== true && !(await confirm(context, question))) {
       terminal.note("Nothing was sent.");
       return;
     }
-    await sendAll(chosen, { client, context, letters, options });
+    await sendAll(pages, { client, context, count, options });
     terminal.out(
       options.json
-        ? jsonText({ topic, sent: chosen.length, topics })
-        : `Sent ${counted(chosen.length, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`,
+        ? jsonText({ topic, sent: count, topics })
+        : `Sent ${counted(count, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`,
     );
   });
 }

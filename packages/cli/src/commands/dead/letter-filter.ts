@@ -42,7 +42,7 @@ export function noteSince(
   }
 }
 
-export function matches(letter: FailedRecord, { cause, group, key, since }: LetterFilter): boolean {
+function matches(letter: FailedRecord, { cause, group, key, since }: LetterFilter): boolean {
   return (
     (cause === undefined ||
       letter.cause.includes(cause) ||
@@ -53,18 +53,37 @@ export function matches(letter: FailedRecord, { cause, group, key, since }: Lett
   );
 }
 
-/** @throws CliError when something else is in the topic */
+/** A page of the topic, with its open letters that match the filter. */
+export interface ChosenPage {
+  readonly letters: DeadLetterTopic;
+  readonly chosen: readonly FailedRecord[];
+}
+
+/**
+ * Returns the pages that have a matching letter. Each iteration reads them again.
+ * @throws CliError when something else is in the topic
+ */
 export async function readLetters(
   client: ClusterClient,
   topic: string,
+  filter: LetterFilter,
   signal: AbortSignal,
-): Promise<DeadLetterTopic> {
-  const letters = await DeadLetterTopic.read(client, topic, signal);
-  if (letters.isForeign) {
+): Promise<AsyncIterable<ChosenPage>> {
+  const pages = await DeadLetterTopic.readPages(client, topic, { signal });
+  if (pages.isForeign) {
     throw new CliError(
       `${topic} is not a dead-letter topic: none of its records names a source topic.`,
       { hint: `\`millrace consume ${topic} --from earliest\` shows them.` },
     );
   }
-  return letters;
+  return {
+    async *[Symbol.asyncIterator]() {
+      for await (const letters of pages) {
+        const chosen = letters.open.filter((letter) => matches(letter, filter));
+        if (chosen.length > 0) {
+          yield { letters, chosen };
+        }
+      }
+    },
+  };
 }

@@ -1,0 +1,45 @@
+// Finds the failures that have several open letters, with 8 bytes of memory for each other letter.
+
+import { textBytes } from "@millrace/client-core";
+import { murmur2, type Offset } from "@millrace/protocol";
+import type { Span } from "./dead-letter-marks.js";
+
+/** The place of a letter, with the offsets without a record before it. */
+export interface LetterPlace {
+  readonly partition: number;
+  readonly span: Span;
+}
+
+export interface ToldLetter extends LetterPlace {
+  /** The same for two letters of one failure. */
+  readonly story: string;
+  readonly originOffset: Offset;
+}
+
+/** The places of all letters of a failure, by its story. The last one stands for the others. */
+export type Repeats = ReadonlyMap<string, readonly LetterPlace[]>;
+
+const OFFSET_BITS = 2 ** 20;
+
+const fingerprintOf = ({ originOffset, story }: ToldLetter): number =>
+  (murmur2(textBytes(story)) >>> 0) * OFFSET_BITS + (originOffset % OFFSET_BITS || 0);
+
+/** Reads the letters a second time only if two of them have one fingerprint. */
+export async function findRepeats(read: () => AsyncIterable<ToldLetter>): Promise<Repeats> {
+  const fingerprints: number[] = [];
+  for await (const letter of read()) {
+    fingerprints.push(fingerprintOf(letter));
+  }
+  const sorted = Float64Array.from(fingerprints).sort();
+  const shared = new Set(sorted.filter((each, at) => each === sorted[at - 1]));
+  const repeats = new Map<string, LetterPlace[]>();
+  for await (const letter of shared.size === 0 ? [] : read()) {
+    if (shared.has(fingerprintOf(letter))) {
+      const { partition, span, story } = letter;
+      const places = repeats.get(story) ?? [];
+      repeats.set(story, places);
+      places.push({ partition, span });
+    }
+  }
+  return repeats;
+}
