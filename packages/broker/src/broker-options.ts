@@ -6,6 +6,7 @@ import type { ServerRuntime } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import type { BrokerConfig } from "./config/broker-config.js";
+import type { WorkLimits } from "./config/work-limits.js";
 import type { BrokerMetrics, ProcessFigures } from "./monitoring/broker-metrics.js";
 import type { Health } from "./monitoring/health.js";
 import type { BrokerListener } from "./network/listener.js";
@@ -48,8 +49,8 @@ export interface BrokerOptions extends LoginSettings {
   readonly nodeUrl?: string | null | undefined;
   /** The metadata service for other nodes. Default: there are none. */
   readonly controllerLink?: ControllerLink | undefined;
-  /** @internal A smaller limit for the unfinished jobs of a partition, in tests. */
-  readonly queuePlaces?: number | undefined;
+  /** @internal Smaller limits, for tests. */
+  readonly limits?: Partial<WorkLimits> | undefined;
 }
 
 export interface MonitoredOptions extends BrokerOptions {

@@ -5,6 +5,7 @@ import type { NodeId } from "@millrace/protocol";
 import type { ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
 import type { Audit } from "./audit/audit.js";
 import type { BrokerConfig } from "./config/broker-config.js";
+import type { WorkLimits } from "./config/work-limits.js";
 import type { GroupCoordinators } from "./coordinators/group-coordinators.js";
 import type { ShardHosts } from "./coordinators/shard-hosts.js";
 import type { LocalCuts } from "./cuts/local-cuts.js";
@@ -43,8 +44,7 @@ export interface BrokerServices {
   readonly clusterId: string;
   readonly softwareVersion: string;
   readonly config: BrokerConfig;
-  /** A smaller limit for the unfinished jobs of a partition, in tests. */
-  readonly queuePlaces?: number | undefined;
+  readonly limits: WorkLimits;
   readonly controller: ClusterMetadata;
   readonly freshMetadata: FreshMetadata;
   readonly partitions: PartitionSet;

@@ -6,7 +6,7 @@ import { numbered, World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";
 
 const JOBS = 600;
-const small = { planted: { changeBroker: (parts) => ({ ...parts, queuePlaces: 50 }) } };
+const small = { planted: { changeBroker: (parts) => ({ ...parts, limits: { queuePlaces: 50 } }) } };
 const retries = numbered(JOBS)
   .filter((_, at) => at % 2 === 0)
   .map((value) => `${value}:2`)

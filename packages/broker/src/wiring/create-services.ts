@@ -2,6 +2,7 @@ import { randomUuid } from "@millrace/runtime";
 import { Audit } from "../audit/audit.js";
 import type { MonitoredOptions } from "../broker-options.js";
 import type { BrokerServices } from "../broker-services.js";
+import { workLimits } from "../config/work-limits.js";
 import { GroupCoordinators } from "../coordinators/group-coordinators.js";
 import { ShardHosts } from "../coordinators/shard-hosts.js";
 import { LocalCuts } from "../cuts/local-cuts.js";
@@ -126,7 +127,7 @@ export function createServices(
     nodeId: logs.nodeId,
     clusterId: logs.clusterId,
     softwareVersion: options.softwareVersion,
-    queuePlaces: options.queuePlaces,
+    limits: { ...workLimits, ...options.limits },
     config,
     controller,
     freshMetadata,

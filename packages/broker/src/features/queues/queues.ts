@@ -2,6 +2,7 @@
 
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import type { BrokerConfig } from "../../config/broker-config.js";
+import type { WorkLimits } from "../../config/work-limits.js";
 import type { Partition } from "../../partitions/partition.js";
 import { QueueGate } from "./control/queue-gate.js";
 import { ParkingPermit } from "./parking-permit.js";
@@ -13,7 +14,7 @@ import { UNFINISHED_MAX } from "./queue-window.js";
 
 export interface QueueServices extends QueueStoreServices {
   readonly config: BrokerConfig;
-  readonly queuePlaces?: number | undefined;
+  readonly limits: WorkLimits;
 }
 
 export interface QueuePlace {
@@ -171,7 +172,7 @@ export class Queues {
       settings,
       gate,
       parking: this.#parking,
-      places: this.#services.queuePlaces ?? UNFINISHED_MAX,
+      places: this.#services.limits.queuePlaces ?? UNFINISHED_MAX,
       store: new QueueStore(this.#services, groupId, partition),
       counts: this.counts,
       onClosed: () => {

@@ -108,6 +108,15 @@ function checkLabel(
   }
 }
 
+/** @throws MillraceError `POLICY_VIOLATION` */
+function demandRoom({ limits, schedulers }: SchedulingBroker, number: number): void {
+  const scheduler = schedulers.all().find(({ partition }) => partition.partition === number);
+  if (scheduler !== undefined && scheduler.size >= limits.delayedRecords) {
+    const message = `partition ${number} of the schedule holds its limit of ${limits.delayedRecords} delayed records: cancel some, or wait for their delivery`;
+    throw new MillraceError("POLICY_VIOLATION", message);
+  }
+}
+
 /** @throws MillraceError why the batch of envelopes is refused as a whole */
 export async function checkEnvelopes(
   broker: SchedulingBroker,
@@ -148,6 +157,7 @@ export async function checkEnvelopes(
       }
     }
     if (isDeliverable(envelope)) {
+      demandRoom(broker, schedulePartition);
       topic.admission.admit(
         { key, value, headers: ownHeaders({ headers: record.headers, label: envelope.label }) },
         record.offset,

@@ -55,9 +55,8 @@ export const upsertSchedule: NativeOperation<"upsertSchedule", SchedulingBroker>
     await checkDefinition(broker, definition, access);
     await enableLabels(broker);
     const { schedules } = (await broker.schedulers.ofName(definition.id)).labelled;
-    return {
-      body: { nextAt: await inTime(broker, schedules.upsert(definition, asWriter(access))) },
-    };
+    const stored = schedules.upsert(definition, asWriter(access), broker.limits.schedules);
+    return { body: { nextAt: await inTime(broker, stored) } };
   },
 };
 

@@ -100,6 +100,11 @@ export class Scheduler {
     return this.#isLoaded;
   }
 
+  /** The number of entries in the index: delayed records, schedules and the receipts of ids. */
+  get size(): number {
+    return this.#waiting.size;
+  }
+
   /** The lanes, with their numbers of waiting records. */
   get lanes(): readonly Lane[] {
     return this.#lanes;

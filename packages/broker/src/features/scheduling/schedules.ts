@@ -5,6 +5,7 @@ import { textBytes } from "@millrace/client-core";
 import { readBarrier } from "@millrace/controller/internal";
 import {
   encodeCbor,
+  MillraceError,
   type Offset,
   partitionForKey,
   type RequestOf,
@@ -82,8 +83,11 @@ export class Schedules {
     return this.#rounds.read(() => [...this.#byOffset.values()]);
   }
 
-  /** Resolves to the time of the next run, which stays unless the recurrence changes. */
-  upsert(definition: Definition, authorize: Authorize): Promise<number> {
+  /**
+   * Resolves to the time of the next run, which stays unless the recurrence changes.
+   * @throws MillraceError `POLICY_VIOLATION` for a new id beside `most` others
+   */
+  upsert(definition: Definition, authorize: Authorize, most: number): Promise<number> {
     const { controller, runtime } = this.#context.services;
     const { id, recurrence, topicId } = definition;
     return this.#rounds.change(async (): Promise<Plan<number>> => {
@@ -97,6 +101,10 @@ export class Schedules {
       }
       const carryOut = async (): Promise<number> => {
         demandWritable(controller.image, topicId);
+        if (all.length === 0 && this.#byOffset.size >= most) {
+          const message = `the partition for schedule ${id} holds its limit of ${most} schedules: delete some`;
+          throw new MillraceError("POLICY_VIOLATION", message);
+        }
         const nowMs = runtime.clock.nowMs();
         const times = kept ? timesOf(kept) : firstTimes(firstRunOf(recurrence, nowMs), nowMs);
         const label = { ...labelOf("schedule", id), recurrence };

@@ -5,7 +5,7 @@ import { within } from "../../util/within.js";
 import type { Schedulers } from "./schedulers.js";
 
 export type SchedulingBroker = Needs<
-  "controller" | "extensions" | "freshMetadata" | "partitions" | "runtime"
+  "controller" | "extensions" | "freshMetadata" | "limits" | "partitions" | "runtime"
 > & {
   /** The delayed records that this node delivers. */
   readonly schedulers: Schedulers;

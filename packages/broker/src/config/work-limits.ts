@@ -1,0 +1,12 @@
+// The fixed limits on waiting work. Tests choose smaller ones.
+
+export interface WorkLimits {
+  /** The unfinished jobs of a queue's partition that are not parked. Default: what a progress holds. */
+  readonly queuePlaces?: number;
+  /** The entries of one partition of the schedule, beyond which it takes no delayed record. */
+  readonly delayedRecords: number;
+  /** The schedules in one partition of the schedule. */
+  readonly schedules: number;
+}
+
+export const workLimits: WorkLimits = { delayedRecords: 10_000_000, schedules: 250_000 };

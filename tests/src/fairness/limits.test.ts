@@ -1,0 +1,86 @@
+// Waiting work has limits with a clear refusal, and large amounts below them are read in pages.
+
+import { DeadLetterTopic, deadLetterHeaders } from "@millrace/client-consumer";
+import { expect, it } from "vitest";
+import { clientOf } from "../backups/shop.js";
+import { numbered, World } from "../backups/world.js";
+
+const limited = (limits) => ({ planted: { changeBroker: (parts) => ({ ...parts, limits }) } });
+
+/** Calls `add` with one id after the other. Returns the ids that were taken, and the first refusal. */
+async function fill(add) {
+  const taken = [];
+  for (const id of numbered(20)) {
+    try {
+      await add(id);
+      taken.push(id);
+    } catch (error) {
+      return { taken, refused: id, error };
+    }
+  }
+  return { taken };
+}
+
+it("refuses delayed records beyond the limit, until some are cancelled", () =>
+  World.run(
+    async ({ prod }) => {
+      await prod.admin.createTopic("mail");
+      const producer = clientOf(prod).producer();
+      const send = (recordId) =>
+        producer.send({ topic: "mail", value: "", recordId, delayMs: 60_000 });
+      const { error, refused, taken } = await fill(send);
+      expect(error).toMatchObject({ code: "POLICY_VIOLATION", details: { definite: true } });
+      await producer.send({ topic: "mail", value: "without a delay" });
+      for (const recordId of taken) {
+        expect(await prod.admin.scheduled.cancel({ topic: "mail", recordId })).toBe(true);
+      }
+      await send(refused);
+    },
+    limited({ delayedRecords: 2 }),
+  ));
+
+it("refuses new schedules beyond the limit, and still changes and deletes the others", () =>
+  World.run(
+    async ({ prod }) => {
+      await prod.admin.createTopic("mail");
+      const { schedules } = prod.admin;
+      const upsert = (id, value = "") =>
+        schedules.upsert({ id, topic: "mail", cron: "0 8 * * *", value });
+      const { error, refused, taken } = await fill(upsert);
+      expect(error).toMatchObject({ code: "POLICY_VIOLATION" });
+      for (const id of taken) {
+        await upsert(id, "changed");
+        await schedules.delete(id);
+      }
+      await upsert(refused);
+      expect(await schedules.list()).toMatchObject([{ id: refused }]);
+    },
+    limited({ schedules: 2 }),
+  ));
+
+it("reads dead letters in pages, with a failure's several letters as one", () =>
+  World.run(async ({ prod }) => {
+    await prod.admin.createTopic("dead", { partitions: 2 });
+    const letterOf = (offset, at) => ({
+      topic: "dead",
+      partition: at % 2,
+      value: `v${offset}`,
+      headers: [
+        { key: deadLetterHeaders.topic, value: "mail" },
+        { key: deadLetterHeaders.partition, value: "0" },
+        { key: deadLetterHeaders.offset, value: String(offset) },
+      ],
+    });
+    await clientOf(prod).producer().send([0, 1, 2, 3, 4, 5, 6, 0, 0, 3].map(letterOf));
+    const seen = [];
+    for await (const page of await DeadLetterTopic.readPages(prod.client, "dead", {
+      pageLetters: 3,
+    })) {
+      seen.push(page.open.map(({ record }) => record.text()));
+      await page.finish(page.open.filter(({ record }) => record.text() !== "v3"));
+    }
+    expect(seen.map(({ length }) => length)).toEqual([3, 3, 1]);
+    expect(seen.flat().sort()).toEqual(numbered(7));
+    const { open } = await DeadLetterTopic.read(prod.client, "dead");
+    expect(open.map(({ record }) => record.text())).toEqual(["v3"]);
+  }));
