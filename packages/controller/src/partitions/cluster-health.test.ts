@@ -147,7 +147,7 @@ describe("what is wrong with a cluster", () => {
     );
     cluster.register(1, { disk: 1 });
     expect(problemsOf(cluster)[0]).toBe(
-      "error: 1 partition can be neither read nor written (t-0), because every complete replica is lost: restore a broker's disk, or let another replica lead and lose what it lacks (millrace partitions elect --unclean).",
+      "error: 1 partition can be neither read nor written (t-0), because every complete replica is lost: start broker 1 on its former data directory, which has all that was committed, or let another replica lead and lose what it lacks (millrace partitions elect --unclean).",
     );
   });
 });

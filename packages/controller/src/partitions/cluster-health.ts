@@ -9,6 +9,7 @@ import {
 } from "../image/metadata-image.js";
 import { brokersDown } from "./brokers-down.js";
 import { configurationProblems } from "./configuration-problems.js";
+import { strandedOn } from "./former-disks.js";
 import { allPartitions, brokerNames, counted, examples, type Found } from "./health-text.js";
 import { goalOf, takesRecords } from "./partition-state.js";
 import { replicasMax } from "./placement.js";
@@ -139,7 +140,12 @@ function* leaderless(
     const advice = replicas.some((node) => image.brokers.get(node)?.isFenced === false)
       ? `let another replica lead and lose what it lacks${command}`
       : `start ${brokerNames(replicas, "or")} for an unclean election`;
-    const message = `${what(lost)}, because every complete replica is lost: restore a broker's disk, or ${advice}.`;
+    const holders = lost.flatMap(({ partition }) => strandedOn(image, partition));
+    const rescue =
+      holders.length > 0
+        ? `start ${brokerNames(holders, "or")} on its former data directory, which has all that was committed`
+        : "restore a broker's disk";
+    const message = `${what(lost)}, because every complete replica is lost: ${rescue}, or ${advice}.`;
     yield { code: "replicas-lost", severity: "error", message };
   }
 }

@@ -57,6 +57,14 @@ export function isStrandedOn(
   return row?.directoryId === directoryId && row.leaderEpoch === partition.leaderEpoch;
 }
 
+/** Returns the brokers whose former directory has a complete replica of a leaderless partition. */
+export function strandedOn(image: MetadataImage, partition: PartitionImage): NodeId[] {
+  return partition.replicas.filter((nodeId) => {
+    const row = strandedReplicas.of(String(nodeId)).get(image, keyOf(partition));
+    return row?.leaderEpoch === partition.leaderEpoch;
+  });
+}
+
 /** Returns the records that delete a broker's rows for partitions that had a leader since. */
 export function outdatedStrandings(image: MetadataImage, nodeId: NodeId): MetadataRecord[] {
   const table = strandedReplicas.of(String(nodeId));

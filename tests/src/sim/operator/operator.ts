@@ -85,9 +85,11 @@ export class Operator {
       // The first broker of its own list would found a new cluster.
       if (this.#members.length > 1) {
         await machine.stop();
-        await this.#start(machine, rightFlags, `/typo-${this.#wrongDirectories++}`);
+        const directory = `/typo-${this.#wrongDirectories++}`;
+        await this.#start(machine, rightFlags, directory);
         await this.#simulation.sleep(1_000 + this.#simulation.random.below(20_000));
         await this.#restart(machine, rightFlags);
+        await this.#rescueReplicas(machine, directory);
       }
     },
     "retires a broker": () => this.#retire(this.#anyMember(), this.#shells[0]),
@@ -127,6 +129,19 @@ export class Operator {
     if (machine !== undefined) {
       await this.#start(machine, flags);
       this.#members.push(machine);
+    }
+  }
+
+  /** Follows the advice of health, if a single replica has moved to the wrong directory. */
+  async #rescueReplicas(machine: Machine, directory: string): Promise<void> {
+    const { text } = await this.#run("cluster health --brokers-only");
+    if (text.includes(`start broker ${machine.nodeId} on its former data directory`)) {
+      this.#count("rescues replicas from a wrong directory");
+      await machine.stop();
+      await this.#start(machine, rightFlags, directory);
+      await this.#run(`brokers drain ${machine.nodeId} --wait`);
+      await this.#restart(machine, rightFlags);
+      await this.#run(`brokers drain ${machine.nodeId} --cancel`);
     }
   }
 
