@@ -81,7 +81,7 @@ export class Admin implements AsyncDisposable {
    */
   async createTopic(
     name: string,
-    options: topicCalls.TopicSettings & topicCalls.CreateTopicsOptions = {},
+    options: topicCalls.TopicSettings & topicCalls.CreateTopicsOptions<Duration> = {},
   ): Promise<topicCalls.CreatedTopic> {
     // A `NewTopic` serves as the options, too.
     const table = { ...takes.createTopicOptions, name: () => undefined };
@@ -96,7 +96,7 @@ export class Admin implements AsyncDisposable {
   /** Creates several topics. Returns one result per topic, in order. */
   async createTopics(
     topics: readonly topicCalls.NewTopic[],
-    options: topicCalls.CreateTopicsOptions = {},
+    options: topicCalls.CreateTopicsOptions<Duration> = {},
   ): Promise<readonly ItemResult<topicCalls.CreatedTopic>[]> {
     const given = readCallOptions(this.#context, options, takes.createTopicsOptions);
     const checked = readArgument(topics, "topics", takes.newTopics, warnIn(this.#context));
@@ -378,7 +378,7 @@ export class Admin implements AsyncDisposable {
    */
   async groupLag(
     groupId: string,
-    options: progress.GroupLagOptions = {},
+    options: progress.GroupLagOptions<Duration> = {},
   ): Promise<readonly progress.GroupLag[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return progress.groupLag(
@@ -395,7 +395,7 @@ export class Admin implements AsyncDisposable {
   async planGroupMove(
     groupId: string,
     to: progress.GroupTarget<Duration>,
-    options: progress.GroupMoveOptions = {},
+    options: progress.GroupMoveOptions<Duration> = {},
   ): Promise<readonly progress.GroupMove[]> {
     const request = {
       groupId: readArgument(groupId, "groupId", takes.groupId),
@@ -495,7 +495,7 @@ export class Admin implements AsyncDisposable {
    */
   async electLeaders(
     electionType: "preferred" | "unclean",
-    options: replicas.ElectLeadersOptions = {},
+    options: replicas.ElectLeadersOptions<Duration> = {},
   ): Promise<readonly ItemResult<replicas.ElectedLeader>[]> {
     const type = readArgument(electionType, "electionType", takes.electionType);
     return replicas.electLeaders(
