@@ -1,6 +1,7 @@
 // An object store in a directory: each object is a file, and its key is the file's path.
 
 import { FileError, type FileErrorCode, joinPath } from "./file-system.js";
+import { Mutex } from "./mutex.js";
 import {
   type ByteRange,
   checkKey,
@@ -35,7 +36,7 @@ function ignoreMissing(error: unknown): undefined {
 export class DirectoryObjectStore implements ObjectStore {
   readonly #runtime: DirectoryRuntime;
   readonly #root: string;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
   #isSwept = false;
 
   constructor(runtime: DirectoryRuntime, root: string) {
@@ -127,16 +128,11 @@ export class DirectoryObjectStore implements ObjectStore {
 
   /** Runs one request at a time, so that a hanging mount blocks only one of the I/O threads. */
   #run<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(work).catch((cause: unknown) => {
+    return this.#mutex.run(work).catch((cause: unknown) => {
       if (!(cause instanceof FileError)) {
         throw cause;
       }
       throw new ObjectStoreError(codes[cause.code] ?? "UNAVAILABLE", cause.message, { cause });
     });
-    this.#last = result.then(
-      () => undefined,
-      () => undefined,
-    );
-    return result;
   }
 }

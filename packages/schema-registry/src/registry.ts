@@ -3,7 +3,7 @@
 
 import { type Coordinator, type Shard, Store } from "@millrace/coordinator";
 import type { Clock } from "@millrace/runtime";
-import { timeSlices } from "@millrace/runtime/internal";
+import { Mutex, timeSlices } from "@millrace/runtime/internal";
 import { PlainText } from "./operations/call.js";
 import { isChange, type OperationName, operations } from "./operations/operations.js";
 import { RegistryError } from "./registry-error.js";
@@ -89,8 +89,8 @@ export class Registry {
   readonly #runtime: RegistryRuntime;
   readonly #machine: Coordinator<RegistryState, Commit, boolean>;
   #isLoaded = false;
-  /** Settles when the last queued change has been applied to the state. */
-  #lastChange: Promise<unknown> = Promise.resolve();
+  /** Each change is applied to the state before the next one is planned. */
+  readonly #mutex = new Mutex();
 
   /** Adds the registry's state machine to a shard that has not loaded yet. */
   constructor(shard: Pick<Shard, "host">, runtime: RegistryRuntime) {
@@ -110,7 +110,7 @@ export class Registry {
     }
     for (;;) {
       const { committed, response } = await (isChange(request.operation)
-        ? this.#inTurn(() => this.#submit(request))
+        ? this.#mutex.run(() => this.#submit(request))
         : this.#submit(request));
       if (await committed) {
         return response;
@@ -126,11 +126,5 @@ export class Registry {
     const { rollbacks } = state;
     const { records, response } = await plan(state, request, this.#runtime);
     return { response, committed: this.#machine.submit({ rollbacks, records }) };
-  }
-
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
-    const result = this.#lastChange.then(change);
-    this.#lastChange = result.catch(() => undefined);
-    return result;
   }
 }

@@ -4,6 +4,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import type { NodeConfig } from "@millrace/server";
 import type {
@@ -73,7 +74,7 @@ export class TestBroker implements AsyncDisposable {
   #life: BrokerLife;
   #own: Millrace | undefined;
   /** Starts, stops and kills happen one after the other. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
   #closing: Promise<void> | undefined;
 
   private constructor(parts: Parts, life: BrokerLife) {
@@ -249,7 +250,7 @@ export class TestBroker implements AsyncDisposable {
    * Like `kill -9`: what was written stays, nothing more is answered. `restart()` brings it back.
    */
   kill(): Promise<void> {
-    return this.#next(async () => {
+    return this.#mutex.run(async () => {
       if (this.isRunning) {
         await this.#life.kill();
       }
@@ -263,7 +264,7 @@ export class TestBroker implements AsyncDisposable {
    */
   restart(options: RestartOptions = {}): Promise<void> {
     this.#checkOpen();
-    return this.#next(async () => {
+    return this.#mutex.run(async () => {
       if (options.loseUnsynced === true) {
         await this.#losePower();
       } else if (this.isRunning) {
@@ -279,7 +280,7 @@ export class TestBroker implements AsyncDisposable {
 
   /** Heals, closes its clients, stops, and removes the files. Idempotent. */
   close(): Promise<void> {
-    this.#closing ??= this.#next(() => this.#close());
+    this.#closing ??= this.#mutex.run(() => this.#close());
     return this.#closing;
   }
 
@@ -349,12 +350,6 @@ export class TestBroker implements AsyncDisposable {
     if (this.#closing !== undefined) {
       throw new MillraceError("CLOSED", "the test broker is closed");
     }
-  }
-
-  #next(work: () => Promise<void>): Promise<void> {
-    const run = this.#last.then(work);
-    this.#last = run.catch(() => {});
-    return run;
   }
 }
 

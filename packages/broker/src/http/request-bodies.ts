@@ -2,6 +2,7 @@
 // bytes that were sent, so the decompressed bodies have a budget of their own.
 
 import { type Compute, ComputeError, HttpBodyError, type HttpRequest } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const GZIP_HEADER_BYTES = 10;
@@ -19,7 +20,7 @@ interface BodyOptions {
 export class RequestBodies {
   #heldBytes = 0;
   /** One body is decompressed at a time, because its size is unknown until then. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   /**
    * Calls `use` with the body, which counts against the budget until `use` has finished.
@@ -34,9 +35,7 @@ export class RequestBodies {
     if (sent === undefined || maxBytes === undefined || !isGzip(http)) {
       return await use(sent ?? noBody);
     }
-    const decompressing = this.#last.then(() => this.#decompress(sent, compute, maxBytes));
-    this.#last = decompressing.then(ignore, ignore);
-    const body = await decompressing;
+    const body = await this.#mutex.run(() => this.#decompress(sent, compute, maxBytes));
     try {
       return await use(body);
     } finally {
@@ -97,5 +96,3 @@ function hasIgnoredTail(sent: Uint8Array, compute: Compute, maxBytes: number): P
     () => false,
   );
 }
-
-const ignore = (): void => {};

@@ -3,6 +3,7 @@
 
 import { fromBase64, scramKeys, textBytes, toBase64 } from "@millrace/client-core";
 import type { ServerRuntime } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import type { Verifier } from "./scram-exchange.js";
 
 const REMEMBERED_MS = 60_000;
@@ -17,7 +18,7 @@ export class PasswordKeys {
   readonly #correct = new Set<string>();
   #forgetAtMs = 0;
   /** Keys are derived on one thread at a time, because the other threads sync records. */
-  #derivation: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   /** @param secret random bytes that never leave the process */
   constructor(runtime: Runtime, secret: Uint8Array) {
@@ -36,11 +37,9 @@ export class PasswordKeys {
     if (this.#correct.has(hash)) {
       return fromBase64(storedKey);
     }
-    const derived = this.#derivation.then(() =>
+    const keys = await this.#mutex.run(() =>
       scramKeys(compute, password, { iterations, salt: fromBase64(salt) }),
     );
-    this.#derivation = derived.catch(() => undefined);
-    const keys = await derived;
     if (toBase64(keys.storedKey) === storedKey) {
       this.#correct.add(hash);
     }

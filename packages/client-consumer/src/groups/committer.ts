@@ -9,6 +9,7 @@ import {
   type Offset,
   type RequestOf,
 } from "@millrace/protocol";
+import { Mutex } from "@millrace/runtime/internal";
 import type { Result } from "../partitions/held-results.js";
 import { partitionKey } from "../partitions/partition-state.js";
 import type { ResultsOutlet } from "../processing/results-outlet.js";
@@ -75,7 +76,7 @@ export class Committer {
   #doubt: MillraceError | undefined;
   /** By partition and the epoch of its assignment. */
   readonly #committed = new Map<string, Commit>();
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(options: CommitterOptions) {
     this.#options = options;
@@ -105,9 +106,7 @@ export class Committer {
    *   The others are stored.
    */
   commit(commits: () => readonly Commit[]): Promise<void> {
-    const turn = this.#last.then(() => this.#send(commits()));
-    this.#last = turn.catch(() => undefined);
-    return turn;
+    return this.#mutex.run(() => this.#send(commits()));
   }
 
   #known({ topicId, partition, epoch }: OwnedPartition): Commit | undefined {

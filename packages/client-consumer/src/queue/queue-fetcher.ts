@@ -106,7 +106,9 @@ export class QueueFetcher {
     this.#sink = undefined;
     this.#retry?.cancel();
     await this.#endFetches();
-    await (this.#suspectBegun && settledWithin(this.#link, this.#suspectBegun));
+    if (this.#suspectBegun) {
+      await settledWithin(this.#link, this.#suspectBegun);
+    }
   }
 
   /**

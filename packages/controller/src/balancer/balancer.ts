@@ -3,7 +3,7 @@
 
 import { MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger } from "@millrace/runtime";
-import { timeSlices } from "@millrace/runtime/internal";
+import { Mutex, timeSlices } from "@millrace/runtime/internal";
 import type { ClusterMetadata } from "../cluster-metadata.js";
 import { isSettingRecord } from "../image/cluster-settings.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -60,7 +60,8 @@ export class Balancer {
   #loggedWait: string | undefined;
   /** Counts the changes of the metadata that outdate a plan. */
   #revision = 0;
-  #queue: Promise<unknown> = Promise.resolve();
+  /** One piece of work runs at a time, so that a description never sees half a round. */
+  readonly #mutex = new Mutex();
 
   constructor(options: BalancerOptions) {
     this.#options = options;
@@ -86,7 +87,7 @@ export class Balancer {
   /** Starts the next moves, if this node is the controller. */
   round(): Promise<void> | undefined {
     if (this.#isInCharge) {
-      return this.#inTurn(() => this.#round());
+      return this.#mutex.run(() => this.#round());
     }
     this.#plan = undefined;
     return undefined;
@@ -97,7 +98,7 @@ export class Balancer {
    * @param isShown whether the lists may name a topic
    */
   describe(isShown: (topic: string) => boolean = () => true): Promise<BalanceDescription> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const { image } = this.#options.metadata;
       await this.#refreshReports(BALANCER_ROUND_MS);
       const { moves } = await this.#planFor(this.#input(true));
@@ -112,7 +113,7 @@ export class Balancer {
 
   /** Unpins a topic, starts all moves that even it out, and returns their partitions. */
   spread(topic: string): Promise<number[]> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const { metadata } = this.#options;
       if (metadata.image.topicsByName.get(topic)?.partitions.some(isMoving) === true) {
         throw new MillraceError(
@@ -284,13 +285,6 @@ export class Balancer {
     await Promise.all(asked);
     this.#reports = reports;
     this.#reportedAtMs = clock.monotonicMs();
-  }
-
-  /** Runs one piece of work at a time, so that a description never sees half a round. */
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = this.#queue.then(work);
-    this.#queue = result.catch(() => undefined);
-    return result;
   }
 
   async #inSlices<Result>(steps: Steps<Result>): Promise<Result> {

@@ -13,6 +13,7 @@ import {
   type FileHandle,
   type FileSystem,
 } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 
 export const VOTE_FILE = "quorum-state";
 /** No write of one slot touches a disk's block with the other. */
@@ -30,7 +31,7 @@ export class VoteFile {
   readonly #directory: string;
   #newest: Slot | undefined;
   #file: FileHandle | undefined;
-  #lastWrite: Promise<void> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   private constructor(fileSystem: FileSystem, directory: string, newest: Slot | undefined) {
     this.#fileSystem = fileSystem;
@@ -77,13 +78,11 @@ export class VoteFile {
    * @throws FileError; it may be tried again
    */
   store(state: TermAndVote): Promise<void> {
-    const write = this.#lastWrite.then(() => this.#write(state));
-    this.#lastWrite = write.catch(() => undefined);
-    return write;
+    return this.#mutex.run(() => this.#write(state));
   }
 
   async close(): Promise<void> {
-    await this.#lastWrite;
+    await this.#mutex.idle();
     await this.#file?.close();
   }
 

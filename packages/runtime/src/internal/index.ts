@@ -5,6 +5,7 @@
 export { kafkaFramingProblem } from "../codecs/kafka-framing.js";
 export { joinSnappyStreams } from "../codecs/snappy.js";
 export { type ClockWithJobs, type JobClock, jobClock } from "../job-clock.js";
+export { Mutex } from "../mutex.js";
 export { RETRY_PAUSE_MS, type RetryReport, retry, stallReport } from "../retry.js";
 export { sleepOn } from "../sleep.js";
 export { type Stall, StallMonitor, type Work, withStallMonitor } from "../stall-monitor.js";

@@ -3,13 +3,13 @@
 // operations of a group commit.
 
 import { MillraceError } from "@millrace/protocol";
+import { Mutex } from "@millrace/runtime/internal";
 import { isFileError } from "../files/files.js";
 import { RoundRefused } from "../files/write-faults.js";
 import type { JournaledLog } from "../journal/commit-journal.js";
 import { type Hold, releaseAll } from "../state/hold.js";
 import { type LogState, logName } from "../state/log-state.js";
 import { SNAPSHOT_INTERVAL_BYTES } from "../state/producer-snapshots.js";
-import { ChangeLock } from "./change-lock.js";
 import {
   fitsJournal,
   leaveJournal,
@@ -45,7 +45,7 @@ export class LogWriter implements CommitTarget {
   /** The listeners that are also notified of writes. */
   readonly #writeListeners = new Set<() => void>();
   readonly #syncTimer: SyncTimer;
-  readonly #lock = new ChangeLock();
+  readonly #lock = new Mutex();
   #toldRefusedMs = Number.NEGATIVE_INFINITY;
   /** The journal did not take what was written: a round of the log's own has to sync it. */
   #mustSync = false;

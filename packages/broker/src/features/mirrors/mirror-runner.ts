@@ -111,7 +111,9 @@ export class MirrorRunner {
     while (!signal.aborted) {
       const mirror = mirrorsOf(controller.image).get(settings.name);
       try {
-        await (mirror && step(mirror));
+        if (mirror) {
+          await step(mirror);
+        }
       } catch (error) {
         runtime.stalls?.retrying({ operation: `the loop of mirror ${settings.name}` }, error);
       }

@@ -27,7 +27,9 @@ export const tiersOf = (image: MetadataImage): PlacedTier[] =>
 export async function recoverGeneration(archive: Archive, tier: PlacedTier): Promise<string> {
   const { generation, manifest, topic } = tier;
   try {
-    await (manifest && readManifest(archive, tier, manifest));
+    if (manifest) {
+      await readManifest(archive, tier, manifest);
+    }
   } catch (error) {
     const message = `the object store lacks the tiered records of topic ${topic}: set the previous remote.storage.url, or give them up with remote.storage.enable=false`;
     throw isDamage(error) ? new MillraceError("INVALID_CONFIG", message) : error;

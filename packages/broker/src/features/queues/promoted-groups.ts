@@ -41,8 +41,9 @@ export async function restoreGroups(round: Switch, cut: StoredCut | undefined): 
       ...later.map((it) => ({ ...it, offset: startOf(it), progress: null, pages: undefined })),
     ];
     const isQueue = here.get(groupId) ?? wanted[0]?.isQueue;
-    await (offsets.length > 0 &&
-      (isQueue ? own.replaceQueue(groupId, offsets) : own.commit(groupId, offsets)));
+    if (offsets.length > 0) {
+      await (isQueue ? own.replaceQueue(groupId, offsets) : own.commit(groupId, offsets));
+    }
   };
   const groupIds = [...new Set([...here.keys(), ...positions.keys()])];
   await inParallel(

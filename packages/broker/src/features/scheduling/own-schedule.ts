@@ -45,7 +45,9 @@ export class OwnSchedule {
   async removeFinished({ schedule }: StoredCut): Promise<void> {
     for (const partition of this.partitions) {
       const tokens = schedule[partition]?.finished ?? [];
-      await (tokens.length > 0 && this.#ask(partition, { step: "remove", tokens }));
+      if (tokens.length > 0) {
+        await this.#ask(partition, { step: "remove", tokens });
+      }
     }
   }
 
@@ -66,7 +68,9 @@ export class OwnSchedule {
   async handOver(ends: readonly ScheduleEnd[]): Promise<void> {
     for (const partition of this.partitions) {
       const end = ends[partition];
-      await (end && this.#ask(partition, { step: "handOver", end }));
+      if (end) {
+        await this.#ask(partition, { step: "handOver", end });
+      }
     }
   }
 

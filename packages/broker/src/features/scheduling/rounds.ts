@@ -77,7 +77,9 @@ export class Rounds {
       } catch (error) {
         rejectAll(requests, error);
         stalls?.retrying(work, error);
-        await (this.#log.isLed && clock.sleep(RETRY_PAUSE_MS));
+        if (this.#log.isLed) {
+          await clock.sleep(RETRY_PAUSE_MS);
+        }
       }
     }
     stalls?.resolved(work);

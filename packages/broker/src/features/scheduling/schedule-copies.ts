@@ -17,6 +17,7 @@ import {
   tokenOf,
 } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { partitionCountOf } from "../../partitions/record-ids/other-partitions.js";
 import type { SchedulerContext } from "./context.js";
@@ -67,7 +68,7 @@ export class ScheduleCopies {
   readonly #names: Names;
   readonly #byToken = new Map<string, Copy>();
   /** Requests run one after the other, so that each sees the records of the last. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(context: SchedulerContext, names: Names) {
     this.#context = context;
@@ -110,14 +111,12 @@ export class ScheduleCopies {
   }
 
   serve(request: Request): Promise<Response> {
-    const result = this.#last.then(async () => {
+    return this.#mutex.run(async () => {
       await this.#context.whenRead();
       const response = await this.#run(request);
       await this.#context.whenRead();
       return response;
     });
-    this.#last = result.catch(() => undefined);
-    return result;
   }
 
   async #run(request: Request): Promise<Response> {
@@ -129,9 +128,11 @@ export class ScheduleCopies {
       await this.#skipRuns(request);
       return await this.#listDue(request);
     }
-    await (step === "handOver" && end !== null
-      ? this.#handOver(topicIds, end)
-      : this.#remove(request));
+    if (step === "handOver" && end !== null) {
+      await this.#handOver(topicIds, end);
+    } else {
+      await this.#remove(request);
+    }
     return NOTHING;
   }
 

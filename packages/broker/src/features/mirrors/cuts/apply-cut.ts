@@ -89,5 +89,7 @@ async function beginRewind(round: Round, cut: StoredCut): Promise<void> {
 /** Forgets the cut of a mirror whose topics are all writable. */
 export async function forgetCut({ cuts, mirror }: Round): Promise<void> {
   const entry = await cuts.read(mirror.name);
-  await (entry.cut && cuts.write(mirror.name, { ...entry, cut: undefined }));
+  if (entry.cut) {
+    await cuts.write(mirror.name, { ...entry, cut: undefined });
+  }
 }

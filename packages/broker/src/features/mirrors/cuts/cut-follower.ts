@@ -3,6 +3,7 @@
 
 import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
 import { encodeCbor, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { Mutex } from "@millrace/runtime/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
 import { type StoredCut, storedCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { OwnSchedule } from "../../scheduling/own-schedule.js";
@@ -49,7 +50,7 @@ export class CutFollower implements Worker {
   /** The time of the first cut since the last one that has arrived. */
   #waitingSinceMs: number | undefined;
   /** Attempts run one after the other. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
   /** The revision of the stored cut with which the copies of delayed records agree. */
   #settledRevision = -1;
 
@@ -70,16 +71,18 @@ export class CutFollower implements Worker {
       this.problems.clear("cuts");
     } else if (clock.monotonicMs() >= this.#dueMs) {
       this.#drainFailingSinceMs = undefined;
-      await this.#inTurn(() => this.#follow()).then(
-        () => {
-          const isStarting = cuts.known(settings.name)?.cut?.hold === "starting";
-          this.#dueMs = clock.monotonicMs() + (isStarting ? HOLD_START_MS : INTERVAL_MS);
-          this.#failingSinceMs = undefined;
-          this.#hasConflict = false;
-          this.problems.clear("cuts");
-        },
-        (error: unknown) => this.#failed(error),
-      );
+      await this.#mutex
+        .run(() => this.#follow())
+        .then(
+          () => {
+            const isStarting = cuts.known(settings.name)?.cut?.hold === "starting";
+            this.#dueMs = clock.monotonicMs() + (isStarting ? HOLD_START_MS : INTERVAL_MS);
+            this.#failingSinceMs = undefined;
+            this.#hasConflict = false;
+            this.problems.clear("cuts");
+          },
+          (error: unknown) => this.#failed(error),
+        );
     }
   }
 
@@ -107,7 +110,7 @@ export class CutFollower implements Worker {
   async followDrained(): Promise<boolean> {
     const { broker, cuts, settings } = this.#context;
     try {
-      return await this.#inTurn(() => this.#follow());
+      return await this.#mutex.run(() => this.#follow());
     } catch (error) {
       if (causeOf(error) === "conflict") {
         this.#failed(error);
@@ -119,15 +122,9 @@ export class CutFollower implements Worker {
       }
       const fields = { mirror: settings.name, error };
       broker.runtime.logger.warn(fields, "the last cut fails: delayed records stay at the source");
-      await this.#inTurn(async () => await this.#discard(await cuts.read(settings.name)));
+      await this.#mutex.run(async () => await this.#discard(await cuts.read(settings.name)));
       return false;
     }
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(work);
-    this.#last = result.catch(() => undefined);
-    return result;
   }
 
   /** Returns the mirror while this broker is the one to follow its source. */

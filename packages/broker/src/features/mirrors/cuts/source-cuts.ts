@@ -4,6 +4,7 @@ import { CONSUMER_OFFSETS_TOPIC, type MetadataImage, type TopicImage } from "@mi
 import { mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { Mutex } from "@millrace/runtime/internal";
 import { CoordinatorState } from "../../../cuts/coordinator-state.js";
 import { Cut, canTakeCuts } from "../../../cuts/cut.js";
 import type { LocalCut, Mark } from "../../../cuts/local-cut.js";
@@ -47,7 +48,7 @@ export class SourceCuts {
   readonly #readers = new WeakMap<Partition, ShardReader>();
   /** Cuts are taken one after the other, and so are the reads of the coordinators' logs. */
   #taking: Promise<unknown> = Promise.resolve();
-  #reading: Promise<unknown> = Promise.resolve();
+  readonly #reading = new Mutex();
 
   constructor(broker: MirrorBroker) {
     this.#broker = broker;
@@ -71,8 +72,9 @@ export class SourceCuts {
       const marks = cuts.step({ cutId, step: "release", topicIds: null });
       return { ...NOTHING, intactPartitions: marks.length };
     }
-    const groups = this.#reading.then(() => this.#readGroups(cut, access));
-    this.#reading = groups.catch(() => undefined);
+    const groups = this.#reading.run(() => this.#readGroups(cut, access));
+    // A failure is reported where the result is awaited, which may be later.
+    groups.catch(() => undefined);
     const { delivered, open } = cut.unfinished;
     const deliveries = cut.unfinished.deliveries.map(async ({ offsets, scheduler, ...name }) => ({
       ...name,

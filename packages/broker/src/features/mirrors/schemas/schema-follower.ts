@@ -2,6 +2,7 @@
 // planner calls it at intervals, and the copier before it appends records.
 
 import { batchHeaders } from "@millrace/protocol";
+import { Mutex } from "@millrace/runtime/internal";
 import type { Version } from "@millrace/schema-registry/internal";
 import type { Round } from "../plan/round.js";
 import { fault } from "../problems.js";
@@ -50,7 +51,7 @@ export class SchemaFollower {
   readonly #clearedTo = new WeakMap<object, number>();
   #state: State | undefined;
   #configured: State | undefined;
-  #lastUpdate: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(context: WorkerContext, source: SourceRegistry) {
     this.#context = context;
@@ -136,7 +137,7 @@ export class SchemaFollower {
 
   /** Runs one update at a time. Each sees at least the source's state at `endOffset`. */
   #update(endOffset: number, carried: readonly SchemaId[] = []): Promise<State> {
-    const update = this.#lastUpdate.then(async () => {
+    return this.#mutex.run(async () => {
       const catalog = await this.#catalogAt(endOffset);
       for (const id of carried.filter((each) => catalog.ids.has(each))) {
         this.#carried.add(id);
@@ -144,8 +145,6 @@ export class SchemaFollower {
       this.#state = await this.#import(catalog);
       return this.#state;
     });
-    this.#lastUpdate = update.catch(() => undefined);
-    return update;
   }
 
   async #catalogAt(endOffset: number): Promise<Catalog> {

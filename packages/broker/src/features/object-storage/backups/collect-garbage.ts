@@ -158,7 +158,9 @@ async function spareReached(
   const spare = async (copy: PlacedCopy): Promise<void> => {
     const folder = folders.get(folderName(copy));
     try {
-      await (folder && copy.manifest && follow(folder, copy, copy.manifest));
+      if (folder && copy.manifest) {
+        await follow(folder, copy, copy.manifest);
+      }
     } catch (error) {
       if (!isDamage(error)) {
         throw error;

@@ -3,6 +3,7 @@
 import { readBarrier } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
 import { type AbortSignalLike, BufferPool, ObjectStoreError } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { Partition } from "../../../partitions/partition.js";
@@ -46,8 +47,7 @@ export class Uploader {
   readonly #checks = new CopyChecks();
   /** Jobs run one after the other. The promise never rejects. */
   #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
-  /** The end of the work on each log's copy. The promises never reject. */
-  readonly #turns = new WeakMap<Log, Promise<unknown>>();
+  readonly #mutexes = new WeakMap<Log, Mutex>();
 
   constructor(context: BackupContext, faults: KnownDamage) {
     this.#context = context;
@@ -72,12 +72,9 @@ export class Uploader {
 
   /** Runs the work after all earlier work on the log's copy. */
   inTurn<T>(log: Log, work: () => Promise<T>): Promise<T> {
-    const result = (this.#turns.get(log) ?? Promise.resolve()).then(work);
-    this.#turns.set(
-      log,
-      result.catch(() => undefined),
-    );
-    return result;
+    const mutex = this.#mutexes.get(log) ?? new Mutex();
+    this.#mutexes.set(log, mutex);
+    return mutex.run(work);
   }
 
   /** Returns the high watermark with which the upload began. */

@@ -156,7 +156,9 @@ class Restore {
 
   async run(): Promise<Omit<RestoreReport, "isResumed">> {
     const metadata = this.#logs.getLog(METADATA_TOPIC, 0);
-    await (metadata && this.#logs.deleteLog(metadata));
+    if (metadata) {
+      await this.#logs.deleteLog(metadata);
+    }
     const { runtime } = this.#options;
     const { name, snapshot } = this.#backup;
     const topics = [...this.#image.topicsById.values()];
@@ -246,7 +248,9 @@ class Restore {
           onProgress?.(this.#doneBytes, this.#totalBytes);
         },
         skip: async (lost) => {
-          await (allowsDamage && this.#directory.markDamaged(log));
+          if (allowsDamage) {
+            await this.#directory.markDamaged(log);
+          }
           return allowsDamage && (await gaps.fill(lost));
         },
         onRebuilt: (cause) => void this.#rebuilt.push(reasonOf(cause)),
@@ -263,7 +267,9 @@ class Restore {
       const message = `cannot restore ${topic.name}-${partition} at offset ${first.offset}: ${first.reason}. ${remedy}, or accept the loss with --allow-damage`;
       throw new MillraceError("CORRUPT_MESSAGE", message);
     }
-    await (first && this.#directory.markDamaged(log));
+    if (first) {
+      await this.#directory.markDamaged(log);
+    }
     this.#damage.push(...damage);
     const startOffset = copy?.startOffset ?? 0;
     if (startOffset > log.logStartOffset) {
@@ -290,14 +296,18 @@ class Restore {
     ) {
       log.updateConfig(config);
       // The records of the repair lie behind the backup's.
-      await (log.logEndOffset > endOffset && log.truncateTo(endOffset));
+      if (log.logEndOffset > endOffset) {
+        await log.truncateTo(endOffset);
+      }
       // Only the chunk that began a transaction tells its outcome, if its marker is lost.
       const isUndecided = log.logEndOffset < endOffset && log.producers.transactions.open.size > 0;
       if (!(isUndecided && this.#options.allowsDamage)) {
         return log;
       }
     }
-    await (log && this.#logs.deleteLog(log));
+    if (log) {
+      await this.#logs.deleteLog(log);
+    }
     return await this.#logs.createLog({ topic: topic.name, topicId, partition }, config);
   }
 

@@ -1,7 +1,7 @@
-// Lets one operation at a time change a log's files, in the order of arrival. A free lock is taken
-// without a promise, because every group commit of every log takes it.
+// Lets one operation at a time run, in the order of arrival. A free lock is taken without a promise,
+// because every group commit of every log takes one.
 
-export class ChangeLock {
+export class Mutex {
   readonly #waiting: (() => void)[] = [];
   #isTaken = false;
 
@@ -21,12 +21,17 @@ export class ChangeLock {
   }
 
   /** Runs `work` under the lock, never in the caller's own step. */
-  async run<T>(work: () => Promise<T>): Promise<T> {
+  async run<T>(work: () => T | Promise<T>): Promise<T> {
     await this.take();
     try {
       return await work();
     } finally {
       this.release();
     }
+  }
+
+  /** Resolves when the work that was queued before has ended. */
+  idle(): Promise<void> {
+    return this.run(() => undefined);
   }
 }
