@@ -6,6 +6,7 @@ import { admin } from "../data/cluster.js";
 import { fullTime } from "../data/format.js";
 import { Button, notify } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
+import { shownId } from "./shown-id.js";
 
 export interface DelayedChange {
   readonly action: "Run now" | "Cancel";
@@ -39,7 +40,8 @@ export function DelayedDialog({
   onClose,
   record,
 }: DelayedChange & { readonly onClose: () => void }): JSX.Element {
-  const { deliverAt, id, recordId: name = id, topic } = record;
+  const { deliverAt, id, recordId = id, topic } = record;
+  const name = shownId(recordId);
   const cancels = action === "Cancel";
   const submit = async (): Promise<void> => {
     const isChanged = await (cancels

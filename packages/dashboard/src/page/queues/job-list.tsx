@@ -17,6 +17,7 @@ import {
   readPage,
   SEARCHED_JOBS_MAX,
 } from "./job-pages.js";
+import { shownId } from "./shown-id.js";
 
 export const searchText = (): string => route.value.query.get("q") ?? "";
 
@@ -81,7 +82,7 @@ function columnsOf(
       class: "name",
       cell: (job) => {
         const { href, name } = identityOf(job, groupId);
-        return groupId === undefined ? name : <a href={href}>{name}</a>;
+        return groupId === undefined ? shownId(name) : <a href={href}>{shownId(name)}</a>;
       },
     },
     { title: "Topic", class: "minor", cell: (job) => identityOf(job).topic },

@@ -15,6 +15,7 @@ import { Empty, Problem, Snippet, State, Waiting } from "../ui/bits.js";
 import { LetterActions } from "../views/letter-actions.js";
 import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
 import type { DelayedJob } from "./job-pages.js";
+import { shownId } from "./shown-id.js";
 
 const tones = {
   waiting: "plain",
@@ -92,7 +93,7 @@ export function JobView({
       <div class="head job-head">
         <h1>
           <a href={link(["queues", groupId])}>{groupId}</a> <span>/</span>{" "}
-          {recordId ?? query.get("delayed") ?? rest.slice(1).join(":")}
+          {shownId(recordId ?? query.get("delayed") ?? rest.slice(1).join(":"))}
         </h1>
         {job && <State tone={tones[job.state]}>{job.state}</State>}
       </div>

@@ -10,6 +10,7 @@ import { Button, notify, Problem, State, Waiting } from "../ui/bits.js";
 import { LetterActions } from "../views/letter-actions.js";
 import { JobList, JobSearch, searchText } from "./job-list.js";
 import { deadJobs, delayedJobs, storedJobs } from "./job-sources.js";
+import { shownId } from "./shown-id.js";
 
 const tabs = {
   waiting: "Waiting",
@@ -118,7 +119,7 @@ function JobWithId({
   ) : (
     <p>
       <a href={link(["queues", groupId, topic], { id: recordId })}>
-        The job {recordId} of {topic}: {data.state}
+        The job {shownId(recordId)} of {topic}: {data.state}
       </a>
     </p>
   );

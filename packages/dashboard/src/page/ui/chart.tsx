@@ -79,7 +79,7 @@ export function Chart(props: ChartProps): JSX.Element {
   return (
     <figure class="chart">
       <figcaption>
-        <h3>{title}</h3>
+        <h2>{title}</h2>
         <p>
           {lines.map(({ name, values }, index) => (
             <span key={name} class={`line-${index}`}>

@@ -95,7 +95,7 @@ function Title<Row>({
   const { isNumber = false, sortBy, title } = column;
   const name = `${isNumber ? "number" : ""} ${column.class ?? ""}`;
   if (sortBy === undefined || onSort === undefined) {
-    return <th class={name}>{title}</th>;
+    return <th class={name}>{title || <span>Actions</span>}</th>;
   }
   const isSorted = sort?.column === title;
   const direction = sort?.isDescending === true ? "descending" : "ascending";
