@@ -55,3 +55,22 @@ it("mirrors the other topics while one is refused", () =>
     }
     expect(valuesOf(await us.read("invoices"))).toEqual(["own"]);
   }));
+
+it("backs up the other partitions while one is damaged", () =>
+  World.run(async (world) => {
+    const { prod, simulation } = world;
+    await prod.admin.createTopic("mail", { partitions: 2, config: { "segment.bytes": "1024" } });
+    await prod.write("mail", numbered(40));
+    const { disk } = prod.machines[0];
+    const first = disk.paths().find((path) => /\/mail-0\/\d+\.log$/.test(path));
+    prod.host.hosts[0].crash({}, 1_000, () => disk.flipBit(first, 100));
+    await simulation.sleep(5_000);
+    for (const value of numbered(3)) {
+      await prod.write("mail", [value], 1);
+      await expect(prod.admin.backups.create()).rejects.toThrow("mail-0");
+    }
+    const { report, site } = await world.restore({ allowsDamage: true });
+    expect(report.missing).toMatchObject([{ topic: "mail", partition: 0 }]);
+    const restored = (await site.read("mail")).filter((line) => line.startsWith("1@"));
+    expect(valuesOf(restored)).toEqual(numbered(3));
+  }));
