@@ -31,7 +31,7 @@ export function addProducerOptions(command: Command): Command {
     )
     .option(
       "--batch-bytes <bytes>",
-      "batch size; the SDK's default is 64 KiB",
+      "batch size; the SDK's default is 256 KiB",
       parseBytes,
       DEFAULT_BATCH_BYTES,
     )
