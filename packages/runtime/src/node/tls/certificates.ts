@@ -139,14 +139,14 @@ function ipv6Bytes(host: string): Buffer {
  * algorithm, issuer and times.
  */
 function subjectOf(certificate: string): Buffer {
-  const subject = fieldsOf(new X509Certificate(certificate))[5];
+  const subject = fieldsOf(new X509Certificate(certificate).raw)[5];
   assert(subject !== undefined, "a certificate has a subject");
   return subject;
 }
 
 /** Returns the DER elements of the certificate's signed part. */
-function fieldsOf({ raw }: X509Certificate): Buffer[] {
-  return childrenOf(raw).slice(0, 1).flatMap(childrenOf);
+function fieldsOf(der: Uint8Array): Buffer[] {
+  return childrenOf(Buffer.from(der)).slice(0, 1).flatMap(childrenOf);
 }
 
 /**
@@ -154,8 +154,8 @@ function fieldsOf({ raw }: X509Certificate): Buffer[] {
  * certificate without that extension allows every use. The bytes are read here, because Deno's
  * `X509Certificate` does not show the extension.
  */
-export function isForServers(certificate: X509Certificate): boolean {
-  const value = fieldsOf(certificate)
+export function isForServers(der: Uint8Array): boolean {
+  const value = fieldsOf(der)
     .filter((field) => field[0] === EXTENSIONS_TAG)
     .flatMap(childrenOf)
     .flatMap(childrenOf)

@@ -112,7 +112,7 @@ function pinProblem(
     return `its certificate has another fingerprint: ${shown.fingerprint256}`;
   }
   // An authority may also sign for clients: none of them is a broker.
-  if (!isForServers(shown)) {
+  if (!isForServers(shown.raw)) {
     return "its certificate is not for servers";
   }
   const now = nowMs();
