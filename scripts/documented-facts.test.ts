@@ -1,9 +1,11 @@
 // Facts that the docs repeat from the code.
 
 import { readdirSync, readFileSync } from "node:fs";
+import { posix } from "node:path";
 import { expect, it } from "vitest";
 import { NEWEST_KNOWN } from "../packages/controller/src/image/metadata-version.js";
 import { problemCodes } from "../packages/controller/src/partitions/problem.js";
+import { importsOf } from "./import-rules.js";
 
 const read = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
 
@@ -33,6 +35,33 @@ it("the architecture's picture shows the broker's folders in the order of their 
   const [features, ...others] = layout.order;
   const shown = Array.from(picture.matchAll(/([a-z-]+)\//g), ([, folder]) => folder);
   expect(shown).toEqual([features, ...featureFolders, ...others]);
+});
+
+it("the architecture's picture of the features has exactly their imports, all downwards", () => {
+  const root = "packages/broker/src/features";
+  const partOf = (path: string) => (path.includes("/") ? `${path.split("/")[0]}/` : path);
+  const page = read("docs/internals/architecture.md");
+  const rows = Array.from(page.matchAll(/^([a-z-]+(?:\/|\.ts)) +─+(?:▶ (.+)|┤)$/gm), (row) => ({
+    part: row[1],
+    targets: row[2]?.split(/ +/) ?? [],
+  }));
+  const parts = rows.map(({ part }) => part);
+  const drawn = rows.flatMap(({ part, targets }) => targets.map((target) => [part, target]));
+
+  const imports = readdirSync(new URL(`../${root}`, import.meta.url), { recursive: true })
+    .map((path) => path.replaceAll("\\", "/"))
+    .filter((path) => /(?<!\.test)\.ts$/.test(path))
+    .flatMap((path) =>
+      importsOf(read(`${root}/${path}`))
+        .map((specifier) => posix.join(posix.dirname(path), specifier.replace(/\.js$/, ".ts")))
+        .map((target) => [partOf(path), partOf(target)]),
+    )
+    .filter(([from, to]) => from !== to && parts.includes(from) && parts.includes(to));
+
+  const folders = featureFolders.map((folder) => `${folder}/`);
+  expect(parts.filter((part) => part !== "states.ts")).toEqual(folders);
+  expect(new Set(drawn.map(String))).toEqual(new Set(imports.map(String)));
+  expect(drawn.filter(([from, to]) => parts.indexOf(from) > parts.indexOf(to))).toEqual([]);
 });
 
 it("the page on troubleshooting has a row for each code of a problem", () => {

@@ -6,6 +6,23 @@ import { relative } from "node:path";
 /** Folders that hold only what tests use. */
 const TEST_FOLDERS = new Set(["test-support", "testdata", "testing", "contract"]);
 
+/** Comments and the contents of strings are not code. Keeps the line count. */
+export function stripComments(source) {
+  return source
+    .replace(/\/\*[\s\S]*?\*\//g, (comment) => comment.replace(/[^\n]/g, " "))
+    .replace(/(^|[^:"'`\\])\/\/[^\n]*/g, "$1");
+}
+
+export function importsOf(source) {
+  const found = [];
+  const pattern =
+    /(?:^|[\s;])(?:import|export)\s+(?:type\s+)?(?:[^"';]*?\sfrom\s+)?["']([^"']+)["']|\bimport\(\s*["']([^"']+)["']\s*\)/g;
+  for (const match of stripComments(source).matchAll(pattern)) {
+    found.push(match[1] ?? match[2]);
+  }
+  return found;
+}
+
 /**
  * What an import within a package breaks, in words; undefined when it is fine. Both paths are relative to the
  * package's `src`.
@@ -20,7 +37,8 @@ export function folderProblem(layout, from, to) {
   const folderOf = (path) => (path.includes("/") ? path.split("/")[0] : undefined);
   const [source, target] = [folderOf(from), folderOf(to)];
   const isOpen = layout?.open.includes(from.replace(/\.ts$/, "")) === true;
-  if (isOpen && layout.hiddenFromOpen?.includes(target)) {
+  const hidden = layout?.hiddenFromOpen === "all" ? layout.order : layout?.hiddenFromOpen;
+  if (isOpen && hidden?.includes(target)) {
     return `${to}: every folder may import ${from}, so it must not import from ${target}/`;
   }
   // The entry `/internal` re-exports from every folder, as the index does.
@@ -38,13 +56,17 @@ export function folderProblem(layout, from, to) {
   }
   if (target === undefined) {
     const name = to.replace(/\.js$/, "");
-    return layout.open.includes(name)
+    return layout.open.includes(name) || layout.openTo?.[name]?.includes(source)
       ? undefined
       : `${to}: of the files at the top, folders import only ${layout.open.join(", ")}`;
   }
-  return layout.order.indexOf(target) < place
-    ? `${to}: ${source}/ stands below ${target}/; imports only point to folders further down`
-    : undefined;
+  if (layout.order.indexOf(target) < place) {
+    return `${to}: ${source}/ stands below ${target}/; imports only point to folders further down`;
+  }
+  const entry = `${target}/${layout.through}`;
+  return layout.through === undefined || source === target || to === `${entry}.js`
+    ? undefined
+    : `${to}: other folders import only ${entry}.ts; export the name there`;
 }
 
 /**

@@ -7,7 +7,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { drawArchitecture, picture } from "./draw-architecture.js";
 import { slugOf } from "./heading-slug.js";
-import { folderProblem, importCycles } from "./import-rules.js";
+import { folderProblem, importCycles, importsOf, stripComments } from "./import-rules.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -27,23 +27,6 @@ const seam = [
 
 export function loadRules() {
   return JSON.parse(readFileSync(join(root, "scripts", "dependency-rules.json"), "utf8"));
-}
-
-/** Comments and the contents of strings are not code. Keeps the line count. */
-export function stripComments(source) {
-  return source
-    .replace(/\/\*[\s\S]*?\*\//g, (comment) => comment.replace(/[^\n]/g, " "))
-    .replace(/(^|[^:"'`\\])\/\/[^\n]*/g, "$1");
-}
-
-export function importsOf(source) {
-  const found = [];
-  const pattern =
-    /(?:^|[\s;])(?:import|export)\s+(?:type\s+)?(?:[^"';]*?\sfrom\s+)?["']([^"']+)["']|\bimport\(\s*["']([^"']+)["']\s*\)/g;
-  for (const match of stripComments(source).matchAll(pattern)) {
-    found.push(match[1] ?? match[2]);
-  }
-  return found;
 }
 
 const packageOf = (specifier) =>

@@ -2,7 +2,8 @@
 // with state declares all three in its `state.ts`. No step overwrites state that the receiving
 // cluster owns, and every step can be repeated after a crash.
 
-import type { TopicRestore } from "@millrace/controller/internal";
+import type { MetadataImage, TopicImage } from "@millrace/controller";
+import type { Mirror, MirroredTopic, TopicRestore } from "@millrace/controller/internal";
 import type { GroupRecordBody, Offset, ProducerId, RecordInput, TopicId } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Log, LogConfig } from "@millrace/storage";
@@ -12,9 +13,7 @@ import type { Place } from "../cuts/cut.js";
 import type { StoredCut } from "../cuts/stored-cut.js";
 import type { Partition } from "../partitions/partition.js";
 import type { Caller } from "../requests/caller.js";
-import type { SharedServices } from "./feature.js";
-import type { Round } from "./mirrors/plan/round.js";
-import type { OwnTopic } from "./mirrors/topics.js";
+import type { ClusterRequests } from "./cluster-requests.js";
 
 export interface FeatureState {
   readonly onRestore: RestoreSteps | NoStep;
@@ -74,7 +73,7 @@ export type ReadInternal = (
 ) => Promise<void>;
 
 export interface PlannedTopic {
-  readonly broker: Needs<"runtime"> & SharedServices;
+  readonly broker: Needs<"runtime">;
   readonly caller: Caller;
   /** The topic's name in the backup. */
   readonly sourceName: string;
@@ -91,8 +90,7 @@ export interface StoredGroup {
 }
 
 export interface TopicPart {
-  readonly broker: Needs<"controller" | "groups" | "nodeId" | "nodes" | "partitions" | "runtime"> &
-    SharedServices;
+  readonly broker: Needs<"controller" | "groups" | "nodeId" | "nodes" | "partitions" | "runtime">;
   readonly restore: TopicRestore;
   /** The new topic's id. */
   readonly restoreId: TopicId;
@@ -110,10 +108,22 @@ export interface TopicPart {
 }
 
 /** A mirror while its topics are read-only, and nothing is copied. */
-export type Switch = Pick<Round, "broker" | "image" | "mirror" | "own" | "settled" | "topics">;
+export interface Switch {
+  readonly broker: Needs<"controller" | "runtime">;
+  readonly own: ClusterRequests;
+  readonly image: MetadataImage;
+  readonly mirror: Mirror;
+  /** Returns the mirror's topics that are in one of the phases. */
+  topics(...phases: MirroredTopic["phase"][]): SwitchedTopic[];
+  /** Returns the partitions' ends. @throws Error while an election can still change one */
+  settled(topic: TopicImage): readonly { readonly partition: number; readonly endOffset: Offset }[];
+}
 
-/** A topic of that mirror, with its entry. */
-export type SwitchedTopic = OwnTopic;
+/** A topic of a mirror, with its entry. */
+export interface SwitchedTopic {
+  readonly topic: TopicImage;
+  readonly entry: MirroredTopic;
+}
 
 export interface PromotionSteps {
   /** Returns the cut with the effects of the later records, which a plain `promote --now` keeps. */

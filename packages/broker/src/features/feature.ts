@@ -7,18 +7,8 @@ import type { Extensions } from "../extensions.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
 import type { KafkaOperations } from "../kafka/kafka-operations.js";
 import type { Part, PartContext } from "../wiring/part.js";
-import type { JsonEncoding } from "./registry/json-encoding.js";
-import type { RegistryHost } from "./registry/registry-host.js";
-import type { Schedulers } from "./scheduling/schedulers.js";
 
-/** The services that features pass on to the later ones of the list. */
-export interface SharedServices {
-  readonly schedulers?: Schedulers;
-  readonly registry?: RegistryHost;
-  readonly jsonEncoding?: JsonEncoding;
-}
-
-export interface FeatureContext extends PartContext, SharedServices {
+export interface FeatureContext extends PartContext {
   /** Whether the routes under `/v1` exist. */
   readonly servesHttpApi: boolean;
 }
@@ -30,7 +20,8 @@ export interface RunningFeature<Api extends ApiName = never, KafkaApi extends Ka
   readonly kafkaOperations: Pick<KafkaOperations, KafkaApi>;
   /** The calls from the core that this feature serves. */
   readonly extensions?: Extensions;
-  readonly shares?: SharedServices;
+  /** The services for the later features of the list. The feature's `shared.ts` has their type. */
+  readonly shares?: object;
   /** Objects that a release exposed, for `deprecated-guards.ts`. New features have none. */
   readonly exposed?: Readonly<Record<string, unknown>>;
 }

@@ -94,6 +94,7 @@ export type { ClusterSettingKey } from "../keys/running-keys.js";
 export { topicDefaultKeys, topicDefaultMeaning } from "../keys/topic-default-keys.js";
 export { isHidden, revealedTopicOf, visibleTopic } from "../mirrors/hidden-topics.js";
 export {
+  blankEntry,
   DELETED_ENTRIES_MAX,
   deletedMirroredTopics,
   type Mirror,

@@ -126,6 +126,28 @@ export type Mirror = Infer<typeof mirrorSchema>;
 /** A topic's part in a mirror. The entry outlives the topic, so that its id is never used again. */
 export type MirroredTopic = Infer<typeof topicSchema>;
 
+/** The fields of a topic entry before anything is known. */
+export const blankEntry: MirroredTopic = {
+  mirror: "",
+  phase: "copying",
+  sourceTopicId: "",
+  lineage: [],
+  generation: 0,
+  starts: [],
+  stops: [],
+  cuts: [],
+  aborted: [],
+  divergence: null,
+  contactMs: 0,
+  lostTopic: null,
+  lostRecords: 0,
+  handOver: [],
+  startsHidden: false,
+  history: { topicIds: [], branches: [] },
+  promotionKind: "unknown",
+  restoredFrom: [],
+};
+
 /** A restore drops mirrors, because a mirror in a drill would act on other clusters. */
 export const mirrorsTable = storedTable({
   resource: "mirrors",

@@ -4,7 +4,7 @@ import { failure } from "../../http/responses.js";
 import type { Route } from "../../http/route.js";
 import { missingFeature } from "../../util/missing-feature.js";
 import type { FeatureContext, RunningFeature } from "../feature.js";
-import type { JsonEncoding } from "../registry/json-encoding.js";
+import type { JsonEncoding, RegistryShares } from "../registry/shared.js";
 import { EventStreams } from "./event-streams.js";
 import { httpApiRoutes } from "./routes.js";
 import { SharedReads } from "./shared-reads.js";
@@ -23,7 +23,7 @@ const refusals = (["GET", "POST"] as const).map(
 const refuseSchemas = (): Promise<never> => Promise.reject(missingFeature("schemas"));
 const withoutRegistry: JsonEncoding = { load: refuseSchemas, run: refuseSchemas };
 
-export function httpApi(broker: FeatureContext): RunningFeature {
+export function httpApi(broker: FeatureContext & RegistryShares): RunningFeature {
   const encoding = broker.jsonEncoding ?? withoutRegistry;
   const shared = new SharedReads(broker);
   const streams = new EventStreams(broker.runtime.clock, shared);

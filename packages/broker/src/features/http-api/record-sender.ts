@@ -13,7 +13,7 @@ import {
 import { type Duplicates, decodeDuplicates, provesNotAppended } from "@millrace/protocol/internal";
 import { produceAt } from "../../handlers/records/forward-produce.js";
 import type { Call } from "../../requests/operation.js";
-import type { JsonEncoding } from "../registry/json-encoding.js";
+import type { JsonEncoding } from "../registry/shared.js";
 import { invalid } from "./parameters.js";
 import { RequestIds } from "./request-ids.js";
 import { encodedRecords } from "./schema-encoding.js";

@@ -5,7 +5,7 @@ import { json } from "../../http/responses.js";
 import { operationRoute, type Route, type RouteRequest } from "../../http/route.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { type Authorization, topicResource } from "../../requests/authorization.js";
-import type { JsonEncoding } from "../registry/json-encoding.js";
+import type { JsonEncoding } from "../registry/shared.js";
 import { apiErrorResponse, sendResponse } from "./errors.js";
 import type { EventStreams } from "./event-streams.js";
 import { LINK_SECONDS_DEFAULT, LINK_SECONDS_MAX, openApi } from "./openapi.js";

@@ -3,7 +3,7 @@
 import type { DecodedRecord } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Caller } from "../../requests/caller.js";
-import type { JsonEncoder, JsonEncoding } from "../registry/json-encoding.js";
+import type { JsonEncoder, JsonEncoding } from "../registry/shared.js";
 import type { SendRequest, SentRecord } from "./send-request.js";
 
 /** The time limit has a cost, so it covers several records. */

@@ -2,6 +2,7 @@
 
 import type { MetadataImage, TopicImage } from "@millrace/controller";
 import {
+  blankEntry,
   configuredGroups,
   groupConfig,
   type Mirror,
@@ -12,10 +13,9 @@ import {
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
-import { OwnSchedule } from "../scheduling/own-schedule.js";
+import { OwnSchedule } from "../scheduling/shared.js";
 import type { MirrorBroker } from "./services.js";
 import {
-  blankEntry,
   blankMirror,
   copiedConfig,
   ledPartitions,

@@ -1,7 +1,7 @@
 // Turns the brokers' progress reports into listings and metrics. Neither gets the credentials.
 
 import type { MetadataImage } from "@millrace/controller";
-import type { Mirror } from "@millrace/controller/internal";
+import { blankEntry, type Mirror } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import { rewindableCut, type StoredCut } from "../../cuts/stored-cut.js";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
@@ -9,7 +9,7 @@ import { groupBy } from "../../util/group-by.js";
 import { emptySelection } from "./notes.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
 import { causes, type Problem } from "./problems.js";
-import { blankEntry, isReversing, matchingTopics, schemaScope, topicsOf } from "./topics.js";
+import { isReversing, matchingTopics, schemaScope, topicsOf } from "./topics.js";
 
 type Description = ResponseOf<"describeMirrors">["mirrors"][number];
 

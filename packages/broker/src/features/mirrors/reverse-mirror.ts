@@ -4,6 +4,7 @@
 import type { TopicImage } from "@millrace/controller";
 import {
   type AlterMirrorRequest,
+  blankEntry,
   isRestoring,
   type Mirror,
   type MirroredTopic,
@@ -17,7 +18,7 @@ import { allPartitions } from "./plan/follow-topics.js";
 import type { MirrorBroker } from "./services.js";
 import { invalid, isKafka } from "./sources/settings.js";
 import type { SourceTopic, SourceView } from "./sources/source.js";
-import { blankEntry, matchingTopics, withSchemaScope } from "./topics.js";
+import { matchingTopics, withSchemaScope } from "./topics.js";
 import type { MirrorServices } from "./worker.js";
 
 type Promotion = NonNullable<SourceTopic["promotion"]>;

@@ -1,7 +1,8 @@
 // The services of the core and of other features that mirrors use.
 
 import type { Needs } from "../../broker-services.js";
-import type { SharedServices } from "../feature.js";
+import type { RegistryShares } from "../registry/shared.js";
+import type { SchedulingShares } from "../scheduling/shared.js";
 
 export type MirrorBroker = Needs<
   | "clusterId"
@@ -16,4 +17,5 @@ export type MirrorBroker = Needs<
   | "runtime"
   | "shards"
 > &
-  Pick<SharedServices, "registry" | "schedulers">;
+  RegistryShares &
+  SchedulingShares;

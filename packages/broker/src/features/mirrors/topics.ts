@@ -9,9 +9,9 @@ import {
   mirroredTopics,
 } from "@millrace/controller/internal";
 import { matchesTopicPattern } from "@millrace/groups/internal";
-import { NO_HISTORY } from "../../history/topic-history.js";
 import type { Partition } from "../../partitions/partition.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
+import type { SwitchedTopic } from "../feature-state.js";
 import { fault } from "./problems.js";
 import type { MirrorBroker } from "./services.js";
 
@@ -69,10 +69,7 @@ export const matchingTopics = (image: MetadataImage, pattern: string): TopicImag
       !isInternal && covers(pattern, name) && !isHidden(image, topicId),
   );
 
-export interface OwnTopic {
-  readonly topic: TopicImage;
-  readonly entry: MirroredTopic;
-}
+export type OwnTopic = SwitchedTopic;
 
 /** Returns a mirror's existing topics that are in one of the phases; without phases, all. */
 export function topicsOf(
@@ -109,28 +106,6 @@ export const ledPartitions = ({ partitions }: MirrorBroker, topic: TopicImage): 
 
 export const partitionName = ({ partition, topic }: { topic: string; partition: number }): string =>
   `${topic}-${partition}`;
-
-/** The fields of a topic entry before anything is known. */
-export const blankEntry: MirroredTopic = {
-  mirror: "",
-  phase: "copying",
-  sourceTopicId: "",
-  lineage: [],
-  generation: 0,
-  starts: [],
-  stops: [],
-  cuts: [],
-  aborted: [],
-  divergence: null,
-  contactMs: 0,
-  lostTopic: null,
-  lostRecords: 0,
-  handOver: [],
-  startsHidden: false,
-  history: NO_HISTORY,
-  promotionKind: "unknown",
-  restoredFrom: [],
-};
 
 /** The fields of a mirror before anything is known. */
 export const blankMirror: Mirror = {

@@ -1,7 +1,8 @@
 // The services of the core and of other features that backups, restores and tiering use.
 
 import type { Needs } from "../../broker-services.js";
-import type { SharedServices } from "../feature.js";
+import type { RegistryShares } from "../registry/shared.js";
+import type { SchedulingShares } from "../scheduling/shared.js";
 
 export type StorageBroker = Needs<
   | "clusterId"
@@ -15,4 +16,5 @@ export type StorageBroker = Needs<
   | "partitions"
   | "runtime"
 > &
-  Pick<SharedServices, "registry" | "schedulers">;
+  RegistryShares &
+  SchedulingShares;

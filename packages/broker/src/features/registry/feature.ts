@@ -7,6 +7,7 @@ import { nativeEndpoint } from "./native-endpoint.js";
 import * as operations from "./operations.js";
 import { RegistryHost } from "./registry-host.js";
 import { registryAdapters, registryRoutes } from "./registry-routes.js";
+import type { RegistryShares } from "./shared.js";
 import { SubjectIds } from "./subject-ids.js";
 
 export function registry(broker: FeatureContext): RunningFeature<keyof typeof operations> {
@@ -22,7 +23,7 @@ export function registry(broker: FeatureContext): RunningFeature<keyof typeof op
     kafkaOperations: {},
     routes: [...registryRoutes(adapters), importRoute(host)],
     extensions: { subjects: new SubjectIds(host, broker.runtime.clock) },
-    shares: { registry: host, jsonEncoding },
+    shares: { registry: host, jsonEncoding } satisfies RegistryShares,
     exposed: { registry: endpoint },
   };
 }

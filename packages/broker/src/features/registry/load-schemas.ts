@@ -9,6 +9,7 @@ import { SchemaImport } from "@millrace/schema-registry";
 import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
 import { demandFeature } from "../../util/missing-feature.js";
 import type { PlannedTopic } from "../feature-state.js";
+import type { RegistryShares } from "./shared.js";
 
 interface VersionName {
   readonly subject: string;
@@ -29,7 +30,7 @@ async function versionsOf({
   broker,
   readInternal,
   sourceName: topic,
-}: PlannedTopic): Promise<Set<StoredVersion>> {
+}: PlannedTopic & { readonly broker: RegistryShares }): Promise<Set<StoredVersion>> {
   const limits = { compute: broker.runtime.compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
   const stored = new Map<string, StoredVersion>();
   const use = async (batch: Uint8Array): Promise<void> => {
@@ -61,7 +62,9 @@ const renamed = (bytes: Uint8Array, subject: string): Uint8Array =>
   textBytes(JSON.stringify({ ...parsed<object>(bytes), subject }));
 
 /** @throws MillraceError the registry's refusal, or the backup's damage */
-export async function loadSchemas(planned: PlannedTopic): Promise<void> {
+export async function loadSchemas(
+  planned: PlannedTopic & { readonly broker: RegistryShares },
+): Promise<void> {
   const { broker, caller, config, name, sourceName: topic } = planned;
   const collected = new SchemaImport(broker.runtime.compute);
   // A topic that enforces its schemas takes only those of the subjects with its own name.

@@ -4,7 +4,7 @@ import { type FeatureContext, type RunningFeature, withServices } from "../featu
 import { checkEnvelopes } from "./envelope-check.js";
 import { writeMetrics } from "./metrics.js";
 import * as operations from "./operations.js";
-import { Schedulers } from "./schedulers.js";
+import { Schedulers, type SchedulingShares } from "./schedulers.js";
 
 export function scheduling(core: FeatureContext): RunningFeature<keyof typeof operations> {
   const schedulers = new Schedulers(core);
@@ -17,7 +17,7 @@ export function scheduling(core: FeatureContext): RunningFeature<keyof typeof op
       admissionOf: (topicId) => (topicId === schedulers.topicId ? admit : undefined),
       schedule: { schedulers: () => schedulers.all() },
     },
-    shares: { schedulers },
+    shares: { schedulers } satisfies SchedulingShares,
     exposed: { schedulers },
     metrics: (text) => writeMetrics(broker, text),
     close: () => Promise.resolve(schedulers.close()),

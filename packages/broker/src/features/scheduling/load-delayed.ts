@@ -27,6 +27,7 @@ import {
   ownNameOf,
 } from "./entry.js";
 import type { Scheduler } from "./scheduler.js";
+import type { SchedulingShares } from "./schedulers.js";
 import { readSchedule, readWaiting } from "./stored-delays.js";
 
 const PAGE_RECORDS = 1_000;
@@ -164,7 +165,9 @@ async function copyOrphans(
   }
 }
 
-export async function loadDelayed(part: TopicPart): Promise<void> {
+export async function loadDelayed(
+  part: TopicPart & { readonly broker: SchedulingShares },
+): Promise<void> {
   const { assertCurrent, broker, partition, restore, restoreId } = part;
   const sourceId = restore.source.topicId;
   const isDeleted = !broker.controller.image.topicsById.has(sourceId);

@@ -6,16 +6,18 @@ import type { StoredCut } from "../../cuts/stored-cut.js";
 import { demandFeature } from "../../util/missing-feature.js";
 import type { Switch } from "../feature-state.js";
 import type { ScheduleEnd } from "./schedule-changes.js";
+import type { SchedulingShares } from "./schedulers.js";
 
 type Request = RequestOf<"followSchedule">;
 type Response = ResponseOf<"followSchedule">;
+type Services = Pick<Switch, "broker" | "own"> & { readonly broker: SchedulingShares };
 
 export class OwnSchedule {
-  readonly #services: Pick<Switch, "broker" | "own">;
+  readonly #services: Services;
   readonly #topicIds: readonly string[];
 
   /** @param topicIds the topics whose delayed records it changes */
-  constructor(services: Pick<Switch, "broker" | "own">, topicIds: readonly string[]) {
+  constructor(services: Services, topicIds: readonly string[]) {
     this.#services = services;
     this.#topicIds = topicIds;
   }

@@ -30,6 +30,11 @@ const scheduleTopic = {
   },
 };
 
+/** The member is undefined on a broker without this feature. */
+export interface SchedulingShares {
+  readonly schedulers?: Schedulers;
+}
+
 export class Schedulers {
   readonly counts: ScheduleCounts = {
     delivered: 0,

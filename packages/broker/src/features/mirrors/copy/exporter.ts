@@ -8,7 +8,7 @@ import { joined } from "@millrace/protocol/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 import { groupBy } from "../../../util/group-by.js";
-import { demandSuccess } from "../own-cluster.js";
+import { demandSuccess } from "../../cluster-requests.js";
 import { Throttle } from "../pacing.js";
 import { fault, Problems } from "../problems.js";
 import type { KafkaCluster, KafkaTopic } from "../sources/kafka-cluster.js";

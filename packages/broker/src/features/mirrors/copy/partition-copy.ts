@@ -5,9 +5,17 @@
 // its leader epochs say.
 
 import { type MirroredTopic, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
-import { batchHeaders, MillraceError, type NodeId, readBatchHeader } from "@millrace/protocol";
+import {
+  type BatchHeader,
+  batchHeaders,
+  deleteHorizonMs,
+  MillraceError,
+  type NodeId,
+  readBatchHeader,
+} from "@millrace/protocol";
+import { appendCopies } from "../../../partitions/append-copies.js";
 import type { Partition } from "../../../partitions/partition.js";
-import { demandSuccess } from "../own-cluster.js";
+import { demandSuccess } from "../../cluster-requests.js";
 import { fault, startOver } from "../problems.js";
 import type { MirrorBroker } from "../services.js";
 import type {
@@ -17,7 +25,6 @@ import type {
   WantedPartition,
 } from "../sources/source.js";
 import { partitionName } from "../topics.js";
-import { appendBatches, isSameBatch } from "./append-batches.js";
 import { endTransactions } from "./end-transactions.js";
 import { LagMeter } from "./lag.js";
 import { isPurged } from "./purged-topics.js";
@@ -37,6 +44,9 @@ export interface Asked extends WantedPartition {
   readonly route: Route;
   readonly endOffset: number;
 }
+
+const mismatch = (baseOffset: number): MillraceError =>
+  fault("diverged", `the source's batch at offset ${baseOffset} is not the mirror's`);
 
 export class PartitionCopy {
   readonly partition: Partition;
@@ -161,7 +171,7 @@ export class PartitionCopy {
     const { runtime } = this.#broker;
     // An empty source may begin above 0, and the mirror must continue there after a promotion.
     const fillTo = highWatermark === asked.offset ? highWatermark : 0;
-    appendBatches(partition, records, { runtime, fillTo });
+    appendCopies(partition, records, { runtime, fillTo, mismatch });
     this.#sourceStartOffset = logStartOffset;
     const position = Math.max(partition.log.logEndOffset, this.#firstOffset);
     this.lag.observe(position, highWatermark, runtime.clock.nowMs());
@@ -209,7 +219,7 @@ export class PartitionCopy {
     const own = chunks[0] && readBatchHeader(chunks[0]);
     release?.();
     if (own !== undefined && !isSameBatch(own, first.header)) {
-      throw fault("diverged", `the source's batch at offset ${own.baseOffset} is not the mirror's`);
+      throw mismatch(own.baseOffset);
     }
     return own !== undefined;
   }
@@ -230,4 +240,20 @@ export function checkSourceTopic(
   if (entry !== undefined && source.topicId !== entry.sourceTopicId) {
     throw fault("recreated", `the source re-created topic ${name}; ${startOver(name)}`);
   }
+}
+
+const isCleaned = (header: BatchHeader): boolean =>
+  header.recordCount <= header.lastOffsetDelta || deleteHorizonMs(header) !== undefined;
+
+/** Returns whether two batches with a common offset can be copies of one original. */
+function isSameBatch(one: BatchHeader, other: BatchHeader): boolean {
+  if (one.recordCount === 0 || other.recordCount === 0) {
+    return true;
+  }
+  // Compaction changes the CRC, and keeps these fields.
+  const fields = ["baseOffset", "lastOffset", "producerId", "baseSequence"] as const;
+  return (
+    fields.every((field) => one[field] === other[field]) &&
+    (one.crc === other.crc || isCleaned(one) || isCleaned(other))
+  );
 }

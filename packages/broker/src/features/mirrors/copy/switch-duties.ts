@@ -4,12 +4,12 @@
 import { type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import { trim } from "../../../handlers/records/delete-records.js";
+import { appendCopies } from "../../../partitions/append-copies.js";
 import { type Partition, STORED } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
 import { Problems } from "../problems.js";
 import { ledPartitions, partitionName, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
-import { appendBatches } from "./append-batches.js";
 import { assertSaved } from "./end-rules.js";
 import { endTransactions } from "./end-transactions.js";
 import { LostRecords } from "./lost-records.js";
@@ -119,7 +119,7 @@ export class SwitchDuties implements Worker {
         return;
       }
       const keeps = lost.includes.bind(lost);
-      appendBatches(partition, records, { runtime: broker.runtime, keeps, fillTo: nextOffset });
+      appendCopies(partition, records, { runtime: broker.runtime, keeps, fillTo: nextOffset });
       await log.whenFlushed(log.logEndOffset - 1);
     }
     // The transactions that were open at the end of a rewound copy.

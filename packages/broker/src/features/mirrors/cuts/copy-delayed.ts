@@ -3,8 +3,7 @@
 
 import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
 import { groupBy } from "../../../util/group-by.js";
-import type { OwnSchedule } from "../../scheduling/own-schedule.js";
-import type { WaitingCopy } from "../../scheduling/schedule-changes.js";
+import type { OwnSchedule, WaitingCopy } from "../../scheduling/shared.js";
 import { addSchemaIds, type SchemaId } from "../schemas/record-ids.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import { type Arrival, copyIdsOf } from "./arrival.js";

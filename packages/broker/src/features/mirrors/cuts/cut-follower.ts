@@ -6,7 +6,7 @@ import { encodeCbor, isMillraceError, MillraceError, reasonOf } from "@millrace/
 import { Mutex } from "@millrace/runtime/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
 import { type StoredCut, storedCut, topicsAtCut } from "../../../cuts/stored-cut.js";
-import { OwnSchedule } from "../../scheduling/own-schedule.js";
+import { OwnSchedule } from "../../scheduling/shared.js";
 import { pause } from "../pacing.js";
 import { Round } from "../plan/round.js";
 import { causeOf, fault, Problems } from "../problems.js";

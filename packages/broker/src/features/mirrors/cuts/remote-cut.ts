@@ -4,7 +4,7 @@ import type { ClusterClient } from "@millrace/client-core";
 import type { NodeId, RequestOf, ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { keyOf } from "../../../cuts/cut.js";
-import type { ScheduleChanges, ScheduleEnd } from "../../scheduling/schedule-changes.js";
+import type { ScheduleChanges, ScheduleEnd } from "../../scheduling/shared.js";
 
 type Taken = ResponseOf<"takeMirrorCut">;
 type Reading = ResponseOf<"readMirrorCut">;

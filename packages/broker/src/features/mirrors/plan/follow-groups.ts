@@ -9,9 +9,8 @@ import {
   GROUP_ID_LENGTH_MAX,
 } from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
-import { countFinished, cutProgress } from "../../queues/cut-progress.js";
-import type { QueueDefaults } from "../../queues/queue-settings.js";
-import type { GroupOffset } from "../own-cluster.js";
+import type { GroupOffset } from "../../cluster-requests.js";
+import { countFinished, cutProgress, type QueueDefaults } from "../../queues/shared.js";
 import type { Source, SourceGroup, SourceView } from "../sources/source.js";
 import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
 import type { Round } from "./round.js";

@@ -1,7 +1,7 @@
 // Creates an outbound mirror's topics in Kafka, and adds their partitions.
 
 import { isMillraceError } from "@millrace/protocol";
-import { demandSuccess } from "../own-cluster.js";
+import { demandSuccess } from "../../cluster-requests.js";
 import type { MirrorBroker } from "../services.js";
 import type { KafkaCluster } from "../sources/kafka-cluster.js";
 import { REQUEST_TIMEOUT_MS } from "../sources/source.js";

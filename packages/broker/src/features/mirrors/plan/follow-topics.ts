@@ -1,12 +1,12 @@
 // Keeps the mirror's topics, partitions and settings equal to the source's.
 
-import { allBrokersSupport, mirroredTopics } from "@millrace/controller/internal";
+import { allBrokersSupport, blankEntry, mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { checkSourceTopic } from "../copy/partition-copy.js";
 import { fault, isRefusal } from "../problems.js";
 import type { MirrorBroker } from "../services.js";
 import type { SourcePartition, SourceTopic, SourceView } from "../sources/source.js";
-import { blankEntry, type OwnTopic } from "../topics.js";
+import type { OwnTopic } from "../topics.js";
 import { followHistory } from "./follow-history.js";
 import type { Round } from "./round.js";
 import { isUnusedId } from "./topic-id.js";

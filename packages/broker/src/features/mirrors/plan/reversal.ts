@@ -1,13 +1,13 @@
 // The steps of a reversal on the old source: save the lost records, cut them off, rewind groups.
 // A consistent promotion takes the same steps on its copies.
 
-import { mirroredTopics } from "@millrace/controller/internal";
+import { blankEntry, mirroredTopics } from "@millrace/controller/internal";
 import { isCompacted } from "@millrace/storage";
 import { stepsOf } from "../../states.js";
 import { LostRecords } from "../copy/lost-records.js";
 import type { PartitionProgress } from "../own-cluster.js";
 import type { Source, SourceView } from "../sources/source.js";
-import { blankEntry, type OwnTopic } from "../topics.js";
+import type { OwnTopic } from "../topics.js";
 import type { Round } from "./round.js";
 
 const NAME_LENGTH_MAX = 249;

@@ -3,6 +3,7 @@
 
 import type { MetadataImage, TopicImage } from "@millrace/controller";
 import type { AlterMirrorRequest, Mirror, MirroredTopic } from "@millrace/controller/internal";
+import type { Switch } from "../../feature-state.js";
 import type { CutStore } from "../cuts/cut-store.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
 import type { Problem, Problems } from "../problems.js";
@@ -10,7 +11,7 @@ import type { MirrorBroker } from "../services.js";
 import { type OwnTopic, topicsOf } from "../topics.js";
 import type { MirrorServices } from "../worker.js";
 
-export class Round {
+export class Round implements Switch {
   readonly broker: MirrorBroker;
   readonly own: OwnCluster;
   readonly cuts: CutStore;

@@ -5,7 +5,7 @@ import type { ApiName, RequestInput, ResponseOf } from "@millrace/kafka-protocol
 import { NO_UUID } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError, type NodeId } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { demandSuccess } from "../own-cluster.js";
+import { demandSuccess } from "../../cluster-requests.js";
 import { covers, isPattern } from "../topics.js";
 import { KafkaConnection } from "./kafka-connection.js";
 import { LoginBackoff } from "./login-backoff.js";

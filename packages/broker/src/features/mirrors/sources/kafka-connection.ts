@@ -12,7 +12,7 @@ import {
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Compute, Connection, ServerRuntime } from "@millrace/runtime";
 import { SCRAM_SHA_512_MECHANISM } from "../../../security/scram-hashes.js";
-import { demandSuccess } from "../own-cluster.js";
+import { demandSuccess } from "../../cluster-requests.js";
 import { networkFor, type RemoteSettings } from "./settings.js";
 import { CLIENT_ID, FRAME_BYTES_MAX, REQUEST_TIMEOUT_MS } from "./source.js";
 

@@ -2,7 +2,7 @@
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, type NodeId } from "@millrace/protocol";
 import { groupBy } from "../../../util/group-by.js";
-import { demandSuccess } from "../own-cluster.js";
+import { demandSuccess } from "../../cluster-requests.js";
 import { copiedKeys, partitionName } from "../topics.js";
 import type { KafkaCluster, KafkaTopic } from "./kafka-cluster.js";
 import {

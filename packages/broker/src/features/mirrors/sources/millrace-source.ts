@@ -10,9 +10,9 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { STORED } from "../../../partitions/partition.js";
-import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
+import { demandSuccess } from "../../cluster-requests.js";
+import type { ScheduleEnd } from "../../scheduling/shared.js";
 import { RemoteCut } from "../cuts/remote-cut.js";
-import { demandSuccess } from "../own-cluster.js";
 import { fault } from "../problems.js";
 import type { MirrorBroker } from "../services.js";
 import { LoginBackoff } from "./login-backoff.js";

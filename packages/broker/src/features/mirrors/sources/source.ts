@@ -2,10 +2,10 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
-import type { QueueDefaults } from "../../queues/queue-settings.js";
-import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
+import type { GroupOffset } from "../../cluster-requests.js";
+import type { QueueDefaults } from "../../queues/shared.js";
+import type { ScheduleEnd } from "../../scheduling/shared.js";
 import type { RemoteCut } from "../cuts/remote-cut.js";
-import type { GroupOffset } from "../own-cluster.js";
 
 type DescribedTopic = ResponseOf<"describeMirrorSource">["topics"][number];
 

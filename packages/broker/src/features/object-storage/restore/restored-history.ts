@@ -1,11 +1,10 @@
 // A restore begins a new branch in the history of each topic (ADR 30).
 
-import { type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
+import { blankEntry, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
 import type { TopicId } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import { shortId } from "../../../history/stamp.js";
 import { type Cluster, historyOf, logIdOf } from "../../../history/topic-history.js";
-import { blankEntry } from "../../mirrors/topics.js";
 
 export class RestoredHistory {
   readonly #starts = new Map<TopicId, number[]>();

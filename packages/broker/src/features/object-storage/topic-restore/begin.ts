@@ -2,6 +2,7 @@
 
 import { goalOf } from "@millrace/controller";
 import {
+  blankEntry,
   brokerWithout,
   isRestoring,
   type MirroredTopic,
@@ -14,7 +15,6 @@ import { parseLogConfig } from "@millrace/storage";
 import { shortId } from "../../../history/stamp.js";
 import { historyOf } from "../../../history/topic-history.js";
 import type { Caller } from "../../../requests/caller.js";
-import { blankEntry } from "../../mirrors/topics.js";
 import { stepsOf } from "../../states.js";
 import { incompleteOf, isOneMoment, sizeOf } from "../backups/backups.js";
 import type { BackupContext } from "../backups/uploader.js";

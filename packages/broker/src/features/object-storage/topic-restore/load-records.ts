@@ -4,8 +4,8 @@ import { batchHeaders, type ProducerId, transactionMarker } from "@millrace/prot
 import { patchProducerId } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/storage/internal";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
+import { appendCopies } from "../../../partitions/append-copies.js";
 import { InternalProducer } from "../../../partitions/internal-producer.js";
-import { appendBatches } from "../../mirrors/copy/append-batches.js";
 import { endOf, entriesOf, isAtCut, type Part, readIntact } from "./part.js";
 
 const PRODUCER_IDS = 2 ** 53;
@@ -32,7 +32,7 @@ export async function loadRecords(part: Part, isCommitted: IsCommitted): Promise
   const endOffset = Math.max(startOffset, endOf(entry));
   const append = async (batches: Uint8Array, fillTo = 0): Promise<void> => {
     assertCurrent();
-    appendBatches(partition, batches, { runtime, fillTo });
+    appendCopies(partition, batches, { runtime, fillTo });
     await InternalProducer.whenReplicated(partition, log.logEndOffset - 1);
     // Placeholders stand for the offsets before the backup's start.
     if (partition.logStartOffset < startOffset) {

@@ -4,15 +4,12 @@
 import {
   type BatchHeader,
   batchHeaders,
-  deleteHorizonMs,
   MillraceError,
   patchBatchPosition,
 } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { placeholderBatches } from "@millrace/storage/internal";
-import type { Partition } from "../../../partitions/partition.js";
-import { fault } from "../problems.js";
-import { assertEndsAt } from "./end-rules.js";
+import { assertInvariant, placeholderBatches } from "@millrace/storage/internal";
+import type { Partition } from "./partition.js";
 
 export interface AppendOptions {
   readonly runtime: Pick<ServerRuntime, "clock" | "compute">;
@@ -20,16 +17,18 @@ export interface AppendOptions {
   readonly keeps?: (header: BatchHeader) => boolean;
   /** The log reaches at least this offset afterwards, if need be by a placeholder. */
   readonly fillTo?: number;
+  /** Returns the error for a batch that straddles the log's end. By default that is a bug. */
+  readonly mismatch?: (baseOffset: number) => Error;
 }
 
 /**
  * Skips the batches that the log has, and fills gaps with placeholders (ADR 6).
- * @throws MillraceError the log's refusal, or a divergence if a batch straddles the log's end
+ * @throws MillraceError the log's refusal
  */
-export function appendBatches(
+export function appendCopies(
   partition: Partition,
   records: Uint8Array,
-  { fillTo = 0, keeps = () => true, runtime }: AppendOptions,
+  { fillTo = 0, keeps = () => true, mismatch, runtime }: AppendOptions,
 ): void {
   const { leaderEpoch, log, traffic } = partition;
   const append = (batches: Uint8Array): void => {
@@ -59,9 +58,10 @@ export function appendBatches(
     if (lastOffset < nextOffset || recordCount === 0 || !keeps(header)) {
       continue;
     }
-    if (baseOffset < nextOffset) {
-      throw fault("diverged", `the source's batch at offset ${baseOffset} is not the mirror's`);
+    if (baseOffset < nextOffset && mismatch !== undefined) {
+      throw mismatch(baseOffset);
     }
+    assertInvariant(baseOffset >= nextOffset, "a copy ends between two batches", { baseOffset });
     if (baseOffset > nextOffset || position !== run.to) {
       continueAt(baseOffset, position);
     }
@@ -71,21 +71,7 @@ export function appendBatches(
     nextOffset = lastOffset + 1;
   }
   continueAt(endOffset, 0);
-  assertEndsAt(partition, Math.max(nextOffset, endOffset));
-}
-
-const isCleaned = (header: BatchHeader): boolean =>
-  header.recordCount <= header.lastOffsetDelta || deleteHorizonMs(header) !== undefined;
-
-/** Returns whether two batches with a common offset can be copies of one original. */
-export function isSameBatch(one: BatchHeader, other: BatchHeader): boolean {
-  if (one.recordCount === 0 || other.recordCount === 0) {
-    return true;
-  }
-  // Compaction changes the CRC, and keeps these fields.
-  const fields = ["baseOffset", "lastOffset", "producerId", "baseSequence"] as const;
-  return (
-    fields.every((field) => one[field] === other[field]) &&
-    (one.crc === other.crc || isCleaned(one) || isCleaned(other))
-  );
+  const expected = Math.max(nextOffset, endOffset);
+  const details = { topic: log.topic, partition: log.partition, end: log.logEndOffset, expected };
+  assertInvariant(log.logEndOffset === expected, "a copy has its source's offsets", details);
 }
