@@ -11,7 +11,7 @@ import type { ClusterPort } from "./cluster-port.js";
 
 /** The options that all calls of one admin client share. */
 export interface AdminOptions<Time = number> {
-  /** The timeout of each call, including its retries. Default 60 s. */
+  /** The timeout of each step of a call without its own `timeoutMs`, including retries. Default 60 s. */
   readonly timeoutMs?: Time | undefined;
 }
 

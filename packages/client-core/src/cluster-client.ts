@@ -31,7 +31,7 @@ import { openRequest } from "./connection/open-request.js";
 import type { PendingRequest } from "./connection/pending-request.js";
 import type { Duration } from "./internal/duration-rule.js";
 import { MetadataCache } from "./metadata/metadata-cache.js";
-import type { Answer, RequestOptions, Target } from "./request.js";
+import type { Answer, RequestOptions, Target, WaitOptions } from "./request.js";
 import { isWorthRetrying, type RetryOptions } from "./retry.js";
 import { logRetry } from "./retry-log.js";
 
@@ -163,7 +163,8 @@ export class ClusterClient {
         const work = { operation: options.operation ?? "a request" };
         logRetry(this.runtime, work, { error, forMs: clock.monotonicMs() - startMs });
         await this.#pause(delayMs, options.signal);
-        await this.#refreshAfter(error, options.signal);
+        const timeoutMs = Math.max(0, deadlineMs - clock.monotonicMs());
+        await this.#refreshAfter(error, { signal: options.signal, timeoutMs });
         if (clock.monotonicMs() >= deadlineMs) {
           throw error;
         }
@@ -349,13 +350,13 @@ export class ClusterClient {
     }
   }
 
-  async #refreshAfter(error: unknown, signal: AbortSignalLike | undefined): Promise<void> {
+  async #refreshAfter(error: unknown, limits: WaitOptions): Promise<void> {
     if (!isMillraceError(error) || !(error.refreshMetadata || error.code === "CONNECTION_FAILED")) {
       return;
     }
     this.metadata.invalidate(error.code);
     try {
-      await this.metadata.refresh(undefined, { signal });
+      await this.metadata.refresh(undefined, limits);
     } catch {
       // The next attempt meets the same trouble and reports it.
     }

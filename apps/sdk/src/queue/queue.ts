@@ -8,6 +8,7 @@ import {
   readArgument,
   readOptions,
   refusal,
+  rule,
   textOf,
 } from "@millrace/client-core";
 import type {
@@ -45,6 +46,10 @@ interface QueueClient extends TopicClient {
 }
 
 const jobId = textOf("a job's id");
+const scheduleId = rule<string>(
+  "a schedule's id that is not empty",
+  (id) => typeof id === "string" && id !== "",
+);
 const addOptions = {
   id: optional(jobId),
   delayMs: passed,
@@ -169,7 +174,8 @@ export class Queue<In, Out = In> {
     try {
       await worker.run(handler, options);
     } finally {
-      await worker.close();
+      // No handler runs any more, so the timeout limits only the wait for a silent broker.
+      await worker.close({ timeoutMs: 0 });
     }
   }
 
@@ -226,7 +232,7 @@ export class Queue<In, Out = In> {
 
   /** Schedules have one namespace in the cluster. */
   #scheduleId(id: string): string {
-    return `${this.name}:${readArgument(id, "id", textOf("a schedule's id"))}`;
+    return `${this.name}:${readArgument(id, "id", scheduleId)}`;
   }
 
   /** Runs a call on the created queue. If the queue has been deleted, the next call creates it. */

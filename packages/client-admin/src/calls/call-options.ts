@@ -2,7 +2,7 @@
 
 import { type ConfigOf, type OptionHints, readOptions, refusal } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
-import type { AdminContext } from "./item-outcomes.js";
+import type { AdminContext, CallOptions, StepOptions } from "./item-outcomes.js";
 
 export const warnIn = ({ client }: AdminContext): Warn => warnerOf(client.runtime.logger);
 
@@ -11,12 +11,20 @@ export const refuseUnknown: Warn = (message) => {
   throw refusal(message);
 };
 
-/** @throws MillraceError `INVALID_CONFIG_VALUE` */
+/**
+ * Checks the options, and starts the call's `timeoutMs`.
+ * @throws MillraceError `INVALID_CONFIG_VALUE`
+ */
 export function readCallOptions<Table extends Parameters<typeof readOptions>[1]>(
   context: AdminContext,
   options: object,
   table: Table,
   habits?: OptionHints,
-): ConfigOf<Table> {
-  return readOptions(options, table, habits, warnIn(context));
+): ConfigOf<Table> & Pick<StepOptions, "deadlineMs"> {
+  const given: ConfigOf<Table> = readOptions(options, table, habits, warnIn(context));
+  const { timeoutMs } = given as CallOptions;
+  const { clock } = context.client.runtime;
+  return timeoutMs === undefined
+    ? given
+    : { ...given, deadlineMs: clock.monotonicMs() + timeoutMs };
 }

@@ -10,9 +10,15 @@ import type { ClusterPort } from "../cluster-port.js";
 
 /** The options of every call. */
 export interface CallOptions<Time = number> {
-  /** For the call with all its retries. Default: the admin's `timeoutMs`. */
+  /** For the call with all its steps and retries. Default: the admin's `timeoutMs` for each step. */
   readonly timeoutMs?: Time | undefined;
   readonly signal?: AbortSignalLike | undefined;
+}
+
+/** The options of one step of a call. */
+export interface StepOptions extends CallOptions<Duration> {
+  /** The end of the call's `timeoutMs` by the monotonic clock, which all its steps share. */
+  readonly deadlineMs?: number | undefined;
 }
 
 export type Outcome<Value> =
@@ -32,6 +38,7 @@ export interface AdminContext {
 /** One attempt's share of the call's time. */
 export interface Attempt {
   readonly number: number;
+  /** The time for the attempt's next request. */
   readonly timeoutMs: number;
   readonly signal: AbortSignalLike | undefined;
   /** An earlier attempt may have taken effect although its response never came. */
@@ -41,19 +48,31 @@ export interface Attempt {
 /** Calls `operation` until it succeeds or fails permanently. */
 export function call<T>(
   context: AdminContext,
-  options: CallOptions<Duration>,
+  options: StepOptions,
   operation: (attempt: Attempt) => Promise<T>,
 ): Promise<T> {
   const { client } = context;
   const { signal } = options;
+  const { clock } = client.runtime;
   const timeoutMs = millisecondsOf(options.timeoutMs ?? context.timeoutMs, "timeoutMs");
+  const deadlineMs = Math.min(
+    clock.monotonicMs() + timeoutMs,
+    options.deadlineMs ?? Number.POSITIVE_INFINITY,
+  );
+  const remainingMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
+  if (remainingMs() === 0) {
+    const message = `the call did not finish within ${timeoutMs} ms`;
+    return Promise.reject(new MillraceError("REQUEST_TIMED_OUT", message));
+  }
   let isRepeated = false;
   return client.retry(
-    async (number, remainingMs) => {
+    async (number) => {
       try {
         return await operation({
           number,
-          timeoutMs: Math.min(client.requestTimeoutMs, remainingMs),
+          get timeoutMs() {
+            return Math.min(client.requestTimeoutMs, remainingMs());
+          },
           signal,
           isRepeated,
         });
@@ -62,7 +81,7 @@ export function call<T>(
         throw error;
       }
     },
-    { timeoutMs, signal, operation: "an admin call" },
+    { timeoutMs: remainingMs(), signal, operation: "an admin call" },
   );
 }
 

@@ -59,7 +59,12 @@ export class BackupAdmin {
    */
   async create(options: CreateBackupOptions<Duration> = {}): Promise<BackupStatus> {
     const context = this.#context();
-    const { full: isFull = false, ...rest } = readCallOptions(context, options, createOptions);
+    const {
+      full: isFull = false,
+      signal,
+      timeoutMs,
+    } = readCallOptions(context, options, createOptions);
+    const rest = { signal, timeoutMs };
     const { body } = await call(context, rest, (attempt) =>
       context.client.request("any", "startBackup", { isFull }, attempt),
     );

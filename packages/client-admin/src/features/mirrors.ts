@@ -3,6 +3,7 @@
 import type { Duration } from "@millrace/client-core";
 import {
   integerFrom,
+  isWorthRetrying,
   objectOf,
   oneOf,
   optional,
@@ -13,7 +14,6 @@ import {
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import { millisecondsOf } from "@millrace/client-core/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -22,7 +22,12 @@ import {
 } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
 import { readCallOptions } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import {
+  type AdminContext,
+  type CallOptions,
+  call,
+  type StepOptions,
+} from "../calls/item-outcomes.js";
 import type {
   AlterMirrorOptions,
   ChangeMirrorOptions,
@@ -154,6 +159,16 @@ function scopeOf(
   return schemas === true ? ofTrue : schemas;
 }
 
+function listMirrors(
+  context: AdminContext,
+  options: CallOptions<Duration>,
+): Promise<readonly MirrorDescription[]> {
+  return call(context, options, async (attempt) => {
+    const { body } = await context.client.request("any", "describeMirrors", {}, attempt);
+    return body.mirrors as readonly MirrorDescription[];
+  });
+}
+
 /** Manages mirrors. Changes need the permission `alter` on the cluster. */
 export class MirrorAdmin {
   readonly #context: () => AdminContext;
@@ -165,10 +180,7 @@ export class MirrorAdmin {
   /** Lists the mirrors by name, with their lag and their problems. */
   async list(options: CallOptions<Duration> = {}): Promise<readonly MirrorDescription[]> {
     const context = this.#context();
-    return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      const { body } = await context.client.request("any", "describeMirrors", {}, attempt);
-      return body.mirrors as readonly MirrorDescription[];
-    });
+    return listMirrors(context, readCallOptions(context, options, callOptions));
   }
 
   /**
@@ -305,7 +317,7 @@ export class MirrorAdmin {
       throw new MillraceError("RESOURCE_NOT_FOUND", `the mirror ${name} was deleted meanwhile`);
     }
     const topics = mirror.topics.map((topic) => topic.name);
-    const warnings = await strandedWarnings(this.#context(), topics, { signal: given.signal });
+    const warnings = await strandedWarnings(this.#context(), topics, given);
     this.#warn(name, given, warnings);
     return mirror;
   }
@@ -361,32 +373,33 @@ export class MirrorAdmin {
 
   async #find(
     name: string,
-    { signal }: CallOptions<Duration>,
+    options: CallOptions<Duration>,
   ): Promise<MirrorDescription | undefined> {
-    return (await this.list({ signal })).find((mirror) => mirror.name === name);
+    return (await listMirrors(this.#context(), options)).find((mirror) => mirror.name === name);
   }
 
   /** Returns the mirror when it is done, or undefined when it is gone. */
   async #waitWhile(
     name: string,
-    options: MirrorWaitOptions<Duration>,
+    options: MirrorWaitOptions<Duration> & StepOptions,
     isBusy: (mirror: MirrorDescription) => boolean,
   ): Promise<MirrorDescription | undefined> {
     const { clock } = this.#context().client.runtime;
-    const { onProgress, timeoutMs = Number.POSITIVE_INFINITY } = options;
-    const deadlineMs = clock.monotonicMs() + millisecondsOf(timeoutMs, "timeoutMs");
-    for (;;) {
-      const mirror = await this.#find(name, options);
-      if (mirror === undefined || !isBusy(mirror)) {
-        return mirror;
-      }
+    const { deadlineMs = Number.POSITIVE_INFINITY, onProgress } = options;
+    let mirror = await this.#find(name, options);
+    while (mirror !== undefined && isBusy(mirror)) {
       onProgress?.(mirror);
-      if (clock.monotonicMs() >= deadlineMs) {
-        const reasons = mirror.problems.map(({ message }) => `; ${message}`).join("");
-        const message = `the mirror ${name} is still ${mirror.state}, and the brokers continue`;
-        throw new MillraceError("REQUEST_TIMED_OUT", message + reasons);
-      }
       await clock.sleep(POLL_MS);
+      const { problems, state } = mirror;
+      mirror = await this.#find(name, options).catch((cause: unknown) => {
+        if (!isWorthRetrying(cause) || clock.monotonicMs() + POLL_MS < deadlineMs) {
+          throw cause;
+        }
+        const reasons = problems.map(({ message }) => `; ${message}`).join("");
+        const message = `the mirror ${name} is still ${state}, and the brokers continue`;
+        throw new MillraceError("REQUEST_TIMED_OUT", message + reasons, { cause });
+      });
     }
+    return mirror;
   }
 }

@@ -13,7 +13,7 @@ import { type AdminContext, type CallOptions, call } from "../calls/item-outcome
 import { describeQueue, type QueuePartition } from "../groups/queues.js";
 import { type FoundRecord, findRecord } from "../topics/find-record.js";
 import type { JobName, JobPosition, JobStatus, ListJobsOptions, QueueJob } from "./queue-types.js";
-import { ScheduledAdmin } from "./scheduled.js";
+import { findScheduled } from "./scheduled.js";
 
 type Query = Omit<RequestOf<"listQueueJobs">, "topicId"> & { readonly topic: string };
 
@@ -42,7 +42,7 @@ function askLeader(
   return call(context, options, async (attempt) => {
     // The topic may have been widened or created again since it was cached.
     await client.metadata.refresh([topic], attempt);
-    const { partitions, topicId } = await client.metadata.topic(topic);
+    const { partitions, topicId } = await client.metadata.topic(topic, attempt);
     const nodeId = partitions[query.partition]?.leaderId;
     if (nodeId === undefined) {
       const message = `topic ${topic} has no partition ${query.partition}`;
@@ -73,7 +73,7 @@ export async function findJob(
   }
   const { recordId, topic } = name;
   // A record moves from the schedule to its topic, so this order cannot miss it.
-  const delayed = await new ScheduledAdmin(() => context).get(name, options);
+  const delayed = await findScheduled(context, name, options);
   const stored = await findRecord(context, name, options);
   const place = stored && { topic, partition: stored.partition, offset: stored.offset };
   const job = place && (await findJob(context, groupId, place, options));
@@ -121,7 +121,9 @@ async function searchJob(
   };
   try {
     // A replay without a key goes to any partition.
-    const { partitions } = await context.client.metadata.topic(topic, { signal: options.signal });
+    const { partitions } = await call(context, options, (attempt) =>
+      context.client.metadata.topic(topic, attempt),
+    );
     const found = await Promise.all(partitions.map(({ partition }) => searchIn(partition)));
     return found.flatMap((job) => job ?? []).sort((a, b) => b.timestamp - a.timestamp)[0];
   } catch (error) {

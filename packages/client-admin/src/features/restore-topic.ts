@@ -51,9 +51,10 @@ export const restoreOptions = {
 export async function restoreTopic(
   context: AdminContext,
   topic: string,
-  { as: name = topic, atMs, onProgress, ...options }: RestoreTopicOptions<Duration>,
+  { as: name = topic, atMs, onProgress, signal, timeoutMs }: RestoreTopicOptions<Duration>,
 ): Promise<RestoredTopic> {
   const { client } = context;
+  const options = { signal, timeoutMs };
   const request = { requestId: randomUuid(client.runtime.random), topic, name, atMs: atMs ?? null };
   const { body: begun } = await call(context, options, (attempt) =>
     client.request("any", "restoreTopic", request, attempt),

@@ -43,7 +43,7 @@ export async function currentTopicId(
 ): Promise<TopicId> {
   // The topic may have been created again since its id was cached.
   await client.metadata.refresh([topic], attempt);
-  return (await client.metadata.topic(topic)).topicId;
+  return (await client.metadata.topic(topic, attempt)).topicId;
 }
 
 /** Returns the leader of each partition of the schedule; none before the first delayed record. */

@@ -98,6 +98,23 @@ function recordOf(
   };
 }
 
+export function findScheduled(
+  context: AdminContext,
+  { recordId, topic }: ScheduledName,
+  options: CallOptions<Duration>,
+): Promise<ScheduledRecord | undefined> {
+  return call(context, options, async (attempt) => {
+    const request = { topicId: await currentTopicId(context, topic, attempt), recordId };
+    const leader = await leaderOf(context, recordId, attempt);
+    if (leader === undefined) {
+      return undefined;
+    }
+    const { record } = (await context.client.request(leader, "findScheduled", request, attempt))
+      .body;
+    return record === null ? undefined : recordOf(leader.partition, record);
+  });
+}
+
 /** Finds, cancels and reschedules delayed records. */
 export class ScheduledAdmin {
   readonly #context: () => AdminContext;
@@ -142,18 +159,9 @@ export class ScheduledAdmin {
     name: ScheduledName,
     options: CallOptions<Duration> = {},
   ): Promise<ScheduledRecord | undefined> {
-    const { recordId, topic } = readArgument(name, "record", scheduledName);
+    const record = readArgument(name, "record", scheduledName);
     const context = this.#context();
-    return await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      const request = { topicId: await currentTopicId(context, topic, attempt), recordId };
-      const leader = await leaderOf(context, recordId, attempt);
-      if (leader === undefined) {
-        return undefined;
-      }
-      const { record } = (await context.client.request(leader, "findScheduled", request, attempt))
-        .body;
-      return record === null ? undefined : recordOf(leader.partition, record);
-    });
+    return await findScheduled(context, record, readCallOptions(context, options, callOptions));
   }
 
   /**

@@ -3,7 +3,12 @@
 
 import type { Duration } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import {
+  type AdminContext,
+  type CallOptions,
+  call,
+  type StepOptions,
+} from "../calls/item-outcomes.js";
 import { listOffsets, type OffsetSpec } from "../topics/partition-offsets.js";
 import { describeGroup, type GroupOffset, listGroupOffsets } from "./groups.js";
 import { describeQueue, type QueuePartition } from "./queues.js";
@@ -177,14 +182,15 @@ const FIRST_ATTEMPT_MS = 1_000;
 function rangesWithOffline(
   context: AdminContext,
   { offsets, topic }: RangeQuery,
-  options: CallOptions<Duration>,
+  options: StepOptions,
 ): Promise<readonly PartitionRange[]> {
   const { metadata } = context.client;
-  return call(context, options, async ({ number, signal, timeoutMs }) => {
-    await metadata.refresh([topic], { signal });
-    const { partitions: all } = await metadata.topic(topic, { signal });
+  return call(context, options, async (attempt) => {
+    await metadata.refresh([topic], attempt);
+    const { partitions: all } = await metadata.topic(topic, attempt);
     const partitions = all.filter(({ leaderId }) => leaderId >= 0).map((led) => led.partition);
-    const limit = { signal, timeoutMs: Math.min(timeoutMs, FIRST_ATTEMPT_MS * 2 ** number) };
+    const timeoutMs = Math.min(attempt.timeoutMs, FIRST_ATTEMPT_MS * 2 ** attempt.number);
+    const limit = { signal: options.signal, timeoutMs, deadlineMs: options.deadlineMs };
     const ranges = await rangesOf(context, { topic, partitions, offsets }, limit);
     const found = new Map(ranges.map((range) => [range.partition, range]));
     return all.map(

@@ -165,7 +165,9 @@ export async function alterGroupOffsets(
     const names = [...new Set(offsets.map(({ topic }) => topic))];
     // A topic may have been created again since its id was cached.
     await context.client.metadata.refresh(names, attempt);
-    const topics = await Promise.all(names.map((name) => context.client.metadata.topic(name)));
+    const topics = await Promise.all(
+      names.map((name) => context.client.metadata.topic(name, attempt)),
+    );
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]));
     const partitions = offsets.map(({ metadata = null, offset, partition, topic }) => ({
       topicId: ids.get(topic) ?? "",

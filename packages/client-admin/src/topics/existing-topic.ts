@@ -18,8 +18,8 @@ export async function existingTopic(
   options: CallOptions<Duration>,
 ): Promise<{ name: string; topicId: TopicId; partitions: number; replicationFactor: number }> {
   const { name } = wanted;
-  const found = await call(context, options, ({ signal }) =>
-    context.client.metadata.topic(name, { signal }),
+  const found = await call(context, options, (attempt) =>
+    context.client.metadata.topic(name, attempt),
   );
   const partitions = found.partitions.length;
   const replicationFactor = found.partitions[0]?.replicas.length ?? 0;

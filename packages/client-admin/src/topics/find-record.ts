@@ -23,10 +23,9 @@ export async function findRecord(
     throw new MillraceError("INVALID_ARGUMENT", `recordId: ${problem}`);
   }
   return await call(context, options, async (attempt) => {
-    const { signal } = attempt;
     // The cached metadata may lack partitions that another client added.
-    await client.metadata.refresh([topic], { signal });
-    const { partitions, topicId } = await client.metadata.topic(topic, { signal });
+    await client.metadata.refresh([topic], attempt);
+    const { partitions, topicId } = await client.metadata.topic(topic, attempt);
     const searches = partitions.map(async ({ leaderId: nodeId, partition }) => {
       if (nodeId < 0) {
         throw new MillraceError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);

@@ -198,12 +198,11 @@ async function atLeaders<Item, Value>(
     items,
     options,
     send: async (open, attempt) => {
-      const { signal } = attempt;
-      let topic = await metadata.topic(request.topic, { signal });
+      let topic = await metadata.topic(request.topic, attempt);
       if (open.some((item) => request.partitionOf(item) >= topic.partitions.length)) {
         // The partition may be newer than the cached metadata.
-        await metadata.refresh([request.topic], { signal });
-        topic = await metadata.topic(request.topic, { signal });
+        await metadata.refresh([request.topic], attempt);
+        topic = await metadata.topic(request.topic, attempt);
       }
       const [known, groups] = groupByLeader(request, topic, open);
       const answers = await Promise.all(
@@ -228,11 +227,10 @@ async function allPartitions(
   options: CallOptions<Duration>,
 ): Promise<readonly number[]> {
   const { client } = context;
-  const { signal } = options;
-  const topic = await call(context, options, async () => {
+  const topic = await call(context, options, async (attempt) => {
     // The cached metadata may lack partitions that another client added.
-    await client.metadata.refresh([name], { signal });
-    return client.metadata.topic(name, { signal });
+    await client.metadata.refresh([name], attempt);
+    return client.metadata.topic(name, attempt);
   });
   return topic.partitions.map(({ partition }) => partition);
 }

@@ -22,6 +22,7 @@ import {
   callForEach,
   type Outcome,
   outcomeOf,
+  type StepOptions,
   unanswered,
 } from "../calls/item-outcomes.js";
 import type { ConfigValue } from "./configs.js";
@@ -310,12 +311,16 @@ export async function createPartitions(
 async function refreshMetadata(
   context: AdminContext,
   names: readonly string[],
-  { signal }: CallOptions<Duration>,
+  { deadlineMs, signal }: StepOptions,
 ): Promise<void> {
-  const { metadata } = context.client;
+  const { metadata, runtime } = context.client;
+  const timeoutMs =
+    deadlineMs === undefined
+      ? context.timeoutMs
+      : Math.max(0, deadlineMs - runtime.clock.monotonicMs());
   metadata.invalidate("topics changed");
   try {
-    await metadata.refresh(names, { signal });
+    await metadata.refresh(names, { signal, timeoutMs });
   } catch {
     // The change itself is done; the next caller that needs the topics requests them again.
   }

@@ -1,7 +1,7 @@
 // The way to the node that coordinates a group. It is looked up when it is needed, and again when
 // it may have moved.
 
-import { errorFromItem, type RequestOptions } from "@millrace/client-core";
+import { errorFromItem, type RequestOptions, underSignal } from "@millrace/client-core";
 import {
   type ApiName,
   isMillraceError,
@@ -38,7 +38,7 @@ export class CoordinatorLink {
     body: RequestOf<Name>,
     options: Pick<RequestOptions, "signal" | "timeoutMs"> = {},
   ): Promise<ResponseOf<Name>> {
-    const nodeId = this.#nodeId ?? (await this.#find());
+    const nodeId = this.#nodeId ?? (await underSignal(this.#find(), options.signal));
     try {
       const answer = await this.#client.request({ nodeId }, api, body, {
         ...options,

@@ -1,6 +1,6 @@
 // How a run gets its dead letters written, however long the broker is away or its disk is full.
 
-import type { Backoff } from "@millrace/client-core";
+import { type Backoff, underSignal } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
@@ -70,7 +70,7 @@ export class DeadLetterWriter {
         isRetriable: (error) => isMillraceError(error) && new MillraceError(error.code).retriable,
         report: { retrying, resolved: () => this.#preparation.succeeded() },
       },
-      () => outlet.prepare(topic, sources),
+      () => underSignal(outlet.prepare(topic, sources), signal),
     );
   }
 

@@ -74,7 +74,8 @@ export interface RunOptions<Time = number> {
    */
   readonly transactional?: boolean | undefined;
   /**
-   * Ends the run: no handler starts any more, and `run` resolves when the running ones are done.
+   * Ends the run: no handler starts any more, and `run` resolves when the running ones are done and their
+   * results are stored. `close({ timeoutMs })` limits that wait.
    */
   readonly signal?: AbortSignalLike | undefined;
 }

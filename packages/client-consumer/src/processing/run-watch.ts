@@ -1,8 +1,9 @@
 // How a run finds out which record ends its process: the group is told that a member is at work on
 // a partition, and after a member has vanished, how far its successor has begun.
 
+import { underSignal } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
-import type { Clock } from "@millrace/runtime";
+import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { GroupJournal } from "./group-journal.js";
 import type { RunSchedule } from "./run-schedule.js";
@@ -50,7 +51,7 @@ export class RunWatch {
   }
 
   /** Call it before the first record of a partition is taken in. */
-  async begin(state: PartitionState): Promise<void> {
+  async begin(state: PartitionState, signal: AbortSignalLike): Promise<void> {
     const { clock, isCounting, journal, schedule } = this.#options;
     const { generation } = state;
     if (journal === undefined || this.#begun.get(state)?.generation === generation) {
@@ -62,7 +63,7 @@ export class RunWatch {
     this.#begun.set(state, { generation, begunTo, watchedUntilMs, stored: undefined });
     if (isCounting) {
       schedule.beCareful(state, suspectsTo);
-      await journal.store(state);
+      await underSignal(journal.store(state), signal);
     }
   }
 

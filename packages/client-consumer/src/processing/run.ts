@@ -234,7 +234,7 @@ export class Run implements LoopOwner {
       if (open === undefined) {
         return;
       }
-      await this.#watch.begin(open.state);
+      await this.#watch.begin(open.state, this.#stop.signal);
       if (!this.#stop.signal.aborted) {
         this.#intake.open(open);
         this.#pump();

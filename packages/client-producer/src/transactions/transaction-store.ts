@@ -71,6 +71,8 @@ interface Identity {
  * connection breaks before anything is written.
  */
 const PRODUCERS_MAX = 100;
+/** A caller whose signal has aborted waits this long for the rollback. */
+const ABORTED_ROLLBACK_MS = 1_000;
 const CONFLICT_PAUSE_MS = 50;
 const CONFLICT_PAUSE_MS_MAX = 2_000;
 
@@ -195,7 +197,8 @@ export class TransactionStore {
       throwIfAborted(options.signal);
     } catch (error) {
       // It ends by its timeout if this cannot be said.
-      const timeoutMs = Math.min(options.timeoutMs, this.#patience(options).timeoutMs);
+      const limitMs = options.signal?.aborted ? ABORTED_ROLLBACK_MS : options.timeoutMs;
+      const timeoutMs = Math.min(limitMs, this.#patience(options).timeoutMs);
       await this.#end(producer, false, { timeoutMs }).catch(() => undefined);
       throw nothingCommitted(error);
     }
@@ -355,7 +358,7 @@ export class TransactionStore {
       const { code, details } = error;
       if (code === "UNKNOWN_TOPIC_ID") {
         // Throws when it was deleted.
-        await metadata.refresh([topic]);
+        await metadata.refresh([topic], { signal });
         await metadata.topic(topic, { signal });
       }
       if (code === "RECORD_ID_PENDING") {
@@ -382,7 +385,11 @@ export class TransactionStore {
     const request = { producerId, producerEpoch, committed, offsets: offsets ?? null };
     try {
       const { body } = await this.#client.retry(
-        () => this.#client.request("any", "endTxn", request),
+        (_, remainingMs) => {
+          // A commit's outcome is worth a whole request's wait. A rollback happens anyway.
+          const limits = committed ? {} : { timeoutMs: remainingMs };
+          return this.#client.request("any", "endTxn", request, limits);
+        },
         { timeoutMs, operation: "ending a transaction" },
       );
       if (body.producerEpoch >= 0) {
