@@ -138,6 +138,7 @@ describe("defineQueue", () => {
     await expect(queue.add("welcome", { to: "a" })).rejects.toThrow("a job has no name");
     const times = { everyMs: "1h", topic: "other" };
     await expect(queue.schedule("a", times, { to: "a" })).rejects.toThrow("topic");
+    await expect(queue.schedule("", { everyMs: "1h" }, { to: "a" })).rejects.toThrow("not empty");
     await expect(queue.work(() => {}, { retry: { attempts: 1 } })).rejects.toThrow("defineQueue");
   });
 });
