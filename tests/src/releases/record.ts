@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { apiOf, formatReport } from "./api-report.js";
+import { apiOf, formatReport, isServerPath } from "./api-report.js";
 import { load, ownRoot, recordsFolder } from "./checkout.js";
 import { runFrozenProgram } from "./frozen-program.js";
 import { loadCode } from "./sample-cluster.js";
@@ -71,7 +71,8 @@ for (const brokers of hasCluster ? [1, 3] : [1]) {
     samples.push(await writeSample(code, { brokers, scope, ending }));
   }
 }
-const report = values["data-only"] === true ? undefined : formatReport((await apiOf(root)).paths());
+const api = values["data-only"] === true ? undefined : await apiOf(root);
+const report = api && formatReport(api.paths().filter((path) => !isServerPath(path)));
 
 mkdirSync(folder, { recursive: true });
 for (const sample of samples) {
