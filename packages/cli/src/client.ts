@@ -4,6 +4,7 @@
 import { ClusterClient, nearestOf } from "@millrace/client-core";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { DialError } from "@millrace/runtime";
+import { retry } from "@millrace/runtime/internal";
 import { CliError } from "./cli-error.js";
 import { clientAccess } from "./client-access.js";
 import type { CommandContext } from "./context.js";
@@ -78,30 +79,24 @@ function withTrimmedPassword(context: CommandContext): CommandContext {
  */
 async function firstAnswer(client: ClusterClient, signal: AbortSignal): Promise<void> {
   const { clock } = client.runtime;
-  const untilMs = clock.monotonicMs() + STARTING_MS_MAX;
-  for (;;) {
-    try {
-      const timeoutMs = CONNECT_TIMEOUT_MS;
-      await client.request("any", "describeCluster", {}, { timeoutMs, signal });
-      return;
-    } catch (error) {
-      if (!isUnready(error)) {
-        throw error;
-      }
-      if (clock.monotonicMs() > untilMs) {
-        throw new CliError(reasonOf(error), {
-          code: "CONNECTION_FAILED",
-          exitCode: exitCodes.UNREACHABLE,
-          hint: "A broker of a cluster starts when most of the others are there: its log says what it waits for.",
-          cause: error,
-        });
-      }
-      // No connection is open meanwhile, so the timer must keep the process alive.
-      await new Promise<void>((resolve) =>
-        clock.setTimer(STARTING_RETRY_MS, resolve, { keepsAlive: true }),
-      );
-      signal.throwIfAborted();
+  // No connection is open during a pause, so the timer must keep the process alive.
+  const wait = (delayMs: number): Promise<void> =>
+    new Promise((resolve) => clock.setTimer(delayMs, resolve, { keepsAlive: true }));
+  const pacing = { clock, wait, pause: STARTING_RETRY_MS, limitMs: STARTING_MS_MAX };
+  try {
+    await retry({ ...pacing, signal, isRetriable: isUnready }, () =>
+      client.request("any", "describeCluster", {}, { timeoutMs: CONNECT_TIMEOUT_MS, signal }),
+    );
+  } catch (error) {
+    if (!isUnready(error)) {
+      throw error;
     }
+    throw new CliError(reasonOf(error), {
+      code: "CONNECTION_FAILED",
+      exitCode: exitCodes.UNREACHABLE,
+      hint: "A broker of a cluster starts when most of the others are there: its log says what it waits for.",
+      cause: error,
+    });
   }
 }
 

@@ -5,6 +5,11 @@ export class Mutex {
   readonly #waiting: (() => void)[] = [];
   #isTaken = false;
 
+  /** Whether any work runs or waits. */
+  get isTaken(): boolean {
+    return this.#isTaken;
+  }
+
   /** Takes the lock. Returns a promise when the caller has to wait for it. */
   take(): Promise<void> | undefined {
     if (this.#isTaken) {

@@ -37,6 +37,19 @@ it("reports each failure with its age, and then the success", async () => {
   expect(reports).toEqual([0, 200, 400, "resolved"]);
 });
 
+it("throws the first error after its limit", async () => {
+  const { attempt, clock } = scene(10);
+  await expect(retry({ clock, limitMs: 500 }, attempt)).rejects.toThrow("failure 4");
+});
+
+it("pauses by its own wait, and goes on when that rejects", async () => {
+  const { attempt, clock, pauses, report } = scene(2);
+  const waits: number[] = [];
+  const wait = (delayMs: number) => Promise.reject(waits.push(delayMs));
+  expect(await retry({ clock, report, wait }, attempt)).toBe("done");
+  expect({ pauses, waits }).toEqual({ pauses: [], waits: [200, 200] });
+});
+
 it("takes its pauses from a backoff", async () => {
   const { attempt, clock, pauses, report } = scene(3);
   await retry({ clock, report, pause: { delayMs: (count) => 10 * 2 ** count } }, attempt);

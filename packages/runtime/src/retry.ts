@@ -1,4 +1,4 @@
-// The retry loop of clients and nodes. Every loop names where its failures are reported, so none
+// The retry loop of clients and nodes. Every loop reports its failures or has a time limit, so none
 // fails in silence.
 
 import type { Clock } from "./clock.js";
@@ -16,18 +16,24 @@ export interface RetryReport {
   resolved?(): void;
 }
 
-export interface RetryOptions {
+/** A loop with a limit throws the first error that comes after that time. */
+type Outlet =
+  | { readonly report: RetryReport; readonly limitMs?: number }
+  | { readonly report?: undefined; readonly limitMs: number };
+
+export type RetryOptions = Outlet & {
   readonly clock: Pick<Clock, "monotonicMs" | "sleep">;
-  readonly report: RetryReport;
   /** The pause in milliseconds, or a backoff that receives the number of earlier failures. */
   readonly pause?: number | { delayMs(failureCount: number): number };
   /** By default every error is retriable. */
   readonly isRetriable?: (error: unknown) => boolean;
   /** Ends the pause and the loop. */
   readonly signal?: AbortSignalLike | undefined;
-}
+  /** Replaces the clock's sleep, for example by a wait that an event ends early. */
+  readonly wait?: (delayMs: number) => Promise<unknown>;
+};
 
-export interface EndingRetryOptions extends RetryOptions {
+interface Ending {
   /** Returns true once the work is unnecessary. The loop then resolves with undefined. */
   readonly isOver: () => boolean;
 }
@@ -37,15 +43,17 @@ export interface EndingRetryOptions extends RetryOptions {
  * @throws the first error that is not retriable; the signal's reason, unless the loop is over
  */
 export function retry<T>(
-  options: EndingRetryOptions,
+  options: RetryOptions & Ending,
   attempt: () => Promise<T>,
 ): Promise<T | undefined>;
 export function retry<T>(options: RetryOptions, attempt: () => Promise<T>): Promise<T>;
 export async function retry<T>(
-  options: RetryOptions & Partial<EndingRetryOptions>,
+  options: RetryOptions & Partial<Ending>,
   attempt: () => Promise<T>,
 ): Promise<T | undefined> {
   const { clock, isOver, isRetriable, pause = RETRY_PAUSE_MS, report, signal } = options;
+  const { limitMs = Number.POSITIVE_INFINITY, wait = (ms) => clock.sleep(ms, signal) } = options;
+  const untilMs = clock.monotonicMs() + limitMs;
   let failingSinceMs: number | undefined;
   for (let failureCount = 0; isOver?.() !== true; failureCount++) {
     if (signal?.aborted) {
@@ -53,30 +61,42 @@ export async function retry<T>(
     }
     try {
       const result = await attempt();
-      report.resolved?.();
+      report?.resolved?.();
       return result;
     } catch (error) {
       if (isOver?.() === true) {
         break;
       }
-      if (isRetriable?.(error) === false) {
+      const nowMs = clock.monotonicMs();
+      if (isRetriable?.(error) === false || nowMs >= untilMs) {
         throw error;
       }
-      const nowMs = clock.monotonicMs();
       failingSinceMs ??= nowMs;
-      report.retrying(error, nowMs - failingSinceMs);
+      report?.retrying(error, nowMs - failingSinceMs);
     }
     const delayMs = typeof pause === "number" ? pause : pause.delayMs(failureCount);
     // Only the signal rejects a sleep, and the next round acts on it.
-    await clock.sleep(delayMs, signal).catch(() => undefined);
+    await wait(delayMs).catch(() => undefined);
   }
   return undefined;
 }
 
-/** Returns the report of a node's loop: a lasting failure appears in its log and its health. */
-export function stallReport(stalls: StallMonitor | undefined, work: Work): RetryReport {
+/**
+ * Returns the report of a node's loop: a lasting failure appears in its log and its health.
+ * @param onFirst gets the first failure of each loop at once
+ */
+export function stallReport(
+  stalls: StallMonitor | undefined,
+  work: Work,
+  onFirst?: (error: unknown) => void,
+): RetryReport {
   return {
-    retrying: (error) => stalls?.retrying(work, error),
+    retrying(error, forMs) {
+      stalls?.retrying(work, error);
+      if (forMs === 0) {
+        onFirst?.(error);
+      }
+    },
     resolved: () => stalls?.resolved(work),
   };
 }

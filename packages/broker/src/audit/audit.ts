@@ -11,7 +11,8 @@ import {
   RecordBatchBuilder,
   type WireErrorName,
 } from "@millrace/protocol";
-import { createTextEncoder, type Logger, type Timer } from "@millrace/runtime";
+import { createAbortController, createTextEncoder, type Logger } from "@millrace/runtime";
+import { retry, stallReport } from "@millrace/runtime/internal";
 import { InternalProducer } from "../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { hostOf } from "../security/host.js";
@@ -81,9 +82,7 @@ export class Audit implements LoginWatch {
   readonly #refusedLogins = new MinuteLimit(REFUSED_LOGINS_MAX);
   readonly #logins = new DailyLogins();
   #writing: Promise<void> | undefined;
-  #retry: { readonly timer: Timer; readonly end: () => void } | undefined;
-  #isClosing = false;
-  #hasTold = false;
+  readonly #closing = createAbortController();
 
   constructor(options: AuditOptions) {
     this.#options = options;
@@ -159,8 +158,7 @@ export class Audit implements LoginWatch {
 
   /** Tries once more to write what waits. */
   async close(): Promise<void> {
-    this.#isClosing = true;
-    this.#retry?.end();
+    this.#closing.abort();
     await this.#writing;
   }
 
@@ -203,41 +201,36 @@ export class Audit implements LoginWatch {
   }
 
   async #write(): Promise<void> {
-    while (this.#waiting.length > 0) {
-      const events = this.#waiting.slice(0, PER_BATCH_MAX);
-      const leftOut = this.#leftOut;
-      try {
-        await this.#send(leftOut === 0 ? events : [...events, this.#gap(leftOut)]);
-        this.#waiting.splice(0, events.length);
-        this.#leftOut -= leftOut;
-        this.#hasTold = false;
-        this.#options.runtime.stalls?.resolved(WRITING);
-      } catch (error) {
-        this.#options.runtime.stalls?.retrying(WRITING, error);
-        if (!this.#hasTold) {
-          this.#hasTold = true;
-          this.#logger.error(
-            { error, events: this.#waiting.length },
-            "cannot write the audit log; its events wait in memory",
-          );
-        }
-        if (this.#isClosing) {
-          return;
-        }
-        await this.#pause();
+    const { clock, stalls } = this.#options.runtime;
+    const { signal } = this.#closing;
+    const options = {
+      clock,
+      report: stallReport(stalls, WRITING, (error) => this.#logFailure(error)),
+      pause: RETRY_MS,
+      // A close ends the pause, and the next attempt is the last.
+      wait: (delayMs: number) => clock.sleep(delayMs, signal),
+      isRetriable: () => !signal.aborted,
+    };
+    try {
+      while (this.#waiting.length > 0) {
+        await retry(options, () => this.#writeBatch());
       }
+    } catch (error) {
+      this.#logFailure(error);
     }
   }
 
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#retry?.timer.cancel();
-        this.#retry = undefined;
-        resolve();
-      };
-      this.#retry = { timer: this.#options.runtime.clock.setTimer(RETRY_MS, end), end };
-    });
+  async #writeBatch(): Promise<void> {
+    const events = this.#waiting.slice(0, PER_BATCH_MAX);
+    const leftOut = this.#leftOut;
+    await this.#send(leftOut === 0 ? events : [...events, this.#gap(leftOut)]);
+    this.#waiting.splice(0, events.length);
+    this.#leftOut -= leftOut;
+  }
+
+  #logFailure(error: unknown): void {
+    const fields = { error, events: this.#waiting.length };
+    this.#logger.error(fields, "cannot write the audit log; its events wait in memory");
   }
 
   #gap(count: number): AuditEvent {

@@ -12,7 +12,7 @@ import {
   type TimestampMs,
 } from "@millrace/protocol";
 import { type Clock, type Compute, ComputeError, type PooledBuffer } from "@millrace/runtime";
-import { joinSnappyStreams, kafkaFramingProblem } from "@millrace/runtime/internal";
+import { joinSnappyStreams, kafkaFramingProblem, Mutex } from "@millrace/runtime/internal";
 
 /** Consumers accept as much by default. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
@@ -50,7 +50,7 @@ export class CompressedContents {
   readonly #clock: Clock;
   /** By client: resolves when its next batch may get into the broker's line. */
   readonly #clients = new Map<string, Promise<void>>();
-  #last: Promise<void> = Promise.resolve();
+  readonly #line = new Mutex();
   /** Time spent on checks since the event loop last had a turn. */
   #sliceMs = 0;
 
@@ -89,7 +89,7 @@ export class CompressedContents {
 
   #inTurn(work: () => Promise<Checked>): Promise<Checked> {
     let startedMs = 0;
-    const result = this.#last.then(() => {
+    const result = this.#line.run(() => {
       startedMs = this.#clock.monotonicMs();
       return work();
     });
@@ -97,7 +97,7 @@ export class CompressedContents {
       this.#sliceMs += this.#clock.monotonicMs() - startedMs;
       return this.#sliceMs < SLICE_MS ? undefined : this.#turn();
     };
-    this.#last = result.then(yieldIfDue, yieldIfDue);
+    void this.#line.run(yieldIfDue);
     return result;
   }
 

@@ -1,6 +1,7 @@
 // The appends of one connection. They take effect in the order sent, though compressed batches are
 // validated first (`CompressedContents`); what other connections send does not wait for that.
 
+import { Mutex } from "@millrace/runtime/internal";
 import { hostOf } from "../security/host.js";
 
 /** The connection on which the appends arrive. */
@@ -12,7 +13,7 @@ export interface SendingConnection {
 
 export class Sender {
   readonly #connection: SendingConnection | undefined;
-  #last: Promise<unknown> | undefined;
+  readonly #mutex = new Mutex();
 
   /** `connection`: absent, when the broker itself writes. */
   constructor(connection?: SendingConnection) {
@@ -32,20 +33,11 @@ export class Sender {
 
   /** An append waits for a look into its batch: later ones have to wait behind it. */
   get isWaiting(): boolean {
-    return this.#last !== undefined;
+    return this.#mutex.isTaken;
   }
 
   /** Runs `append` when all before it are done. */
-  async queue<T>(append: () => T | Promise<T>): Promise<T> {
-    const before = this.#last;
-    const outcome = (before ?? Promise.resolve()).then(append, append);
-    this.#last = outcome;
-    try {
-      return await outcome;
-    } finally {
-      if (this.#last === outcome) {
-        this.#last = undefined;
-      }
-    }
+  queue<T>(append: () => T | Promise<T>): Promise<T> {
+    return this.#mutex.run(append);
   }
 }

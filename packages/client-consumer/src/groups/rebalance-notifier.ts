@@ -3,6 +3,7 @@
 
 import { describeError } from "@millrace/client-core/internal";
 import type { Logger } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import type { GroupConfig } from "../group-options.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 
@@ -11,7 +12,7 @@ export class RebalanceNotifier {
   readonly #logger: Logger;
   /** `onAssigned` was told of them. */
   readonly #announced = new WeakSet<PartitionState>();
-  #last: Promise<void> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(config: GroupConfig, logger: Logger) {
     this.#config = config;
@@ -23,7 +24,7 @@ export class RebalanceNotifier {
     name: "onAssigned" | "onRevoked" | "onLost",
     states: readonly PartitionState[],
   ): Promise<void> {
-    const turn = this.#last.then(async () => {
+    const turn = this.#mutex.run(async () => {
       const isComing = name === "onAssigned";
       const news = states.filter((state) =>
         isComing
@@ -37,9 +38,8 @@ export class RebalanceNotifier {
         await this.#config[name]?.(news.map(({ partition, topic }) => ({ topic, partition })));
       }
     });
-    this.#last = turn.catch((error: unknown) => {
+    return turn.catch((error: unknown) => {
       this.#logger.warn({ group: this.#config.id, error: describeError(error) }, `${name} threw`);
     });
-    return this.#last;
   }
 }

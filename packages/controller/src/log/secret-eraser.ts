@@ -3,7 +3,7 @@
 // crash in between only delays the work.
 
 import type { AbortSignalLike } from "@millrace/runtime";
-import { retry, stallReport } from "@millrace/runtime/internal";
+import { Mutex, retry, stallReport } from "@millrace/runtime/internal";
 import type { ControllerRuntime } from "../cluster-metadata.js";
 import { metadataVersion, versionOf } from "../image/metadata-version.js";
 import { isMirrorRecord, mirrorsOf } from "../mirrors/mirror-entries.js";
@@ -27,7 +27,7 @@ export class SecretEraser {
   /** The files have plain secrets while more were found than erased. */
   #foundCount = 0;
   #erasedCount = 0;
-  #work: Promise<void> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(options: SecretEraserOptions) {
     this.#options = options;
@@ -53,7 +53,7 @@ export class SecretEraser {
 
   /** Resolves when the work has ended, after the signal has aborted. */
   stopped(): Promise<void> {
-    return this.#work;
+    return this.#mutex.idle();
   }
 
   #enqueue(task: () => Promise<void>): void {
@@ -61,7 +61,7 @@ export class SecretEraser {
     const report = stallReport(runtime.stalls, { operation: "erasing the logins of mirrors" });
     const isOver = (): boolean => signal.aborted;
     const options = { clock: runtime.clock, report, signal, isOver, pause: RETRY_MS };
-    this.#work = this.#work.then(() => retry(options, task));
+    void this.#mutex.run(() => retry(options, task));
   }
 
   get #areSecretsInUse(): boolean {

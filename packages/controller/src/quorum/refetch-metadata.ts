@@ -3,7 +3,7 @@
 
 import { MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
-import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime/internal";
 import type { OtherNodes } from "../cluster-metadata.js";
 import { readBarrier } from "../commands/read-barrier.js";
 import type { MetadataStore } from "../log/metadata-store.js";
@@ -34,27 +34,21 @@ export async function whenDecidedElsewhere(
   if (nodes === undefined) {
     throw damage;
   }
-  const untilMs = clock.monotonicMs() + PATIENCE_MS;
   const urls = [...store.nodes.registrations.values()].flatMap(({ nodeUrl }) => nodeUrl ?? []);
   logger.error(
     { reason: damage.reason },
     "this node's copy of the metadata is damaged: it is fetched again when other nodes decide without this one",
   );
-  for (;;) {
-    let reason = "the others wait for this node";
-    try {
+  try {
+    await retry({ clock, signal, limitMs: PATIENCE_MS }, async () => {
       const controllerId = await nodes.findController(urls);
-      if (controllerId !== nodeId) {
-        await readBarrier(nodes.at(controllerId));
-        return;
+      if (controllerId === nodeId) {
+        throw new Error("the others wait for this node");
       }
-    } catch (error) {
-      reason = reasonOf(error);
-    }
-    if (clock.monotonicMs() >= untilMs) {
-      const message = `${damage.reason}. No other node could give this one its metadata: ${reason}`;
-      throw new MillraceError(damage.code, message, { cause: damage });
-    }
-    await clock.sleep(RETRY_PAUSE_MS, signal);
+      await readBarrier(nodes.at(controllerId));
+    });
+  } catch (error) {
+    const message = `${damage.reason}. No other node could give this one its metadata: ${reasonOf(error)}`;
+    throw signal?.aborted ? error : new MillraceError(damage.code, message, { cause: damage });
   }
 }

@@ -5,7 +5,7 @@
 import { reasonOf } from "@millrace/protocol";
 import { isUpToDate } from "@millrace/raft";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
-import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime/internal";
 import type { NewestLog, OtherNodes } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";
@@ -34,11 +34,20 @@ export async function learnFromSuccessors(
   const tellsAtMs = clock.monotonicMs() + PATIENCE_MS;
   let wasTold = false;
   let isOld = false;
-  while (nodes !== undefined && decidesAlone(store)) {
-    try {
+  const retrying = (error: unknown): void => {
+    if (!wasTold && clock.monotonicMs() >= tellsAtMs) {
+      wasTold = true;
+      logger.error(
+        { reason: reasonOf(error) },
+        "this node's disk names it the only voter, but the other brokers may have newer metadata: it waits until one of them responds. If all of them are permanently lost, stop this node and run `millrace cluster recover` on its data directory",
+      );
+    }
+  };
+  await retry({ clock, signal, report: { retrying } }, async () => {
+    while (nodes !== undefined && decidesAlone(store)) {
       const newest = await newestLog(store, nodes);
       if (newest === undefined || isUpToDate(store.end, newest)) {
-        break;
+        return;
       }
       if (!isOld) {
         isOld = true;
@@ -48,17 +57,8 @@ export async function learnFromSuccessors(
         );
       }
       await fetchFrom(nodes.at(newest.nodeId), store, signal);
-    } catch (error) {
-      if (!wasTold && clock.monotonicMs() >= tellsAtMs) {
-        wasTold = true;
-        logger.error(
-          { reason: reasonOf(error) },
-          "this node's disk names it the only voter, but the other brokers may have newer metadata: it waits until one of them responds. If all of them are permanently lost, stop this node and run `millrace cluster recover` on its data directory",
-        );
-      }
-      await clock.sleep(RETRY_PAUSE_MS, signal);
     }
-  }
+  });
   return isOld;
 }
 

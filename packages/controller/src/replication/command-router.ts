@@ -2,7 +2,7 @@
 
 import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
-import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
+import { retry } from "@millrace/runtime/internal";
 import type { ControllerRuntime, ForwardedAnswer, OtherNodes } from "../cluster-metadata.js";
 import type { AlterVotersRequest } from "../commands/alter-voters.js";
 import type { BrokerIncarnation } from "../commands/broker-session.js";
@@ -74,21 +74,16 @@ export class CommandRouter {
   }
 
   /** Tries until a controller takes it, for some seconds. */
-  async #forward(name: CommandName, request: unknown): Promise<unknown> {
-    const { clock } = this.#options.runtime;
-    const untilMs = clock.monotonicMs() + CONTROLLER_WAIT_MS;
-    for (;;) {
-      try {
-        return await this.#attempt(name, request);
-      } catch (error) {
-        const isWorthIt = isMillraceError(error) && error.code === "NOT_CONTROLLER";
-        const isOver = clock.monotonicMs() >= untilMs || this.#options.isClosed();
-        if (!isWorthIt || isOver) {
-          throw error;
-        }
-      }
-      await this.#options.news.wait(RETRY_PAUSE_MS);
-    }
+  #forward(name: CommandName, request: unknown): Promise<unknown> {
+    const { isClosed, news, runtime } = this.#options;
+    const options = {
+      clock: runtime.clock,
+      limitMs: CONTROLLER_WAIT_MS,
+      wait: (delayMs: number) => news.wait(delayMs),
+      isRetriable: (error: unknown) =>
+        isMillraceError(error) && error.code === "NOT_CONTROLLER" && !isClosed(),
+    };
+    return retry(options, () => this.#attempt(name, request));
   }
 
   async #attempt(name: CommandName, request: unknown): Promise<unknown> {

@@ -5,6 +5,7 @@ import type { Consumer, Gap } from "@millrace/client-consumer";
 import { AbortSource, type ClusterClient, onAbort, underSignal } from "@millrace/client-core";
 import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
 import { Placement } from "../task/placement.js";
@@ -57,7 +58,7 @@ export class Worker {
   /** Ends the last commit. */
   readonly #stopped = new AbortSource();
   #failure: { readonly error: unknown } | undefined;
-  #commits: Promise<void> = Promise.resolve();
+  readonly #commits = new Mutex();
   /** Resolves when the requested commit has refilled the budget. */
   #nextSeal: Promise<void> | undefined;
   #committingSinceMs: number | undefined;
@@ -214,7 +215,7 @@ export class Worker {
   /** Commits after the commit in flight. Resolves when the tasks have been sealed. */
   #requestCommit(): Promise<void> {
     this.#nextSeal ??= new Promise((resolve) => {
-      this.#commits = this.#commits.then(() => this.#commit(resolve));
+      void this.#commits.run(() => this.#commit(resolve));
     });
     return this.#nextSeal;
   }
@@ -243,7 +244,7 @@ export class Worker {
   /** Commits all work so far. */
   async #flush(): Promise<void> {
     void this.#requestCommit();
-    await underSignal(this.#commits, this.#stopped.signal).catch(() => undefined);
+    await underSignal(this.#commits.idle(), this.#stopped.signal).catch(() => undefined);
   }
 
   #processAll(): void {

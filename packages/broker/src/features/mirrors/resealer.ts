@@ -3,13 +3,13 @@
 
 import { AbortSource } from "@millrace/client-core";
 import { mirrorsOf } from "@millrace/controller/internal";
-import { retry, stallReport } from "@millrace/runtime/internal";
+import { Mutex, retry, stallReport } from "@millrace/runtime/internal";
 import type { MirrorServices } from "./worker.js";
 
 export class Resealer {
   readonly #services: MirrorServices;
   readonly #stopping = new AbortSource();
-  #running: Promise<void> = Promise.resolve();
+  readonly #mutex = new Mutex();
   #isQueued = false;
 
   constructor(services: MirrorServices) {
@@ -25,7 +25,7 @@ export class Resealer {
     const { signal } = this.#stopping;
     const report = stallReport(stalls, { operation: "encrypting the logins of mirrors" });
     this.#isQueued = true;
-    this.#running = this.#running.then(() => {
+    void this.#mutex.run(() => {
       this.#isQueued = false;
       return retry({ clock, report, signal, isOver: () => signal.aborted }, () => this.#reseal());
     });
@@ -33,7 +33,7 @@ export class Resealer {
 
   stop(): Promise<void> {
     this.#stopping.abort(new Error("the mirrors have stopped"));
-    return this.#running;
+    return this.#mutex.idle();
   }
 
   async #reseal(): Promise<void> {

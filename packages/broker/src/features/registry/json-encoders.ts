@@ -6,6 +6,7 @@ import type { SchemaVersion } from "@millrace/client-schemas";
 import type { PartEncoder } from "@millrace/client-schemas/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import { loadJsonValidation } from "@millrace/schema-registry/internal";
 import type { Needs } from "../../broker-services.js";
 import type { Caller } from "../../requests/caller.js";
@@ -36,7 +37,7 @@ export class JsonEncoders implements JsonEncoding {
   readonly #broker: Services;
   readonly #endpoint: RegistryEndpoint;
   readonly #kept = new Map<string, KeptEncoder>();
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(broker: Services, endpoint: RegistryEndpoint) {
     this.#endpoint = endpoint;
@@ -73,7 +74,7 @@ export class JsonEncoders implements JsonEncoding {
   run<Result>(work: () => Result): Promise<Result> {
     const { clock, compute } = this.#broker.runtime;
     let startedMs = 0;
-    const running = this.#last.then(() => {
+    const running = this.#mutex.run(() => {
       startedMs = clock.monotonicMs();
       const outcome = compute.runLimited ? compute.runLimited(LIMIT_MS, work) : { result: work() };
       if (outcome === undefined) {
@@ -86,7 +87,7 @@ export class JsonEncoders implements JsonEncoding {
       const tookMs = clock.monotonicMs() - startedMs;
       return tookMs < SLOW_MS ? new Promise((done) => clock.defer(done)) : clock.sleep(tookMs);
     };
-    this.#last = running.then(pause, pause);
+    void this.#mutex.run(pause);
     return running;
   }
 

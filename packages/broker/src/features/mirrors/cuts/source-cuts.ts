@@ -47,7 +47,7 @@ export class SourceCuts {
   readonly #broker: MirrorBroker;
   readonly #readers = new WeakMap<Partition, ShardReader>();
   /** Cuts are taken one after the other, and so are the reads of the coordinators' logs. */
-  #taking: Promise<unknown> = Promise.resolve();
+  readonly #taking = new Mutex();
   readonly #reading = new Mutex();
 
   constructor(broker: MirrorBroker) {
@@ -56,9 +56,8 @@ export class SourceCuts {
 
   /** @throws MillraceError `UNSUPPORTED_VERSION` if these topics have no cuts, or a retriable error */
   take(pattern: string, access: Access): Promise<ResponseOf<"takeMirrorCut">> {
-    const rest = (): Promise<void> => this.#broker.runtime.clock.sleep(GAP_MS);
-    const result = this.#taking.then(() => this.#take(pattern, access));
-    this.#taking = result.then(rest, rest);
+    const result = this.#taking.run(() => this.#take(pattern, access));
+    void this.#taking.run(() => this.#broker.runtime.clock.sleep(GAP_MS));
     return result;
   }
 

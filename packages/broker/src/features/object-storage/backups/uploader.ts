@@ -45,7 +45,8 @@ export class Uploader {
   readonly #faults: KnownDamage;
   readonly #buffers = new BufferPool({ maxFreeBytes: FREE_BUFFER_BYTES });
   readonly #checks = new CopyChecks();
-  /** Jobs run one after the other. The promise never rejects. */
+  readonly #jobs = new Mutex();
+  /** The promise never rejects. */
   #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
   readonly #mutexes = new WeakMap<Log, Mutex>();
 
@@ -57,8 +58,8 @@ export class Uploader {
   /** Starts the job unless it is known, and waits a few seconds for its end. */
   async upload(job: Job): Promise<ResponseOf<"uploadPartitions">> {
     if (this.#newest.jobId !== job.jobId) {
-      const problems = this.#newest.problems
-        .then(() => this.#run(job))
+      const problems = this.#jobs
+        .run(() => this.#run(job))
         .catch((error: unknown) => job.partitions.map(() => problemText(error)));
       this.#newest = { jobId: job.jobId, problems };
     }
@@ -66,8 +67,8 @@ export class Uploader {
     return { problems: await within(clock, RESPONSE_MS, this.#newest.problems).catch(() => null) };
   }
 
-  async whenIdle(): Promise<void> {
-    await this.#newest.problems;
+  whenIdle(): Promise<void> {
+    return this.#jobs.idle();
   }
 
   /** Runs the work after all earlier work on the log's copy. */

@@ -2,6 +2,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { OpenBlock, PlacedBlock } from "../backups/blocks.js";
 
@@ -33,9 +34,8 @@ export class BlockCache {
   readonly #clock: Clock;
   readonly #signal: AbortSignalLike;
   readonly #entries = new Set<CachedBlock>();
-  /** The end of the queue of downloads that wait for memory. It never rejects. */
-  #queue: Promise<unknown> = Promise.resolve();
-  #queueLength = 0;
+  /** Orders the downloads that wait for memory. */
+  readonly #waiting = new Mutex();
 
   constructor(clock: Clock, signal: AbortSignalLike) {
     this.#clock = clock;
@@ -57,8 +57,7 @@ export class BlockCache {
 
   /** Starts the download when there is memory for it. */
   add(log: WholeLog, place: PlacedBlock, download: () => Promise<OpenBlock>): Promise<CachedBlock> {
-    this.#queueLength++;
-    const added = this.#queue.then(async () => {
+    return this.#waiting.run(async () => {
       for (;;) {
         const entry = this.#admit(log, place, download);
         if (entry !== undefined) {
@@ -67,13 +66,11 @@ export class BlockCache {
         await this.#clock.sleep(ROOM_POLL_MS, this.#signal);
       }
     });
-    this.#queue = added.catch(() => undefined).then(() => this.#queueLength--);
-    return added;
   }
 
   /** Starts the download only if no reader waits for memory. */
   prefetch(log: WholeLog, place: PlacedBlock, download: () => Promise<OpenBlock>): void {
-    if (this.#queueLength === 0) {
+    if (!this.#waiting.isTaken) {
       this.#admit(log, place, download);
     }
   }
