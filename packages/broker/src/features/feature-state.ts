@@ -135,6 +135,6 @@ export interface PromotionSteps {
   promote(mirror: Switch, cut: StoredCut | undefined): Promise<void>;
   /** On the old source: gives up the state that the promoted cluster has taken over. */
   handOver?(mirror: Switch, topics: readonly SwitchedTopic[]): Promise<void>;
-  /** Fits the state to a topic that a reversal or a consistent promotion has cut back. */
+  /** Fits the state to a topic that a reversal or a consistent promotion has truncated. */
   rewind?(mirror: Switch, topic: SwitchedTopic): Promise<void>;
 }

@@ -34,7 +34,7 @@ it("follows a partition through its creation, a truncation, its filter and its d
     await createTopic(client, "other");
     expect(take()).toEqual(["start t-0@0"]);
 
-    await set.hosted(topicId, 0)?.cutBack(0);
+    await set.hosted(topicId, 0)?.truncateCommitted(0);
     expect(take()).toEqual(["stop t-0@0", "start t-0@0"]);
 
     wanted = "none";

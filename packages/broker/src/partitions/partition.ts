@@ -177,12 +177,12 @@ export class Partition {
    * Removes the records from `offset` on, although they are committed. The followers truncate by
    * their epochs. The caller must keep appends away until the partition has a new leader epoch.
    */
-  async cutBack(offset: number): Promise<void> {
+  async truncateCommitted(offset: number): Promise<void> {
     if (!this.isLeading) {
       throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
     }
     this.holds.breakAll();
-    await this.#whileSuspended(() => this.wholeLog.cutBack(offset));
+    await this.#whileSuspended(() => this.wholeLog.truncateCommitted(offset));
   }
 
   /** Keeps clients away from a leader until its log continues the tier. */

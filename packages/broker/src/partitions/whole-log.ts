@@ -41,7 +41,7 @@ export interface RemoteLogs {
   searchStart(log: WholeLog, timestampMs: number): Promise<Offset | undefined>;
   maxTimestampOffset(log: WholeLog): Promise<TimestampOffset | undefined>;
   /** Removes the batches from the offset on from the copy, and returns where they began. */
-  cutBack(log: WholeLog, offset: Offset): Promise<Offset>;
+  truncateCommitted(log: WholeLog, offset: Offset): Promise<Offset>;
 }
 
 export interface Tiering {
@@ -193,9 +193,10 @@ export class WholeLog {
   }
 
   /** As the leader: removes the records from the offset on, from the object store first. */
-  async cutBack(offset: Offset): Promise<void> {
+  async truncateCommitted(offset: Offset): Promise<void> {
     const { local } = this;
-    const end = this.#copy === undefined ? offset : await this.#remote.cutBack(this, offset);
+    const end =
+      this.#copy === undefined ? offset : await this.#remote.truncateCommitted(this, offset);
     if (end > local.logStartOffset) {
       await local.truncateTo(end);
     } else {

@@ -63,7 +63,7 @@ const mirrorSchema = map({
   delayedRecords: optional(integer(), 0),
   /**
    * A promotion's work on its stored cut. `--consistent` asks for `rewind`, which is `rewinding`
-   * once the topics are being cut. Every promotion reaches `applied` before a topic is writable.
+   * once the topics are being truncated. Every promotion reaches `applied` before a topic is writable.
    */
   cutStep: optional(oneOf("none", "rewind", "rewinding", "applied"), "none"),
   /** The source's time at the cut to which the topics were rewound. */
@@ -84,9 +84,12 @@ const scheduleEnd = map({
 const topicSchema = map({
   mirror: anyText,
   /**
-   * A promotion goes from `copying` through `sealing` to `writable`. A reversal goes from `blocked`
-   * or `writable` through `saving` and `cutting` to `copying`; its topic for the lost records is
-   * `receiving` meanwhile.
+   * The broker's `mirrors/phases.ts` has the transitions. Clients write only in `writable`.
+   * - `copying`: the topic follows its source.
+   * - `sealing`: a promotion ends its open transactions.
+   * - `blocked`: it is the source of a planned promotion.
+   * - `saving`, `cutting`: its lost records are copied to a lost topic, and then truncated.
+   * - `receiving`: it is that lost topic.
    */
   phase: oneOf("copying", "sealing", "writable", "blocked", "saving", "cutting", "receiving"),
   /** For `receiving`: the local topic whose records are saved. */
@@ -95,9 +98,9 @@ const topicSchema = map({
   generation: integer(),
   /** By partition, as the next two: the first offset to copy. A missing entry is 0. */
   starts: offsets,
-  /** The offsets at which a single copy is complete, or at which a reversal cuts. */
+  /** The offsets at which a single copy is complete, or at which a reversal truncates. */
   stops: offsets,
-  /** The ends at the promotion. */
+  /** The fork: the ends at the promotion, after which the two clusters' logs differ. */
   cuts: offsets,
   aborted: array(abortedAtPromotion),
   /** The reason why the topic differs from its source. Copying stops until an operator acts. */

@@ -251,7 +251,9 @@ describe("borrowed batches", () => {
             const offset = log.flushedOffset === 0 ? 0 : at % log.flushedOffset;
             if (kind === "append") {
               append(log, index);
-              await (at > 0 ? log.whenFlushed(log.logEndOffset - 1) : undefined);
+              if (at > 0) {
+                await log.whenFlushed(log.logEndOffset - 1);
+              }
             } else if (kind === "read" && log.flushedOffset > 0) {
               const slice = await sliceFrom(log, offset);
               held.push({ slice, content: contentOf(slice) });

@@ -12,6 +12,7 @@ import { rewindableCut } from "../../cuts/stored-cut.js";
 import { removeMirror } from "./as-source.js";
 import { createMirror, describeRemote } from "./begin-mirror.js";
 import { emptySelection } from "./notes.js";
+import { isInactive, stateAfter } from "./phases.js";
 import { reverseMirror } from "./reverse-mirror.js";
 import { isKafka } from "./sources/settings.js";
 import { isReversing, topicsOf, withSchemaScope } from "./topics.js";
@@ -22,28 +23,6 @@ type State = Mirror["state"];
 
 /** The planner's own changes can come between reading a mirror and storing it. */
 const ATTEMPTS_MAX = 20;
-
-/** The state that each action leads to, by the state before it. Other states refuse the action. */
-const transitions: Record<string, { readonly [S in State]?: State }> = {
-  pause: { running: "paused", paused: "paused" },
-  resume: { running: "running", paused: "running", draining: "running" },
-  promote: {
-    running: "draining",
-    paused: "draining",
-    draining: "draining",
-    promoting: "promoting",
-    promoted: "promoted",
-  },
-  promoteNow: {
-    running: "promoting",
-    paused: "promoting",
-    draining: "promoting",
-    promoting: "promoting",
-    promoted: "promoted",
-  },
-  alter: { running: "running", paused: "paused", draining: "draining" },
-  delete: { running: "deleting", paused: "deleting", promoting: "deleting", deleting: "deleting" },
-};
 
 export async function alterMirror(
   services: MirrorServices,
@@ -72,8 +51,7 @@ async function alter(services: MirrorServices, request: Request): Promise<void> 
   if (mirror === undefined) {
     throw new MillraceError("RESOURCE_NOT_FOUND", `there is no mirror ${name}`);
   }
-  const copiesNothing = mirror.state === "promoted" || mirror.state === "blocked";
-  if (action === "delete" && (copiesNothing || mirror.isOutbound)) {
+  if (action === "delete" && (isInactive(mirror) || mirror.isOutbound)) {
     await removeMirror(services, mirror);
     return;
   }
@@ -137,16 +115,16 @@ function nextState(image: MetadataImage, mirror: Mirror, action: Request["action
     const message = `cannot ${verb} the mirror ${mirror.name}: it is ${reason}`;
     return new MillraceError("POLICY_VIOLATION", message);
   };
-  const state = transitions[action]?.[mirror.state];
+  const state = stateAfter(action, mirror.state);
   if (state === undefined) {
     const isDraining = mirror.state === "draining";
     throw refusal(isDraining ? "draining; resume it to cancel the promotion" : mirror.state);
   }
-  const isEnding = state !== "running" && state !== "paused";
-  if (isEnding && mirror.isOutbound) {
+  const isLeaving = state !== "running" && state !== "paused";
+  if (isLeaving && mirror.isOutbound) {
     throw refusal("outbound; delete it once its lag is 0");
   }
-  if (isEnding && state !== mirror.state && isReversing(image, mirror)) {
+  if (isLeaving && state !== mirror.state && isReversing(image, mirror)) {
     throw refusal("reversing; wait until it runs");
   }
   // A planned promotion asks the source for new topics first.

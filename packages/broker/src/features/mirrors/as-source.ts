@@ -2,11 +2,9 @@
 
 import type { MetadataImage, TopicImage } from "@millrace/controller";
 import {
-  blankEntry,
   configuredGroups,
   groupConfig,
   type Mirror,
-  mirroredTopics,
   mirrorsOf,
   SCHEMAS_TOPIC,
 } from "@millrace/controller/internal";
@@ -14,6 +12,7 @@ import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protoc
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
 import { OwnSchedule } from "../scheduling/shared.js";
+import { entryOf, isOriginal } from "./phases.js";
 import type { MirrorBroker } from "./services.js";
 import {
   blankMirror,
@@ -68,7 +67,7 @@ function describeTopic(
 ): Omit<Description["topics"][number], "delayedRecords"> {
   const { image } = broker.controller;
   const { name, topicId } = topic;
-  const entry = mirroredTopics(image).get(topicId) ?? { ...blankEntry, phase: "writable" };
+  const entry = entryOf(image, topicId);
   const { aborted, cuts, generation, lineage, phase, sourceTopicId } = entry;
   const mirror = mirrorsOf(image).get(entry.mirror);
   // A partial copy cannot be the source of its original, which would lose its older records.
@@ -82,7 +81,7 @@ function describeTopic(
     history: historyOf({ clusterId: broker.clusterId, image }, topicId),
     partitionCount: topic.partitions.length,
     config: { ...copiedConfig(broker, name), ...ownWindow(broker, name) },
-    isMirror: phase !== "writable" && phase !== "blocked",
+    isMirror: !isOriginal(entry),
     blockedBy: phase === "blocked" ? (mirror?.remoteClusterId ?? null) : null,
     promotion: isPromoted
       ? {
@@ -118,19 +117,19 @@ export async function blockSource(
   if (isOwn && existing.remoteRevision > revision) {
     return;
   }
-  if (handOver.length > 0) {
-    await (isOwn ? new OwnSchedule(services, topicIds).handOver(handOver) : undefined);
-    return;
-  }
-  if (topicIds.length === 0) {
-    await (isOwn ? removeMirror(services, existing) : undefined);
+  if (handOver.length > 0 || topicIds.length === 0) {
+    if (isOwn && handOver.length > 0) {
+      await new OwnSchedule(services, topicIds).handOver(handOver);
+    } else if (isOwn) {
+      await removeMirror(services, existing);
+    }
     return;
   }
   if (existing !== undefined && !isOwn && existing.state !== "promoted") {
     throw new MillraceError("POLICY_VIOLATION", `the source has a mirror ${name} of its own`);
   }
   const topics = topicIds.map((topicId) => {
-    const entry = mirroredTopics(image).get(topicId) ?? { ...blankEntry, phase: "writable" };
+    const entry = entryOf(image, topicId);
     const isFree =
       entry.phase === "writable" || (entry.phase === "blocked" && entry.mirror === name);
     if (image.topicsById.get(topicId)?.isInternal !== false || !isFree) {

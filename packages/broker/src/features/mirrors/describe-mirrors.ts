@@ -8,6 +8,7 @@ import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { groupBy } from "../../util/group-by.js";
 import { emptySelection } from "./notes.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
+import { isEnding } from "./phases.js";
 import { causes, type Problem } from "./problems.js";
 import { isReversing, matchingTopics, schemaScope, topicsOf } from "./topics.js";
 
@@ -46,7 +47,6 @@ export function describeMirror(
     return { name: topic.name, lagRecords, lagMs, lostTopic, lostRecords };
   });
   const problems = reports.flatMap((report) => report.problems);
-  const isEnding = state === "promoting" || state === "deleting";
   // Only the planner knows whether a source has matching topics.
   const emptyNote = emptySelection(mirror);
   const notes = isOutbound ? [emptyNote] : mirror.notes;
@@ -58,7 +58,7 @@ export function describeMirror(
     bytesPerSecond,
     isSourceBlocked,
     delayedRecords: mirror.delayedRecords,
-    state: isEnding ? "promoting" : isReversing(image, mirror) ? "reversing" : state,
+    state: isEnding(mirror) ? "promoting" : isReversing(image, mirror) ? "reversing" : state,
     topics: topics.sort((one, other) => (one.name < other.name ? -1 : 1)),
     problems: groupBy(problems, ({ message }) => message).map(([, same]) => same[0] as Problem),
     schemas: schemaScope(mirror),

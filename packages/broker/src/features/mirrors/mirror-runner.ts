@@ -12,6 +12,7 @@ import { CutFollower } from "./cuts/cut-follower.js";
 import { CutKeeper } from "./cuts/cut-keeper.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
 import { pause } from "./pacing.js";
+import { isEnding } from "./phases.js";
 import { followTarget } from "./plan/follow-target.js";
 import { inboundPlan, Planner } from "./plan/planner.js";
 import type { Problem } from "./problems.js";
@@ -53,7 +54,7 @@ export class MirrorRunner {
     this.#context = context;
     if (settings.isOutbound) {
       const target = new KafkaCluster(services.broker.runtime, settings);
-      const planner = new Planner(context, (round) => followTarget(round, target));
+      const planner = new Planner(context, (pass) => followTarget(pass, target));
       this.#remote = target;
       this.#workers = [planner, new Exporter(context, target)];
     } else {
@@ -140,8 +141,7 @@ export class MirrorRunner {
 
   /** Returns the lasting problems. Those with the same message are one, under the first subject. */
   #problems(mirror: Mirror): Problem[] {
-    const needsSource = mirror.state !== "promoting" && mirror.state !== "deleting";
-    if (this.settings.sealedSecrets !== null && needsSource) {
+    if (this.settings.sealedSecrets !== null && !isEnding(mirror)) {
       return [{ cause: "login", subject: "", message: missingKey(mirror).reason }];
     }
     const diverged = topicsOf(this.#context.broker.controller.image, mirror, "copying").flatMap(

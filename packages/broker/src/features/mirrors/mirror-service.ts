@@ -12,6 +12,7 @@ import { SourceCuts } from "./cuts/source-cuts.js";
 import { addMirrorMetrics, describeMirror } from "./describe-mirrors.js";
 import { fixedSettings, MirrorRunner } from "./mirror-runner.js";
 import { OwnCluster } from "./own-cluster.js";
+import { isInactive } from "./phases.js";
 import { Resealer } from "./resealer.js";
 import { MirrorSecrets } from "./secrets.js";
 import type { MirrorBroker } from "./services.js";
@@ -89,7 +90,7 @@ export class MirrorService {
     this.#resealer.check();
     const active = new Map(
       [...mirrorsOf(broker.controller.image).values()]
-        .filter(({ state }) => state !== "promoted" && state !== "blocked")
+        .filter((mirror) => !isInactive(mirror))
         .map((mirror) => [mirror.name, secrets.opened(mirror)]),
     );
     for (const [name, { settings }] of this.#runners) {

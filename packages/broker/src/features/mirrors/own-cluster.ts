@@ -1,8 +1,9 @@
 // The requests that a mirror sends to its own cluster.
 
-import type { AlterMirrorRequest, Mirror } from "@millrace/controller/internal";
+import { type AlterMirrorRequest, type Mirror, mirrorsOf } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import { ClusterRequests } from "../cluster-requests.js";
+import { assertTransition, entryOf } from "./phases.js";
 
 export type MirrorProgress = ResponseOf<"mirrorProgress">["mirrors"][number];
 export type PartitionProgress = MirrorProgress["partitions"][number];
@@ -26,6 +27,13 @@ export class OwnCluster extends ClusterRequests {
   ): Promise<Mirror> {
     const { name, revision } = mirror;
     const request = { name, revision, mirror, topics: [], newTopic: null, ...changes };
+    const { image } = this.broker.controller;
+    // Metadata with another revision has other phases than those that the caller saw.
+    if ((mirrorsOf(image).get(name)?.revision ?? -1) === revision) {
+      for (const { entry, topicId } of request.topics) {
+        assertTransition(topicId, entryOf(image, topicId).phase, entry.phase);
+      }
+    }
     return { ...mirror, revision: await this.broker.controller.submit("alterMirror", request) };
   }
 }

@@ -102,8 +102,8 @@ export class Problems {
     }
   }
 
-  /** Ends a round of attempts: forgets the failures that were not reported again. */
-  endRound(): void {
+  /** Ends a pass of attempts: forgets the failures that were not reported again. */
+  endPass(): void {
     for (const [subject, failure] of this.#failures) {
       if (failure.isCurrent) {
         failure.isCurrent = false;

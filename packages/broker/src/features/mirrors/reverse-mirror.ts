@@ -1,4 +1,4 @@
-// Begins a reversal on the old source. Each topic of the pattern is cut back to its promotion, is
+// Begins a reversal on the old source. Each topic of the pattern is truncated to its promotion, is
 // replaced by the promoted cluster's topic of that name, or stays and is named in a warning.
 
 import type { TopicImage } from "@millrace/controller";
@@ -8,11 +8,11 @@ import {
   isRestoring,
   type Mirror,
   type MirroredTopic,
-  mirroredTopics,
   mirrorsOf,
 } from "@millrace/controller/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { describeRemote, isRepeated, refusal, requested } from "./begin-mirror.js";
+import { entryOf, isInactive, isOriginal } from "./phases.js";
 import { replacedHistory, reversedHistory } from "./plan/follow-history.js";
 import { allPartitions } from "./plan/follow-topics.js";
 import type { MirrorBroker } from "./services.js";
@@ -50,7 +50,7 @@ export async function reverseMirror(
   const existing = mirrorsOf(broker.controller.image).get(name);
   const opened = existing && secrets.opened(existing);
   const isAgain = opened !== undefined && isRepeated(opened, { ...opened, address, credentials });
-  if (existing && !isAgain && existing.state !== "promoted" && existing.state !== "blocked") {
+  if (existing && !isAgain && !isInactive(existing)) {
     throw refusal(`cannot reverse the mirror ${name}: it is ${existing.state} in this cluster`);
   }
   const view = await describeRemote(broker, { ...wanted, pattern: "*" });
@@ -105,9 +105,8 @@ function fateOf(reversal: Reversal, topic: TopicImage): Fate {
   const { broker, name, view } = reversal;
   const { image } = broker.controller;
   const { topicId } = topic;
-  const before = mirroredTopics(image).get(topicId) ?? { ...blankEntry, phase: "writable" };
-  const isOwn = before.phase === "writable" || before.phase === "blocked";
-  if (!isOwn && before.mirror === name) {
+  const before = entryOf(image, topicId);
+  if (!isOriginal(before) && before.mirror === name) {
     return { kind: "following" };
   }
   const source = view.topics.get(topic.name);
@@ -127,7 +126,7 @@ function fateOf(reversal: Reversal, topic: TopicImage): Fate {
   };
   const promotion = promotionOf(reversal, topic);
   if (promotion !== undefined) {
-    if (before.generation >= source.generation || !isOwn) {
+    if (before.generation >= source.generation || !isOriginal(before)) {
       throw refusal(`cannot reverse topic ${topic.name}: it is a mirror, or was promoted later`);
     }
     const { aborted, cuts, handOver } = promotion;
@@ -142,7 +141,7 @@ function fateOf(reversal: Reversal, topic: TopicImage): Fate {
   if (source.isMirror || source.blockedBy !== null || isRestoring(image, topicId)) {
     return { kind: "staying", reason: "it is read-only in one of the two clusters" };
   }
-  // The two topics share only their name. Without cuts, every record here counts as lost.
+  // The two topics share only their name. Without a fork, every record here counts as lost.
   const history = replacedHistory(broker, topicId, source);
   return { kind: "saving", entry: { ...saving, history, restoredFrom: before.restoredFrom } };
 }

@@ -84,6 +84,16 @@ export function topicsOf(
   });
 }
 
+/** Returns the topic for a reversal's lost records, while it receives them. */
+export function receivingTopic(
+  image: MetadataImage,
+  { lostTopic }: MirroredTopic,
+): OwnTopic | undefined {
+  const topic = lostTopic === null ? undefined : image.topicsByName.get(lostTopic);
+  const entry = topic && mirroredTopics(image).get(topic.topicId);
+  return topic !== undefined && entry?.phase === "receiving" ? { topic, entry } : undefined;
+}
+
 export type SchemaScope = "used" | "all" | "none";
 
 export const schemaScope = ({ copiesAllSchemas, copiesSchemas }: Mirror): SchemaScope =>

@@ -9,7 +9,8 @@ import { Archive } from "./backups/archive.js";
 import { collectGarbage } from "./backups/collect-garbage.js";
 import { hasSlept } from "./backups/has-slept.js";
 import { listBackups } from "./backups/list-backups.js";
-import { Round } from "./backups/round.js";
+import { BackupRound } from "./backups/round.js";
+import { isRoundDue, type LastRound } from "./backups/round-due.js";
 import { type BackupContext, problemText, Uploader } from "./backups/uploader.js";
 import type { StorageBroker } from "./services.js";
 import { ReadFaults } from "./tiering/read-faults.js";
@@ -18,8 +19,6 @@ import { TopicRestores } from "./topic-restore/topic-restores.js";
 import { WatchedStore } from "./watched-store.js";
 
 const TICK_MS = 250;
-/** A failed round is repeated after this time, or after the interval if that is shorter. */
-const RETRY_MS = 30_000;
 /** Garbage is collected this often within the snapshots' retention: hourly by default. */
 const COLLECTIONS_PER_RETENTION = 24;
 const OVERDUE_INTERVALS = 3;
@@ -41,8 +40,7 @@ export class BackupService {
   #store: WatchedStore | undefined;
   #archive: Archive | undefined;
   #work: Promise<void> | undefined;
-  /** The time and the request number with which this node's last round began. */
-  #lastRound = { atMs: Number.NEGATIVE_INFINITY, requested: 0, hasFailed: false };
+  #last: LastRound = { atMs: Number.NEGATIVE_INFINITY, requested: 0, isRecorded: true };
   #collectedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(broker: StorageBroker, url: string) {
@@ -128,18 +126,8 @@ export class BackupService {
 
   #isDue(): boolean {
     const { config, controller, runtime } = this.#context.broker;
-    const { completeMs, problem, requested, served } = roundsOf(controller.image);
-    const last = this.#lastRound;
     const intervalMs = config["remote.storage.backup.interval.ms"];
-    const sinceMs = runtime.clock.monotonicMs() - last.atMs;
-    if (requested > served) {
-      return requested > last.requested || sinceMs >= Math.min(intervalMs, RETRY_MS);
-    }
-    if (last.hasFailed || problem !== null) {
-      return sinceMs >= Math.min(intervalMs, RETRY_MS);
-    }
-    // A clock that was set back must not postpone the backup.
-    return completeMs < 0 || Math.abs(runtime.clock.nowMs() - completeMs) >= intervalMs;
+    return isRoundDue(roundsOf(controller.image), this.#last, { clock: runtime.clock, intervalMs });
   }
 
   /** Never rejects. */
@@ -147,11 +135,11 @@ export class BackupService {
     const { broker, signal } = this.#context;
     const { controller, runtime } = broker;
     const { requested } = roundsOf(controller.image);
-    this.#lastRound = { atMs: runtime.clock.monotonicMs(), requested, hasFailed: true };
+    this.#last = { atMs: runtime.clock.monotonicMs(), requested, isRecorded: false };
     try {
       await readBarrier(controller);
       const before = roundsOf(controller.image);
-      const round = new Round(this.#context, before);
+      const round = new BackupRound(this.#context, before);
       const problem = await this.#context
         .openArchive()
         .then((archive) => round.run(archive))
@@ -165,7 +153,7 @@ export class BackupService {
       const { claimed, timeMs: startedMs } = round;
       const outcome = { served: before.requested, claimed, startedMs, problem };
       await controller.submit("endBackup", outcome);
-      this.#lastRound.hasFailed = false;
+      this.#last = { ...this.#last, isRecorded: true };
     } catch (error) {
       runtime.logger.warn({ error }, "the controller cannot record the backup; retrying");
       return;

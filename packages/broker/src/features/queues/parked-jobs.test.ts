@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { cutProgress } from "./cut-progress.js";
 import { positionOf, windowOf } from "./queue-progress.js";
 import { QueueWindow, UNFINISHED_MAX } from "./queue-window.js";
+import { truncateProgress } from "./truncate-progress.js";
 
 const clockAt = (nowMs, monotonicMs = nowMs) => ({
   nowMs: () => nowMs,
@@ -58,7 +58,7 @@ describe("parked jobs", () => {
 
   it("follow a log that loses its start or its end", () => {
     const window = alternating(20_000);
-    const cut = windowOf(cutProgress(whole(window, clockAt(0)), 1_001), clockAt(0));
+    const cut = windowOf(truncateProgress(whole(window, clockAt(0)), 1_001), clockAt(0));
     expect([cut.next, cut.parked.count, cut.releasedCount]).toEqual([1_001, 501, 0]);
     expect([window.dropBefore(1_001), window.start]).toEqual([501, 1_002]);
   });

@@ -1,4 +1,4 @@
-// Fits the positions of groups and queues to topics that a promotion or a reversal has cut back.
+// Fits the positions of groups and queues to topics that a promotion or a reversal has truncated.
 
 import { isMillraceError } from "@millrace/protocol";
 import { keyOf, type Place } from "../../cuts/cut.js";
@@ -6,19 +6,19 @@ import { type StoredCut, topicsAtCut } from "../../cuts/stored-cut.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { groupBy } from "../../util/group-by.js";
 import type { Switch, SwitchedTopic } from "../feature-state.js";
-import { cutProgress } from "./cut-progress.js";
+import { truncateProgress } from "./truncate-progress.js";
 
 /**
  * Gives the followed groups their positions at the cut of a consistent promotion. A later position
  * would skip inputs whose outputs the rewind has removed.
  */
-export async function restoreGroups(round: Switch, cut: StoredCut | undefined): Promise<void> {
-  if (cut === undefined || round.mirror.cutStep !== "rewinding" || !round.mirror.copiesGroups) {
+export async function restoreGroups(pass: Switch, cut: StoredCut | undefined): Promise<void> {
+  if (cut === undefined || pass.mirror.cutStep !== "rewinding" || !pass.mirror.copiesGroups) {
     return;
   }
-  const { own } = round;
-  const atCut = topicsAtCut(cut, round.image, round.mirror);
-  const rewound = new Set(round.topics("copying").map(({ topic }) => topic.topicId));
+  const { own } = pass;
+  const atCut = topicsAtCut(cut, pass.image, pass.mirror);
+  const rewound = new Set(pass.topics("copying").map(({ topic }) => topic.topicId));
   const stored = cut.positions.filter(({ topicId }) => atCut.has(topicId));
   const positions = new Map(groupBy(stored, ({ groupId }) => groupId));
   const ownGroups = new Set(cut.ownGroups);
@@ -65,9 +65,11 @@ export async function rewindGroups(
 ): Promise<void> {
   for (const { groupId, type } of await own.groups()) {
     const rewound = (await own.offsets(groupId)).flatMap((each) => {
-      const cut =
-        each.topicId === topic.topicId ? cutProgress(each, entry.cuts[each.partition] ?? 0) : each;
-      return cut === each ? [] : [cut];
+      const fitted =
+        each.topicId === topic.topicId
+          ? truncateProgress(each, entry.cuts[each.partition] ?? 0)
+          : each;
+      return fitted === each ? [] : [fitted];
     });
     if (rewound.length > 0) {
       const stored =

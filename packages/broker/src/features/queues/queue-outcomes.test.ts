@@ -1,9 +1,9 @@
 import { encodeCbor } from "@millrace/protocol";
 import { queueProgress } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
-import { cutProgress } from "./cut-progress.js";
 import { positionOf, windowOf } from "./queue-progress.js";
 import { QueueWindow } from "./queue-window.js";
+import { truncateProgress } from "./truncate-progress.js";
 
 const clock = { nowMs: () => 0, monotonicMs: () => 0 };
 
@@ -29,7 +29,7 @@ it("makes the oldest outcomes unknown, and never wrong, when failures come in an
 });
 
 it("keeps the outcomes before the end of a shorter log", () => {
-  const { next, outcomes } = windowOf(cutProgress(finished([5, 3, 4, 9]), 5), clock);
+  const { next, outcomes } = windowOf(truncateProgress(finished([5, 3, 4, 9]), 5), clock);
   expect([next, outcomes.from, outcomes.failed]).toEqual([
     5,
     0,

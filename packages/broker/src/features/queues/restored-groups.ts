@@ -6,7 +6,7 @@ import type { OffsetRecord, Position } from "../../cuts/coordinator-state.js";
 import { enableParking } from "../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { RestoredCluster, RestoredLog, StoredGroup, TopicPart } from "../feature-state.js";
-import { cutProgress } from "./cut-progress.js";
+import { truncateProgress } from "./truncate-progress.js";
 
 /** Stores the positions of committed transactions, and lowers those beyond the end of their log. */
 export async function repairGroups(cluster: RestoredCluster): Promise<void> {
@@ -50,7 +50,7 @@ function withinLog(position: Position, target: RestoredLog | undefined): Positio
   if (target === undefined) {
     return null;
   }
-  const cut = cutProgress(position, target.endOffset);
+  const cut = truncateProgress(position, target.endOffset);
   return cut.offset < position.offset ? { ...cut, leaderEpoch: -1 } : cut;
 }
 
@@ -66,7 +66,7 @@ export async function loadGroups(part: TopicPart): Promise<void> {
     }
     // A position beyond an incomplete partition would skip the records that get those offsets.
     const offsets = Array.from(group.offsets, ([number, position]) => ({
-      ...cutProgress(position, part.endOffsetOf(number)),
+      ...truncateProgress(position, part.endOffsetOf(number)),
       partition: number,
     }));
     if (offsets.some(({ pages }) => pages !== undefined)) {

@@ -28,16 +28,16 @@ interface Deliveries {
 
 const decoder = createTextDecoder();
 
-/** Returns the cut with those records among its finished ones. Needs the round's progress. */
+/** Returns the cut with those records among its finished ones. Needs the pass's progress. */
 export async function withLateDeliveries(
-  round: Switch,
+  pass: Switch,
   own: OwnSchedule,
   cut: StoredCut,
 ): Promise<StoredCut> {
   if (cut.schedule.length === 0) {
     return cut;
   }
-  const { counts, newestMs, runs } = await findDeliveries(round, cut);
+  const { counts, newestMs, runs } = await findDeliveries(pass, cut);
   const schedule = [...cut.schedule];
   for (const partition of counts.size > 0 ? own.partitions : []) {
     const before = schedule[partition];
@@ -58,16 +58,16 @@ export async function withLateDeliveries(
   return { ...cut, schedule };
 }
 
-async function findDeliveries(round: Switch, cut: StoredCut): Promise<Deliveries> {
-  const atCut = topicsAtCut(cut, round.image, round.mirror);
+async function findDeliveries(pass: Switch, cut: StoredCut): Promise<Deliveries> {
+  const atCut = topicsAtCut(cut, pass.image, pass.mirror);
   const found: Deliveries = { counts: new Map(), runs: new Map(), newestMs: -1 };
-  for (const { topic } of round.topics("copying").filter((it) => atCut.has(it.topic.topicId))) {
+  for (const { topic } of pass.topics("copying").filter((it) => atCut.has(it.topic.topicId))) {
     const { topicId } = topic;
-    for (const { endOffset, partition } of round.settled(topic)) {
+    for (const { endOffset, partition } of pass.settled(topic)) {
       const offset = atCut.get(topicId)?.partitions[partition]?.endOffset ?? 0;
-      for await (const record of deliveriesIn(round, topic, { partition, offset, endOffset })) {
+      for await (const record of deliveriesIn(pass, topic, { partition, offset, endOffset })) {
         const { headers, key, timestamp, value } = record;
-        const digest = digestOf({ topicId, partition, key, value, headers }, round.broker.runtime);
+        const digest = digestOf({ topicId, partition, key, value, headers }, pass.broker.runtime);
         found.counts.set(digest, (found.counts.get(digest) ?? 0) + 1);
         found.newestMs = Math.max(found.newestMs, timestamp);
         noteRun(found, topicId, record);

@@ -7,6 +7,7 @@ import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js
 import type { Partition } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
 import { pause, Throttle } from "../pacing.js";
+import { isCopying } from "../phases.js";
 import { causeOf, Problems, startOver } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { FetchedPartition, Source } from "../sources/source.js";
@@ -63,16 +64,15 @@ export class Copier implements Worker {
       this.#entries = entries;
       this.#led.refresh();
     }
-    const isCopying = mirror.state === "running" || mirror.state === "draining";
     for (const copy of [...this.#copies.values()]) {
       await this.#storeDivergence(copy).catch((error: unknown) => this.#failed(copy, error));
       await copy.trim().catch((error: unknown) => this.#failed(copy, error));
-      if (!isCopying) {
+      if (!isCopying(mirror)) {
         copy.route = undefined;
         this.problems.clear(copy.name);
       }
     }
-    if (isCopying) {
+    if (isCopying(mirror)) {
       await this.#findRoutes();
     }
     for (const { route } of this.#copies.values()) {
@@ -149,21 +149,21 @@ export class Copier implements Worker {
     let maxBytes = MIB;
     let stored: Promise<unknown> = Promise.resolve();
     while (!signal.aborted) {
-      const round = [...this.#copies.values()].flatMap((copy) => {
+      const fetches = [...this.#copies.values()].flatMap((copy) => {
         const asked = copy.route?.leaderId === leaderId ? copy.ask() : undefined;
         return asked === undefined ? [] : [{ copy, asked }];
       });
-      if (round.length === 0) {
+      if (fetches.length === 0) {
         break;
       }
       const share = Math.max(FETCH_BYTES_MIN, WINDOW_BYTES / Math.max(1, this.#loops.size));
       maxBytes = Math.floor(Math.min(maxBytes, share, this.#throttle.transferBytes));
       const startedMs = clock.monotonicMs();
-      const wanted = round.map(({ asked }) => asked);
+      const wanted = fetches.map(({ asked }) => asked);
       const results = await this.#source
         .fetch(leaderId, wanted, maxBytes)
         .catch((error: unknown) => {
-          for (const { copy } of round) {
+          for (const { copy } of fetches) {
             this.#failed(copy, error);
           }
           return [];
@@ -173,7 +173,7 @@ export class Copier implements Worker {
       await stored;
       const writes: Promise<void>[] = [];
       let bytes = 0;
-      for (const [index, { asked, copy }] of round.entries()) {
+      for (const [index, { asked, copy }] of fetches.entries()) {
         const fetched = results[index];
         if (fetched !== undefined && !signal.aborted) {
           await this.#take(copy, { asked, fetched, hadRoom: bytes === 0 });

@@ -1,11 +1,12 @@
 // The rules for the end of a copy. Breaking one loses records.
 //   1. A planned promotion ends no partition before its source.
-//   2. A reversal cuts a partition only after its lost records are in their own topic.
+//   2. A reversal truncates a partition only after its lost records are in their own topic.
 
 import type { MetadataImage } from "@millrace/controller";
-import { type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
+import type { MirroredTopic } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import { assertInvariant } from "@millrace/storage/internal";
+import { receivingTopic } from "../topics.js";
 
 /** @param sourceEnds by partition; undefined if the source does not have the topic */
 export function assertDrained(
@@ -18,8 +19,6 @@ export function assertDrained(
 }
 
 export function assertSaved(image: MetadataImage, topic: string, entry: MirroredTopic): void {
-  const { lostTopic } = entry;
-  const topicId = image.topicsByName.get(lostTopic ?? "")?.topicId;
-  const isSaving = mirroredTopics(image).get(topicId ?? "")?.phase === "receiving";
-  assertInvariant(!isSaving, "a reversal cuts only saved records", { topic, lostTopic });
+  const isSaved = receivingTopic(image, entry) === undefined;
+  assertInvariant(isSaved, "a reversal removes only saved records", { topic, to: entry.lostTopic });
 }

@@ -1,6 +1,6 @@
 // Sends the committed records of the partitions that this broker leads to Apache Kafka. Kafka
 // assigns the offsets, so each record carries its own in a header. The positions are the offsets
-// of a consumer group, committed after each acknowledged round: delivery is at least once.
+// of a consumer group, committed after each acknowledged pass: delivery is at least once.
 
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
@@ -19,7 +19,7 @@ import { LagMeter } from "./lag.js";
 import { type Repacked, repack } from "./repack.js";
 
 const BATCH_BYTES_MAX = 512 * 1024;
-const ROUND_BYTES_MAX = 8 * 1024 * 1024;
+const PASS_BYTES_MAX = 8 * 1024 * 1024;
 /** A step ends after this time, so that a pause takes effect. */
 const STEP_MS_MAX = 1_000;
 /** Idle positions are committed again, because a group's offsets expire. */
@@ -68,7 +68,7 @@ export class Exporter implements Worker {
       await this.#adoptPartitions(mirror);
       let hasMore = mirror.state === "running";
       while (hasMore && !signal.aborted && clock.monotonicMs() < untilMs) {
-        hasMore = await this.#round(mirror);
+        hasMore = await this.#pass(mirror);
       }
     });
     for (const { lag, partition, position } of this.#cursors.values()) {
@@ -76,7 +76,7 @@ export class Exporter implements Worker {
         lag.observe(position, partition.lastStableOffset, clock.nowMs());
       }
     }
-    this.problems.endRound();
+    this.problems.endPass();
   }
 
   async #adoptPartitions(mirror: Mirror): Promise<void> {
@@ -111,21 +111,21 @@ export class Exporter implements Worker {
   }
 
   /** Sends one batch for each partition that has records. Returns whether any was acknowledged. */
-  async #round(mirror: Mirror): Promise<boolean> {
+  async #pass(mirror: Mirror): Promise<boolean> {
     const { broker, own, signal } = this.#context;
     const startedMs = broker.runtime.clock.monotonicMs();
-    const roundBytes = Math.min(ROUND_BYTES_MAX, this.#throttle.transferBytes);
+    const passBytes = Math.min(PASS_BYTES_MAX, this.#throttle.transferBytes);
     const parcels: Parcel[] = [];
     let bytes = 0;
     for (const cursor of [...this.#cursors.values()]) {
-      if (bytes < roundBytes && cursor.position !== undefined) {
+      if (bytes < passBytes && cursor.position !== undefined) {
         await this.problems.attempt(partitionName(cursor.partition), async () => {
-          const parcel = await this.#pack(cursor, Math.min(roundBytes, BATCH_BYTES_MAX));
+          const parcel = await this.#pack(cursor, Math.min(passBytes, BATCH_BYTES_MAX));
           const isDue = startedMs - cursor.committedMs >= COMMIT_INTERVAL_MS;
           parcels.push(...(parcel.nextOffset !== cursor.position || isDue ? [parcel] : []));
           bytes += parcel.batch?.length ?? 0;
         });
-        // The next round begins with the partitions that this one had no room for.
+        // The next pass begins with the partitions that this one had no room for.
         this.#cursors.delete(cursor.partition);
         this.#cursors.set(cursor.partition, cursor);
       }

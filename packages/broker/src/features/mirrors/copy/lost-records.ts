@@ -37,31 +37,31 @@ class Tally {
   }
 }
 
-/** One partition's lost records: those from the cut on, and those that the promotion aborted. */
+/** One partition's lost records: those from the fork on, and those that the promotion aborted. */
 export class LostRecords {
   /** No lost record lies before this offset. */
   readonly firstOffset: number;
   readonly #own: OwnCluster;
   readonly #topic: TopicImage;
   readonly #partition: number;
-  readonly #cut: number;
+  readonly #fork: number;
   readonly #aborted: ReadonlyMap<number, number>;
 
   constructor(own: OwnCluster, topic: TopicImage, partition: number, entry: MirroredTopic) {
     this.#own = own;
     this.#topic = topic;
     this.#partition = partition;
-    this.#cut = entry.cuts[partition] ?? 0;
+    this.#fork = entry.cuts[partition] ?? 0;
     const aborted = entry.aborted.filter((each) => each.partition === partition);
     this.#aborted = new Map(
       aborted.map(({ firstOffset, producerId }) => [producerId, firstOffset]),
     );
-    this.firstOffset = Math.min(this.#cut, ...this.#aborted.values());
+    this.firstOffset = Math.min(this.#fork, ...this.#aborted.values());
   }
 
   includes({ baseOffset, isTransactional, producerId }: BatchHeader): boolean {
     const abortedFrom = isTransactional ? this.#aborted.get(producerId) : undefined;
-    return baseOffset >= (abortedFrom ?? this.#cut);
+    return baseOffset >= (abortedFrom ?? this.#fork);
   }
 
   /** Reads the lost records. The log may begin inside a batch, whose earlier records are deleted. */

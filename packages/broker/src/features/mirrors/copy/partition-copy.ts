@@ -16,6 +16,7 @@ import {
 import { appendCopies } from "../../../partitions/append-copies.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { demandSuccess } from "../../cluster-requests.js";
+import { isCopying } from "../phases.js";
 import { fault, startOver } from "../problems.js";
 import type { MirrorBroker } from "../services.js";
 import type {
@@ -81,10 +82,10 @@ export class PartitionCopy {
   get #entry(): MirroredTopic | undefined {
     const { image } = this.#broker.controller;
     const entry = mirroredTopics(image).get(this.partition.topicId);
-    const state = entry && mirrorsOf(image).get(entry.mirror)?.state;
-    const isCopying = entry?.phase === "copying" && (state === "running" || state === "draining");
+    const mirror = entry && mirrorsOf(image).get(entry.mirror);
+    const isOpen = entry?.phase === "copying" && mirror !== undefined && isCopying(mirror);
     const isSound = (this.divergence ?? entry?.divergence) === null;
-    return isCopying && isSound && !this.isOver ? entry : undefined;
+    return isOpen && isSound && !this.isOver ? entry : undefined;
   }
 
   get #firstOffset(): number {

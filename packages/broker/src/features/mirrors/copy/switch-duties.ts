@@ -42,7 +42,7 @@ export class SwitchDuties implements Worker {
     for (const partition of topics.flatMap(({ topic }) => ledPartitions(broker, topic))) {
       await this.problems.attempt(partitionName(partition), () => this.#serve(partition, mirror));
     }
-    this.problems.endRound();
+    this.problems.endPass();
   }
 
   isChanging(partition: Partition, mirror: Mirror): boolean {
@@ -99,7 +99,7 @@ export class SwitchDuties implements Worker {
       const reopened = entry.aborted.filter((each) => each.partition === partition.partition);
       const isStated = partition.wholeLog.copy !== undefined && cutStep !== "rewinding";
       const firstOffsets = isStated ? reopened.map((each) => each.firstOffset) : [];
-      await partition.cutBack(Math.min(stop, ...firstOffsets));
+      await partition.truncateCommitted(Math.min(stop, ...firstOffsets));
     }
   }
 

@@ -4,51 +4,51 @@
 import { assertInvariant } from "@millrace/storage/internal";
 import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { stepsOf } from "../../states.js";
+import type { Pass } from "../plan/pass.js";
 import { advanceReversal } from "../plan/reversal.js";
-import type { Round } from "../plan/round.js";
 import type { Source } from "../sources/source.js";
 import { isReversing } from "../topics.js";
 
 /** Returns whether the topics may become writable. */
-export async function applyCut(round: Round, source: Source): Promise<boolean> {
-  const { cuts } = round;
-  const { cutStep, state } = round.mirror;
+export async function applyCut(pass: Pass, source: Source): Promise<boolean> {
+  const { cuts } = pass;
+  const { cutStep, state } = pass.mirror;
   if (cutStep === "applied" || !cuts.exists) {
     return true;
   }
-  if (isReversing(round.image, round.mirror)) {
-    await advanceReversal(round);
+  if (isReversing(pass.image, pass.mirror)) {
+    await advanceReversal(pass);
     return false;
   }
   // Every leader has stopped copying when it reports this revision of the mirror.
-  await round.readProgress();
-  const topics = round.topics("copying");
+  await pass.readProgress();
+  const topics = pass.topics("copying");
   for (const { topic } of topics) {
-    round.settled(topic);
+    pass.settled(topic);
   }
   // The source of a deleted mirror goes on delivering its records.
   const isDeleted = state === "deleting" && cutStep !== "rewinding";
-  const cut = isDeleted ? undefined : await finalCut(round);
+  const cut = isDeleted ? undefined : await finalCut(pass);
   if (cut !== undefined && cutStep === "rewind") {
-    await beginRewind(round, cut);
+    await beginRewind(pass, cut);
     return false;
   }
   for (const steps of stepsOf("onPromotion")) {
-    await steps.promote(round, cut);
+    await steps.promote(pass, cut);
   }
-  const atCut = topicsAtCut(cut, round.image, round.mirror);
+  const atCut = topicsAtCut(cut, pass.image, pass.mirror);
   const handOver = cut?.schedule.map(({ end }) => end) ?? [];
   const handed = handOver.length > 0 ? topics.filter(({ topic }) => atCut.has(topic.topicId)) : [];
-  const notes = [...round.mirror.notes];
-  if (handed.length > 0 && round.mirror.isSourceBlocked) {
+  const notes = [...pass.mirror.notes];
+  if (handed.length > 0 && pass.mirror.isSourceBlocked) {
     const topicIds = handed.map(({ entry: own }) => own.sourceTopicId);
-    await source.block?.(round.mirror, topicIds, handOver).catch(() => {
+    await source.block?.(pass.mirror, topicIds, handOver).catch(() => {
       notes.push(
         "the old source still has the delayed records that this cluster delivers: reverse the mirror before it is writable again",
       );
     });
   }
-  await round.store(
+  await pass.store(
     { cutStep: "applied", notes },
     {
       topics: handed.map((it) => ({ topicId: it.topic.topicId, entry: { ...it.entry, handOver } })),
@@ -58,36 +58,36 @@ export async function applyCut(round: Round, source: Source): Promise<boolean> {
 }
 
 /** Writes the stored cut once more, so that a cut that is still on its way cannot replace it. */
-async function finalCut(round: Round): Promise<StoredCut | undefined> {
-  const { cuts, mirror } = round;
+async function finalCut(pass: Pass): Promise<StoredCut | undefined> {
+  const { cuts, mirror } = pass;
   const entry = await cuts.read(mirror.name);
   if (entry.cut?.isFinal !== false) {
     return entry.cut;
   }
   let found = entry.cut;
   for (const steps of mirror.cutStep === "none" ? stepsOf("onPromotion") : []) {
-    found = (await steps.extendCut?.(round, found)) ?? found;
+    found = (await steps.extendCut?.(pass, found)) ?? found;
   }
   return (await cuts.write(mirror.name, { ...entry, cut: { ...found, isFinal: true } })).cut;
 }
 
-/** Hands the topics to the steps of a reversal, which save and cut the records after the cut. */
-async function beginRewind(round: Round, cut: StoredCut): Promise<void> {
-  const atCut = topicsAtCut(cut, round.image, round.mirror);
-  const topics = round.topics("copying").map(({ entry, topic }) => {
+/** Hands the topics to the steps of a reversal, which save and remove the records after the cut. */
+async function beginRewind(pass: Pass, cut: StoredCut): Promise<void> {
+  const atCut = topicsAtCut(cut, pass.image, pass.mirror);
+  const topics = pass.topics("copying").map(({ entry, topic }) => {
     const { partitions = [], undecided = [] } = atCut.get(topic.topicId) ?? {};
     const ends = partitions.map(({ endOffset }) => endOffset);
-    const isWhole = round.settled(topic).every((it) => it.endOffset >= (ends[it.partition] ?? 0));
+    const isWhole = pass.settled(topic).every((it) => it.endOffset >= (ends[it.partition] ?? 0));
     assertInvariant(isWhole, "a stored cut has arrived whole", { topic: topic.name, ends });
     const saving = { phase: "saving", cuts: ends, aborted: undecided, lostTopic: null } as const;
     return { topicId: topic.topicId, entry: { ...entry, ...saving, lostRecords: 0 } };
   });
   const { committing, timeMs: cutTimeMs } = cut;
-  await round.store({ cutStep: "rewinding", cutTimeMs, committing }, { topics });
+  await pass.store({ cutStep: "rewinding", cutTimeMs, committing }, { topics });
 }
 
 /** Forgets the cut of a mirror whose topics are all writable. */
-export async function forgetCut({ cuts, mirror }: Round): Promise<void> {
+export async function forgetCut({ cuts, mirror }: Pass): Promise<void> {
   const entry = await cuts.read(mirror.name);
   if (entry.cut) {
     await cuts.write(mirror.name, { ...entry, cut: undefined });

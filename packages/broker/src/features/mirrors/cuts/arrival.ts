@@ -1,7 +1,7 @@
 // Decides whether the copies have all records of a source's cut, and translates it to their ids.
 
 import type { StoredCut, StoredTopic } from "../../../cuts/stored-cut.js";
-import type { Round } from "../plan/round.js";
+import type { Pass } from "../plan/pass.js";
 import type { OwnTopic } from "../topics.js";
 import type { CutState, CutTopic } from "./remote-cut.js";
 
@@ -13,18 +13,18 @@ interface ArrivedTopic extends OwnTopic {
 }
 export type Arrival = readonly ArrivedTopic[];
 
-/** Needs the round's progress. Returns undefined while a topic or a record is missing. */
-export function arrivalOf(round: Round, topics: readonly CutTopic[]): Arrival | undefined {
+/** Needs the pass's progress. Returns undefined while a topic or a record is missing. */
+export function arrivalOf(pass: Pass, topics: readonly CutTopic[]): Arrival | undefined {
   // A topic whose name is taken here never arrives, and is a problem of the mirror already.
-  if (topics.some(({ name }) => !round.image.topicsByName.has(name))) {
+  if (topics.some(({ name }) => !pass.image.topicsByName.has(name))) {
     return undefined;
   }
   const sources = new Map(topics.map((topic) => [topic.topicId, topic]));
   const arrival: ArrivedTopic[] = [];
-  for (const own of round.topics("copying")) {
+  for (const own of pass.topics("copying")) {
     const { partitions, topicId } = own.topic;
     const source = sources.get(own.entry.sourceTopicId);
-    const ends = partitions.map(({ partition }) => round.progressOf(topicId, partition)?.endOffset);
+    const ends = partitions.map(({ partition }) => pass.progressOf(topicId, partition)?.endOffset);
     const marks =
       source?.partitions.map(({ endOffset, stableOffset, startOffset }) => ({
         startOffset,

@@ -45,7 +45,9 @@ export async function copyDelayed(
   const { arrival, known, number, previous, remote, state } = copy;
   const copyIds = copyIdsOf(arrival);
   const topicIds = [...copyIds.keys()];
-  const newIds = topicIds.filter((topicId) => !known.has(copyIds.get(topicId) ?? ""));
+  const newIds = [...copyIds]
+    .filter(([, copyId]) => !known.has(copyId))
+    .map(([topicId]) => topicId);
   const schedule: StoredCut["schedule"][number][] = [];
   for (const [partition, { endOffset, stableOffset }] of remote.schedule?.partitions.entries() ??
     []) {
@@ -56,17 +58,17 @@ export async function copyDelayed(
     // Records behind an open transaction are read again, because its outcome was unknown.
     const from = previous?.schedule[partition]?.end.stableOffset ?? 0;
     const earlier = { stableOffset: from, endOffset: from, undecided: [] };
-    const passes = [
+    const ranges = [
       ...(newIds.length > 0 ? [{ topicIds: newIds, offset: 0, end: earlier }] : []),
       { topicIds, offset: from, end },
     ];
     // A token can be finished and wait again later, so a tombstone counts only for its own offset.
     const offsets = new Map<string, number>();
     const finished = new Set<string>();
-    for (const pass of passes) {
+    for (const range of ranges) {
       // The known topics' tombstones before `from` were applied by earlier cuts.
-      const isUnread = pass.end === end;
-      for await (const page of remote.changes({ ...pass, partition, knowsLabels: true })) {
+      const isUnread = range.end === end;
+      for await (const page of remote.changes({ ...range, partition, knowsLabels: true })) {
         await admitSchemas(copy, page.records);
         const records = page.records.map((it) => ({
           ...it,

@@ -8,7 +8,8 @@ import { canTakeCuts } from "../../../cuts/cut.js";
 import { type StoredCut, storedCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { OwnSchedule } from "../../scheduling/shared.js";
 import { pause } from "../pacing.js";
-import { Round } from "../plan/round.js";
+import { isCopying } from "../phases.js";
+import { Pass } from "../plan/pass.js";
 import { causeOf, fault, Problems } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { Source } from "../sources/source.js";
@@ -132,9 +133,10 @@ export class CutFollower implements Worker {
     const { broker, settings, signal } = this.#context;
     const { controllerId, image } = broker.controller;
     const mirror = mirrorsOf(image).get(settings.name);
-    const isCopying = mirror?.state === "running" || mirror?.state === "draining";
     const isHere = controllerId === broker.nodeId && !signal.aborted;
-    return isCopying && isHere && !isReversing(image, mirror) ? mirror : undefined;
+    return isHere && mirror && isCopying(mirror) && !isReversing(image, mirror)
+      ? mirror
+      : undefined;
   }
 
   async #follow(): Promise<boolean> {
@@ -224,9 +226,9 @@ export class CutFollower implements Worker {
       if (mirror === undefined || waitedMs > ARRIVAL_MS_MAX) {
         throw new MillraceError("REQUEST_TIMED_OUT", "the source's cut has not arrived");
       }
-      const round = new Round(this.#context, mirror, this.problems);
-      await round.readProgress();
-      const arrival = arrivalOf(round, remote.topics);
+      const pass = new Pass(this.#context, mirror, this.problems);
+      await pass.readProgress();
+      const arrival = arrivalOf(pass, remote.topics);
       if (arrival !== undefined) {
         return arrival;
       }

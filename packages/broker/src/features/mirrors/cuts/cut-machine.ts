@@ -17,6 +17,8 @@ import {
   text,
   tuple,
 } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
+import { assertInvariant } from "@millrace/storage/internal";
 import { decodeChecked } from "../../../nodes/command-codec.js";
 
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
@@ -63,16 +65,12 @@ function cutOf({ parts }: CutTables, mirror: string, head: Head): Uint8Array | n
   if ("cut" in head) {
     return head.cut;
   }
-  const all = partKeys(mirror, head.revision, head.parts).map(
-    (key) => parts.get(idOf(key)) as Uint8Array,
-  );
-  const cut = new Uint8Array(all.reduce((sum, { length }) => sum + length, 0));
-  let position = 0;
-  for (const part of all) {
-    cut.set(part, position);
-    position += part.length;
-  }
-  return cut;
+  const all = partKeys(mirror, head.revision, head.parts).map((key) => {
+    const part = parts.get(idOf(key));
+    assertInvariant(part !== undefined, "a cut's parts are stored before its head", key);
+    return part;
+  });
+  return joined(all);
 }
 
 /** Returns the new parts, then the head, then the deletions of all other parts. */

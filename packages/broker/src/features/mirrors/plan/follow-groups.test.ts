@@ -26,9 +26,9 @@ it("names a group whose id is too long here, after it has copied the others", as
   const long = "g".repeat(300);
   const groups = [groupOf("u".repeat(300), "unrelated"), groupOf(long), groupOf("billing")];
   const committed: string[] = [];
-  const round = roundWith({ commit: async (groupId: string) => void committed.push(groupId) });
+  const pass = roundWith({ commit: async (groupId: string) => void committed.push(groupId) });
   const follower = new GroupFollower({ groups: async () => groups });
-  const error = await follower.follow(round, view).catch((reason) => reason);
+  const error = await follower.follow(pass, view).catch((reason) => reason);
   expect(causeOf(error)).toBe("conflict");
   expect(error.message).toContain(long);
   expect(committed).toEqual(["billing"]);

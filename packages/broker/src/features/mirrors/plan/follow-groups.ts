@@ -10,10 +10,10 @@ import {
 } from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { GroupOffset } from "../../cluster-requests.js";
-import { countFinished, cutProgress, type QueueDefaults } from "../../queues/shared.js";
+import { countFinished, type QueueDefaults, truncateProgress } from "../../queues/shared.js";
 import type { Source, SourceGroup, SourceView } from "../sources/source.js";
 import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
-import type { Round } from "./round.js";
+import type { Pass } from "./pass.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
 const REFRESH_MS = 86_400_000;
@@ -47,9 +47,9 @@ export class GroupFollower {
     this.#source = source;
   }
 
-  /** Needs the round's progress. Rejects with the first failure, after all groups were tried. */
-  async follow(round: Round, view: SourceView): Promise<void> {
-    const nowMs = round.broker.runtime.clock.monotonicMs();
+  /** Needs the pass's progress. Rejects with the first failure, after all groups were tried. */
+  async follow(pass: Pass, view: SourceView): Promise<void> {
+    const nowMs = pass.broker.runtime.clock.monotonicMs();
     if (nowMs - this.#refreshedMs >= REFRESH_MS) {
       this.#refreshedMs = nowMs;
       this.#copied.clear();
@@ -57,7 +57,7 @@ export class GroupFollower {
       this.#refused.clear();
     }
     const topicIds = new Map(
-      round
+      pass
         .topics("copying")
         .filter(({ entry }) => entry.divergence === null)
         .filter(({ entry, topic }) => view.topics.get(topic.name)?.topicId === entry.sourceTopicId)
@@ -75,40 +75,40 @@ export class GroupFollower {
           unplaced.delete(group.groupId);
         }
         const offsets = positions.flatMap(({ topic, ...there }) => {
-          const here = round.progressOf(topicIds.get(topic ?? "") ?? "", there.partition);
+          const topicId = topic === undefined ? undefined : topicIds.get(topic);
+          const here =
+            topicId === undefined ? undefined : pass.progressOf(topicId, there.partition);
           // A group beyond the copied records would skip those written after a promotion.
           return here === undefined || there.offset < 0
             ? []
-            : [cutProgress({ ...there, topicId: here.topicId }, here.endOffset)];
+            : [truncateProgress({ ...there, topicId: here.topicId }, here.endOffset)];
         });
         if (offsets.length > 0) {
           followed.add(group.groupId);
-          await this.#copy(
-            round,
-            { ...group, groupId: idHere(round, group.groupId) },
-            offsets,
-          ).catch((error: unknown) => {
-            throw explained(round, group.groupId, error);
-          });
+          await this.#copy(pass, { ...group, groupId: idHere(pass, group.groupId) }, offsets).catch(
+            (error: unknown) => {
+              throw explained(pass, group.groupId, error);
+            },
+          );
         }
       });
     } finally {
       for (const groupId of this.#busy) {
-        round.notes.push(`group ${groupId} has members here, so it keeps its own offsets`);
+        pass.notes.push(`group ${groupId} has members here, so it keeps its own offsets`);
       }
     }
-    await this.#settings.follow(round, { configs, followed, unplaced });
+    await this.#settings.follow(pass, { configs, followed, unplaced });
   }
 
-  async #copy(round: Round, group: SourceGroup, offsets: readonly GroupOffset[]): Promise<void> {
-    const { image, own } = round;
+  async #copy(pass: Pass, group: SourceGroup, offsets: readonly GroupOffset[]): Promise<void> {
+    const { image, own } = pass;
     const { groupId, isQueue } = group;
     if (groupId.length > GROUP_ID_LENGTH_MAX) {
       const reason = `a group id has at most ${GROUP_ID_LENGTH_MAX} characters here`;
       throw new MillraceError("INVALID_GROUP_ID", reason);
     }
     if (offsets.some((each) => this.#refused.has(keyOf(groupId, each)))) {
-      await this.#reviewRefused(round, group, offsets);
+      await this.#reviewRefused(pass, group, offsets);
     }
     const changed = offsets.filter(
       (each) => this.#copied.get(keyOf(groupId, each)) !== positionOf(each),
@@ -116,7 +116,7 @@ export class GroupFollower {
     if (changed.length === 0) {
       return;
     }
-    const defaults = isQueue ? defaultsHere(round, await group.queueDefaults?.()) : undefined;
+    const defaults = isQueue ? defaultsHere(pass, await group.queueDefaults?.()) : undefined;
     try {
       await (isQueue ? own.replaceQueue(groupId, changed, defaults) : own.commit(groupId, changed));
       this.#busy.delete(groupId);
@@ -141,7 +141,7 @@ export class GroupFollower {
    * stays in its group until its session ends, and the source's position may never change again.
    */
   async #reviewRefused(
-    { own }: Round,
+    { own }: Pass,
     { groupId, isQueue }: SourceGroup,
     offsets: readonly GroupOffset[],
   ): Promise<void> {
@@ -149,7 +149,7 @@ export class GroupFollower {
     try {
       positions = await own.offsets(groupId);
     } catch (error) {
-      // A member's open transaction hides the positions until a later round.
+      // A member's open transaction hides the positions until a later pass.
       if (isMillraceError(error) && error.code === "UNSTABLE_OFFSET_COMMIT") {
         return;
       }
@@ -175,12 +175,12 @@ export class GroupFollower {
 }
 
 /** Translates the topic ids in a queue's defaults. */
-function defaultsHere(round: Round, there: QueueDefaults | undefined): QueueDefaults | undefined {
+function defaultsHere(pass: Pass, there: QueueDefaults | undefined): QueueDefaults | undefined {
   if (!there?.startOnlyFor) {
     return there;
   }
   const ids = new Map(
-    round.topics("copying").map(({ entry, topic }) => [entry.sourceTopicId, topic.topicId]),
+    pass.topics("copying").map(({ entry, topic }) => [entry.sourceTopicId, topic.topicId]),
   );
   const startOnlyFor = there.startOnlyFor.flatMap(({ partitions, topicId }) => {
     const here = ids.get(topicId);
@@ -190,9 +190,9 @@ function defaultsHere(round: Round, there: QueueDefaults | undefined): QueueDefa
 }
 
 /** The group that marks the dead letters of a topic with a long name ends with the topic's id. */
-function idHere(round: Round, groupId: string): string {
-  const isCut = groupId.startsWith(DEAD_LETTER_MARKS_PREFIX) && groupId.includes("~");
-  const own = (isCut ? round.topics("copying") : []).find(
+function idHere(pass: Pass, groupId: string): string {
+  const isShortened = groupId.startsWith(DEAD_LETTER_MARKS_PREFIX) && groupId.includes("~");
+  const own = (isShortened ? pass.topics("copying") : []).find(
     ({ entry, topic: { name } }) =>
       deadLetterMarksGroup({ name, topicId: entry.sourceTopicId }) === groupId,
   );

@@ -13,21 +13,21 @@ import {
 import type { MirrorBroker } from "../services.js";
 import type { SourceTopic } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
-import type { Round } from "./round.js";
+import type { Pass } from "./pass.js";
 
 /** The source's history grows when the source is itself a mirror, and is promoted. */
 export async function followHistory(
-  round: Round,
+  pass: Pass,
   own: OwnTopic,
   { history }: SourceTopic,
 ): Promise<void> {
   const known = new Set(own.entry.history.branches.map(({ id }) => id));
   if (history?.branches.some(({ id }) => !known.has(id)) === true) {
-    await round.storeTopic(own, { history });
+    await pass.storeTopic(own, { history });
   }
 }
 
-export function promotionKind({ image, mirror }: Round): MirroredTopic["promotionKind"] {
+export function promotionKind({ image, mirror }: Pass): MirroredTopic["promotionKind"] {
   if (mirror.isSourceBlocked) {
     return "planned";
   }

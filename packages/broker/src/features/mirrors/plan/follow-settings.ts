@@ -5,7 +5,7 @@ import { groupConfig, readOnlyReason } from "@millrace/controller/internal";
 import { reasonOf } from "@millrace/protocol";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { fault, isRefusal } from "../problems.js";
-import type { Round } from "./round.js";
+import type { Pass } from "./pass.js";
 
 export type Settings = Readonly<Record<string, string>>;
 
@@ -22,14 +22,14 @@ export class SettingsFollower {
   readonly #copied = new Map<string, Settings>();
 
   /** Applies the source's changes. A key that only this cluster has set stays. */
-  async follow(round: Round, { configs, followed, unplaced }: SourceSettings): Promise<void> {
-    const { isOnce, pattern } = round.mirror;
+  async follow(pass: Pass, { configs, followed, unplaced }: SourceSettings): Promise<void> {
+    const { isOnce, pattern } = pass.mirror;
     const isWanted = (groupId: string): boolean =>
       followed.has(groupId) || pattern === "*" || (!isOnce && unplaced.has(groupId));
     const copy = async (groupId: string): Promise<void> => {
       const before = this.#copied.get(groupId) ?? {};
       const settings = (isWanted(groupId) ? configs.get(groupId) : undefined) ?? {};
-      const here = groupConfig(round.image, groupId);
+      const here = groupConfig(pass.image, groupId);
       // A single copy adds a topic to groups that may be older than it here, and a group without
       // positions may share only its name with the one here.
       const mayReplace = !isOnce && (followed.has(groupId) || pattern === "*");
@@ -41,18 +41,18 @@ export class SettingsFollower {
       const changes = changed
         .filter((key) => !isKept(key))
         .map((key) => ({ key, value: settings[key] ?? null }));
-      if (changes.length > 0 && (await readsOwnTopic(round, groupId))) {
-        round.notes.push(
+      if (changes.length > 0 && (await readsOwnTopic(pass, groupId))) {
+        pass.notes.push(
           `group ${groupId} reads a topic of this cluster, so it keeps its own settings`,
         );
         return;
       }
       if (changes.length > 0) {
         const request = { groupId, changes, validateOnly: false };
-        await round.broker.controller.submit("alterGroupConfig", request);
+        await pass.broker.controller.submit("alterGroupConfig", request);
       }
       if (changes.length < changed.length && !isOnce) {
-        round.notes.push(`group ${groupId} has other settings at the source, and keeps its own`);
+        pass.notes.push(`group ${groupId} has other settings at the source, and keeps its own`);
         return;
       }
       this.#copied.set(groupId, settings);
@@ -62,21 +62,21 @@ export class SettingsFollower {
     };
     await inParallel([...new Set([...configs.keys(), ...this.#copied.keys()])], (groupId) =>
       copy(groupId).catch((error: unknown) => {
-        throw explained(round, groupId, error);
+        throw explained(pass, groupId, error);
       }),
     );
   }
 }
 
 /** Returns whether the group has a member or a position in a topic that clients write here. */
-async function readsOwnTopic({ image, own }: Round, groupId: string): Promise<boolean> {
+async function readsOwnTopic({ image, own }: Pass, groupId: string): Promise<boolean> {
   const isOwn = ({ topicId }: { readonly topicId: string }): boolean =>
     image.topicsById.has(topicId) && readOnlyReason(image, topicId) === undefined;
   return (await own.assigned(groupId)).some(isOwn) || (await own.offsets(groupId)).some(isOwn);
 }
 
 /** Returns the fault for a group that this cluster refuses, and any other error itself. */
-export const explained = ({ mirror }: Round, groupId: string, error: unknown): unknown =>
+export const explained = ({ mirror }: Pass, groupId: string, error: unknown): unknown =>
   isRefusal(error)
     ? fault(
         "conflict",

@@ -6,7 +6,7 @@ import type { MirrorBroker } from "../services.js";
 import type { KafkaCluster } from "../sources/kafka-cluster.js";
 import { REQUEST_TIMEOUT_MS } from "../sources/source.js";
 import { copiedConfig, matchingTopics } from "../topics.js";
-import type { Round } from "./round.js";
+import type { Pass } from "./pass.js";
 import { keepingAll } from "./topic-settings.js";
 
 /** Room for the header with the offset. */
@@ -56,8 +56,8 @@ async function createTopic(
   }
 }
 
-export async function followTarget(round: Round, target: KafkaCluster): Promise<void> {
-  const { broker, image, mirror, problems } = round;
+export async function followTarget(pass: Pass, target: KafkaCluster): Promise<void> {
+  const { broker, image, mirror, problems } = pass;
   if (mirror.state !== "running") {
     return;
   }

@@ -8,21 +8,21 @@ import type { MirrorBroker } from "../services.js";
 import type { SourcePartition, SourceTopic, SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
 import { followHistory } from "./follow-history.js";
-import type { Round } from "./round.js";
+import type { Pass } from "./pass.js";
 import { isUnusedId } from "./topic-id.js";
 import { configChanges } from "./topic-settings.js";
 
 /** Returns whether all topics follow. */
-export async function followTopics(round: Round, view: SourceView): Promise<boolean> {
-  const known = new Set(round.topics("copying").map(({ topic }) => topic.name));
+export async function followTopics(pass: Pass, view: SourceView): Promise<boolean> {
+  const known = new Set(pass.topics("copying").map(({ topic }) => topic.name));
   let isComplete = true;
   for (const source of [...view.topics.values()].filter(({ name }) => !known.has(name))) {
-    const create = (): Promise<void> => createTopic(round, source, view.clusterId);
-    isComplete = (await round.problems.attempt(source.name, create)) && isComplete;
+    const create = (): Promise<void> => createTopic(pass, source, view.clusterId);
+    isComplete = (await pass.problems.attempt(source.name, create)) && isComplete;
   }
   const follow = (own: OwnTopic): Promise<void> =>
-    followTopic(round, own, view.topics.get(own.topic.name));
-  return (await round.forEachTopic("copying", follow)) && isComplete;
+    followTopic(pass, own, view.topics.get(own.topic.name));
+  return (await pass.forEachTopic("copying", follow)) && isComplete;
 }
 
 /** @throws MillraceError if the topic would close a loop, or its name is taken */
@@ -56,8 +56,8 @@ export const allPartitions = ({ name, partitions }: SourceTopic): SourcePartitio
     return found;
   });
 
-async function createTopic(round: Round, source: SourceTopic, clusterId: string): Promise<void> {
-  const { broker, mirror } = round;
+async function createTopic(pass: Pass, source: SourceTopic, clusterId: string): Promise<void> {
+  const { broker, mirror } = pass;
   checkNewTopic(broker, source);
   const { generation, lineage, name, topicId } = source;
   const partitions = allPartitions(source);
@@ -72,13 +72,13 @@ async function createTopic(round: Round, source: SourceTopic, clusterId: string)
     starts: partitions.map(({ endOffset, startOffset }) => Math.max(startOffset, endOffset - last)),
     // An earlier release would show the topic, and refuse its positions.
     startsHidden:
-      mirror.isOnce && mirror.copiesGroups && allBrokersSupport(round.image, "hiddenTopics"),
+      mirror.isOnce && mirror.copiesGroups && allBrokersSupport(pass.image, "hiddenTopics"),
     stops: mirror.isOnce ? partitions.map(({ endOffset }) => endOffset) : [],
   };
   const keepsId = isUnusedId(broker.controller, mirror, source);
   const config = Object.fromEntries(configChanges(broker, source));
   const newTopic = { name, topicId: keepsId ? topicId : null, config, entry };
-  await round
+  await pass
     .store({}, { newTopic: { ...newTopic, partitions: partitions.length } })
     .catch((error: unknown) => {
       throw isRefusal(error)
@@ -88,15 +88,15 @@ async function createTopic(round: Round, source: SourceTopic, clusterId: string)
 }
 
 async function followTopic(
-  round: Round,
+  pass: Pass,
   own: OwnTopic,
   source: SourceTopic | undefined,
 ): Promise<void> {
-  const { controller } = round.broker;
+  const { controller } = pass.broker;
   const { name, partitions } = own.topic;
   checkSourceTopic(name, own.entry, source);
-  await followHistory(round, own, source);
-  const operations = configChanges(round.broker, source).map(
+  await followHistory(pass, own, source);
+  const operations = configChanges(pass.broker, source).map(
     ([key, value]) => ({ operation: "set", key, value }) as const,
   );
   const results = [];

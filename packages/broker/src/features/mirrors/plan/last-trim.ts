@@ -6,13 +6,13 @@ import { errorName, MillraceError } from "@millrace/protocol";
 import { groupBy } from "../../../util/group-by.js";
 import type { SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
-import type { Round } from "./round.js";
+import type { Pass } from "./pass.js";
 
 const TIMEOUT_MS = 4_000;
 
 /** Returns the entries of the topics whose source begins later than their entry says. */
-export function withSourceStarts(round: Round, view: SourceView): AlterMirrorRequest["topics"] {
-  return round.topics("copying").flatMap(({ entry, topic: { name, partitions, topicId } }) => {
+export function withSourceStarts(pass: Pass, view: SourceView): AlterMirrorRequest["topics"] {
+  return pass.topics("copying").flatMap(({ entry, topic: { name, partitions, topicId } }) => {
     const source = view.topics.get(name)?.partitions ?? [];
     const starts = partitions.map(({ partition }) =>
       Math.max(entry.starts[partition] ?? 0, source[partition]?.startOffset ?? 0),
@@ -23,7 +23,7 @@ export function withSourceStarts(round: Round, view: SourceView): AlterMirrorReq
 }
 
 /** Deletes a promoted topic's records before its starts. @throws MillraceError */
-export async function trimToStarts({ own }: Round, { entry, topic }: OwnTopic): Promise<void> {
+export async function trimToStarts({ own }: Pass, { entry, topic }: OwnTopic): Promise<void> {
   const trimmed = topic.partitions.filter(({ partition }) => (entry.starts[partition] ?? 0) > 0);
   for (const [leader, led] of groupBy(trimmed, (each) => each.leader)) {
     const partitions = led.map(({ partition }) => ({

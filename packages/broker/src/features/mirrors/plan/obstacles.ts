@@ -4,20 +4,20 @@
 import { emptySelection } from "../notes.js";
 import { isIncurable, type Problem } from "../problems.js";
 import type { SourceView } from "../sources/source.js";
+import type { Pass } from "./pass.js";
 import type { Drain } from "./promotion.js";
-import type { Round } from "./round.js";
 
 /** A fault that an operator has just ended stays in the brokers' reports for a moment. */
 const PATIENCE_MS = 2_000;
 
-/** Needs the round's progress. Returns whether every partition can still reach its source's end. */
-export function canFinish(round: Round, view: SourceView): boolean {
-  const topics = round.topics("copying");
+/** Needs the pass's progress. Returns whether every partition can still reach its source's end. */
+export function canFinish(pass: Pass, view: SourceView): boolean {
+  const topics = pass.topics("copying");
   const isIntact = topics.every(({ entry, topic }) =>
     (view.topics.get(topic.name)?.partitions ?? []).every((there, partition) => {
-      const here = round.progressOf(topic.topicId, partition)?.endOffset ?? -1;
+      const here = pass.progressOf(topic.topicId, partition)?.endOffset ?? -1;
       const position = Math.max(here, entry.starts[partition] ?? 0);
-      const end = round.mirror.isOnce ? (entry.stops[partition] ?? 0) : Number.POSITIVE_INFINITY;
+      const end = pass.mirror.isOnce ? (entry.stops[partition] ?? 0) : Number.POSITIVE_INFINITY;
       return (
         position >= end ||
         (there !== undefined &&
@@ -27,8 +27,8 @@ export function canFinish(round: Round, view: SourceView): boolean {
       );
     }),
   );
-  const hasProblem = round.reported?.some(({ subject }) => subject !== "promotion") === true;
-  return topics.length > 0 && isIntact && (round.mirror.isOnce || !hasProblem);
+  const hasProblem = pass.reported?.some(({ subject }) => subject !== "promotion") === true;
+  return topics.length > 0 && isIntact && (pass.mirror.isOnce || !hasProblem);
 }
 
 export class Obstacles {
@@ -40,11 +40,11 @@ export class Obstacles {
   }
 
   /** Ends a promotion that cannot finish, and stores the reason. */
-  async review(round: Round): Promise<void> {
-    const { failure: stored, isOnce, state } = round.mirror;
+  async review(pass: Pass): Promise<void> {
+    const { failure: stored, isOnce, state } = pass.mirror;
     const isWaiting = state === "draining" || (isOnce && state === "running");
-    const failure = isWaiting ? await obstacleOf(round) : undefined;
-    const nowMs = round.broker.runtime.clock.monotonicMs();
+    const failure = isWaiting ? await obstacleOf(pass) : undefined;
+    const nowMs = pass.broker.runtime.clock.monotonicMs();
     this.#sinceMs = failure === undefined ? undefined : (this.#sinceMs ?? nowMs);
     if (
       failure !== undefined &&
@@ -53,19 +53,19 @@ export class Obstacles {
     ) {
       this.#sinceMs = undefined;
       // A running mirror repeats this until the source responds.
-      await round.problems.attempt("promotion", () => this.#drain.release(round));
-      await round.store({ state: "running", failure });
+      await pass.problems.attempt("promotion", () => this.#drain.release(pass));
+      await pass.store({ state: "running", failure });
     }
   }
 }
 
-async function obstacleOf(round: Round): Promise<string | undefined> {
-  if (round.reported === undefined) {
-    await round.readProgress();
-  } else if (round.topics("copying").length === 0 && round.problems.isEmpty) {
-    return emptySelection(round.mirror);
+async function obstacleOf(pass: Pass): Promise<string | undefined> {
+  if (pass.reported === undefined) {
+    await pass.readProgress();
+  } else if (pass.topics("copying").length === 0 && pass.problems.isEmpty) {
+    return emptySelection(pass.mirror);
   }
-  const found = round.reported?.find(isIncurable);
+  const found = pass.reported?.find(isIncurable);
   return found && describe(found);
 }
 

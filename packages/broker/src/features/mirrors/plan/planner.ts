@@ -5,6 +5,7 @@ import type { Mirror } from "@millrace/controller/internal";
 import { applyCut } from "../cuts/apply-cut.js";
 import type { CutFollower } from "../cuts/cut-follower.js";
 import { sourceNotes, storedNotes } from "../notes.js";
+import { isEnding } from "../phases.js";
 import { Problems } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { Source } from "../sources/source.js";
@@ -14,9 +15,9 @@ import { checkTombstones } from "./check-tombstones.js";
 import { GroupFollower } from "./follow-groups.js";
 import { followTopics } from "./follow-topics.js";
 import { canFinish, Obstacles } from "./obstacles.js";
+import { Pass } from "./pass.js";
 import { Drain, finishPromotion, hasArrived, stopCopying } from "./promotion.js";
 import { advanceReversal, releaseOrphans } from "./reversal.js";
-import { Round } from "./round.js";
 
 const INTERVAL_MS = 5_000;
 const RETRY_MS = 1_000;
@@ -25,11 +26,11 @@ const RETRY_MS = 1_000;
 export class Planner implements Worker {
   readonly problems: Problems;
   readonly #context: WorkerContext;
-  readonly #plan: (round: Round) => Promise<void>;
+  readonly #plan: (pass: Pass) => Promise<void>;
   #revision = -1;
   #dueMs = 0;
 
-  constructor(context: WorkerContext, plan: (round: Round) => Promise<void>) {
+  constructor(context: WorkerContext, plan: (pass: Pass) => Promise<void>) {
     this.problems = new Problems(context.broker.runtime.clock);
     this.#context = context;
     this.#plan = plan;
@@ -46,12 +47,12 @@ export class Planner implements Worker {
         return;
       }
       this.#revision = mirror.revision;
-      const round = new Round(this.#context, mirror, this.problems);
-      await this.problems.attempt("", () => this.#plan(round));
-      this.problems.endRound();
+      const pass = new Pass(this.#context, mirror, this.problems);
+      await this.problems.attempt("", () => this.#plan(pass));
+      this.problems.endPass();
       this.#dueMs = runtime.clock.monotonicMs() + (this.problems.isEmpty ? INTERVAL_MS : RETRY_MS);
     } else {
-      this.problems.endRound();
+      this.problems.endPass();
     }
   }
 }
@@ -64,52 +65,52 @@ export function inboundPlan(
   const groups = new GroupFollower(source);
   const drain = new Drain(source);
   const obstacles = new Obstacles(drain);
-  const follow = async (round: Round): Promise<void> => {
-    const { problems } = round;
-    const { copiesGroups, isOnce, state } = round.mirror;
+  const follow = async (pass: Pass): Promise<void> => {
+    const { problems } = pass;
+    const { copiesGroups, isOnce, state } = pass.mirror;
     const view = await source.describe();
-    const done = [await followTopics(round, view)];
+    const done = [await followTopics(pass, view)];
     if (state === "running") {
-      await problems.attempt("promotion", () => drain.cancel(round, view));
+      await problems.attempt("promotion", () => drain.cancel(pass, view));
     }
-    await round.readProgress();
+    await pass.readProgress();
     // The last groups and schemas are read after the last records have arrived.
     done.push(
-      await checkTombstones(round, view),
-      await problems.attempt("schemas", () => schemas?.follow(round, view)),
-      !copiesGroups || (await problems.attempt("groups", () => groups.follow(round, view))),
+      await checkTombstones(pass, view),
+      await problems.attempt("schemas", () => schemas?.follow(pass, view)),
+      !copiesGroups || (await problems.attempt("groups", () => groups.follow(pass, view))),
     );
     // The source is blocked only for a mirror that can finish.
-    const isReady = done.every(Boolean) && canFinish(round, view);
+    const isReady = done.every(Boolean) && canFinish(pass, view);
     let isFinal = isReady && isOnce;
     if (isReady && state === "draining") {
       await problems.attempt("promotion", async () => {
-        isFinal ||= await drain.isFinal(round, view);
+        isFinal ||= await drain.isFinal(pass, view);
       });
     }
-    const notes = storedNotes([...round.notes, ...sourceNotes(round.broker, round.mirror, view)]);
-    if (isFinal && hasArrived(round, view)) {
+    const notes = storedNotes([...pass.notes, ...sourceNotes(pass.broker, pass.mirror, view)]);
+    if (isFinal && hasArrived(pass, view)) {
       // The last cut brings the delayed records that wait at the source.
-      await stopCopying(round, view, {
+      await stopCopying(pass, view, {
         notes,
         hasDelayedRecords: await cutFollower.followDrained(),
       });
-    } else if (notes.join() !== round.mirror.notes.join()) {
-      await round.store({ notes });
+    } else if (notes.join() !== pass.mirror.notes.join()) {
+      await pass.store({ notes });
     }
   };
-  return async (round: Round): Promise<void> => {
-    const { state } = round.mirror;
-    await releaseOrphans(round);
-    if (state === "promoting" || state === "deleting") {
-      if (await applyCut(round, source)) {
-        await finishPromotion(round);
+  return async (pass: Pass): Promise<void> => {
+    const { state } = pass.mirror;
+    await releaseOrphans(pass);
+    if (isEnding(pass.mirror)) {
+      if (await applyCut(pass, source)) {
+        await finishPromotion(pass);
       }
-    } else if (isReversing(round.image, round.mirror)) {
-      await advanceReversal(round, source);
+    } else if (isReversing(pass.image, pass.mirror)) {
+      await advanceReversal(pass, source);
     } else if (state !== "paused") {
-      await round.problems.attempt("", () => follow(round));
-      await obstacles.review(round);
+      await pass.problems.attempt("", () => follow(pass));
+      await obstacles.review(pass);
     }
   };
 }

@@ -11,7 +11,7 @@ import type { OwnTopic } from "../topics.js";
 import { promotionKind } from "./follow-history.js";
 import { allPartitions } from "./follow-topics.js";
 import { trimToStarts, withSourceStarts } from "./last-trim.js";
-import type { Round } from "./round.js";
+import type { Pass } from "./pass.js";
 
 /** A source that cannot be blocked counts as idle when its ends have not moved for this long. */
 const QUIET_MS = 2_000;
@@ -27,23 +27,23 @@ export class Drain {
   }
 
   /** Ends the block of a promotion that was cancelled. */
-  async cancel(round: Round, view: SourceView): Promise<void> {
-    const { clusterId } = round.broker;
+  async cancel(pass: Pass, view: SourceView): Promise<void> {
+    const { clusterId } = pass.broker;
     await this.release(
-      round,
+      pass,
       [...view.topics.values()].some(({ blockedBy }) => blockedBy === clusterId),
     );
   }
 
   /** Makes the source writable again. */
-  async release(round: Round, isBlocked = round.mirror.isSourceBlocked): Promise<void> {
+  async release(pass: Pass, isBlocked = pass.mirror.isSourceBlocked): Promise<void> {
     this.#isRefused = false;
     this.#quiet = undefined;
     if (isBlocked) {
-      await this.#source.block?.(round.mirror, []);
+      await this.#source.block?.(pass.mirror, []);
     }
-    if (round.mirror.isSourceBlocked) {
-      await round.store({ isSourceBlocked: false });
+    if (pass.mirror.isSourceBlocked) {
+      await pass.store({ isSourceBlocked: false });
     }
   }
 
@@ -51,15 +51,13 @@ export class Drain {
    * Blocks the source. Returns whether its ends in `view` are final.
    * @throws Error naming what the promotion waits for
    */
-  async isFinal(round: Round, view: SourceView): Promise<boolean> {
-    const topics = round
-      .topics("copying")
-      .flatMap(({ topic }) => view.topics.get(topic.name) ?? []);
-    const isBlocked = topics.every(({ blockedBy }) => blockedBy === round.broker.clusterId);
+  async isFinal(pass: Pass, view: SourceView): Promise<boolean> {
+    const topics = pass.topics("copying").flatMap(({ topic }) => view.topics.get(topic.name) ?? []);
+    const isBlocked = topics.every(({ blockedBy }) => blockedBy === pass.broker.clusterId);
     if (
       !isBlocked &&
       (await this.#block(
-        round,
+        pass,
         topics.map(({ topicId }) => topicId),
       ))
     ) {
@@ -73,7 +71,7 @@ export class Drain {
       return true;
     }
     const ends = partitions.map(({ endOffset }) => endOffset).join();
-    const nowMs = round.broker.runtime.clock.monotonicMs();
+    const nowMs = pass.broker.runtime.clock.monotonicMs();
     if (this.#quiet?.ends !== ends) {
       this.#quiet = { ends, sinceMs: nowMs };
     }
@@ -84,35 +82,35 @@ export class Drain {
   }
 
   /** Returns false if the source cannot be blocked. */
-  async #block(round: Round, topicIds: readonly string[]): Promise<boolean> {
+  async #block(pass: Pass, topicIds: readonly string[]): Promise<boolean> {
     if (this.#source.block === undefined || this.#isRefused) {
       return false;
     }
     try {
-      await this.#source.block(round.mirror, topicIds);
+      await this.#source.block(pass.mirror, topicIds);
     } catch (error) {
       this.#isRefused = isMillraceError(error) && /AUTHORIZATION|POLICY/.test(error.code);
       if (!this.#isRefused) {
         throw error;
       }
     }
-    if (round.mirror.isSourceBlocked === this.#isRefused) {
-      await round.store({ isSourceBlocked: !this.#isRefused });
+    if (pass.mirror.isSourceBlocked === this.#isRefused) {
+      await pass.store({ isSourceBlocked: !this.#isRefused });
     }
     return !this.#isRefused;
   }
 }
 
 /** Returns whether every partition has the records that the promotion waits for. */
-export function hasArrived(round: Round, view: SourceView): boolean {
-  return round.topics("copying").every(({ entry, topic }) => {
-    const ends = round.mirror.isOnce
+export function hasArrived(pass: Pass, view: SourceView): boolean {
+  return pass.topics("copying").every(({ entry, topic }) => {
+    const ends = pass.mirror.isOnce
       ? entry.stops
       : (view.topics.get(topic.name)?.partitions ?? []).map((each) => each?.endOffset);
     const hasReached = (end: number | undefined, partition: number): boolean => {
-      const progress = round.progressOf(topic.topicId, partition);
+      const progress = pass.progressOf(topic.topicId, partition);
       // A lag of 0 shows that the leader has just compared its log with the source's.
-      const isCompared = round.mirror.isOnce || progress?.lagMs === 0;
+      const isCompared = pass.mirror.isOnce || progress?.lagMs === 0;
       return isCompared && (progress?.endOffset ?? -1) >= (end ?? Number.POSITIVE_INFINITY);
     };
     return entry.divergence === null && ends.every(hasReached);
@@ -121,16 +119,16 @@ export function hasArrived(round: Round, view: SourceView): boolean {
 
 /** Ends the copying of a mirror whose last records, schemas and groups have arrived. */
 export async function stopCopying(
-  round: Round,
+  pass: Pass,
   view: SourceView,
   { notes, hasDelayedRecords }: { notes: readonly string[]; hasDelayedRecords: boolean },
 ): Promise<void> {
-  const { isOnce } = round.mirror;
+  const { isOnce } = pass.mirror;
   let delayedRecords = 0;
-  for (const { entry, topic } of round.topics("copying")) {
+  for (const { entry, topic } of pass.topics("copying")) {
     const source = view.topics.get(topic.name);
     const ends = topic.partitions.map(
-      ({ partition }) => round.progressOf(topic.topicId, partition)?.endOffset,
+      ({ partition }) => pass.progressOf(topic.topicId, partition)?.endOffset,
     );
     const sourceEnds = isOnce
       ? entry.stops
@@ -139,52 +137,52 @@ export async function stopCopying(
     delayedRecords += hasDelayedRecords ? 0 : (source?.delayedRecords ?? 0);
   }
   // The block does not stop the source's registry, which may go on issuing ids.
-  const leavesSchemaGap = !isOnce && !isKafka(round.mirror.address);
+  const leavesSchemaGap = !isOnce && !isKafka(pass.mirror.address);
   const state = isOnce ? "deleting" : "promoting";
-  const topics = isOnce ? [] : withSourceStarts(round, view);
-  await round.store({ state, delayedRecords, notes }, { leavesSchemaGap, topics });
+  const topics = isOnce ? [] : withSourceStarts(pass, view);
+  await pass.store({ state, delayedRecords, notes }, { leavesSchemaGap, topics });
 }
 
 /** Ends the block of a topic that a reversal has left out, because the other cluster deleted it. */
-function release(round: Round, { entry, topic: { name, topicId } }: OwnTopic): Promise<void> {
+function release(pass: Pass, { entry, topic: { name, topicId } }: OwnTopic): Promise<void> {
   const note = `topic ${name} is writable again, with the records that it had before the switch-over`;
   const topics = [{ topicId, entry: { ...entry, mirror: "", phase: "writable" } } as const];
-  return round.store({ notes: storedNotes([...round.mirror.notes, note]) }, { topics });
+  return pass.store({ notes: storedNotes([...pass.mirror.notes, note]) }, { topics });
 }
 
 /** Makes the topics of a stopped mirror writable, and ends the mirror when all are. */
-export async function finishPromotion(round: Round): Promise<void> {
-  await round.readProgress();
-  await round.forEachTopic("sealing", async (own) => {
-    if (round.settled(own.topic).every(({ openTransactions }) => openTransactions.length === 0)) {
-      await round.storeTopic(own, { phase: "writable" });
+export async function finishPromotion(pass: Pass): Promise<void> {
+  await pass.readProgress();
+  await pass.forEachTopic("sealing", async (own) => {
+    if (pass.settled(own.topic).every(({ openTransactions }) => openTransactions.length === 0)) {
+      await pass.storeTopic(own, { phase: "writable" });
     }
   });
-  await round.forEachTopic("copying", async (own) => {
-    const partitions = round.settled(own.topic);
+  await pass.forEachTopic("copying", async (own) => {
+    const partitions = pass.settled(own.topic);
     const open = partitions.flatMap(({ openTransactions, partition }) =>
       openTransactions.map((each) => ({ ...each, partition })),
     );
-    const aborted = open.filter(({ producerId }) => !round.mirror.committing.includes(producerId));
-    await round.storeTopic(own, {
+    const aborted = open.filter(({ producerId }) => !pass.mirror.committing.includes(producerId));
+    await pass.storeTopic(own, {
       phase: open.length > 0 ? "sealing" : "writable",
       generation: own.entry.generation + 1,
-      promotionKind: promotionKind(round),
-      // The old source differs from a diverged copy at an unknown offset, so it cannot be cut back.
+      promotionKind: promotionKind(pass),
+      // The old source differs from a diverged copy at an unknown offset, so it cannot be truncated.
       cuts: own.entry.divergence === null ? partitions.map(({ endOffset }) => endOffset) : [],
       aborted,
       divergence: null,
     });
   });
-  await round.forEachTopic("blocked", (own) => release(round, own));
-  if (round.topics("copying", "sealing", "blocked").length > 0) {
+  await pass.forEachTopic("blocked", (own) => release(pass, own));
+  if (pass.topics("copying", "sealing", "blocked").length > 0) {
     return;
   }
-  const trim = (own: OwnTopic): Promise<void> => trimToStarts(round, own);
-  if (await round.forEachTopic("writable", trim)) {
-    await forgetCut(round);
-    await (round.mirror.state === "deleting"
-      ? removeMirror(round, round.mirror)
-      : round.store({ state: "promoted", credentials: null, sealedSecrets: null }));
+  const trim = (own: OwnTopic): Promise<void> => trimToStarts(pass, own);
+  if (await pass.forEachTopic("writable", trim)) {
+    await forgetCut(pass);
+    await (pass.mirror.state === "deleting"
+      ? removeMirror(pass, pass.mirror)
+      : pass.store({ state: "promoted", credentials: null, sealedSecrets: null }));
   }
 }

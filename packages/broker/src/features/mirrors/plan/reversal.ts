@@ -1,85 +1,84 @@
-// The steps of a reversal on the old source: save the lost records, cut them off, rewind groups.
+// The steps of a reversal on the old source: save the lost records, truncate the logs, rewind groups.
 // A consistent promotion takes the same steps on its copies.
 
-import { blankEntry, mirroredTopics } from "@millrace/controller/internal";
+import { blankEntry } from "@millrace/controller/internal";
 import { isCompacted } from "@millrace/storage";
 import { stepsOf } from "../../states.js";
 import { LostRecords } from "../copy/lost-records.js";
 import type { PartitionProgress } from "../own-cluster.js";
 import type { Source, SourceView } from "../sources/source.js";
-import type { OwnTopic } from "../topics.js";
-import type { Round } from "./round.js";
+import { type OwnTopic, receivingTopic } from "../topics.js";
+import type { Pass } from "./pass.js";
 
 const NAME_LENGTH_MAX = 249;
 
 /** @param source the promoted cluster; a consistent promotion has none, because its source is down */
-export async function advanceReversal(round: Round, source?: Source): Promise<void> {
-  await handOver(round);
-  await round.readProgress();
-  await round.forEachTopic("cutting", (own) => finishCut(round, own));
-  const view = round.topics("saving").length > 0 ? await source?.describe() : undefined;
-  await round.forEachTopic("saving", (own) => save(round, own, view));
+export async function advanceReversal(pass: Pass, source?: Source): Promise<void> {
+  await handOver(pass);
+  await pass.readProgress();
+  await pass.forEachTopic("cutting", (own) => finishTruncation(pass, own));
+  const view = pass.topics("saving").length > 0 ? await source?.describe() : undefined;
+  await pass.forEachTopic("saving", (own) => save(pass, own, view));
 }
 
 /** Gives up the state that the promoted mirror has taken over. */
-async function handOver(round: Round): Promise<void> {
-  const topics = round.topics("saving").filter(({ entry }) => entry.handOver.length > 0);
+async function handOver(pass: Pass): Promise<void> {
+  const topics = pass.topics("saving").filter(({ entry }) => entry.handOver.length > 0);
   if (topics.length > 0) {
     for (const steps of stepsOf("onPromotion")) {
-      await steps.handOver?.(round, topics);
+      await steps.handOver?.(pass, topics);
     }
     const done = topics.map(({ entry, topic }) => ({
       topicId: topic.topicId,
       entry: { ...entry, handOver: [] },
     }));
-    await round.store({}, { topics: done });
+    await pass.store({}, { topics: done });
   }
 }
 
 /** Releases the topics with lost records whose originals were deleted during the reversal. */
-export async function releaseOrphans(round: Round): Promise<void> {
-  await round.forEachTopic("receiving", async (own) => {
-    if (!round.image.topicsById.has(own.entry.sourceTopicId)) {
-      await round.storeTopic(own, { phase: "writable", mirror: "" });
+export async function releaseOrphans(pass: Pass): Promise<void> {
+  await pass.forEachTopic("receiving", async (own) => {
+    if (!pass.image.topicsById.has(own.entry.sourceTopicId)) {
+      await pass.storeTopic(own, { phase: "writable", mirror: "" });
     }
   });
 }
 
-async function save(round: Round, own: OwnTopic, view: SourceView | undefined): Promise<void> {
+async function save(pass: Pass, own: OwnTopic, view: SourceView | undefined): Promise<void> {
   const { entry, topic } = own;
-  const partitions = round.settled(topic);
-  // A rewind cuts a copy, whose open transactions never end, and whose compaction was held.
-  const isRewind = round.mirror.cutStep === "rewinding";
+  const partitions = pass.settled(topic);
+  // A rewind truncates a copy, whose open transactions never end, and whose compaction was held.
+  const isRewind = pass.mirror.cutStep === "rewinding";
   if (!isRewind && partitions.some(({ openTransactions }) => openTransactions.length > 0)) {
     throw new Error("the reversal waits for open transactions: millrace transactions list");
   }
-  const lostTopic = round.image.topicsByName.get(entry.lostTopic ?? "");
-  const lostEntry = lostTopic && mirroredTopics(round.image).get(lostTopic.topicId);
+  const lost = receivingTopic(pass.image, entry);
   const released = [];
-  if (lostTopic === undefined || lostEntry?.phase !== "receiving") {
-    if (await createLostTopic(round, own, partitions, view)) {
+  if (lost === undefined) {
+    if (await createLostTopic(pass, own, partitions, view)) {
       return;
     }
   } else {
-    const saved = round.settled(lostTopic);
+    const saved = pass.settled(lost.topic);
     const isUnfinished = ({ endOffset, openTransactions, partition }: PartitionProgress): boolean =>
-      endOffset < (lostEntry.stops[partition] ?? 0) || openTransactions.length > 0;
+      endOffset < (lost.entry.stops[partition] ?? 0) || openTransactions.length > 0;
     if (saved.some(isUnfinished)) {
       return;
     }
-    const free = { ...lostEntry, phase: "writable", mirror: "", starts: [], cuts: [] } as const;
-    released.push({ topicId: lostTopic.topicId, entry: free });
+    const free = { ...lost.entry, phase: "writable", mirror: "", starts: [], cuts: [] } as const;
+    released.push({ topicId: lost.topic.topicId, entry: free });
   }
   const startOf = (partition: number): number =>
     view?.topics.get(topic.name)?.partitions[partition]?.startOffset ??
     entry.starts[partition] ??
     0;
-  // A log is copied again if the promoted cluster has trimmed beyond the cut, or if compaction may
+  // A log is copied again if the promoted cluster has trimmed beyond the fork, or if compaction may
   // have removed values in favour of lost ones.
-  const isCompacting = isCompacted(round.broker.partitions.config(topic.name));
+  const isCompacting = isCompacted(pass.broker.partitions.config(topic.name));
   const isCopiedAgain = ({ endOffset, partition }: PartitionProgress): boolean => {
-    const cut = entry.cuts[partition] ?? 0;
-    return !isRewind && (startOf(partition) > cut || (isCompacting && endOffset > cut));
+    const fork = entry.cuts[partition] ?? 0;
+    return !isRewind && (startOf(partition) > fork || (isCompacting && endOffset > fork));
   };
   const cutting = {
     ...entry,
@@ -87,12 +86,12 @@ async function save(round: Round, own: OwnTopic, view: SourceView | undefined): 
     starts: partitions.map((it) => (isCopiedAgain(it) ? startOf(it.partition) : 0)),
     stops: partitions.map((it) => (isCopiedAgain(it) ? 0 : (entry.cuts[it.partition] ?? 0))),
   };
-  await round.store({}, { topics: [{ topicId: topic.topicId, entry: cutting }, ...released] });
+  await pass.store({}, { topics: [{ topicId: topic.topicId, entry: cutting }, ...released] });
 }
 
 /** Returns false if no record was lost. */
 async function createLostTopic(
-  round: Round,
+  pass: Pass,
   { entry, topic }: OwnTopic,
   partitions: readonly PartitionProgress[],
   view: SourceView | undefined,
@@ -101,8 +100,8 @@ async function createLostTopic(
   const stops = [];
   let lostRecords = 0;
   for (const progress of partitions) {
-    const lost = new LostRecords(round.own, topic, progress.partition, entry);
-    const loss = await lost.measure(progress, round.broker.runtime.compute);
+    const lost = new LostRecords(pass.own, topic, progress.partition, entry);
+    const loss = await lost.measure(progress, pass.broker.runtime.compute);
     starts.push(loss.isEmpty ? 0 : loss.startOffset);
     stops.push(loss.isEmpty ? 0 : progress.endOffset);
     lostRecords += loss.committed;
@@ -112,9 +111,9 @@ async function createLostTopic(
   }
   const { topicId } = topic;
   const { aborted, cuts, mirror } = entry;
-  const name = lostTopicName(round, topic.name, view);
-  const maxMessageBytes = String(round.broker.partitions.maxMessageBytes(topic.name));
-  await round.store(
+  const name = lostTopicName(pass, topic.name, view);
+  const maxMessageBytes = String(pass.broker.partitions.maxMessageBytes(topic.name));
+  await pass.store(
     {},
     {
       topics: [{ topicId, entry: { ...entry, lostTopic: name, lostRecords } }],
@@ -146,7 +145,7 @@ async function createLostTopic(
 
 /** The name must be free at the source too, or the mirror could not copy the source's topic. */
 function lostTopicName(
-  { broker, image }: Round,
+  { broker, image }: Pass,
   topic: string,
   view: SourceView | undefined,
 ): string {
@@ -160,13 +159,13 @@ function lostTopicName(
   }
 }
 
-async function finishCut(round: Round, own: OwnTopic): Promise<void> {
+async function finishTruncation(pass: Pass, own: OwnTopic): Promise<void> {
   const { stops } = own.entry;
-  const partitions = round.settled(own.topic);
+  const partitions = pass.settled(own.topic);
   if (partitions.every(({ endOffset, partition }) => endOffset <= (stops[partition] ?? 0))) {
     for (const steps of stepsOf("onPromotion")) {
-      await steps.rewind?.(round, own);
+      await steps.rewind?.(pass, own);
     }
-    await round.storeTopic(own, { phase: "copying", stops: [], cuts: [], aborted: [] });
+    await pass.storeTopic(own, { phase: "copying", stops: [], cuts: [], aborted: [] });
   }
 }

@@ -4,7 +4,7 @@
 import { batchHeaders } from "@millrace/protocol";
 import { Mutex } from "@millrace/runtime/internal";
 import type { Version } from "@millrace/schema-registry/internal";
-import type { Round } from "../plan/round.js";
+import type { Pass } from "../plan/pass.js";
 import { fault } from "../problems.js";
 import type { FetchedPartition, SourceRegistry, SourceView } from "../sources/source.js";
 import { topicsOf } from "../topics.js";
@@ -62,13 +62,13 @@ export class SchemaFollower {
    * Imports the schemas and their subjects' settings.
    * @throws MillraceError the first conflict that stops a topic
    */
-  async follow(round: Round, view: SourceView): Promise<void> {
+  async follow(pass: Pass, view: SourceView): Promise<void> {
     const state = await this.#update(view.schemasEndOffset);
     if (this.#configured !== state) {
       await this.#copyConfigs(state.subjects);
       this.#configured = state;
     }
-    round.notes.push(...state.omissions.map((reason) => `schemas: left out, because ${reason}`));
+    pass.notes.push(...state.omissions.map((reason) => `schemas: left out, because ${reason}`));
     const [first] = state.topicConflicts;
     if (first !== undefined) {
       throw this.#stop(...first);

@@ -65,7 +65,10 @@ export function selectSchemas(
   { ids, keepsLatest, pattern, topics }: Needs,
 ): Selection {
   const merge = new SchemaMerge(source, own, keepsLatest);
-  const isNamed = ({ subject }: Version): boolean => topics.has(topicOf(subject) ?? "");
+  const isNamed = ({ subject }: Version): boolean => {
+    const topic = topicOf(subject);
+    return topic !== undefined && topics.has(topic);
+  };
   const named = source.filter(isNamed);
   const possible = source.filter((each) => !isNamed(each) && mayBeUsed(each.subject, pattern));
   const carried = distinct(

@@ -77,8 +77,11 @@ export async function findBackup(
   }
   for (const name of names.filter(({ timeMs }) => timeMs <= atMs).reverse()) {
     const backup = await openBackup(new Archive(store, name.cluster, runtime), name);
-    const wanted = backup.image.topicsByName.get(topic ?? "")?.topicId;
-    if (topic === undefined || backup.snapshot.partitions.some((it) => it.topicId === wanted)) {
+    if (topic === undefined) {
+      return backup;
+    }
+    const wanted = backup.image.topicsByName.get(topic)?.topicId;
+    if (backup.snapshot.partitions.some((it) => it.topicId === wanted)) {
       return backup;
     }
   }

@@ -91,7 +91,8 @@ export async function collectGarbage(
     await spareReached(archive, folders, copiesIn(await archive.readSnapshot(name)));
   }
   for (const copy of [...live, ...oldest, ...newest]) {
-    const isDoomed = folders.get(folderName(copy))?.suspects.has(copy.manifest?.name ?? "");
+    const isDoomed =
+      copy.manifest && folders.get(folderName(copy))?.suspects.has(copy.manifest.name);
     assertInvariant(!isDoomed, "a manifest that is in use is no garbage", copy);
   }
   const garbage = [...folders.values()].flatMap(({ suspects }) => [...suspects.values()]);

@@ -28,20 +28,20 @@ const NAMED_PARTITIONS_MAX = 3;
  * that a restored group repeats records and skips none. The schedule holds both outputs and
  * positions. Schemas come last, so that every record has its schema.
  */
-function phaseOf({ isInternal, name }: TopicImage): number {
+function stageOf({ isInternal, name }: TopicImage): number {
   if (!isInternal) {
     return 2;
   }
   return name === CONSUMER_OFFSETS_TOPIC ? 0 : name === SCHEMAS_TOPIC ? 3 : 1;
 }
-const PHASES = 4;
+const STAGES = 4;
 
 interface Content {
   readonly image: MetadataImage;
   readonly partitions: readonly SnapshotPartition[];
 }
 
-export class Round {
+export class BackupRound {
   /** The highest snapshot number that the round knows. */
   claimed: number;
   /** The backup has every record that was acknowledged before this time. */
@@ -65,7 +65,7 @@ export class Round {
     const generation = await this.#generation(archive, newest);
     const content = canTakeCuts(controller.image)
       ? await this.#uploadCut(generation)
-      : await this.#uploadInPhases(generation);
+      : await this.#uploadInStages(generation);
     const previous = this.claimed;
     const number = Math.max(previous, newest) + 1;
     await controller.submit("claimSnapshot", { number, previous });
@@ -109,17 +109,17 @@ export class Round {
   }
 
   /** Serves a cluster with brokers of an earlier release, which take no cuts. */
-  async #uploadInPhases(generation: string): Promise<Content> {
+  async #uploadInStages(generation: string): Promise<Content> {
     const { controller } = this.#context.broker;
     const job = { cutId: null, generation, isFull: this.#isFull };
-    const phases: SnapshotPartition[][] = [];
-    for (let phase = 0; phase < PHASES; phase++) {
+    const stages: SnapshotPartition[][] = [];
+    for (let stage = 0; stage < STAGES; stage++) {
       const topics = [...controller.image.topicsById.values()].filter(
-        (it) => phaseOf(it) === phase,
+        (it) => stageOf(it) === stage,
       );
-      phases.push(await this.#uploads.upload(topics, job));
+      stages.push(await this.#uploads.upload(topics, job));
     }
-    return { image: withTopics(controller.image, () => true), partitions: phases.flat() };
+    return { image: withTopics(controller.image, () => true), partitions: stages.flat() };
   }
 
   /**

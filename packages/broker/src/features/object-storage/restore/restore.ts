@@ -104,7 +104,9 @@ export async function restoreBackup(
     return { ...report, isResumed };
   } catch (error) {
     // The first error is the one to report.
-    await (isDamage(error) ? directory.releaseBackup() : undefined)?.catch(() => undefined);
+    if (isDamage(error)) {
+      await directory.releaseBackup().catch(() => undefined);
+    }
     await logs.close().catch(() => undefined);
     throw error;
   }
@@ -172,7 +174,9 @@ class Restore {
     );
     const restoreLog = async ({ entry, topic }: (typeof partitions)[number]): Promise<void> => {
       try {
-        await (this.#hasFailed ? undefined : this.#restoreLog(topic, entry));
+        if (!this.#hasFailed) {
+          await this.#restoreLog(topic, entry);
+        }
       } catch (error) {
         this.#hasFailed = true;
         throw error;
@@ -209,7 +213,8 @@ class Restore {
     if (topic === undefined) {
       return [...mirrorsOf(image).keys()];
     }
-    const entry = mirroredTopics(image).get(image.topicsByName.get(topic)?.topicId ?? "");
+    const restored = image.topicsByName.get(topic);
+    const entry = restored && mirroredTopics(image).get(restored.topicId);
     return entry === undefined ? [] : [entry.mirror];
   }
 

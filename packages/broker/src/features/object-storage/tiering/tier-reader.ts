@@ -17,11 +17,11 @@ const BLOCKS_AHEAD = 2;
 const RETRY_MS = 1_000;
 const FAILURE_KEPT_MS = 60_000;
 
-/** The download for one offset. After a failure it keeps the error until an attempt succeeds. */
-interface Load {
-  attempt: Promise<CachedBlock> | undefined;
-  failure: { readonly error: unknown; readonly atMs: number } | undefined;
-}
+/** The download for one offset. After a failure readers get the error until an attempt succeeds. */
+type Load =
+  | { readonly state: "loading"; readonly attempt: Promise<CachedBlock> }
+  | { readonly state: "failed"; readonly error: unknown; readonly atMs: number }
+  | { readonly state: "retrying"; readonly error: unknown };
 
 export class TierReader {
   readonly faults: ReadFaults;
@@ -41,7 +41,7 @@ export class TierReader {
     if (this.#cache.find(log, offset)?.block !== undefined) {
       return "ready";
     }
-    return this.#load(log, offset).failure === undefined ? "loading" : "failed";
+    return this.#load(log, offset).state === "loading" ? "loading" : "failed";
   }
 
   read(log: WholeLog, options: ReadOptions): WholeSlice | Promise<WholeSlice> {
@@ -49,11 +49,11 @@ export class TierReader {
     if (cached?.block !== undefined) {
       return this.#slice(cached, cached.block, options);
     }
-    const { attempt, failure } = this.#load(log, options.offset);
-    if (failure !== undefined || attempt === undefined) {
-      throw failure?.error;
+    const load = this.#load(log, options.offset);
+    if (load.state !== "loading") {
+      throw load.error;
     }
-    return attempt.then(async (entry) => this.#slice(entry, await entry.loaded, options));
+    return load.attempt.then(async (entry) => this.#slice(entry, await entry.loaded, options));
   }
 
   /** Returns the block at an offset. Unlike `read`, it makes a new attempt after a failure. */
@@ -77,8 +77,8 @@ export class TierReader {
   sweep(): void {
     this.#cache.dropIdle();
     this.faults.review();
-    for (const [key, { attempt, failure }] of this.#loads) {
-      if (attempt === undefined && this.#nowMs - (failure?.atMs ?? 0) > FAILURE_KEPT_MS) {
+    for (const [key, load] of this.#loads) {
+      if (load.state === "failed" && this.#nowMs - load.atMs > FAILURE_KEPT_MS) {
         this.#loads.delete(key);
       }
     }
@@ -90,21 +90,22 @@ export class TierReader {
 
   #load(log: WholeLog, offset: Offset): Load {
     const key = `${log.local.topicId}-${log.local.partition}@${offset}`;
-    const load = this.#loads.get(key) ?? { attempt: undefined, failure: undefined };
-    const isDue = load.failure === undefined || this.#nowMs - load.failure.atMs >= RETRY_MS;
-    if (load.attempt === undefined && isDue) {
-      this.#loads.set(key, load);
-      load.attempt = this.#fetch(log, offset);
-      void load.attempt
-        .then(
-          () => void this.#loads.delete(key),
-          (error: unknown) => {
-            load.attempt = undefined;
-            load.failure = { error, atMs: this.#nowMs };
-          },
-        )
-        .then(log.notify);
+    const known = this.#loads.get(key);
+    if (known !== undefined && (known.state !== "failed" || this.#nowMs - known.atMs < RETRY_MS)) {
+      return known;
     }
+    const attempt = this.#fetch(log, offset);
+    const load: Load =
+      known === undefined
+        ? { state: "loading", attempt }
+        : { state: "retrying", error: known.error };
+    this.#loads.set(key, load);
+    void attempt
+      .then(
+        () => this.#loads.delete(key),
+        (error: unknown) => this.#loads.set(key, { state: "failed", error, atMs: this.#nowMs }),
+      )
+      .then(log.notify);
     return load;
   }
 

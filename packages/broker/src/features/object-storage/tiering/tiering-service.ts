@@ -10,11 +10,11 @@ import type { RemoteLogs } from "../../../partitions/whole-log.js";
 import { within } from "../../../util/within.js";
 import { hasSlept } from "../backups/has-slept.js";
 import { type BackupContext, PARALLEL_TRANSFERS, type Uploader } from "../backups/uploader.js";
-import { cutTier } from "./cut-tier.js";
 import type { ReadFaults } from "./read-faults.js";
 import { TierReader } from "./tier-reader.js";
 import { expiredInStore, expiredOnDisk } from "./tier-retention.js";
 import { TierTimes } from "./tier-times.js";
+import { truncateTier } from "./truncate-tier.js";
 import { hasBacklog } from "./upload-tier.js";
 
 const TICK_MS = 200;
@@ -30,7 +30,8 @@ const STORE_RETENTION = "the retention of tiered records in the object store";
 /** A tiered partition during one leadership. */
 interface LedTier extends LeaderWork {
   readonly partition: Partition;
-  /** The earliest time of the next upload; infinite during one. */
+  isUploading: boolean;
+  /** The earliest time of the next upload. */
   uploadAtMs: number;
   /** The earliest time of the next eviction. */
   evictAtMs: number;
@@ -95,10 +96,10 @@ export class TieringService {
       searchStart: (log, timestampMs) =>
         within(clock, LOOKUP_MS_MAX, times.searchStart(log, timestampMs)),
       maxTimestampOffset: (log) => within(clock, LOOKUP_MS_MAX, times.maxTimestampOffset(log)),
-      cutBack: async (log, offset) => {
+      truncateCommitted: async (log, offset) => {
         const archive = await openArchive();
         return await this.#uploader.inTurn(log.local, () =>
-          cutTier(log, offset, { archive, broker }),
+          truncateTier(log, offset, { archive, broker }),
         );
       },
     };
@@ -111,16 +112,17 @@ export class TieringService {
       stalls?.resolved(workOf(DISK_RETENTION, partition));
       stalls?.resolved(workOf(STORE_RETENTION, partition));
     };
-    return { partition, uploadAtMs: 0, evictAtMs: 0, evictedCommit: 0, stop };
+    return { partition, isUploading: false, uploadAtMs: 0, evictAtMs: 0, evictedCommit: 0, stop };
   }
 
   async #tick(): Promise<void> {
     const { config, runtime } = this.#context.broker;
     const nowMs = runtime.clock.monotonicMs();
     const led = this.#led.all();
-    const due = led.filter(({ partition, uploadAtMs }) => {
+    const due = led.filter(({ isUploading, partition, uploadAtMs }) => {
       const { copy } = partition.wholeLog;
       return (
+        !isUploading &&
         uploadAtMs <= nowMs &&
         (copy === undefined ||
           hasBacklog(partition, copy.tier.endOffset, config["remote.storage.chunk.bytes"]))
@@ -129,9 +131,10 @@ export class TieringService {
     due.sort((one, other) => one.uploadAtMs - other.uploadAtMs);
     for (const tier of due.slice(0, PARALLEL_TRANSFERS - this.#uploads.size)) {
       const { partition } = tier;
-      tier.uploadAtMs = Number.POSITIVE_INFINITY;
+      tier.isUploading = true;
       const upload = this.#attempt(UPLOAD, partition, () => this.#upload(partition)).then(
         (isDone) => {
+          tier.isUploading = false;
           tier.uploadAtMs = runtime.clock.monotonicMs() + (isDone ? 0 : RETRY_MS);
           this.#uploads.delete(upload);
         },

@@ -87,7 +87,9 @@ export class TopicRestores {
           this.#busy.add(lookup.partition);
           void this.#attempt(job, lookup.partition).then((isDone) => {
             this.#busy.delete(lookup.partition);
-            return isDone && this.#startParts();
+            if (isDone) {
+              this.#startParts();
+            }
           });
         }
       }

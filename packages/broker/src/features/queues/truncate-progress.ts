@@ -1,5 +1,5 @@
 // Fits the stored position of a group or a queue to a log that ends earlier: a mirror's copy, a
-// restored log, or one that a reversal has cut.
+// restored log, or one that a reversal has truncated.
 
 import {
   checkedItem,
@@ -16,7 +16,7 @@ import { positionOf, type QueuePosition, windowOf } from "./queue-progress.js";
  * will get them. It keeps what is known about earlier offsets: finished records, attempts and due
  * times. Progress in an unknown format is dropped. A position that fits is returned itself.
  */
-export function cutProgress<Position extends QueuePosition>(
+export function truncateProgress<Position extends QueuePosition>(
   position: Position,
   endOffset: Offset,
 ): Position {
@@ -37,10 +37,10 @@ export function cutProgress<Position extends QueuePosition>(
     if (!isQueue && offset >= endOffset) {
       return bare;
     }
-    const cut = isQueue
-      ? cutQueue(position, stored.atMs, endOffset)
-      : cutGroup(progress, endOffset - offset);
-    return cut === undefined ? position : { ...bare, ...cut };
+    const truncated = isQueue
+      ? truncateQueue(position, stored.atMs, endOffset)
+      : truncateGroup(progress, endOffset - offset);
+    return truncated === undefined ? position : { ...bare, ...truncated };
   } catch (error) {
     if (!isMillraceError(error)) {
       throw error;
@@ -56,9 +56,9 @@ export function countFinished(position: QueuePosition): number {
 }
 
 /** The new progress; undefined if the old one fits. */
-type Cut = Omit<QueuePosition, "offset"> | undefined;
+type Truncated = Omit<QueuePosition, "offset"> | undefined;
 
-function cutQueue(position: QueuePosition, atMs: number, endOffset: Offset): Cut {
+function truncateQueue(position: QueuePosition, atMs: number, endOffset: Offset): Truncated {
   // The clock stands at the time of the stored state, so that all due times stay.
   const clock = { monotonicMs: () => 0, nowMs: () => atMs };
   const window = windowOf(position, clock);
@@ -71,7 +71,7 @@ function cutQueue(position: QueuePosition, atMs: number, endOffset: Offset): Cut
 }
 
 /** @param length the number of offsets that remain behind the committed one */
-function cutGroup(progress: Uint8Array, length: number): Cut {
+function truncateGroup(progress: Uint8Array, length: number): Truncated {
   const stored = decodeOffsetProgress(progress);
   const attempts = stored.attempts.filter(({ distance }) => distance < length);
   const done: { open: number; done: number }[] = [];

@@ -11,7 +11,7 @@ import type { MirrorBroker } from "../services.js";
 import { type OwnTopic, topicsOf } from "../topics.js";
 import type { MirrorServices } from "../worker.js";
 
-export class Round implements Switch {
+export class Pass implements Switch {
   readonly broker: MirrorBroker;
   readonly own: OwnCluster;
   readonly cuts: CutStore;

@@ -2,6 +2,7 @@
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
+import { assertInvariant } from "@millrace/storage/internal";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { Archive, Place } from "../backups/archive.js";
@@ -10,7 +11,7 @@ import { ChunkList } from "../backups/chunk-list.js";
 import type { UploadContext } from "../backups/upload.js";
 
 /** Commits a copy without the batches from the offset on. Returns the offset at which they began. */
-export async function cutTier(
+export async function truncateTier(
   { copy, leaderEpoch, local }: WholeLog,
   offset: Offset,
   { archive, broker }: Pick<UploadContext, "archive" | "broker">,
@@ -27,9 +28,11 @@ export async function cutTier(
     await shortenLastChunk(list, offset, { archive, place });
     await list.dropBefore(copy.startOffset);
   }
-  const cut = withEpochs(await list.save(Math.min(offset, copy.startOffset)), copy.tier, local);
-  await broker.controller.submit("commitCopy", { ...id, leaderEpoch, copy: cut, isCut: true });
-  return offset < copy.tier.endOffset ? cut.endOffset : offset;
+  const shorter = withEpochs(await list.save(Math.min(offset, copy.startOffset)), copy.tier, local);
+  const ends = { ...id, offset, endOffset: shorter.endOffset };
+  assertInvariant(shorter.endOffset <= offset, "a truncated tier has no later record", ends);
+  await broker.controller.submit("commitCopy", { ...id, leaderEpoch, copy: shorter, isCut: true });
+  return offset < copy.tier.endOffset ? shorter.endOffset : offset;
 }
 
 async function shortenLastChunk(
