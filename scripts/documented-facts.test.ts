@@ -64,8 +64,8 @@ it("the architecture's picture of the features has exactly their imports, all do
   expect(drawn.filter(([from, to]) => parts.indexOf(from) > parts.indexOf(to))).toEqual([]);
 });
 
-it("the page on troubleshooting has a row for each code of a problem", () => {
-  const rows = read("docs/operate/troubleshooting.md").matchAll(/^\| `([a-z-]+)` \|/gm);
+it("the reference has a row for each code of a problem", () => {
+  const rows = read("docs/reference/problems.md").matchAll(/^\| `([a-z-]+)` \|/gm);
   expect(Array.from(rows, ([, code]) => code)).toEqual(problemCodes);
 });
 

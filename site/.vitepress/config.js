@@ -118,6 +118,10 @@ export default defineConfig({
             ? markdown.render(source, env)
             : "",
         miniSearch: {
+          options: {
+            // The search matches prefixes, so the "a" of a question would find every page.
+            processTerm: (term) => (/^(a|an|the)$/i.test(term) ? null : term.toLowerCase()),
+          },
           searchOptions: {
             // A guide explains what a reference only lists.
             boostDocument: (id) => (id.includes("/reference/") ? 0.4 : 1),

@@ -1,5 +1,5 @@
 // npm run test:kafka-clients: runs old and new releases of Kafka's clients against Millrace, and prints
-// the table of docs/guides/kafka-clients.md.
+// the table of docs/reference/kafka-clients.md.
 
 import { commandOptions, refuse } from "../command/options.js";
 import { type Client, clients } from "./clients.js";

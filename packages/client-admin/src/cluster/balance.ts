@@ -27,7 +27,7 @@ export interface PartitionMove {
   readonly bytes: number;
 }
 
-/** A move under way, whoever started it. */
+/** A running move, started by the balancer or by an operator. */
 export interface RunningMove extends PartitionMove {
   readonly copiedBytes: number;
 }
