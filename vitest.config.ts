@@ -37,7 +37,7 @@ export const allTests = [
   "bench/peers/src/**/*.test.ts",
 ];
 
-/** The long fault runs. `npm run test:system` runs these, and `npm test` runs all other tests. */
+/** The long fault runs. Each gets a process of its own. */
 const faultRuns = [
   "packages/runtime/src/**/hostile-client.test.ts",
   "packages/storage/src/**/{commit-journal,compaction-crash,crash-points}.test.ts",
@@ -49,16 +49,33 @@ const faultRuns = [
 ];
 
 /**
+ * `npm run test:system` runs these tests, and `npm test` runs all others. They start processes or
+ * whole clusters, or they draw thousands of random cases. A package's own command runs both kinds.
+ */
+const systemTests = [
+  ...faultRuns,
+  "tests/src/{backups,balancing,cli,cluster,examples,fairness,groups,history,http}/**/*.test.ts",
+  "tests/src/{kafka-oracle,mirrors,queues,schedules,security,settings,streams,tiering}/**/*.test.ts",
+  "tests/src/releases/{data,programs}.test.ts",
+  "tests/src/sdk/{any-fault,bounded-read,restraint}.test.ts",
+  "apps/broker/src/membership.test.ts",
+  "apps/sdk/src/guides.test.ts",
+  "packages/client-producer/src/delivery-model.test.ts",
+  "packages/controller/src/quorum/quorum-storm.test.ts",
+  "packages/runtime/src/sim/storm.test.ts",
+  "packages/storage/src/**/{compaction-property,timestamp-search}.test.ts",
+  "packages/testing/src/test-cluster.test.ts",
+];
+
+/**
  * Loading the sources takes longer than most test files run, so the files share a process and its
  * modules. A file gets a process of its own if its text matches one of these patterns.
  */
 const needsOwnProcess = [
-  // It replaces a module, a method, the clock or the environment.
-  /\bvi\s*\.(mock|doMock|spyOn|stub|useFakeTimers)/,
+  // It replaces a module, the clock or the environment. vitest itself removes spies after a file.
+  /\bvi\s*\.(mock|doMock|stub|useFakeTimers)/,
   // It uses or measures the state of the whole process.
   /globalThis|process\.(memoryUsage|chdir|on)|"node:v8"|"@opentelemetry\//,
-  // It imports a helper that registers hooks while it loads.
-  /\/scene\.js"/,
 ];
 
 /** These tests break real sockets on purpose, and some depend on the state of the event loop. */
@@ -126,7 +143,11 @@ function projects({ name, include, exclude = [], isolate }: Group): ViteUserConf
   ];
 }
 
-const isolated = globSync(allTests, { cwd: source("."), ignore: faultRuns }).filter(isIsolated);
+const isolatedIn = (include: string[], ignore: string[]): string[] =>
+  globSync(include, { cwd: source("."), ignore }).filter(isIsolated);
+
+const isolated = isolatedIn(allTests, systemTests);
+const isolatedSystem = [...faultRuns, ...isolatedIn(systemTests, faultRuns)];
 
 export default defineConfig({
   test: {
@@ -139,11 +160,17 @@ export default defineConfig({
       ...projects({
         name: "shared",
         include: allTests,
-        exclude: [...isolated, ...faultRuns],
+        exclude: [...isolated, ...systemTests],
         isolate: false,
       }),
       ...projects({ name: "isolated", include: isolated, isolate: true }),
-      ...projects({ name: "system", include: faultRuns, isolate: true }),
+      ...projects({ name: "system-isolated", include: isolatedSystem, isolate: true }),
+      ...projects({
+        name: "system-shared",
+        include: systemTests,
+        exclude: isolatedSystem,
+        isolate: false,
+      }),
     ],
   },
 });

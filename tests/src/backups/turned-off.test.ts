@@ -3,7 +3,9 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
-import { clientOf, directory, start } from "../security/scene.js";
+import { clientOf, directory, start, useScene } from "../security/scene.js";
+
+useScene();
 
 const metricsOf = async ({ port }) =>
   await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();

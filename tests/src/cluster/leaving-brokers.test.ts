@@ -3,7 +3,9 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { millrace } from "../cli/millrace.js";
-import { clientOf, directory, start } from "../security/scene.js";
+import { clientOf, directory, start, useScene } from "../security/scene.js";
+
+useScene();
 
 async function twoBrokers() {
   const node = (name: string, more = {}) =>

@@ -8,7 +8,9 @@ import { join } from "node:path";
 import { serverExitCodeOf, serverExitCodes } from "@millrace/server";
 import { describe, expect, it } from "vitest";
 import { millrace } from "../cli/millrace.js";
-import { clientOf, closings, directory, start } from "../security/scene.js";
+import { clientOf, closings, directory, start, useScene } from "../security/scene.js";
+
+useScene();
 
 /** Listens on consecutive ports, below those that the system hands out. */
 async function occupy(count: number) {

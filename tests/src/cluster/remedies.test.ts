@@ -4,7 +4,9 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
 import { millrace } from "../cli/millrace.js";
-import { clientOf, directory, start } from "../security/scene.js";
+import { clientOf, directory, start, useScene } from "../security/scene.js";
+
+useScene();
 
 const patience = { timeout: 20_000, interval: 100 };
 

@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { alice, clientOf, PASSWORD, start, startWithAlice } from "../security/scene.js";
+import { alice, clientOf, PASSWORD, start, startWithAlice, useScene } from "../security/scene.js";
 import { call, events, originOf } from "./api.js";
+
+useScene();
 
 const basic = { authorization: `Basic ${btoa(`alice:${PASSWORD}`)}` };
 const bearer = (token: string) => ({ authorization: `Bearer ${token}` });

@@ -3,7 +3,9 @@ import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { expect, it } from "vitest";
 import { openTransaction } from "../backups/open-transaction.js";
-import { clientOf, closings, start } from "../security/scene.js";
+import { clientOf, closings, start, useScene } from "../security/scene.js";
+
+useScene();
 
 it("counts neither markers nor aborted records, also after a trim and a restart", async () => {
   const server = await start();

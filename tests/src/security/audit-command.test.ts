@@ -2,7 +2,9 @@
 
 import { expect, it } from "vitest";
 import { millrace } from "../cli/millrace.js";
-import { alice, clientOf, PASSWORD, startWithAlice } from "./scene.js";
+import { alice, clientOf, PASSWORD, startWithAlice, useScene } from "./scene.js";
+
+useScene();
 
 it("shows who changed what, as a table and as JSON, and of one user alone", async () => {
   const server = await startWithAlice();

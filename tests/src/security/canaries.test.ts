@@ -10,7 +10,9 @@ import { createNodeRuntime } from "@millrace/runtime/node";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { type Broker, millraceProcess, startBroker } from "../cli/millrace.js";
-import { closings, directory, outcome } from "./scene.js";
+import { closings, directory, outcome, useScene } from "./scene.js";
+
+useScene();
 
 const PASSWORD = "canary-of-a-password-4711";
 const MISTYPED = "canary-where-a-name-belongs";

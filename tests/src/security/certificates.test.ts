@@ -10,7 +10,17 @@ import { Kafka, logLevel } from "kafkajs";
 import type { MillraceOptions } from "millrace";
 import { describe, expect, it } from "vitest";
 import { millrace } from "../cli/millrace.js";
-import { alice, clientOf, closings, directory, outcome, startWithAlice } from "./scene.js";
+import {
+  alice,
+  clientOf,
+  closings,
+  directory,
+  outcome,
+  startWithAlice,
+  useScene,
+} from "./scene.js";
+
+useScene();
 
 const DAY_MS = 86_400_000;
 const made = { days: 30, nowMs: Date.now() };

@@ -5,7 +5,9 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Kafka, logLevel } from "kafkajs";
 import { describe, expect, it } from "vitest";
-import { clientOf, closings, outcome, startWithAlice } from "./scene.js";
+import { clientOf, closings, outcome, startWithAlice, useScene } from "./scene.js";
+
+useScene();
 
 async function startProvider(): Promise<{ issuer: string; tokenFor: (sub: string) => string }> {
   const { privateKey, publicKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });

@@ -16,7 +16,10 @@ import {
   PASSWORD,
   start,
   startWithAlice,
+  useScene,
 } from "./scene.js";
+
+useScene();
 
 const send = (client: Millrace): Promise<unknown> =>
   client.producer().send({ topic: "orders", value: "paid" });

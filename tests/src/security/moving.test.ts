@@ -9,7 +9,9 @@ import { Millrace, type MillraceOptions } from "millrace";
 import { expect, it } from "vitest";
 import { Application } from "../cluster/application.js";
 import { ClusterProcesses } from "../process/cluster-processes.js";
-import { closings, directory, PASSWORD } from "./scene.js";
+import { closings, directory, PASSWORD, useScene } from "./scene.js";
+
+useScene();
 
 const right = { effect: "allow", operation: "all", patternType: "literal" } as const;
 

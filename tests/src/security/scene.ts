@@ -15,15 +15,18 @@ export const alice = { username: "alice", password: PASSWORD };
 export let directory = "";
 export const closings: (() => Promise<unknown>)[] = [];
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "millrace-logins-"));
-});
-afterEach(async () => {
-  for (const close of closings.splice(0).reverse()) {
-    await close();
-  }
-  await rm(directory, { recursive: true, force: true });
-});
+/** Gives each test of the calling file a directory, and runs `closings` after it. */
+export function useScene(): void {
+  beforeEach(async () => {
+    directory = await mkdtemp(join(tmpdir(), "millrace-logins-"));
+  });
+  afterEach(async () => {
+    for (const close of closings.splice(0).reverse()) {
+      await close();
+    }
+    await rm(directory, { recursive: true, force: true });
+  });
+}
 
 export async function start(options: ServerOptions = {}): Promise<RunningServer> {
   const dataDirectory = join(directory, "data");

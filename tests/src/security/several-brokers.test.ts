@@ -4,7 +4,9 @@ import type { AclRule } from "@millrace/protocol";
 import { createTestCluster } from "@millrace/testing";
 import type { Millrace } from "millrace";
 import { expect, it } from "vitest";
-import { outcome, PASSWORD } from "./scene.js";
+import { outcome, PASSWORD, useScene } from "./scene.js";
+
+useScene();
 
 const rule = (rest: Partial<AclRule> = {}): AclRule => ({
   principal: "billing",

@@ -4,7 +4,9 @@ import type { TokenRight } from "@millrace/protocol";
 import { Kafka, logLevel } from "kafkajs";
 import { describe, expect, it } from "vitest";
 import { millrace } from "../cli/millrace.js";
-import { alice, clientOf, closings, outcome, PASSWORD, startWithAlice } from "./scene.js";
+import { alice, clientOf, closings, outcome, PASSWORD, startWithAlice, useScene } from "./scene.js";
+
+useScene();
 
 describe("a token", () => {
   it("logs in in its owner's place, in both protocols, until it is revoked", async () => {

@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { isDeletingKey, sharedKeys } from "@millrace/controller/internal";
 import { expect, it } from "vitest";
 import { millrace } from "../cli/millrace.js";
-import { clientOf, directory, start } from "../security/scene.js";
+import { clientOf, directory, start, useScene } from "../security/scene.js";
+
+useScene();
 
 const patience = { timeout: 20_000, interval: 100 };
 const quick = { "controlled.shutdown.timeout.ms": "500", "log.retention.check.interval.ms": "20" };

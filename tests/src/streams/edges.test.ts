@@ -4,7 +4,9 @@ import { createNodeRuntime } from "@millrace/runtime/node";
 import { Streams } from "@millrace/streams";
 import { listApplications } from "@millrace/streams/internal";
 import { expect, it } from "vitest";
-import { clientOf, closings, start } from "../security/scene.js";
+import { clientOf, closings, start, useScene } from "../security/scene.js";
+
+useScene();
 
 it("records the flow between topics and stores, and follows a change of the output", async () => {
   const server = await start();
