@@ -10,7 +10,7 @@ import {
   textOf,
   withDefault,
 } from "@millrace/client-core";
-import type { ResponseOf, TimestampMs } from "@millrace/protocol";
+import type { NodeId, ResponseOf, TimestampMs } from "@millrace/protocol";
 import { LISTED_SCHEDULED_MAX, parseScheduleId, scheduleIdOf } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
 import { readCallOptions } from "../calls/call-options.js";
@@ -87,6 +87,34 @@ function cursorIn(partition: number, after: ListScheduledOptions<Duration>["afte
   };
 }
 
+type Page = ResponseOf<"listScheduled">;
+
+/** A partition is first asked for this multiple of its even share of a page. */
+const SHARE_MARGIN = 1.25;
+
+/**
+ * Returns a page of each partition, which together have the first `limit` records. A partition is
+ * asked for all of them only if its share may have left one out.
+ */
+async function firstOfEach(
+  leaders: readonly NodeId[],
+  limit: number,
+  ask: (nodeId: NodeId, partition: number, most: number) => Promise<Page>,
+): Promise<Page[]> {
+  const share = Math.min(limit, Math.ceil((limit * SHARE_MARGIN) / leaders.length));
+  const pages = await Promise.all(
+    leaders.map((nodeId, partition) => ask(nodeId, partition, share)),
+  );
+  const times = pages.flatMap(({ records }) => records.map(({ deliverAt }) => deliverAt));
+  const lastMs = times.sort((a, b) => a - b)[limit - 1] ?? Number.POSITIVE_INFINITY;
+  const completed = pages.map(async (page, partition) => {
+    const last = page.records[share - 1];
+    const mayLack = share < limit && last !== undefined && last.deliverAt <= lastMs;
+    return mayLack ? await ask(leaders[partition] as NodeId, partition, limit) : page;
+  });
+  return await Promise.all(completed);
+}
+
 function recordOf(
   partition: number,
   { offset, recordId, token, ...record }: ResponseOf<"listScheduled">["records"][number],
@@ -133,11 +161,11 @@ export class ScheduledAdmin {
     const { after, limit, topic, ...rest } = readCallOptions(context, options, listOptions);
     const pages = await call(context, rest, async (attempt) => {
       const topicId = topic === undefined ? null : await currentTopicId(context, topic, attempt);
-      const asked = (await scheduleLeaders(context, attempt)).map(async (nodeId, partition) => {
-        const request = { partition, topicId, after: cursorIn(partition, after), limit };
+      const leaders = await scheduleLeaders(context, attempt);
+      return await firstOfEach(leaders, limit, async (nodeId, partition, most) => {
+        const request = { partition, topicId, after: cursorIn(partition, after), limit: most };
         return (await client.request(leading(nodeId), "listScheduled", request, attempt)).body;
       });
-      return await Promise.all(asked);
     });
     const counts = new Map<string, number>();
     for (const { records, topic: name } of pages.flatMap(({ topics }) => topics)) {

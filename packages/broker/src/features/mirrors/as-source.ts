@@ -37,8 +37,10 @@ export function describeSource(
   const [schemasLog] = schemas === undefined ? [] : ledPartitions(broker, schemas);
   const delayed = new Map<string, number>();
   const schedulers = broker.schedulers?.all() ?? [];
-  const lanes = schedulers.flatMap((it) => it.lanes).filter(({ content }) => content !== "notes");
-  for (const { topicId, waitingCount } of lanes) {
+  const sections = schedulers
+    .flatMap((it) => it.sections)
+    .filter(({ content }) => content !== "notes");
+  for (const { topicId, waitingCount } of sections) {
     delayed.set(topicId, (delayed.get(topicId) ?? 0) + waitingCount);
   }
   return {

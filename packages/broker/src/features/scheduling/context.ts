@@ -4,6 +4,7 @@ import type { Offset, TopicId } from "@millrace/protocol";
 import type { Loser } from "./conflicts.js";
 import type { Lane, ScheduleCounts, SchedulerServices } from "./lane.js";
 import type { ScheduleLog } from "./schedule-log.js";
+import type { Section } from "./section.js";
 import type { WaitingRecords } from "./waiting-records.js";
 
 export interface SchedulerContext {
@@ -13,6 +14,9 @@ export interface SchedulerContext {
   readonly counts: ScheduleCounts;
   /** Counts a record that will not be delivered. */
   count(topicId: TopicId, outcome: NonNullable<Loser["outcome"]>): void;
+  /** Returns undefined for an entry that has left the index. */
+  sectionAt(offset: Offset): Section | undefined;
+  /** As `sectionAt`, and undefined for a schedule or a note. */
   laneAt(offset: Offset): Lane | undefined;
   /** Returns the offset before which the index has seen every record. */
   readEnd(): Offset;

@@ -134,6 +134,7 @@ export async function checkEnvelopes(
   const nowMs = clock.nowMs();
   const topics = new Map<TopicId, TargetTopic>();
   let hasLabels = false;
+  let hasRecords = false;
   for (const record of await readBatch(batch, 0, options)) {
     if (record.key?.length !== ENVELOPE_KEY_BYTES || record.value === null) {
       throw invalid(`needs an envelope with a key of ${ENVELOPE_KEY_BYTES} random bytes`);
@@ -157,12 +158,15 @@ export async function checkEnvelopes(
       }
     }
     if (isDeliverable(envelope)) {
-      demandRoom(broker, schedulePartition);
+      hasRecords = true;
       topic.admission.admit(
         { key, value, headers: ownHeaders({ headers: record.headers, label: envelope.label }) },
         record.offset,
       );
     }
+  }
+  if (hasRecords) {
+    demandRoom(broker, schedulePartition);
   }
   if (hasLabels) {
     await enableLabels(broker);

@@ -6,12 +6,12 @@ import { inParallel } from "../../partitions/in-parallel.js";
 import { Backlog } from "./backlog.js";
 import type { SchedulerContext } from "./context.js";
 import { headOf } from "./entry.js";
-import type { Lane } from "./lane.js";
 import { Names } from "./names.js";
 import { ReceiptChecks } from "./receipt-checks.js";
 import { Rounds, type Upkeep } from "./rounds.js";
 import { type ScheduledEnvelope, tombstoneOf } from "./schedule-log.js";
 import { Schedules } from "./schedules.js";
+import type { SectionContent } from "./section.js";
 
 const ROUND_ENTRIES = 10_000;
 const PARALLEL_RUNS = 64;
@@ -100,20 +100,20 @@ export class LabelledEntries implements Upkeep {
 
   /** The topic has admitted these records, which may have become due during their checks. */
   #endChecks(offsets: readonly Offset[]): void {
-    const { laneAt, services, waiting } = this.#context;
+    const { sectionAt, services, waiting } = this.#context;
     for (const offset of offsets) {
       this.checks.delete(offset);
-      const [lane, record] = [laneAt(offset), waiting.get(offset)];
-      if (lane && record && record.dueAtMs <= services.runtime.clock.nowMs()) {
-        this.#due.add(lane.topicId, offset);
+      const [section, record] = [sectionAt(offset), waiting.get(offset)];
+      if (section && record && record.dueAtMs <= services.runtime.clock.nowMs()) {
+        this.#due.add(section.topicId, offset);
       }
     }
   }
 
   async #act(due: readonly Offset[]): Promise<void> {
-    const { laneAt, log, release, whenRead } = this.#context;
-    const dueAmong = (content: Lane["content"]): Offset[] =>
-      due.filter((offset) => laneAt(offset)?.content === content);
+    const { sectionAt, log, release, whenRead } = this.#context;
+    const dueAmong = (content: SectionContent): Offset[] =>
+      due.filter((offset) => sectionAt(offset)?.content === content);
     const records = dueAmong("records");
     this.#strike(this.#due, records);
     release(records.filter((offset) => !this.checks.has(offset)));
@@ -129,7 +129,7 @@ export class LabelledEntries implements Upkeep {
     const expired = await log.read(dueAmong("notes"), headOf);
     await log.writeAll(Array.from(expired.values(), tombstoneOf));
     for (const offset of dueAmong("notes")) {
-      laneAt(offset)?.remove(offset);
+      sectionAt(offset)?.remove(offset);
     }
     if (schedules.length > 0) {
       await whenRead();
@@ -142,7 +142,7 @@ export class LabelledEntries implements Upkeep {
 
   #strike(backlog: Backlog, offsets: readonly Offset[]): void {
     for (const offset of offsets) {
-      backlog.delete(this.#context.laneAt(offset)?.topicId ?? "", offset);
+      backlog.delete(this.#context.sectionAt(offset)?.topicId ?? "", offset);
     }
   }
 }

@@ -2,12 +2,7 @@
 // announces each batch in the schedule before it sends it as an idempotent producer. A new leader
 // repeats an announced batch that has no tombstones, and the target recognizes the repetition.
 
-import {
-  allBrokersSupport,
-  mirroredTopics,
-  readBarrier,
-  readOnlyReason,
-} from "@millrace/controller/internal";
+import { allBrokersSupport, readBarrier, readOnlyReason } from "@millrace/controller/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -16,32 +11,20 @@ import {
   RecordBatchBuilder,
   reasonOf,
 } from "@millrace/protocol";
-import {
-  type EnvelopeLabel,
-  idTokenOf,
-  RECORD_ID_HEADER,
-  scheduleIdOf,
-} from "@millrace/protocol/internal";
-import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { idTokenOf, RECORD_ID_HEADER, scheduleIdOf } from "@millrace/protocol/internal";
+import { assertInvariant, LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { Admission } from "../../partitions/admission.js";
 import { InternalProducer } from "../../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../../partitions/internal-topic.js";
 import type { ProducerIds } from "../../partitions/producer-ids.js";
 import { within } from "../../util/within.js";
 import { deliveredAt, ownHeaders } from "./delivered-form.js";
-import {
-  type Entry,
-  enclose,
-  isDeliverable,
-  type NewRecord,
-  newKey,
-  openEnvelope,
-  receiptOf,
-} from "./entry.js";
+import { DueRecords } from "./due-records.js";
+import { type Entry, enclose, type NewRecord, newKey, openEnvelope, receiptOf } from "./entry.js";
 import { placeAgain } from "./place-again.js";
 import { RefusedRecords } from "./refused-records.js";
 import { type Delivery, type ScheduleLog, type Target, tombstoneOf } from "./schedule-log.js";
-import type { WaitingRecords } from "./waiting-records.js";
+import { Section, type SectionContext } from "./section.js";
 
 export interface SchedulerServices extends InternalTopicServices {
   readonly producerIds: ProducerIds;
@@ -54,10 +37,9 @@ export interface ScheduleCounts
   readonly runs: Record<"started" | "merged", number>;
 }
 
-export interface LaneContext {
+export interface LaneContext extends SectionContext {
   readonly services: SchedulerServices;
   readonly log: ScheduleLog;
-  readonly waiting: WaitingRecords;
   readonly counts: ScheduleCounts;
   /** Starts the lanes whose refused records are due again. */
   wake(): void;
@@ -65,8 +47,6 @@ export interface LaneContext {
   onDelivered(offset: Offset): void;
   /** Returns the note that a delivered replacement leaves for a mirror's old source, if any. */
   notesOn(entry: Entry): NewRecord[];
-  /** A labelled entry has left the index. */
-  onRemoved(offset: Offset): void;
 }
 
 const BATCH_RECORDS_MAX = 2_000;
@@ -83,17 +63,6 @@ const refusals: ReadonlySet<string> = new Set([
   "TOO_MANY_RECORD_IDS",
 ]);
 
-/** The partitions of the lanes that only count a topic's entries, and deliver nothing. */
-const SCHEDULES = -1;
-const NOTES = -2;
-
-/** Returns the target of an envelope's lane. */
-export function laneTargetOf(target: Target, label: EnvelopeLabel | undefined): Target {
-  return isDeliverable({ label })
-    ? target
-    : { topicId: target.topicId, partition: label?.kind === "schedule" ? SCHEDULES : NOTES };
-}
-
 interface Attempt {
   readonly topic: string;
   readonly records: ReadonlyMap<Offset, Entry>;
@@ -101,75 +70,49 @@ interface Attempt {
   readonly isRepeated: boolean;
 }
 
-export class Lane implements Target {
-  readonly topicId: string;
+export class Lane extends Section implements Target {
   readonly partition: number;
-  /** The number of its records in the index. */
-  waitingCount = 0;
   /** The newest announced batch. It is unfinished while its records are in the index. */
   last: Delivery | undefined;
   /** Whether its last attempt has failed. */
   isFailing = false;
   readonly refused: RefusedRecords;
   readonly #context: LaneContext;
-  /** The offsets of due records, in the order of delivery; those before `#dueFrom` are taken. */
-  #due: Offset[] = [];
-  #dueFrom = 0;
-  /** The records of a refused batch. Each is delivered alone, which finds the culprit. */
-  readonly #alone = new Set<Offset>();
-  /** The records whose tombstones are being written. */
-  readonly #held = new Set<Offset>();
+  readonly #due = new DueRecords();
+  readonly #isWaiting = (offset: Offset): boolean =>
+    this.#context.waiting.get(offset) !== undefined;
 
   constructor({ partition, topicId }: Target, context: LaneContext) {
-    this.topicId = topicId;
+    super(topicId, "records", context);
     this.partition = partition;
     this.refused = new RefusedRecords(context.services.runtime, context.wake);
     this.#context = context;
   }
 
-  /** The kind of its entries. Notes are receipts and cancellations. */
-  get content(): "records" | "schedules" | "notes" {
-    if (this.partition >= 0) {
-      return "records";
-    }
-    return this.partition === SCHEDULES ? "schedules" : "notes";
-  }
-
   get hasWork(): boolean {
-    return this.#dueFrom < this.#due.length || this.inFlight !== undefined;
+    return this.#due.length > 0 || this.inFlight !== undefined;
   }
 
   /** The time of the oldest record that is due and not delivered; undefined for none. */
   get overdueSinceMs(): number | undefined {
-    const offset = this.inFlight?.offsets[0] ?? this.#due[this.#dueFrom];
-    return this.isDormant ? undefined : this.#context.waiting.get(offset ?? -1)?.dueAtMs;
-  }
-
-  /** Whether its topic is a mirror's copy, whose source delivers the records until a promotion. */
-  get isDormant(): boolean {
-    const { image } = this.#context.services.controller;
-    const phase = mirroredTopics(image).get(this.topicId)?.phase ?? "writable";
-    return phase !== "writable" && phase !== "blocked" && image.topicsById.has(this.topicId);
+    const offset = this.inFlight?.offsets[0] ?? this.#due.first;
+    return offset === undefined || this.isDormant
+      ? undefined
+      : this.#context.waiting.get(offset)?.dueAtMs;
   }
 
   /** The announced batch, while its records wait. */
   get inFlight(): Delivery | undefined {
-    const { last } = this;
-    return this.#context.waiting.get(last?.offsets[0] ?? -1) === undefined ? undefined : last;
+    const first = this.last?.offsets[0];
+    return first !== undefined && this.#isWaiting(first) ? this.last : undefined;
   }
 
   addDue(offset: Offset): void {
     // A dormant lane takes none of its due records, and its mirror removes them.
-    if (this.#due.length - this.#dueFrom > 2 * this.waitingCount) {
-      this.#forgetFinished();
+    if (this.#due.length > 2 * this.waitingCount) {
+      this.#due.keep(this.#isWaiting);
     }
-    this.#due.push(offset);
-  }
-
-  #forgetFinished(): void {
-    const { waiting } = this.#context;
-    this.#due = this.#due.slice(this.#dueFrom).filter((it) => waiting.get(it) !== undefined);
-    this.#dueFrom = 0;
+    this.#due.add(offset);
   }
 
   /** Makes the refused records due again if their topic has changed. Returns whether it has. */
@@ -185,8 +128,7 @@ export class Lane implements Target {
     return offsets.length > 0;
   }
 
-  /** Whether the record may have reached its topic already. */
-  isDelivering(offset: Offset): boolean {
+  override isDelivering(offset: Offset): boolean {
     return this.last?.offsets.includes(offset) === true;
   }
 
@@ -195,25 +137,10 @@ export class Lane implements Target {
     return this.isFailing || this.refused.has(offset);
   }
 
-  /** Keeps a record from delivery until its removal. Returns false if it is too late for that. */
-  hold(offset: Offset): boolean {
-    if (this.#held.has(offset) || this.isDelivering(offset)) {
-      return false;
-    }
-    this.#held.add(offset);
-    return true;
-  }
-
-  /** Takes a record out of the index. */
-  remove(offset: Offset): void {
+  override remove(offset: Offset): void {
     this.refused.delete(offset);
-    this.#alone.delete(offset);
-    this.#held.delete(offset);
-    const record = this.#context.waiting.remove(offset);
-    this.waitingCount -= record === undefined ? 0 : 1;
-    if (record?.isLabelled === true) {
-      this.#context.onRemoved(offset);
-    }
+    this.#due.forget(offset);
+    super.remove(offset);
   }
 
   /**
@@ -291,9 +218,9 @@ export class Lane implements Target {
       const [only] = records.size === 1 ? records.values() : [];
       if (error.code === "TOO_MANY_RECORD_IDS") {
         this.#setIdsAside([...records.values()], topic, error);
-        this.#putBack(offsets);
+        this.#due.putBack(offsets);
       } else if (only === undefined) {
-        this.#deliverAlone(offsets);
+        this.#due.putBackSingly(offsets);
       } else {
         this.#setAside(only, topic, error);
         this.refused.retryLater();
@@ -312,7 +239,7 @@ export class Lane implements Target {
     );
   }
 
-  /** Takes an announcement back, so that its records can be cancelled or sent in other batches. */
+  /** Withdraws an announcement, so that its records can be cancelled or sent in other batches. */
   async #withdraw(delivery: Delivery, isRepeated: boolean): Promise<void> {
     // An earlier attempt that is still on its way must not pass for the next batch.
     const sender = isRepeated
@@ -321,22 +248,9 @@ export class Lane implements Target {
     await this.#announce({ ...sender, offsets: [] });
   }
 
-  #deliverAlone(offsets: readonly Offset[]): void {
-    for (const offset of offsets) {
-      this.#alone.add(offset);
-    }
-    this.#putBack(offsets);
-  }
-
-  #putBack(offsets: readonly Offset[]): void {
-    this.#due = [...offsets, ...this.#due.slice(this.#dueFrom)];
-    this.#dueFrom = 0;
-  }
-
   #setAside({ envelopeKey, label, offset }: Entry, topic: string, cause: unknown): void {
-    const { log, waiting } = this.#context;
-    const { partition } = log.partition;
-    if (waiting.get(offset) === undefined) {
+    const { partition } = this.#context.log.partition;
+    if (!this.#isWaiting(offset)) {
       return;
     }
     const isRun = label?.kind === "run";
@@ -360,7 +274,7 @@ export class Lane implements Target {
     };
     for (const entry of entries) {
       const hasId = ownHeaders(entry).some(({ key }) => key === RECORD_ID_HEADER);
-      if (hasId && this.#context.waiting.get(entry.offset) !== undefined) {
+      if (hasId && this.#isWaiting(entry.offset)) {
         this.refused.add(entry.offset, refusal);
       }
     }
@@ -399,7 +313,7 @@ export class Lane implements Target {
     const readOnly = topic && readOnlyReason(controller.image, this.topicId);
     if (readOnly !== undefined) {
       // The promoted mirror takes the records over, and the lane's work ends with them.
-      this.#forgetFinished();
+      this.#due.keep(this.#isWaiting);
       if (!this.hasWork) {
         return undefined;
       }
@@ -409,12 +323,12 @@ export class Lane implements Target {
     const producerId = last?.producerId ?? (await producerIds.allocate());
     const due = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
     const accepted = await this.#admit(due, topic).catch((error: unknown) => {
-      this.#putBack(due);
+      this.#due.putBack(due);
       throw error;
     });
     // A record may have been cancelled during the check.
     const offsets = accepted.filter(
-      (offset) => this.#context.waiting.get(offset) !== undefined && !this.#held.has(offset),
+      (offset) => this.#isWaiting(offset) && !this.isReserved(offset),
     );
     const baseSequence = last ? (last.baseSequence + last.offsets.length) % SEQUENCE_MODULUS : 0;
     return offsets.length === 0
@@ -449,6 +363,10 @@ export class Lane implements Target {
   }
 
   async #announce(delivery: Delivery): Promise<Delivery> {
+    const reserved = delivery.offsets.filter((offset) => this.isReserved(offset));
+    assertInvariant(reserved.length === 0, "a record is delivered or cancelled, never both", {
+      reserved,
+    });
     // From here on the records cannot be cancelled. The write fails only with the leadership.
     this.last = delivery;
     await this.#context.log.announce(this, delivery);
@@ -456,30 +374,13 @@ export class Lane implements Target {
   }
 
   #takeDue(maxBytes: number): Offset[] {
-    // A record is due twice if its withdrawn batch was a former leader's.
-    const offsets = new Set<Offset>();
-    let bytes = RECORD_BATCH_HEADER_BYTES;
-    for (; this.#dueFrom < this.#due.length && offsets.size < BATCH_RECORDS_MAX; this.#dueFrom++) {
-      // It is missing if it was cancelled, or was part of a batch that a former leader announced.
-      const offset = this.#due[this.#dueFrom] as Offset;
-      const record = this.refused.has(offset) ? undefined : this.#context.waiting.get(offset);
-      bytes += record?.sizeBytes ?? 0;
-      const [first] = offsets;
-      if (
-        first !== undefined &&
-        (bytes > maxBytes || this.#alone.has(first) || this.#alone.has(offset))
-      ) {
-        break;
-      }
-      if (record !== undefined) {
-        offsets.add(offset);
-      }
-    }
-    if (this.#dueFrom >= this.#due.length / 2) {
-      this.#due = this.#due.slice(this.#dueFrom);
-      this.#dueFrom = 0;
-    }
-    return [...offsets];
+    return this.#due.take({
+      maxRecords: BATCH_RECORDS_MAX,
+      maxBytes: maxBytes - RECORD_BATCH_HEADER_BYTES,
+      // A record is missing if it was cancelled, or was in a batch that a former leader announced.
+      sizeOf: (offset) =>
+        this.refused.has(offset) ? undefined : this.#context.waiting.get(offset)?.sizeBytes,
+    });
   }
 
   async #send(delivery: Delivery, records: readonly Entry[]): Promise<void> {

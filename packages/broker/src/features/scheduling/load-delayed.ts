@@ -20,7 +20,6 @@ import {
   type Entry,
   type EntryHead,
   enclose,
-  headOf,
   nameOf,
   openEnvelope,
   originOf,
@@ -30,7 +29,6 @@ import type { Scheduler } from "./scheduler.js";
 import type { SchedulingShares } from "./schedulers.js";
 import { readSchedule, readWaiting } from "./stored-delays.js";
 
-const PAGE_RECORDS = 1_000;
 /** The records whose content is in memory at once. */
 const COPIED_RECORDS = 64;
 const POLL_MS = 100;
@@ -105,18 +103,6 @@ async function withoutTakenSchedules(
   );
 }
 
-/** Returns the entries that wait for a topic in the running schedule. */
-async function waitingFor(scheduler: Scheduler, topicId: TopicId): Promise<EntryHead[]> {
-  const query = { isWanted: (it: { topicId: TopicId }) => it.topicId === topicId };
-  const next = (after: Pick<EntryHead, "dueAtMs" | "offset"> | undefined) =>
-    scheduler.list({ ...query, limit: PAGE_RECORDS, after }, headOf);
-  const heads: EntryHead[] = [];
-  for (let page = await next(undefined); page.length > 0; page = await next(page.at(-1))) {
-    heads.push(...page.map(({ content }) => content));
-  }
-  return heads;
-}
-
 /** Stores the chosen entries among these envelopes, by their offsets, in the order of the log. */
 async function write(
   { assertCurrent, broker, partition, restoreId }: TopicPart,
@@ -182,8 +168,8 @@ export async function loadDelayed(
   const schedulers = demandFeature(broker.schedulers, "delayed records");
   const scheduler = await schedulers.of(partition.partition);
   // The records that still wait for a deleted topic move, including those that the backup lacks.
-  const orphans = isDeleted ? (await waitingFor(scheduler, sourceId)).map(copyOf) : [];
-  const present = new Set((await waitingFor(scheduler, restoreId)).map(identityOf));
+  const orphans = isDeleted ? (await scheduler.headsFor(sourceId)).map(copyOf) : [];
+  const present = new Set((await scheduler.headsFor(restoreId)).map(identityOf));
   const absent = merged([...stored], orphans).filter((entry) => !present.has(identityOf(entry)));
   const missing = await withoutTakenSchedules(part, scheduler, absent);
   if (missing.some(({ label }) => label !== undefined)) {

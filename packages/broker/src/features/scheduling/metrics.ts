@@ -16,17 +16,20 @@ export function writeMetrics(
   }
   const nowMs = runtime.clock.nowMs();
   const waiting = new Map<string, number>();
-  let scheduleCount = 0;
   let oldestMs = Math.min(nowMs, ...schedulers.all().map((it) => it.labelled.overdueSinceMs));
+  const { topicsById } = controller.image;
   for (const lane of schedulers.all().flatMap(({ lanes }) => lanes)) {
-    const topic = controller.image.topicsById.get(lane.topicId)?.name;
-    if (topic !== undefined && lane.content === "records") {
+    const topic = topicsById.get(lane.topicId)?.name;
+    if (topic !== undefined) {
       waiting.set(topic, (waiting.get(topic) ?? 0) + lane.waitingCount);
       oldestMs = Math.min(oldestMs, lane.overdueSinceMs ?? nowMs);
-    } else if (topic !== undefined && lane.content === "schedules") {
-      scheduleCount += lane.waitingCount;
     }
   }
+  const scheduleCount = schedulers
+    .all()
+    .flatMap(({ sections }) => sections)
+    .filter(({ content, topicId }) => content === "schedules" && topicsById.has(topicId))
+    .reduce((sum, { waitingCount }) => sum + waitingCount, 0);
   for (const [topic, count] of waiting) {
     text.add("millrace_scheduled_records", count, { topic });
   }

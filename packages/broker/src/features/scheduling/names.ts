@@ -106,7 +106,7 @@ export class Names {
    * @param offsets all entries so far for which `add` has returned true
    */
   async settle(offsets: readonly Offset[]): Promise<Doubt[]> {
-    const { count, laneAt, log, readEnd } = this.#context;
+    const { count, sectionAt, log, readEnd } = this.#context;
     this.#settledEnd = readEnd();
     const names = await log.read(offsets, (record) => ownNameOf(headOf(record)));
     const groups = await this.findAll([...names.values()].flatMap((name) => name ?? []));
@@ -117,7 +117,7 @@ export class Names {
       all.filter((it) => !isTwin(it, holder)),
     );
     for (const { entry } of losers) {
-      laneAt(entry.offset)?.hold(entry.offset);
+      sectionAt(entry.offset)?.reserve(entry.offset);
     }
     await log.writeAll(
       losers.flatMap(({ entry, outcome }) => [
@@ -126,7 +126,7 @@ export class Names {
       ]),
     );
     for (const { entry, outcome } of losers) {
-      laneAt(entry.offset)?.remove(entry.offset);
+      sectionAt(entry.offset)?.remove(entry.offset);
       if (outcome !== undefined) {
         count(entry.topicId, outcome);
       }
@@ -141,23 +141,23 @@ export class Names {
    * keeps its key, and its receipt finishes the twin.
    */
   async #finishTwins({ holder, losers }: Verdict): Promise<void> {
-    const { laneAt, log, services } = this.#context;
+    const { sectionAt, log, services } = this.#context;
     const twins = losers.filter((it) => isTwin(it, holder)).map(({ entry }) => entry);
     if (holder === undefined || twins.length === 0) {
       return;
     }
     const entry = (await log.read([holder.offset], openEnvelope)).get(holder.offset);
-    if (entry !== undefined && laneAt(entry.offset)?.hold(entry.offset) === true) {
+    if (entry !== undefined && sectionAt(entry.offset)?.reserve(entry.offset) === true) {
       const copy = enclose(moved(entry, entry.dueAtMs), newKey(services.runtime.random));
       await log.writeAll([copy, ...[entry, ...twins].map(tombstoneOf)]);
     }
   }
 
   get #circumstances(): Circumstances {
-    const { laneAt, services } = this.#context;
+    const { sectionAt, services } = this.#context;
     return {
       nowMs: services.runtime.clock.nowMs(),
-      hasLeft: ({ offset }) => laneAt(offset)?.isDelivering(offset) ?? true,
+      hasLeft: ({ offset }) => sectionAt(offset)?.isDelivering(offset) ?? true,
       isInTopic: ({ offset }) => this.#checks.isInTopic(offset),
     };
   }

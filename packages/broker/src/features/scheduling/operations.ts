@@ -1,21 +1,21 @@
 // Preparing, finding and changing delayed records. The records themselves arrive by `produce`.
 
 import { allBrokersSupport, versionOf } from "@millrace/controller/internal";
-import { MillraceError, type ResponseOf } from "@millrace/protocol";
+import { MillraceError } from "@millrace/protocol";
 import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { asWriter, mayUseKey } from "./change-checks.js";
 import { enableLabels, enableReplacements } from "./enable-labels.js";
-import { type Entry, openEnvelope, originOf, shownTokenOf } from "./entry.js";
+import { originOf } from "./entry.js";
 import { checkDueTime, targetTopic } from "./envelope-check.js";
 import type { Lane } from "./lane.js";
+import { previewOf } from "./preview.js";
 import { readChanges } from "./schedule-changes.js";
 import { inTime, type SchedulingBroker } from "./services.js";
 
 export { deleteSchedule, listSchedules, upsertSchedule } from "./schedule-operations.js";
 
-const PREVIEW_BYTES = 256;
 /** A token learns only that a record outside its key prefixes has the id, and differs. */
 const HIDDEN_HOLDER = { offset: 0, token: "", partition: 0, deliverAt: -1, checksum: 2 ** 32 };
 
@@ -40,24 +40,6 @@ export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroke
   },
 };
 
-function previewOf(
-  { controller }: SchedulingBroker,
-  entry: Entry,
-): ResponseOf<"listScheduled">["records"][number] {
-  const { dueAtMs, key, label, offset, partition, topicId, value } = entry;
-  return {
-    offset,
-    token: shownTokenOf(entry),
-    recordId: label?.kind === "record" ? label.name : "",
-    topic: controller.image.topicsById.get(topicId)?.name ?? "",
-    partition,
-    deliverAt: dueAtMs,
-    key: key?.slice(0, PREVIEW_BYTES) ?? null,
-    value: value?.slice(0, PREVIEW_BYTES) ?? null,
-    valueBytes: value?.length ?? 0,
-  };
-}
-
 export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> = {
   authorize: { topic: "read", whole: ({ topicId }) => (topicId === null ? [] : [{ topicId }]) },
   audit: "none",
@@ -68,27 +50,24 @@ export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> =
       await inTime(broker, scheduler.labelled.whenSettled());
       const nameOf = (topicId: string): string =>
         broker.controller.image.topicsById.get(topicId)?.name ?? "";
-      const isWanted = ({ content, topicId }: Lane): boolean =>
-        content === "records" &&
+      const isWanted = ({ topicId }: Lane): boolean =>
         (request.topicId ?? topicId) === topicId &&
         nameOf(topicId) !== "" &&
         access.topicProblem(topicId) === undefined;
+      const lanes = scheduler.lanes.filter(isWanted);
       const counts = new Map<string, number>();
-      for (const { topicId, waitingCount } of scheduler.lanes.filter(isWanted)) {
+      for (const { topicId, waitingCount } of lanes) {
         counts.set(nameOf(topicId), (counts.get(nameOf(topicId)) ?? 0) + waitingCount);
       }
       const { after: from, limit } = request;
       const after = from === null ? undefined : { dueAtMs: from.deliverAt, offset: from.offset };
-      const listed = await scheduler.list({ isWanted, limit, after }, (envelope) =>
-        previewOf(broker, openEnvelope(envelope)),
-      );
-      const lanes = request.countsStranded ? scheduler.lanes.filter(isWanted) : [];
-      const stranded = lanes.length === 0 ? [] : [...scheduler.copies.countStranded(lanes)];
+      const records = await scheduler.list(lanes, { limit, after });
+      const stranded = request.countsStranded ? [...scheduler.copies.countStranded(lanes)] : [];
       return {
         body: {
           topics: Array.from(counts, ([topic, records]) => ({ topic, records })),
           stranded: stranded.map(([topicId, records]) => ({ topic: nameOf(topicId), records })),
-          records: listed.map(({ content }) => content),
+          records,
         },
       };
     }),
@@ -112,7 +91,9 @@ export const findScheduled: NativeOperation<"findScheduled", SchedulingBroker> =
   async handle(broker, name) {
     const { records } = await broker.schedulers.ofName(name.recordId);
     const entry = await inTime(broker, records.get(name));
-    return { body: { record: entry === undefined ? null : previewOf(broker, entry) } };
+    return {
+      body: { record: entry === undefined ? null : previewOf(broker.controller.image, entry) },
+    };
   },
 };
 

@@ -16,7 +16,7 @@ interface Parts {
 }
 
 interface DueLane extends Target {
-  hold(offset: Offset): boolean;
+  reserve(offset: Offset): boolean;
   remove(offset: Offset): void;
 }
 
@@ -44,7 +44,7 @@ export async function placeAgain(
     const content = entry.label === undefined ? entry : moved(entry, entry.dueAtMs);
     const successor = enclose({ ...content, partition }, newKey(services.runtime.random));
     const move = [tombstoneOf(entry), successor];
-    if (log.fits(move) && lane.hold(entry.offset)) {
+    if (log.fits(move) && lane.reserve(entry.offset)) {
       moves.set(entry.offset, move);
     }
   }

@@ -130,9 +130,9 @@ export class RecordRequests {
 
   /** @throws MillraceError `POLICY_VIOLATION` if another cluster may deliver the record anyway */
   #demandOwn({ envelopeKey, offset, topicId }: Entry): void {
-    const { laneAt, services } = this.#context;
+    const { sectionAt, services } = this.#context;
     const { image } = services.controller;
-    if (copyOriginOf(envelopeKey) !== undefined && laneAt(offset)?.isDormant === true) {
+    if (copyOriginOf(envelopeKey) !== undefined && sectionAt(offset)?.isDormant === true) {
       const message =
         "the delayed record's topic is a read-only copy: cancel the record at the source";
       throw new MillraceError("POLICY_VIOLATION", message);
@@ -168,12 +168,12 @@ export class RecordRequests {
   }
 
   async #replace(entry: Entry, successors: readonly NewRecord[]): Promise<boolean> {
-    const lane = this.#context.laneAt(entry.offset);
-    if (lane === undefined || !lane.hold(entry.offset)) {
+    const section = this.#context.sectionAt(entry.offset);
+    if (section === undefined || !section.reserve(entry.offset)) {
       return false;
     }
     await this.#context.log.write([tombstoneOf(entry), ...successors]);
-    lane.remove(entry.offset);
+    section.remove(entry.offset);
     return true;
   }
 
@@ -184,7 +184,9 @@ export class RecordRequests {
       return holder && isDeliverable(holder) ? await this.#read(holder.offset) : undefined;
     }
     const movedOnes = await names.find(id.token ? nameOf.token(id.token) : nameOf.place(id.offset));
-    return (await this.#read(movedOnes.at(-1)?.offset ?? -1)) ?? (await this.#atPlace(id));
+    const newest = movedOnes.at(-1);
+    const entry = newest === undefined ? undefined : await this.#read(newest.offset);
+    return entry ?? (await this.#atPlace(id));
   }
 
   async #atPlace({ offset: place, token }: BrokerId): Promise<Entry | undefined> {

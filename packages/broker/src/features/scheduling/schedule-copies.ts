@@ -90,8 +90,8 @@ export class ScheduleCopies {
 
   /** Returns the offset of the copy that waits under a token. */
   offsetOf(token: string): Offset | undefined {
-    const offset = this.#byToken.get(token)?.offset ?? -1;
-    return this.#context.waiting.get(offset)?.offset;
+    const offset = this.#byToken.get(token)?.offset;
+    return offset === undefined ? undefined : this.#context.waiting.get(offset)?.offset;
   }
 
   /** As the old source: returns the number of records that the promoted mirror never saw, by topic. */
@@ -102,9 +102,9 @@ export class ScheduleCopies {
     }
     const isDormant = this.#dormantIn([...counts.keys()]);
     for (const copy of this.#byToken.values()) {
-      const lane = this.#context.laneAt(copy.offset);
-      if (lane?.content === "records" && isDormant(copy)) {
-        counts.set(lane.topicId, (counts.get(lane.topicId) ?? 0) - 1);
+      const section = this.#context.sectionAt(copy.offset);
+      if (section?.content === "records" && isDormant(copy)) {
+        counts.set(section.topicId, (counts.get(section.topicId) ?? 0) - 1);
       }
     }
     return counts;
@@ -142,7 +142,10 @@ export class ScheduleCopies {
       await enableLabels(this.#context.services);
     }
     const { image } = this.#context.services.controller;
-    const topicOf = (token: string) => this.#context.laneAt(this.offsetOf(token) ?? -1)?.topicId;
+    const topicOf = (token: string): string | undefined => {
+      const offset = this.offsetOf(token);
+      return offset === undefined ? undefined : this.#context.sectionAt(offset)?.topicId;
+    };
     const unseen = await this.#unseenAmong(request);
     // A record that merely returns is older than an unseen one with its id.
     const fresh = records
@@ -194,10 +197,10 @@ export class ScheduleCopies {
     records: Request["records"],
     unseen: ReadonlyMap<string, EntryHead>,
   ): Promise<void> {
-    const { count, laneAt, log } = this.#context;
+    const { count, sectionAt, log } = this.#context;
     const losers = records.flatMap((record) => {
       const entry = record.isOwn === true ? unseen.get(idNameOf(record) ?? "") : undefined;
-      return entry !== undefined && laneAt(entry.offset)?.hold(entry.offset) === true
+      return entry !== undefined && sectionAt(entry.offset)?.reserve(entry.offset) === true
         ? [{ entry, isCancelled: record.label?.kind === "cancellation" }]
         : [];
     });
@@ -222,11 +225,11 @@ export class ScheduleCopies {
 
   /** Moves the copies of schedules past the runs that the source has delivered after the cut. */
   async #skipRuns({ runs, topicIds }: Request): Promise<void> {
-    const { laneAt, log } = this.#context;
+    const { sectionAt, log } = this.#context;
     const isDormant = this.#dormantIn(topicIds);
     const lastRuns = new Map(runs.map((run) => [`${run.topicId} ${run.id}`, run.dueAt]));
     const copies = [...this.#byToken.values()].filter(
-      (it) => runs.length > 0 && isDormant(it) && laneAt(it.offset)?.content === "schedules",
+      (it) => runs.length > 0 && isDormant(it) && sectionAt(it.offset)?.content === "schedules",
     );
     const entries = await log.read(
       copies.map(({ offset }) => offset),
@@ -245,11 +248,11 @@ export class ScheduleCopies {
   }
 
   async #listDue({ topicIds, untilMs }: Request): Promise<Response> {
-    const { laneAt, log, services, waiting } = this.#context;
+    const { sectionAt, log, services, waiting } = this.#context;
     const isDormant = this.#dormantIn(topicIds);
     const dueAt = ({ offset }: Copy): number => waiting.get(offset)?.dueAtMs ?? 0;
     const due = [...this.#byToken.values()].filter(
-      (it) => isDormant(it) && laneAt(it.offset)?.content === "records" && dueAt(it) <= untilMs,
+      (it) => isDormant(it) && sectionAt(it.offset)?.content === "records" && dueAt(it) <= untilMs,
     );
     // Of equal records, the source has delivered the earliest.
     const offsets = due.sort((one, other) => dueAt(one) - dueAt(other)).map((it) => it.offset);
@@ -266,7 +269,7 @@ export class ScheduleCopies {
 
   /** As the old source: removes the records that the promoted mirror delivers. */
   async #handOver(topicIds: readonly string[], end: ScheduleEnd): Promise<void> {
-    const { laneAt, log, services, waiting } = this.#context;
+    const { sectionAt, log, services, waiting } = this.#context;
     const { controller, runtime } = services;
     const isReadOnly = (topicId: string): boolean =>
       (mirroredTopics(controller.image).get(topicId)?.phase ?? "writable") !== "writable";
@@ -284,7 +287,7 @@ export class ScheduleCopies {
     const atCut = new Set(copied);
     const offsets = [...waiting.offsetsBefore(Number.POSITIVE_INFINITY)].filter(
       (offset) =>
-        wanted.has(laneAt(offset)?.topicId ?? "") &&
+        wanted.has(sectionAt(offset)?.topicId ?? "") &&
         (atCut.has(offset) || waiting.get(offset)?.isLabelled),
     );
     const entries = [...(await log.read(offsets, headOf)).values()];
@@ -305,7 +308,7 @@ export class ScheduleCopies {
     const entries = mirroredTopics(this.#context.services.controller.image);
     const wanted = new Set(topicIds);
     return ({ generation, offset }) => {
-      const topicId = this.#context.laneAt(offset)?.topicId ?? "";
+      const topicId = this.#context.sectionAt(offset)?.topicId ?? "";
       const entry = wanted.has(topicId) ? entries.get(topicId) : undefined;
       return entry?.phase === "copying" && (entry.generation & 0xff) === generation;
     };

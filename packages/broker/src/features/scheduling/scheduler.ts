@@ -1,5 +1,9 @@
 // The delayed records of one partition of the schedule, on its leader: follows the log, keeps the
 // index, and starts the lanes whose records are due by this node's wall clock.
+//
+// Two rules deliver each record once. The index changes only by what the log has, or by this
+// leader's own durable write. And nothing is delivered until the index has all that earlier leaders
+// wrote, because their last announcements and tombstones decide what still waits.
 
 import { type DecodedRecord, MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { tokenOf } from "@millrace/protocol/internal";
@@ -9,13 +13,16 @@ import type { Partition } from "../../partitions/partition.js";
 import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
 import { ClockCheck } from "./clock-check.js";
 import type { SchedulerContext } from "./context.js";
-import type { EntryHead } from "./entry.js";
+import { type EntryHead, headOf, openEnvelope } from "./entry.js";
 import { LabelledEntries } from "./labelled-entries.js";
-import { Lane, laneTargetOf, type ScheduleCounts, type SchedulerServices } from "./lane.js";
+import { Lane, type LaneContext, type ScheduleCounts, type SchedulerServices } from "./lane.js";
+import { Listing, type PageQuery } from "./listing.js";
+import { type Preview, previewOf } from "./preview.js";
 import { RecordRequests } from "./record-requests.js";
 import { ScheduleCopies } from "./schedule-copies.js";
-import { type ScheduleListener, ScheduleLog, type Target } from "./schedule-log.js";
-import { type WaitingRecord, WaitingRecords } from "./waiting-records.js";
+import { type ScheduleListener, ScheduleLog } from "./schedule-log.js";
+import { Section, type SectionKey, sectionKeyOf } from "./section.js";
+import { WaitingRecords } from "./waiting-records.js";
 
 /** The wall clock may jump, so it is read at least this often while records wait. */
 const LOOK_MS = 500;
@@ -27,6 +34,16 @@ const CHECKPOINT_MS = 300_000;
 /** A request waits this long for an open transaction in the schedule. */
 const READ_WAIT_MS = 4_000;
 
+type Stage =
+  | {
+      readonly name: "loading";
+      /** The log's end when this leadership began. */
+      readonly endOffset: Offset;
+      /** The newest one that has been read. */
+      readonly checkpoint: Checkpoint | undefined;
+    }
+  | { readonly name: "loaded" };
+
 export class Scheduler {
   readonly copies: ScheduleCopies;
   readonly labelled: LabelledEntries;
@@ -36,29 +53,26 @@ export class Scheduler {
   readonly #log: ScheduleLog;
   readonly #clockCheck: ClockCheck;
   readonly #waiting = new WaitingRecords();
-  /** A lane's number is its index plus one. */
-  readonly #lanes: Lane[] = [];
-  readonly #laneNumbers = new Map<TopicId, Map<number, number>>();
+  readonly #listing: Listing<Preview>;
+  /** A section's number is its index plus one. */
+  readonly #sections: Section[] = [];
+  readonly #sectionNumbers = new Map<TopicId, Map<SectionKey, number>>();
   /** The lanes that have work and wait for their turn. */
   readonly #ready = new Set<Lane>();
   /** The lanes that are delivering, or pausing after a failure. */
   readonly #busy = new Set<Lane>();
   /** The lanes that have work and wait for a promotion. */
   readonly #dormant = new Set<Lane>();
-  /** The callbacks of those who wait for the index to read on. */
+  /** The callbacks of the requests that wait for the index to read on. */
   readonly #readers = new Set<() => void>();
   readonly #unwatch: () => void;
-  /** The log's end when this leadership began. Nothing is delivered before all of that is read. */
-  readonly #loadEnd: Offset;
+  #stage: Stage;
   #runningCount = 0;
   #position: Offset = 0;
   #newestOffset: Offset = -1;
   #following: Promise<void> | undefined;
-  #isLoaded = false;
   #timer: Timer | undefined;
   #checkpointTimer: Timer | undefined;
-  /** The newest checkpoint that the load has read. */
-  #loadedCheckpoint: Checkpoint | undefined;
 
   constructor(partition: Partition, services: SchedulerServices, counts: ScheduleCounts) {
     this.#services = services;
@@ -73,6 +87,7 @@ export class Scheduler {
         counts[outcome === "differing_duplicate" ? "duplicate" : outcome] += 1;
         services.partitions.undelivered.add(topicId, outcome);
       },
+      sectionAt: (offset) => this.#sectionAt(offset),
       laneAt: (offset) => this.#laneAt(offset),
       whenRead: () => this.#whenRead(),
       readEnd: () => this.#position,
@@ -82,7 +97,13 @@ export class Scheduler {
     this.copies = new ScheduleCopies(context, this.labelled.names);
     this.records = new RecordRequests(context, this.labelled, this.copies);
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
-    this.#loadEnd = partition.log.logEndOffset;
+    this.#listing = new Listing({
+      clock: services.runtime.clock,
+      log: this.#log,
+      waiting: this.#waiting,
+      previewOf: (envelope) => previewOf(services.controller.image, openEnvelope(envelope)),
+    });
+    this.#stage = { name: "loading", endOffset: partition.log.logEndOffset, checkpoint: undefined };
     this.#unwatch = partition.watch(() => this.#follow());
     this.#follow();
   }
@@ -97,7 +118,7 @@ export class Scheduler {
 
   /** Whether the index and the lanes know all that earlier leaders have written. */
   get isLoaded(): boolean {
-    return this.#isLoaded;
+    return this.#stage.name === "loaded";
   }
 
   /** The number of entries in the index: delayed records, schedules and the receipts of ids. */
@@ -105,9 +126,12 @@ export class Scheduler {
     return this.#waiting.size;
   }
 
-  /** The lanes, with their numbers of waiting records. */
+  get sections(): readonly Section[] {
+    return this.#sections;
+  }
+
   get lanes(): readonly Lane[] {
-    return this.#lanes;
+    return this.#sections.filter((section) => section instanceof Lane);
   }
 
   /**
@@ -117,36 +141,26 @@ export class Scheduler {
    */
   async whenCurrent(): Promise<void> {
     await this.#following;
-    if (!this.#isLoaded || !this.isLed) {
+    if (!this.isLoaded || !this.isLed) {
       throw new MillraceError("OFFSET_NOT_AVAILABLE", "the schedule is still loading; try again");
     }
   }
 
-  /**
-   * Returns waiting records in the order of delivery. `use` picks what is needed of an envelope.
-   */
-  async list<T>(
-    query: {
-      readonly isWanted: (lane: Lane) => boolean;
-      readonly limit: number;
-      readonly after: Pick<WaitingRecord, "dueAtMs" | "offset"> | undefined;
-    },
-    use: (envelope: DecodedRecord) => T,
-  ): Promise<(WaitingRecord & { readonly content: T })[]> {
-    const wanted = this.#lanes.map(query.isWanted);
-    const records = this.#waiting.list(
-      (lane) => wanted[lane - 1] === true,
-      query.limit,
-      query.after,
-    );
-    const contents = await this.#log.read(
-      records.map(({ offset }) => offset),
-      (envelope) => (envelope.value === null ? undefined : use(envelope)),
-    );
-    return records.flatMap((record) => {
-      const content = contents.get(record.offset);
-      return content === undefined ? [] : { ...record, content };
-    });
+  /** Returns a page of the records of some lanes, in the order of delivery. */
+  list(lanes: readonly Lane[], page: Omit<PageQuery, "isWanted">): Promise<Preview[]> {
+    const wanted = new Set(lanes.map((lane) => this.#numberOf(lane.topicId, lane.partition)));
+    return this.#listing.page({ ...page, isWanted: (section) => wanted.has(section) });
+  }
+
+  /** Returns the entries of all kinds that wait for a topic. */
+  async headsFor(topicId: TopicId): Promise<EntryHead[]> {
+    const offsets: Offset[] = [];
+    for (const offset of this.#waiting.offsetsBefore(Number.POSITIVE_INFINITY)) {
+      if (this.#sectionAt(offset)?.topicId === topicId) {
+        offsets.push(offset);
+      }
+    }
+    return [...(await this.#log.read(offsets, headOf)).values()];
   }
 
   /** Returns what `use` makes of the envelopes at these offsets. */
@@ -164,10 +178,10 @@ export class Scheduler {
 
   /** Starts the lanes whose topics were promoted, altered or deleted. */
   wake(): void {
-    if (this.#isLoaded) {
+    if (this.isLoaded) {
       this.labelled.wake();
     }
-    for (const lane of this.#lanes.filter((each) => each.retryRefused())) {
+    for (const lane of this.lanes.filter((each) => each.retryRefused())) {
       this.#ready.add(lane);
     }
     for (const lane of this.#dormant) {
@@ -184,39 +198,46 @@ export class Scheduler {
     this.#unwatch();
     this.#tellReaders();
     this.labelled.schedules.stop();
-    for (const { refused } of this.#lanes) {
+    for (const { refused } of this.lanes) {
       refused.takeUnless(undefined);
     }
+    this.#listing.forget();
     this.#timer?.cancel();
     this.#checkpointTimer?.cancel();
   }
 
-  #laneAt(offset: Offset): Lane | undefined {
-    return this.#lanes[(this.#waiting.get(offset)?.lane ?? 0) - 1];
+  #sectionAt(offset: Offset): Section | undefined {
+    const entry = this.#waiting.get(offset);
+    return entry === undefined ? undefined : this.#sections[entry.section - 1];
   }
 
-  #numberOf(target: Target): number {
-    let numbers = this.#laneNumbers.get(target.topicId);
-    if (numbers === undefined) {
-      numbers = new Map();
-      this.#laneNumbers.set(target.topicId, numbers);
-    }
-    let number = numbers.get(target.partition);
-    if (number === undefined) {
-      const { topicId } = target;
-      const parts = {
-        log: this.#log,
-        waiting: this.#waiting,
-        counts: this.#counts,
-        wake: () => this.wake(),
-        onDelivered: (offset: Offset) => this.labelled.names.delivered(offset),
-        notesOn: (entry: EntryHead) => this.labelled.names.cancelled.notesOnDelivery(entry),
-        onRemoved: (offset: Offset) => this.labelled.remove(topicId, offset),
-      };
-      number = this.#lanes.push(new Lane(target, { services: this.#services, ...parts }));
-      numbers.set(target.partition, number);
-    }
+  #laneAt(offset: Offset): Lane | undefined {
+    const section = this.#sectionAt(offset);
+    return section instanceof Lane ? section : undefined;
+  }
+
+  /** Creates the section if it is missing. */
+  #numberOf(topicId: TopicId, key: SectionKey): number {
+    const numbers = this.#sectionNumbers.get(topicId) ?? new Map<SectionKey, number>();
+    const number = numbers.get(key) ?? this.#sections.push(this.#newSection(topicId, key));
+    this.#sectionNumbers.set(topicId, numbers.set(key, number));
     return number;
+  }
+
+  #newSection(topicId: TopicId, key: SectionKey): Section {
+    const context: LaneContext = {
+      services: this.#services,
+      log: this.#log,
+      waiting: this.#waiting,
+      counts: this.#counts,
+      wake: () => this.wake(),
+      onDelivered: (offset) => this.labelled.names.delivered(offset),
+      notesOn: (entry) => this.labelled.names.cancelled.notesOnDelivery(entry),
+      onRemoved: (offset) => this.labelled.remove(topicId, offset),
+    };
+    return typeof key === "number"
+      ? new Lane({ topicId, partition: key }, context)
+      : new Section(topicId, key, context);
   }
 
   readonly #listener: ScheduleListener = {
@@ -224,10 +245,10 @@ export class Scheduler {
       const { dueAtMs, key, label, offset, sizeBytes } = envelope;
       // A read that failed half way is repeated.
       if (offset > this.#newestOffset) {
-        const lane = this.#numberOf(laneTargetOf(target, label));
+        const section = this.#numberOf(target.topicId, sectionKeyOf(target, label));
         this.#newestOffset = offset;
-        this.#waiting.add({ offset, dueAtMs, sizeBytes, lane, isLabelled: label !== undefined });
-        (this.#lanes[lane - 1] as Lane).waitingCount += 1;
+        this.#waiting.add({ offset, dueAtMs, sizeBytes, section, isLabelled: label !== undefined });
+        (this.#sections[section - 1] as Section).waitingCount += 1;
         this.#clockCheck.noteAppend(envelope.appendedAtMs);
         this.copies.scheduled(offset, key);
         if (label !== undefined) {
@@ -239,18 +260,19 @@ export class Scheduler {
     finished: (offset, key) => {
       this.copies.finished(offset, key);
       this.labelled.names.finished(offset);
-      this.#laneAt(offset)?.remove(offset);
+      this.#sectionAt(offset)?.remove(offset);
       this.#checkpointLater();
     },
     checkpointed: (checkpoint) => {
-      if (!this.#isLoaded) {
-        this.#loadedCheckpoint = checkpoint;
+      if (this.#stage.name === "loading") {
+        this.#stage = { ...this.#stage, checkpoint };
       }
     },
     delivering: (target, delivery) => {
       // Later ones are this leader's own.
-      if (!this.#isLoaded) {
-        (this.#lanes[this.#numberOf(target) - 1] as Lane).last = delivery;
+      if (!this.isLoaded) {
+        const number = this.#numberOf(target.topicId, target.partition);
+        (this.#sections[number - 1] as Lane).last = delivery;
       }
     },
   };
@@ -261,7 +283,7 @@ export class Scheduler {
     }
     this.#checkpointTimer = this.#services.runtime.clock.setTimer(CHECKPOINT_MS, () => {
       this.#checkpointTimer = undefined;
-      if (this.#isLoaded) {
+      if (this.isLoaded) {
         // The write fails only with the leadership, and the next leader reads the same tombstones.
         this.#log.checkpoint(checkpointOf(this.#waiting, this.#position)).catch(() => undefined);
       } else {
@@ -330,18 +352,20 @@ export class Scheduler {
   }
 
   #finishLoading(): void {
-    const end = Math.min(this.#loadEnd, this.#log.partition.log.logEndOffset);
-    if (this.#isLoaded || this.#position < end) {
+    if (this.#stage.name === "loaded") {
       return;
     }
-    this.#isLoaded = true;
-    const checkpoint = this.#loadedCheckpoint;
-    this.#loadedCheckpoint = undefined;
+    const { checkpoint, endOffset } = this.#stage;
+    // A full disk rolls appends back.
+    if (this.#position < Math.min(endOffset, this.#log.partition.log.logEndOffset)) {
+      return;
+    }
+    this.#stage = { name: "loaded" };
     for (const offset of checkpoint ? finishedBy(checkpoint, this.#waiting) : []) {
-      this.#laneAt(offset)?.remove(offset);
+      this.#sectionAt(offset)?.remove(offset);
     }
     const { topicsById } = this.#services.controller.image;
-    for (const lane of this.#lanes) {
+    for (const lane of this.lanes) {
       if (lane.hasWork || !topicsById.has(lane.topicId)) {
         this.#ready.add(lane);
       }
@@ -351,7 +375,7 @@ export class Scheduler {
 
   /** Hands due records to their lanes, and sets the timer for the next. */
   #look(): void {
-    if (!this.#isLoaded || !this.isLed) {
+    if (!this.isLoaded || !this.isLed) {
       return;
     }
     const { clock } = this.#services.runtime;
@@ -364,7 +388,10 @@ export class Scheduler {
         break;
       }
       if (record.isLabelled) {
-        this.labelled.addDue((this.#lanes[record.lane - 1] as Lane).topicId, record.offset);
+        this.labelled.addDue(
+          (this.#sections[record.section - 1] as Section).topicId,
+          record.offset,
+        );
       } else {
         due.push(record.offset);
       }

@@ -219,7 +219,7 @@ export class Schedules {
       .flat()
       .flatMap(({ offset }) => (laneAt(offset)?.refused.has(offset) ? [offset] : []));
     const runs = [...(await log.read(refused, openEnvelope)).values()].filter(
-      (run) => !isKept(run) && laneAt(run.offset)?.hold(run.offset),
+      (run) => !isKept(run) && laneAt(run.offset)?.reserve(run.offset),
     );
     await log.writeAll(runs.map(tombstoneOf));
     for (const { offset, topicId } of runs) {

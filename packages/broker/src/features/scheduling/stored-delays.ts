@@ -27,10 +27,17 @@ export async function readWaiting(part: TopicPart): Promise<EntryHead[]> {
   /** The last one for each of the topic's partitions. */
   const deliveries = new Map<number, Delivery>();
   const listener: ScheduleListener = {
-    scheduled: ({ topicId }, { offset }) => void (topicId === source.topicId && found.add(offset)),
+    scheduled({ topicId }, { offset }) {
+      if (topicId === source.topicId) {
+        found.add(offset);
+      }
+    },
     finished: (offset) => void waiting.delete(offset),
-    delivering: (target, delivery) =>
-      void (target.topicId === source.topicId && deliveries.set(target.partition, delivery)),
+    delivering(target, delivery) {
+      if (target.topicId === source.topicId) {
+        deliveries.set(target.partition, delivery);
+      }
+    },
     checkpointed(checkpoint) {
       const listed = new Set(checkpoint.waiting);
       for (const offset of waiting.keys()) {

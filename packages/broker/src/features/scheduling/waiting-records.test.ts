@@ -4,7 +4,7 @@ import { WaitingRecords } from "./waiting-records.js";
 const recordAt = (offset: number) => ({
   offset,
   dueAtMs: (offset * 7_919) % 1_000,
-  lane: 1 + (offset % 2),
+  section: 1 + (offset % 2),
   sizeBytes: 1,
   isLabelled: false,
 });
@@ -35,10 +35,12 @@ it("keeps pages in order while records come and go", () => {
   let after = { dueAtMs: -1, offset: -1 };
   for (let round = 0; round < 40; round++) {
     const expected = [...model.values()]
-      .filter((it) => it.lane === 1 && (it.dueAtMs - after.dueAtMs || it.offset - after.offset) > 0)
+      .filter(
+        (it) => it.section === 1 && (it.dueAtMs - after.dueAtMs || it.offset - after.offset) > 0,
+      )
       .sort((a, b) => a.dueAtMs - b.dueAtMs || a.offset - b.offset)
       .slice(0, 10);
-    expect(index.list((lane) => lane === 1, 10, after)).toEqual(expected);
+    expect(index.list((section) => section === 1, 10, after)).toEqual(expected);
     after = expected.at(-1);
     for (let offset = 50 * round; offset < 50 * (round + 1); offset++) {
       index.remove(offset);

@@ -3,20 +3,21 @@
 // yet.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/storage/internal";
 import { firstIndexWhere } from "../../util/first-index.js";
 
 export interface WaitingRecord {
   /** The offset of its envelope. */
   readonly offset: Offset;
   readonly dueAtMs: TimestampMs;
-  /** The number of its target partition, from 1. */
-  readonly lane: number;
+  /** The number of its section, from 1. */
+  readonly section: number;
   /** The size of its envelope. */
   readonly sizeBytes: number;
   readonly isLabelled: boolean;
 }
 
-type Place = Pick<WaitingRecord, "dueAtMs" | "offset">;
+export type Place = Pick<WaitingRecord, "dueAtMs" | "offset">;
 
 const REMOVED = 0;
 const CAPACITY_MIN = 64;
@@ -30,7 +31,7 @@ const precedes = (a: Place, b: Place): boolean =>
 export class WaitingRecords {
   #offsets = new Float64Array(0);
   #dueTimes = new Float64Array(0);
-  #lanes = new Uint32Array(0);
+  #sections = new Uint32Array(0);
   #sizes = new Uint32Array(0);
   #labelled = new Uint8Array(0);
   /** Indexes of entries, with the earliest at the root. */
@@ -54,14 +55,18 @@ export class WaitingRecords {
   }
 
   /** Adds a record whose offset is higher than all before. */
-  add({ dueAtMs, isLabelled, lane, offset, sizeBytes }: WaitingRecord): void {
+  add({ dueAtMs, isLabelled, section, offset, sizeBytes }: WaitingRecord): void {
+    const previous = this.#offsets[this.#length - 1];
+    if (previous !== undefined && previous >= offset) {
+      assertInvariant(false, "the index is in the order of offsets", { previous, offset });
+    }
     if (this.#length === this.#offsets.length) {
       this.#rebuild();
     }
     const index = this.#length++;
     this.#offsets[index] = offset;
     this.#dueTimes[index] = dueAtMs;
-    this.#lanes[index] = lane;
+    this.#sections[index] = section;
     this.#sizes[index] = sizeBytes;
     this.#labelled[index] = Number(isLabelled);
     this.#size += 1;
@@ -80,7 +85,7 @@ export class WaitingRecords {
       return undefined;
     }
     const record = this.#at(index);
-    this.#lanes[index] = REMOVED;
+    this.#sections[index] = REMOVED;
     this.#size -= 1;
     if (this.#length > CAPACITY_MIN && this.#size < this.#length / 2) {
       this.#rebuild();
@@ -92,7 +97,7 @@ export class WaitingRecords {
   takeDue(nowMs: TimestampMs): WaitingRecord | undefined {
     while (this.nextDueAtMs <= nowMs) {
       const index = this.#pop();
-      if (this.#lanes[index] !== REMOVED) {
+      if (this.#sections[index] !== REMOVED) {
         return this.#at(index);
       }
     }
@@ -100,9 +105,9 @@ export class WaitingRecords {
   }
 
   /**
-   * Returns the first `limit` records of some lanes that follow `after`, in the order of delivery.
+   * Returns the first `limit` records of some sections that follow `after`, in the order of delivery.
    */
-  list(isWanted: (lane: number) => boolean, limit: number, after?: Place): WaitingRecord[] {
+  list(isWanted: (section: number) => boolean, limit: number, after?: Place): WaitingRecord[] {
     if (after !== undefined && this.#length - this.#sorted.length > this.#length * UNSORTED_SHARE) {
       this.#sorted = new Uint32Array(this.#length)
         .map((_, index) => index)
@@ -115,8 +120,8 @@ export class WaitingRecords {
     };
     let boundMs = Number.POSITIVE_INFINITY;
     for (let index = this.#sorted.length; index < this.#length && limit > 0; index++) {
-      const lane = this.#lanes[index] as number;
-      if (lane !== REMOVED && (this.#dueTimes[index] as number) < boundMs && isWanted(lane)) {
+      const section = this.#sections[index] as number;
+      if (section !== REMOVED && (this.#dueTimes[index] as number) < boundMs && isWanted(section)) {
         const record = this.#at(index);
         if ((after === undefined || precedes(after, record)) && found.push(record) === 2 * limit) {
           trim();
@@ -128,7 +133,11 @@ export class WaitingRecords {
     return found;
   }
 
-  #listSorted(isWanted: (lane: number) => boolean, limit: number, after?: Place): WaitingRecord[] {
+  #listSorted(
+    isWanted: (section: number) => boolean,
+    limit: number,
+    after?: Place,
+  ): WaitingRecord[] {
     const sorted = this.#sorted;
     const follows = (at: number): boolean =>
       after === undefined || precedes(after, this.#at(sorted[at] as number));
@@ -137,8 +146,8 @@ export class WaitingRecords {
       if (found.length === limit) {
         break;
       }
-      const lane = this.#lanes[index] as number;
-      if (lane !== REMOVED && isWanted(lane)) {
+      const section = this.#sections[index] as number;
+      if (section !== REMOVED && isWanted(section)) {
         found.push(this.#at(index));
       }
     }
@@ -148,7 +157,7 @@ export class WaitingRecords {
   /** Iterates over the offsets of the records before `end`, in ascending order. */
   *offsetsBefore(end: Offset): Generator<Offset> {
     for (let index = 0; index < this.#length && (this.#offsets[index] as number) < end; index++) {
-      if (this.#lanes[index] !== REMOVED) {
+      if (this.#sections[index] !== REMOVED) {
         yield this.#offsets[index] as number;
       }
     }
@@ -158,7 +167,7 @@ export class WaitingRecords {
     return {
       offset: this.#offsets[index] as number,
       dueAtMs: this.#dueTimes[index] as number,
-      lane: this.#lanes[index] as number,
+      section: this.#sections[index] as number,
       sizeBytes: this.#sizes[index] as number,
       isLabelled: this.#labelled[index] === 1,
     };
@@ -168,7 +177,7 @@ export class WaitingRecords {
     const offsets = this.#offsets;
     const index = firstIndexWhere(this.#length, (at) => (offsets[at] as number) >= offset);
     const isThere = index < this.#length && offsets[index] === offset;
-    return isThere && this.#lanes[index] !== REMOVED ? index : undefined;
+    return isThere && this.#sections[index] !== REMOVED ? index : undefined;
   }
 
   /** Moves the entries that are not removed into arrays of a fitting size. */
@@ -178,16 +187,16 @@ export class WaitingRecords {
     for (const index of this.#heap.subarray(0, this.#heapLength)) {
       isInHeap[index] = 1;
     }
-    const [offsets, dueTimes, lanes, sizes, labelled] = [
+    const [offsets, dueTimes, sections, sizes, labelled] = [
       this.#offsets,
       this.#dueTimes,
-      this.#lanes,
+      this.#sections,
       this.#sizes,
       this.#labelled,
     ];
     this.#offsets = new Float64Array(capacity);
     this.#dueTimes = new Float64Array(capacity);
-    this.#lanes = new Uint32Array(capacity);
+    this.#sections = new Uint32Array(capacity);
     this.#sizes = new Uint32Array(capacity);
     this.#labelled = new Uint8Array(capacity);
     this.#heap = new Uint32Array(capacity);
@@ -195,11 +204,11 @@ export class WaitingRecords {
     this.#sorted = new Uint32Array(0);
     this.#length = 0;
     for (let from = 0; from < isInHeap.length; from++) {
-      if (lanes[from] !== REMOVED) {
+      if (sections[from] !== REMOVED) {
         const to = this.#length++;
         this.#offsets[to] = offsets[from] as number;
         this.#dueTimes[to] = dueTimes[from] as number;
-        this.#lanes[to] = lanes[from] as number;
+        this.#sections[to] = sections[from] as number;
         this.#sizes[to] = sizes[from] as number;
         this.#labelled[to] = labelled[from] as number;
         if (isInHeap[from] === 1) {

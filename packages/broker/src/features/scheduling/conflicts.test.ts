@@ -1,0 +1,49 @@
+import { labelOf, sentKey } from "@millrace/protocol/internal";
+import { expect, it } from "vitest";
+import { judgeRecords, judgeSchedules } from "./conflicts.js";
+
+const send = { kind: "record", checksum: 1 };
+const replace = { ...send, isReplacement: true };
+const cancel = { kind: "cancellation" };
+const receipt = { kind: "receipt", checksum: 1 };
+
+const entriesOf = (kinds) =>
+  kinds.map(({ kind, ...fields }, offset) => ({
+    offset,
+    envelopeKey: sentKey(new Uint8Array(16).fill(offset + 1)),
+    topicId: "topic",
+    partition: 0,
+    dueAtMs: 100,
+    label: labelOf(kind, "id"),
+    ...fields,
+  }));
+
+const summaryOf = ({ doubt, holder, losers }) =>
+  [
+    `holder ${holder?.offset}`,
+    ...losers.map(({ entry, outcome = "finished" }) => `${entry.offset} ${outcome}`),
+    ...(doubt ? ["doubt"] : []),
+  ].join(", ");
+
+it.each([
+  [[send, send], {}, "holder 0, 1 duplicate"],
+  [[send, { ...send, checksum: 2 }], {}, "holder 0, 1 differing_duplicate"],
+  [[send, replace, replace], {}, "holder 2, 0 replaced, 1 replaced"],
+  [[send, cancel, send], {}, "holder 2, 0 cancelled, 1 finished"],
+  [[send, cancel], { hasLeft: ({ offset }) => offset === 0 }, "holder 0, 1 finished"],
+  [[send, replace], { hasLeft: ({ offset }) => offset === 0 }, "holder 1"],
+  [[receipt, send], {}, "holder 1, doubt"],
+  [[receipt, send], { isInTopic: () => true }, "holder 0, 1 duplicate"],
+  [[receipt, send], { isInTopic: () => false }, "holder 1, 0 finished"],
+  [[receipt, send], { nowMs: 100 }, "holder 1"],
+  [[receipt, replace], {}, "holder 1"],
+])("judges the entries of one record id, case %#", (kinds, circumstances, expected) => {
+  const usual = { nowMs: 0, hasLeft: () => false, isInTopic: () => undefined };
+  expect(summaryOf(judgeRecords(entriesOf(kinds), { ...usual, ...circumstances }))).toBe(expected);
+});
+
+it("keeps the newest schedule of each topic", () => {
+  const schedule = { kind: "schedule" };
+  const entries = entriesOf([schedule, { ...schedule, topicId: "other" }, schedule]);
+  expect(summaryOf(judgeSchedules(entries))).toBe("holder undefined, 0 finished");
+});
