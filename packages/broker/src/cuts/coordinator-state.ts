@@ -1,6 +1,7 @@
 // The positions of groups and the outcomes of transactions at a cut, from the records of
 // `__consumer_offsets` before the cut.
 
+import { setOrDelete } from "@millrace/groups/internal";
 import {
   batchHeaders,
   decodeGroupRecord,
@@ -102,14 +103,14 @@ export class CoordinatorState {
   #applyRecord(key: Uint8Array | null, value: Uint8Array | null): void {
     const record = decodeGroupRecord(key, value) ?? decodeTransactionRecord(key, value);
     if (record?.kind === "offset") {
-      store(this.#offsets, offsetKey(record), record.body && (record as OffsetRecord));
+      setOrDelete(this.#offsets, offsetKey(record), record.body && (record as OffsetRecord));
     } else if (record?.kind === "page") {
       this.#applyPage(record);
     } else if (record?.kind === "bucket") {
-      store(this.#buckets, record.groupId, record.body);
+      setOrDelete(this.#buckets, record.groupId, record.body);
     } else if (record?.kind === "pending") {
       const id = `${record.producerId} ${record.groupId}`;
-      store(this.#pending, id, record.body && (record as PendingRecord));
+      setOrDelete(this.#pending, id, record.body && (record as PendingRecord));
     } else if (record?.kind === "group" && record.body?.type === "share") {
       this.#queues.set(record.groupId, record.body.share);
     } else if (record?.kind === "group") {
@@ -126,8 +127,8 @@ export class CoordinatorState {
   #applyPage(record: Extract<GroupRecord, { kind: "page" }>): void {
     const { body, number } = record;
     const pages = this.#pages.get(offsetKey(record)) ?? new Map<number, QueuePage>();
-    store(pages, number, body && { number, jobs: body.jobs });
-    store(this.#pages, offsetKey(record), pages.size === 0 ? null : pages);
+    setOrDelete(pages, number, body && { number, jobs: body.jobs });
+    setOrDelete(this.#pages, offsetKey(record), pages.size === 0 ? null : pages);
   }
 
   /** Returns the groups' positions. The offsets of a committed transaction count. */
@@ -147,11 +148,3 @@ export class CoordinatorState {
 
 const offsetKey = (place: Pick<OffsetRecord, "groupId" | "partition" | "topicId">): string =>
   `${place.topicId} ${place.partition} ${place.groupId}`;
-
-function store<Key, T>(map: Map<Key, T>, key: Key, value: T | null): void {
-  if (value === null) {
-    map.delete(key);
-  } else {
-    map.set(key, value);
-  }
-}

@@ -17,6 +17,6 @@ export async function enableQueuesAndStreams({ controller }: Services): Promise<
 /** Raises `metadata.version` before the first parked job, unless a broker runs an older release. */
 export async function enableParking({ controller }: Services): Promise<void> {
   if (!isParkingEnabled(controller.image) && allBrokersSupport(controller.image, "parkedJobs")) {
-    await controller.submit("enableQueuesAndStreams", { parks: true });
+    await controller.submit("enableParkedJobs", {});
   }
 }

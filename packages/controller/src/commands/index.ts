@@ -30,7 +30,7 @@ import { enableRecordIds } from "./record-ids.js";
 import { registerBroker } from "./register-broker.js";
 import { beginRestore, reportRestore } from "./restore-topic.js";
 import { enableSchedules } from "./schedules.js";
-import { alterGroupConfig, enableQueuesAndStreams } from "./share-groups.js";
+import { alterGroupConfig, enableParkedJobs, enableQueuesAndStreams } from "./share-groups.js";
 import { moveLogStart } from "./tiering.js";
 import { createToken, revokeToken } from "./tokens.js";
 import { unregisterBroker } from "./unregister-broker.js";
@@ -64,6 +64,7 @@ export const commands = {
   alterConfigs,
   alterGroupConfig,
   enableSchedules,
+  enableParkedJobs,
   enableQueuesAndStreams,
   enableRecordIds,
   alterUsers,

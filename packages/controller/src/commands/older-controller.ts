@@ -18,6 +18,7 @@ const raisingCommands: ReadonlySet<CommandName> = new Set([
   "createToken",
   "createTopics",
   "enableSchedules",
+  "enableParkedJobs",
   "enableQueuesAndStreams",
   "enableRecordIds",
   "requestBackup",

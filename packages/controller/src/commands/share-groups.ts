@@ -20,15 +20,24 @@ const RESOURCES_MAX = 200_000;
 
 const keys: ReadonlyMap<string, GroupConfigKey> = new Map(Object.entries(groupConfigKeys));
 
-/** Raises `metadata.version` before the first record that a release without them would misread. */
-export function enableQueuesAndStreams(
-  image: MetadataImage,
-  { parks = false }: { readonly parks?: boolean },
-): Done {
-  const records = (parks ? [queuesMark, parkedJobsMark] : [queuesMark])
+function enable(image: MetadataImage, marks: readonly (typeof queuesMark)[]): Done {
+  const records = marks
     .filter((mark) => !mark.has(image, "enabled"))
     .map((mark) => mark.record("enabled", "true"));
   return { ok: true, records, response: {} };
+}
+
+/** Raises `metadata.version` before the first record that a release without them would misread. */
+export function enableQueuesAndStreams(
+  image: MetadataImage,
+  _request: Record<string, never>,
+): Done {
+  return enable(image, [queuesMark]);
+}
+
+/** Raises `metadata.version` before the first page of parked jobs. */
+export function enableParkedJobs(image: MetadataImage, _request: Record<string, never>): Done {
+  return enable(image, [queuesMark, parkedJobsMark]);
 }
 
 export interface AlterGroupConfigRequest {

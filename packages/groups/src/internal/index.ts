@@ -2,5 +2,7 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { changedPages } from "../queues/queue-pages.js";
 export { mirroredDefaults } from "../queues/queue-state.js";
+export { setOrDelete } from "../state/apply.js";
 export { matchesTopicPattern, topicPatternProblem } from "../topic-pattern.js";

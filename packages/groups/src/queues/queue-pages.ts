@@ -2,6 +2,7 @@
 // coordinator reads neither. The progress has a checksum of its pages, and a leader that finds others
 // delivers all records from the offset on. Pages are therefore written before their offset.
 
+import type { GroupRecord } from "@millrace/protocol";
 import type { QueuePage } from "@millrace/protocol/internal";
 import type { StateRecord } from "../state/apply.js";
 import { type GroupState, pagesKey, type QueuePlace } from "../state/group-state.js";
@@ -25,7 +26,7 @@ export const arePagesFull = (state: GroupState, groupId: string): boolean =>
 export const pageRecords = (
   { groupId, partition, topicId }: QueuePlace,
   pages: readonly QueuePage[],
-): StateRecord[] =>
+): GroupRecord[] =>
   pages.map(({ jobs, number }) => {
     const body = jobs.length === 0 ? null : { jobs };
     return { kind: "page", groupId, topicId, partition, number, body };
@@ -34,20 +35,27 @@ export const pageRecords = (
 const areEqual = (one: Uint8Array, other: Uint8Array | undefined): boolean =>
   one.length === other?.length && one.every((byte, at) => byte === other[at]);
 
-/** Returns the records after which the partition has exactly these pages. */
-export function replacePages(
-  state: GroupState,
+/** Returns the records that turn the pages `before` into the pages `after`. */
+export function changedPages(
   place: QueuePlace,
-  pages: readonly QueuePage[] = [],
-): StateRecord[] {
-  const stored = state.pages.get(pagesKey(place));
-  const kept = new Set(pages.map(({ number }) => number));
-  const deleted = [...(stored?.keys() ?? [])]
-    .filter((number) => !kept.has(number))
-    .map((number) => ({ number, jobs: new Uint8Array(0) }));
-  const changed = pages.filter(({ jobs, number }) => !areEqual(jobs, stored?.get(number)?.jobs));
+  before: readonly QueuePage[] = [],
+  after: readonly QueuePage[] = [],
+): GroupRecord[] {
+  const stored = new Map(before.map(({ jobs, number }) => [number, jobs]));
+  const kept = new Set(after.map(({ number }) => number));
+  const deleted = before
+    .filter(({ number }) => !kept.has(number))
+    .map(({ number }) => ({ number, jobs: new Uint8Array(0) }));
+  const changed = after.filter(({ jobs, number }) => !areEqual(jobs, stored.get(number)));
   return pageRecords(place, [...deleted, ...changed]);
 }
+
+/** Returns the records after which the partition has exactly these pages. */
+export const replacePages = (
+  state: GroupState,
+  place: QueuePlace,
+  pages?: readonly QueuePage[],
+): StateRecord[] => changedPages(place, pagesOf(state, place), pages);
 
 /** Returns the records that delete the pages of offsets which are reset or deleted by `records`. */
 export const orphanedPages = (state: GroupState, records: readonly StateRecord[]): StateRecord[] =>

@@ -250,7 +250,7 @@ const appliers: Appliers = {
   },
 };
 
-function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: Value | null): void {
+export function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: Value | null): void {
   if (value === null) {
     map.delete(key);
   } else {

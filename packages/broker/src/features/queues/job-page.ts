@@ -63,7 +63,7 @@ export function pageWith(number: number, jobs: readonly ParkedJob[]): JobPage {
   return openPage({ number, jobs: bytes });
 }
 
-export const checksumOf = ({ jobs, number }: QueuePage): number =>
+const checksumOf = ({ jobs, number }: QueuePage): number =>
   Math.imul(murmur2(jobs), 2 * number + 1) >>> 0;
 
 export function openPage(page: QueuePage): JobPage {

@@ -3,8 +3,9 @@
 
 import type { Call } from "../../requests/operation.js";
 import type { PartitionRanks } from "./partition-ranks.js";
+import type { TakeLimits } from "./queue-delivery.js";
 import type { QueueHolder } from "./queue-holder.js";
-import type { QueuePartition, TakeLimits } from "./queue-partition.js";
+import type { QueuePartition } from "./queue-partition.js";
 import { lengthOf } from "./queue-window.js";
 import type { QueuePlace } from "./queues.js";
 import type { QueueBroker } from "./services.js";

@@ -10,7 +10,6 @@ import {
 } from "@millrace/protocol";
 import { type QueuePage, queueProgress } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
-import { checksumOf } from "./job-page.js";
 import { ParkedJobs } from "./parked-jobs.js";
 import { type FailedRun, QueueOutcomes } from "./queue-outcomes.js";
 import { interrupted, lengthOf, type QueueRange, QueueWindow } from "./queue-window.js";
@@ -91,7 +90,7 @@ const decoded = (progress: Uint8Array): Infer<typeof queueProgress> =>
   checkedItem(progress).as(queueProgress, "the queue's progress");
 
 /** Returns a stored time by the monotonic clock. A wall clock that went back lengthens no delay. */
-const monotonicOf = (atMs: number, clock: Times): number =>
+export const monotonicOf = (atMs: number, clock: Times): number =>
   clock.monotonicMs() - Math.max(0, clock.nowMs() - atMs);
 
 /**
@@ -110,12 +109,11 @@ export function windowOf<Holder>(
   if (stored === undefined || paged === undefined) {
     return windowOfRanges(offset, stored, clock, withoutJobs(pages));
   }
-  const checksum = pages.reduce((sum, page) => (sum + checksumOf(page)) >>> 0, 0);
-  if (pages.length === 0 || checksum !== paged.checksum) {
+  const parked = new ParkedJobs(pages, monotonicOf(stored.atMs, clock) - paged.timeMs);
+  if (pages.length === 0 || parked.checksum !== paged.checksum) {
     onLostPages?.();
     return windowOfRanges(offset, undefined, clock, withoutJobs(pages));
   }
-  const parked = new ParkedJobs(pages, monotonicOf(stored.atMs, clock) - paged.timeMs);
   const unparked = paged.progress === null ? undefined : decoded(paged.progress);
   return windowOfRanges(paged.offset, unparked, clock, parked);
 }

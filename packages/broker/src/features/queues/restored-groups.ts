@@ -1,8 +1,9 @@
 // Fits the positions of groups and queues to restored logs.
 
-import { encodeGroupRecord, type GroupRecord } from "@millrace/protocol";
+import { changedPages } from "@millrace/groups/internal";
+import { encodeGroupRecord } from "@millrace/protocol";
 import { deadLetterMarksGroup } from "@millrace/protocol/internal";
-import type { OffsetRecord, Position } from "../../cuts/coordinator-state.js";
+import type { Position } from "../../cuts/coordinator-state.js";
 import { enableParking } from "../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { RestoredCluster, RestoredLog, StoredGroup, TopicPart } from "../feature-state.js";
@@ -20,7 +21,7 @@ export async function repairGroups(cluster: RestoredCluster): Promise<void> {
       const position = state.positionOf(record);
       const body = withinLog(position, cluster.logAt(record));
       if (body !== position || !stored.has(record)) {
-        for (const page of changedPages(record, position, body)) {
+        for (const page of changedPages(record, position.pages, body?.pages)) {
           records.push(encodeGroupRecord(page));
         }
         records.push(encodeGroupRecord({ ...record, body }));
@@ -29,20 +30,6 @@ export async function repairGroups(cluster: RestoredCluster): Promise<void> {
     }
     await cluster.append(shard, records);
   }
-}
-
-/** Returns the records of the pages that a cut has shortened or removed. */
-function changedPages(
-  { groupId, partition, topicId }: OffsetRecord,
-  before: Position,
-  after: Position | null,
-): GroupRecord[] {
-  const kept = new Map(after?.pages?.map((page) => [page.number, page]));
-  return (before.pages ?? [])
-    .filter(({ jobs, number }) => kept.get(number)?.jobs.length !== jobs.length)
-    .map(({ number }) => {
-      return { kind: "page", groupId, topicId, partition, number, body: kept.get(number) ?? null };
-    });
 }
 
 /** New records get the offsets beyond the log's end, so a position must say nothing about those. */

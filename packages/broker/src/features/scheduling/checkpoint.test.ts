@@ -9,7 +9,7 @@ it("stores the longest checkpoint in one batch, and declares no waiting record f
   const [leader, returned] = [new WaitingRecords(), new WaitingRecords()];
   for (let offset = first; offset < end; offset++) {
     for (const index of [leader, returned]) {
-      index.add({ offset, dueAtMs: 0, lane: 1, sizeBytes: 1 });
+      index.add({ offset, dueAtMs: 0, section: 1, sizeBytes: 1 });
     }
   }
   leader.remove(first + 5);

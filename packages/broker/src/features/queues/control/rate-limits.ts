@@ -8,6 +8,7 @@ import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protoc
 import type { Clock } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
 import type { Needs } from "../../../broker-services.js";
+import { monotonicOf } from "../queue-progress.js";
 import { type Demand, TokenBucket, tokensPerMsOf } from "./token-bucket.js";
 
 type Services = Needs<"controller" | "groups" | "partitions" | "runtime">;
@@ -87,9 +88,7 @@ export class RateLimits {
     const isFirst = term?.buckets.has(groupId) === false;
     const storedMs = isFirst ? await groups.queueBucket(groupId) : null;
     if (storedMs !== null && term?.buckets.has(groupId) === false) {
-      // A wall clock that went back must not lengthen the wait.
-      const emptyAtMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - storedMs);
-      term.buckets.set(groupId, new TokenBucket(emptyAtMs));
+      term.buckets.set(groupId, new TokenBucket(monotonicOf(storedMs, clock)));
     }
     const bucket = this.#bucketOf(groupId);
     const permits = bucket.take(demand, clock.monotonicMs());

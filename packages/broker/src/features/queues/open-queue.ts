@@ -1,0 +1,46 @@
+// The state that the parts of a loaded queue share: its deliveries, its locks and its parking.
+
+import type { Offset } from "@millrace/protocol";
+import type { ServerRuntime } from "@millrace/runtime";
+import type { Isolation, Partition } from "../../partitions/partition.js";
+import type { QueueGate } from "./control/queue-gate.js";
+import type { QueueHolder } from "./queue-holder.js";
+import type { QueueSettings } from "./queue-settings.js";
+import type { QueueStore } from "./queue-store.js";
+import type { QueueWindow } from "./queue-window.js";
+
+/** The outcomes of records, as the broker's metrics count them. */
+export type QueueCounts = Record<
+  | "delivered"
+  | "accepted"
+  | "released"
+  | "postponed"
+  | "rejected"
+  | "lockExpired"
+  | "dropped"
+  | "deleted",
+  number
+>;
+
+export interface OpenQueue {
+  readonly runtime: ServerRuntime;
+  readonly partition: Partition;
+  readonly settings: QueueSettings;
+  readonly gate: QueueGate;
+  readonly store: QueueStore;
+  readonly counts: QueueCounts;
+  readonly window: QueueWindow<QueueHolder>;
+  isolation(): Isolation;
+  /** Returns the time of locks and delays. The lease has the ordinary clock. */
+  nowMs(): number;
+  /** Wakes a waiting fetch, if there is work. */
+  wake(): void;
+  /** Looks for ended locks and delays at this time, or earlier. */
+  wakeAt(atMs: number): void;
+  storeLater(): void;
+  /** Resolves when the coordinator has confirmed this leader's claim since `neededMs`. */
+  confirm(neededMs: number): Promise<void>;
+  /** @throws MillraceError why the queue has closed */
+  assertOpen(): void;
+  warn(message: string, offset: Offset): void;
+}
