@@ -53,7 +53,7 @@ export class QueueLocks {
 
   readonly settle: Settle = (job, { action, delayMs }, done) => {
     const { client, config, nowMs } = this.#link;
-    this.#reportStall(job);
+    this.#reportStall(job, nowMs);
     this.#held.delete(job);
     if (this.#isClosed) {
       done?.(new MillraceError("CLOSED", "the consumer closed before the record was settled"));
@@ -138,7 +138,7 @@ export class QueueLocks {
     this.#renewal = client.runtime.clock.setTimer(lockMs / RENEWALS_PER_LOCK, () => {
       this.#renewal = undefined;
       for (const job of this.#held) {
-        this.#reportStall(job);
+        this.#reportStall(job, this.#link.nowMs);
       }
       if (this.#held.size > 0) {
         this.renew();
@@ -148,8 +148,8 @@ export class QueueLocks {
   }
 
   /** Warns once for each stall that has cost a lock. */
-  #reportStall({ lockedUntilMs, record }: Job): void {
-    const { client, lockMs, name, nowMs } = this.#link;
+  #reportStall({ lockedUntilMs, record }: Job, nowMs: number): void {
+    const { client, lockMs, name } = this.#link;
     const stalledMs = Math.round(nowMs - this.#renewalDueMs);
     if (lockedUntilMs <= nowMs && stalledMs >= lockMs / RENEWALS_PER_LOCK) {
       const { offset, partition, topic } = record;
@@ -164,9 +164,12 @@ export class QueueLocks {
   #send(): void {
     const byLeader = groupBy(this.#unsent, ({ job }) => this.#link.leaderOf(job.place));
     this.#isSendDue = false;
-    this.#unsent = [...byLeader].flatMap(([nodeId, some]) => (this.#busy.has(nodeId) ? some : []));
+    this.#unsent = [];
     for (const [nodeId, outcomes] of byLeader) {
-      if (!this.#busy.has(nodeId)) {
+      if (this.#busy.has(nodeId)) {
+        // These go with the next request.
+        this.#unsent = this.#unsent.concat(outcomes);
+      } else {
         this.#busy.add(nodeId);
         void this.#sendTo(nodeId, outcomes);
       }

@@ -129,16 +129,22 @@ function arrayCodec(element: Codec, maxLength: number): Codec {
 function compositeCodec(kind: "map" | "tuple", fields: readonly Field[]): Codec {
   const isMap = kind === "map";
   const isSparse = fields.some(({ schema }) => schema.isLeftOut !== undefined);
-  const isWritten = ({ name, schema }: Field, index: number, value: Values): boolean =>
-    (!isMap && index < fields.length - 1) || schema.isLeftOut?.(value[name]) !== true;
+  const isWritten = ({ name, schema }: Field, value: Values): boolean =>
+    schema.isLeftOut?.(value[name]) !== true;
+  const allButLast = fields.slice(0, -1);
+  /** A tuple leaves out only its last field. Tuples come by the thousand, so it allocates nothing. */
+  const writtenOf = (value: Values): readonly Field[] => {
+    if (isMap) {
+      return fields.filter((field) => isWritten(field, value));
+    }
+    return isWritten(fields.at(-1) as Field, value) ? fields : allButLast;
+  };
   return {
     write(writer, value: Values) {
       if (typeof value !== "object" || value === null) {
         throw unwritable("", "an object");
       }
-      const written = isSparse
-        ? fields.filter((field, index) => isWritten(field, index, value))
-        : fields;
+      const written = isSparse ? writtenOf(value) : fields;
       writer[isMap ? "map" : "array"](written.length);
       let name = "";
       try {

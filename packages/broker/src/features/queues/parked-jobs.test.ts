@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { positionOf, windowOf } from "./queue-progress.js";
 import { QueueWindow, UNFINISHED_MAX } from "./queue-window.js";
@@ -124,4 +125,30 @@ describe("parked jobs", () => {
     }
     expect(mostParked).toBeGreaterThan(UNFINISHED_MAX);
   });
+});
+
+it("reads and writes the vector of a position with pages", () => {
+  const file = new URL("../../../../protocol/vectors/parked-jobs.json", import.meta.url);
+  const { atMs, jobs, next, ...vector } = JSON.parse(readFileSync(file, "utf8")).position;
+  const bytesOf = (hex) => new Uint8Array(Buffer.from(hex, "hex"));
+  const hexOf = (bytes) => Buffer.from(bytes).toString("hex");
+  const pages = vector.pages.map((page) => ({ ...page, jobs: bytesOf(page.jobs) }));
+  const clock = clockAt(atMs, 0);
+  const read = windowOf({ ...vector, progress: bytesOf(vector.progress), pages }, clock);
+  expect([read.next, read.parked.count]).toEqual([next, jobs.length]);
+  const written = new QueueWindow(vector.offset);
+  for (const { attempts, delayMs, interruptions, offset } of jobs) {
+    const state = { attempts, interruptions, holder: undefined, untilMs: delayMs };
+    expect(read.parked.find(offset)).toMatchObject(state);
+    while (written.next < offset) {
+      written.set(one(written.next), undefined);
+    }
+    written.set(one(offset), state);
+  }
+  written.places = jobs.length;
+  written.park(0);
+  expect(hexOf(positionOf(written, clock).progress)).toBe(vector.progress);
+  expect(written.parked.pages.map((page) => hexOf(page.jobs))).toEqual(
+    vector.pages.map((page) => page.jobs),
+  );
 });

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { cutMachine, PART_BYTES_MAX } from "./cut-machine.js";
 
@@ -36,4 +37,20 @@ it("has one whole cut wherever the write of a divided one breaks off", () => {
   expect(seen).toEqual([1, 1, 2, 2, 2]);
   apply(write(2, null).records);
   expect(tables.parts.size).toBe(0);
+});
+
+it("reads and writes the vector of a cut in parts", () => {
+  const file = new URL("../../../../../protocol/vectors/parked-jobs.json", import.meta.url);
+  const { bytes, mirror, records, revision } = JSON.parse(readFileSync(file, "utf8")).cut;
+  const bytesOf = (hex) => hex && new Uint8Array(Buffer.from(hex, "hex"));
+  const hexOf = (data) => data && Buffer.from(data).toString("hex");
+  const { tables } = scene();
+  for (const { key, value } of records) {
+    const change = cutMachine.codec.decode(bytesOf(key), bytesOf(value));
+    const written = cutMachine.codec.encode(change);
+    expect([hexOf(written.key), hexOf(written.value)]).toEqual([key, value]);
+    cutMachine.apply(tables, change);
+  }
+  const read = { name: mirror, isWrite: false, entry: { revision: 0, cut: null } };
+  expect(cutMachine.decide(tables, read).answer).toEqual({ revision, cut: bytesOf(bytes) });
 });
