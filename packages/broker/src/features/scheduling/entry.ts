@@ -78,13 +78,13 @@ export function marksReplacement(headers: Entry["headers"], recordId: string): b
   return mark ? parseIdMark(recordId, decoder.decode(mark))?.rule === "replace" : false;
 }
 
+export const copiedHeaders = ({ headers }: DecodedRecord): Entry["headers"] =>
+  headers.map(({ key, value }) => ({ key, value: value && new Uint8Array(value) }));
+
 /** Returns an envelope's entry, with copies of its bytes: a view would keep a whole batch. */
 export function openEnvelope(record: DecodedRecord): Entry {
   const envelope = decodeEnvelope(new Uint8Array(record.value as Uint8Array));
-  const headers = record.headers.map((each) => ({
-    key: each.key,
-    value: each.value && new Uint8Array(each.value),
-  }));
+  const headers = copiedHeaders(record);
   return { ...headFrom(record, envelope), key: envelope.key, value: envelope.value, headers };
 }
 

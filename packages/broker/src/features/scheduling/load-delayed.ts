@@ -3,6 +3,7 @@
 // needs only the entries' heads, and a second pass copies their records.
 
 import {
+  type DecodedRecord,
   murmur2,
   type Offset,
   partitionForKey,
@@ -10,18 +11,18 @@ import {
   type TopicId,
   uuidToBytes,
 } from "@millrace/protocol";
-import { copyKey, sentKey, tokenOf } from "@millrace/protocol/internal";
+import { copyKey, decodeEnvelope, sentKey, tokenOf } from "@millrace/protocol/internal";
 import { inParallel } from "../../partitions/in-parallel.js";
-import { InternalProducer } from "../../partitions/internal-producer.js";
 import { demandFeature } from "../../util/missing-feature.js";
 import type { TopicPart } from "../feature-state.js";
 import { enableLabels } from "./enable-labels.js";
 import {
+  copiedHeaders,
   type Entry,
   type EntryHead,
   enclose,
+  type NewRecord,
   nameOf,
-  openEnvelope,
   originOf,
   ownNameOf,
 } from "./entry.js";
@@ -29,7 +30,8 @@ import type { Scheduler } from "./scheduler.js";
 import type { SchedulingShares } from "./schedulers.js";
 import { readSchedule, readWaiting } from "./stored-delays.js";
 
-/** The records whose content is in memory at once. */
+/** The content that is in memory at once: from the backup, and from the running schedule. */
+const COPIED_BYTES = 400 * 1024;
 const COPIED_RECORDS = 64;
 const POLL_MS = 100;
 
@@ -103,51 +105,63 @@ async function withoutTakenSchedules(
   );
 }
 
-/** Stores the chosen entries among these envelopes, by their offsets, in the order of the log. */
-async function write(
-  { assertCurrent, broker, partition, restoreId }: TopicPart,
-  envelopes: Iterable<Entry>,
-  chosen: ReadonlyMap<Offset, EntryHead>,
-): Promise<void> {
-  const { clock, compute } = broker.runtime;
+/** Returns the new envelope of a chosen entry. */
+function copyOfEnvelope(
+  { broker, restoreId }: TopicPart,
+  record: DecodedRecord,
+  head: EntryHead,
+): NewRecord {
   const partitionCount = broker.controller.image.topicsById.get(restoreId)?.partitions.length ?? 1;
-  await inParallel([...envelopes], async (envelope) => {
-    assertCurrent();
-    // The head of a receipt replaces the record too.
-    const entry = placed({ ...envelope, ...chosen.get(envelope.offset) }, partitionCount);
-    const builder = new RecordBatchBuilder({ initialBytes: 256 });
-    builder.append({ ...enclose(entry, entry.envelopeKey), timestamp: clock.nowMs() });
-    await InternalProducer.write(partition, builder.build({ compute }));
-  });
+  const { key, value } = decodeEnvelope(record.value as Uint8Array);
+  // The head of a receipt replaces the record too.
+  const entry = placed({ key, value, headers: copiedHeaders(record), ...head }, partitionCount);
+  return enclose(entry, entry.envelopeKey);
 }
 
 const byOffset = (entries: readonly EntryHead[]): Map<Offset, EntryHead> =>
   new Map(entries.map((entry) => [entry.offset, entry]));
 
-async function copyStored(part: TopicPart, entries: readonly EntryHead[]): Promise<void> {
-  const chosen = byOffset(entries);
-  let page: Entry[] = [];
-  await readSchedule(part, async (_, records) => {
-    for (const record of await records()) {
-      if (chosen.has(record.offset) && page.push(openEnvelope(record)) === COPIED_RECORDS) {
-        await write(part, page, chosen);
-        page = [];
-      }
-    }
-  });
-  await write(part, page, chosen);
-}
-
-async function copyOrphans(
+async function copyStored(
   part: TopicPart,
   scheduler: Scheduler,
   entries: readonly EntryHead[],
 ): Promise<void> {
   const chosen = byOffset(entries);
+  let page: NewRecord[] = [];
+  let pageBytes = 0;
+  const flush = async (): Promise<void> => {
+    part.assertCurrent();
+    await scheduler.log.writeAll(page);
+    [page, pageBytes] = [[], 0];
+  };
+  await readSchedule(part, async (_, records) => {
+    for (const record of await records()) {
+      const head = chosen.get(record.offset);
+      if (head !== undefined) {
+        page.push(copyOfEnvelope(part, record, head));
+        pageBytes += RecordBatchBuilder.estimateBytes(record);
+      }
+      if (pageBytes >= COPIED_BYTES) {
+        await flush();
+      }
+    }
+  });
+  await flush();
+}
+
+async function copyOrphans(
+  part: TopicPart,
+  { log }: Scheduler,
+  entries: readonly EntryHead[],
+): Promise<void> {
+  const chosen = byOffset(entries);
   const offsets = [...chosen.keys()].sort((one, other) => one - other);
   for (let from = 0; from < offsets.length; from += COPIED_RECORDS) {
-    const page = await scheduler.read(offsets.slice(from, from + COPIED_RECORDS), openEnvelope);
-    await write(part, page.values(), chosen);
+    const page = await log.read(offsets.slice(from, from + COPIED_RECORDS), (record) =>
+      copyOfEnvelope(part, record, chosen.get(record.offset) as EntryHead),
+    );
+    part.assertCurrent();
+    await log.writeAll([...page.values()]);
   }
 }
 
@@ -177,7 +191,7 @@ export async function loadDelayed(
   }
   const fromBackup = missing.filter((entry) => stored.has(entry));
   if (fromBackup.length > 0) {
-    await copyStored(part, fromBackup);
+    await copyStored(part, scheduler, fromBackup);
   }
   await copyOrphans(
     part,

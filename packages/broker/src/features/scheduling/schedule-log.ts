@@ -202,7 +202,9 @@ export class ScheduleLog {
     }
     const options = { clock, report: stallReport(stalls, work), isOver: () => !this.isLed };
     const isWritten = await retry(options, async () => {
-      const builder = new RecordBatchBuilder();
+      const builder = new RecordBatchBuilder({
+        initialBytes: RECORD_BATCH_HEADER_BYTES + bytesOf(records),
+      });
       const timestamp = clock.nowMs();
       for (const record of records) {
         builder.append({ ...record, timestamp });

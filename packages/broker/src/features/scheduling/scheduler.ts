@@ -5,7 +5,7 @@
 // leader's own durable write. And nothing is delivered until the index has all that earlier leaders
 // wrote, because their last announcements and tombstones decide what still waits.
 
-import { type DecodedRecord, MillraceError, type Offset, type TopicId } from "@millrace/protocol";
+import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
@@ -45,12 +45,12 @@ type Stage =
   | { readonly name: "loaded" };
 
 export class Scheduler {
+  readonly log: ScheduleLog;
   readonly copies: ScheduleCopies;
   readonly labelled: LabelledEntries;
   readonly records: RecordRequests;
   readonly #services: SchedulerServices;
   readonly #counts: ScheduleCounts;
-  readonly #log: ScheduleLog;
   readonly #clockCheck: ClockCheck;
   readonly #waiting = new WaitingRecords();
   readonly #listing: Listing<Preview>;
@@ -77,11 +77,11 @@ export class Scheduler {
   constructor(partition: Partition, services: SchedulerServices, counts: ScheduleCounts) {
     this.#services = services;
     this.#counts = counts;
-    this.#log = new ScheduleLog(partition, services.runtime);
+    this.log = new ScheduleLog(partition, services.runtime);
     const context: SchedulerContext = {
       counts,
       services,
-      log: this.#log,
+      log: this.log,
       waiting: this.#waiting,
       count: (topicId, outcome) => {
         counts[outcome === "differing_duplicate" ? "duplicate" : outcome] += 1;
@@ -99,7 +99,7 @@ export class Scheduler {
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
     this.#listing = new Listing({
       clock: services.runtime.clock,
-      log: this.#log,
+      log: this.log,
       waiting: this.#waiting,
       previewOf: (envelope) => previewOf(services.controller.image, openEnvelope(envelope)),
     });
@@ -109,11 +109,11 @@ export class Scheduler {
   }
 
   get isLed(): boolean {
-    return this.#log.isLed;
+    return this.log.isLed;
   }
 
   get partition(): Partition {
-    return this.#log.partition;
+    return this.log.partition;
   }
 
   /** Whether the index and the lanes know all that earlier leaders have written. */
@@ -160,20 +160,12 @@ export class Scheduler {
         offsets.push(offset);
       }
     }
-    return [...(await this.#log.read(offsets, headOf)).values()];
-  }
-
-  /** Returns what `use` makes of the envelopes at these offsets. */
-  read<T>(
-    offsets: readonly Offset[],
-    use: (envelope: DecodedRecord) => T,
-  ): Promise<Map<Offset, T>> {
-    return this.#log.read(offsets, use);
+    return [...(await this.log.read(offsets, headOf)).values()];
   }
 
   /** Returns the tokens of the envelopes at these offsets. */
   async tokensAt(offsets: readonly Offset[]): Promise<string[]> {
-    return [...(await this.#log.read(offsets, ({ key }) => tokenOf(key as Uint8Array))).values()];
+    return [...(await this.log.read(offsets, ({ key }) => tokenOf(key as Uint8Array))).values()];
   }
 
   /** Starts the lanes whose topics were promoted, altered or deleted. */
@@ -194,7 +186,7 @@ export class Scheduler {
   }
 
   stop(): void {
-    this.#log.close();
+    this.log.close();
     this.#unwatch();
     this.#tellReaders();
     this.labelled.schedules.stop();
@@ -227,7 +219,7 @@ export class Scheduler {
   #newSection(topicId: TopicId, key: SectionKey): Section {
     const context: LaneContext = {
       services: this.#services,
-      log: this.#log,
+      log: this.log,
       waiting: this.#waiting,
       counts: this.#counts,
       wake: () => this.wake(),
@@ -285,7 +277,7 @@ export class Scheduler {
       this.#checkpointTimer = undefined;
       if (this.isLoaded) {
         // The write fails only with the leadership, and the next leader reads the same tombstones.
-        this.#log.checkpoint(checkpointOf(this.#waiting, this.#position)).catch(() => undefined);
+        this.log.checkpoint(checkpointOf(this.#waiting, this.#position)).catch(() => undefined);
       } else {
         this.#checkpointLater();
       }
@@ -295,7 +287,7 @@ export class Scheduler {
   #follow(): void {
     this.#following ??= this.#readToEnd().then(() => {
       this.#following = undefined;
-      if (this.isLed && this.#position < this.#log.partition.lastStableOffset) {
+      if (this.isLed && this.#position < this.log.partition.lastStableOffset) {
         this.#follow();
       } else {
         this.#finishLoading();
@@ -305,14 +297,14 @@ export class Scheduler {
 
   async #readToEnd(): Promise<void> {
     const { clock, stalls } = this.#services.runtime;
-    const { partition } = this.#log;
+    const { partition } = this.log;
     const work = { operation: "reading the schedule", subject: String(partition.partition) };
     const end = partition.lastStableOffset;
     this.#position = Math.max(this.#position, partition.logStartOffset);
     const options = { clock, report: stallReport(stalls, work), isOver: () => !this.isLed };
     while (this.isLed && this.#position < end) {
       await retry(options, async () => {
-        this.#position = await this.#log.replay(this.#position, this.#listener);
+        this.#position = await this.log.replay(this.#position, this.#listener);
         this.#tellReaders();
         this.#look();
       });
@@ -357,7 +349,7 @@ export class Scheduler {
     }
     const { checkpoint, endOffset } = this.#stage;
     // A full disk rolls appends back.
-    if (this.#position < Math.min(endOffset, this.#log.partition.log.logEndOffset)) {
+    if (this.#position < Math.min(endOffset, this.log.partition.log.logEndOffset)) {
       return;
     }
     this.#stage = { name: "loaded" };
