@@ -37,7 +37,10 @@ export const queueStart = (offset: number): GroupRecordBody<"offset"> => ({
 });
 
 const noShareGroup = (groupId: string): ReturnType<typeof refused> =>
-  refused("GROUP_ID_NOT_FOUND", `there is no share group (queue) ${groupId}`);
+  refused(
+    "GROUP_ID_NOT_FOUND",
+    `there is no share group (queue) ${groupId}: check its name, or start its first worker`,
+  );
 
 const wantedPages = (state: GroupState, request: CommandOf<"queueState">["request"]) =>
   request.step === steps.claim || request.withPages ? pagesOf(state, request) : undefined;

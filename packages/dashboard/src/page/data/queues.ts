@@ -23,25 +23,34 @@ export interface QueueRow extends Partial<QueueFigures> {
   readonly failure?: string;
 }
 
-const QUEUES_MAX = 200;
+export const PAGE_QUEUES = 200;
 const TIMEOUT_MS = 5_000;
 /** A dead-letter topic with more open letters is not read to tell the queues apart. */
 const READ_LETTERS_MAX = 5_000;
 
-export async function readQueues(): Promise<{ queues: QueueRow[]; scheduled: ScheduledRecords }> {
+export interface QueuePage {
+  readonly queues: readonly QueueRow[];
+  /** The number of queues on all pages. */
+  readonly queueCount: number;
+  readonly scheduled: ScheduledRecords;
+}
+
+/** @param page from 0 */
+export async function readQueues(page: number): Promise<QueuePage> {
   const [groups, scheduled] = await Promise.all([
     admin.listGroups(),
     admin.scheduled.list({ limit: 0 }),
   ]);
-  const shareGroups = groups.filter(({ type }) => type === "share").slice(0, QUEUES_MAX);
-  const queues = shareGroups.map(async ({ groupId, memberCount: workers }): Promise<QueueRow> => {
+  const shareGroups = groups.filter(({ type }) => type === "share");
+  const shown = shareGroups.slice(page * PAGE_QUEUES, (page + 1) * PAGE_QUEUES);
+  const queues = shown.map(async ({ groupId, memberCount: workers }): Promise<QueueRow> => {
     try {
       return { groupId, workers, ...(await readFigures(groupId, scheduled)) };
     } catch (error) {
       return { groupId, workers, failure: reason(error) };
     }
   });
-  return { queues: await Promise.all(queues), scheduled };
+  return { queues: await Promise.all(queues), queueCount: shareGroups.length, scheduled };
 }
 
 export async function readQueue(groupId: string): Promise<QueueRow & QueueFigures> {

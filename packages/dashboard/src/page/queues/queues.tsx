@@ -2,12 +2,19 @@
 
 import type { ScheduleListing } from "millrace";
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { type DeadCounts, type QueueRow, readDeadCounts, readQueues } from "../data/queues.js";
+import {
+  type DeadCounts,
+  PAGE_QUEUES,
+  type QueueRow,
+  readDeadCounts,
+  readQueues,
+} from "../data/queues.js";
 import { link } from "../data/router.js";
-import { Empty, Problem, Snippet, State, Waiting } from "../ui/bits.js";
+import { Button, Empty, Problem, Snippet, State, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { JobView } from "./job.js";
 import { JobList, JobSearch, When } from "./job-list.js";
@@ -101,19 +108,21 @@ function Schedules(): JSX.Element {
 }
 
 function AllQueues(): JSX.Element {
-  const { data, error } = usePolling(readQueues, 2_000);
+  const [page, setPage] = useState(0);
+  const { data, error } = usePolling(() => readQueues(page), 2_000, page);
   const dead = usePolling(readDeadCounts, 10_000);
   if (data === undefined) {
     return error === undefined ? <Waiting /> : <Problem error={error} />;
   }
-  const { queues, scheduled } = data;
+  const { queueCount, queues, scheduled } = data;
+  const hasNext = (page + 1) * PAGE_QUEUES < queueCount;
   const total = [...scheduled.counts.values()].reduce((sum, each) => sum + each, 0);
   const full = queues.filter(({ isFull }) => isFull).map(({ groupId }) => groupId);
   return (
     <>
       <div class="head">
         <h1>Queues</h1>
-        <span class="fill">{plural(queues.length, "queue")}</span>
+        <span class="fill">{plural(queueCount, "queue")}</span>
       </div>
       <Problem error={error ?? dead.error} />
       {full.length === 0 ? null : (
@@ -121,7 +130,7 @@ function AllQueues(): JSX.Element {
           error={`${full.join(", ")}: no new records are handed out, because too many are running or wait for a retry.`}
         />
       )}
-      {queues.length === 0 ? (
+      {queueCount === 0 ? (
         <Empty title="No queues yet">
           <p>Any number of workers share a queue, and each record is a job. This starts one:</p>
           <Snippet label="the code" code={code} />
@@ -133,6 +142,17 @@ function AllQueues(): JSX.Element {
           rows={queues}
           keyOf={({ groupId }) => groupId}
         />
+      )}
+      {(page > 0 || hasNext) && (
+        <nav class="actions" aria-label="Pages of queues">
+          <Button disabled={page === 0} onClick={() => setPage(page - 1)}>
+            Previous
+          </Button>
+          <Button disabled={!hasNext} onClick={() => setPage(page + 1)}>
+            Next
+          </Button>
+          <span class="quiet">Page {page + 1}</span>
+        </nav>
       )}
       <Schedules />
       <h2>Delayed records</h2>
