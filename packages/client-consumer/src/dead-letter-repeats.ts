@@ -24,11 +24,18 @@ const OFFSET_BITS = 2 ** 20;
 const fingerprintOf = ({ originOffset, story }: ToldLetter): number =>
   (murmur2(textBytes(story)) >>> 0) * OFFSET_BITS + (originOffset % OFFSET_BITS || 0);
 
-/** Reads the letters a second time only if two of them have one fingerprint. */
-export async function findRepeats(read: () => AsyncIterable<ToldLetter>): Promise<Repeats> {
+/**
+ * Reads the letters a second time only if two of them have one fingerprint.
+ * @param visit gets each letter once
+ */
+export async function findRepeats<Letter extends ToldLetter>(
+  read: () => AsyncIterable<Letter>,
+  visit: (letter: Letter) => void,
+): Promise<Repeats> {
   const fingerprints: number[] = [];
   for await (const letter of read()) {
     fingerprints.push(fingerprintOf(letter));
+    visit(letter);
   }
   const sorted = Float64Array.from(fingerprints).sort();
   const shared = new Set(sorted.filter((each, at) => each === sorted[at - 1]));

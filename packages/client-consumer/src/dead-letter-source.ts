@@ -5,7 +5,8 @@ import type { Offset } from "@millrace/protocol";
 import { type AbortSignalLike, createTextDecoder } from "@millrace/runtime";
 import { Consumer } from "./consumer.js";
 import type { ConsumerRecord } from "./consumer-record.js";
-import { DeadLetterMarks } from "./dead-letter-marks.js";
+import { DeadLetterMarks, type Span } from "./dead-letter-marks.js";
+import type { PageRanges } from "./dead-letter-pages.js";
 import type { ToldLetter } from "./dead-letter-repeats.js";
 import { deadLetterHeaders } from "./processing/dead-letters.js";
 
@@ -35,12 +36,14 @@ export interface FailedRecord {
 /** A letter is larger than its record, which may be as large as a consumer reads by default. */
 const DECOMPRESSED_BYTES_MAX = 128 * 1024 * 1024;
 
+const NOTHING: Span = { from: 0, to: 0 };
+
 /** A letter that was open when it was read. */
 export interface Entry extends ToldLetter {
   readonly letter: FailedRecord;
 }
 
-/** A dead-letter topic up to its ends at the time of opening. Each `read` begins at the start. */
+/** A dead-letter topic up to its ends at the time of opening. */
 export class LetterSource {
   readonly marks: DeadLetterMarks;
   readonly #place: LetterTopic;
@@ -68,20 +71,25 @@ export class LetterSource {
     return this.#hasRecords && !this.#hasOrigin;
   }
 
-  /** Yields the open letters. Their records are views of fetched batches. */
-  async *read(): AsyncGenerator<Entry> {
+  /** Yields the open letters of all partitions, or of a page. Their records are views of fetched batches. */
+  async *read(page?: PageRanges): AsyncGenerator<Entry> {
     const { signal, topic } = this.#place;
     await using consumer = consumerOf(this.#place);
     // A seek needs the consumer to know its partitions.
     await endsOf(consumer, this.#place);
-    for (const { offset: end, partition } of this.#ends) {
-      const start = Math.min(this.marks.firstOpen(partition), end);
+    const readTo = new Map<number, Offset>();
+    const until = this.#ends.map((end) => {
+      const { partition } = end;
+      const { from, to } =
+        page === undefined ? { from: 0, to: end.offset } : (page.get(partition) ?? NOTHING);
+      const start = Math.min(Math.max(this.marks.firstOpen(partition), from), to);
       if (start > (consumer.position(topic, partition) ?? 0)) {
         consumer.seek(topic, partition, start);
       }
-    }
-    const readTo = new Map<number, Offset>();
-    for await (const record of consumer.records({ signal, until: this.#ends })) {
+      readTo.set(partition, from);
+      return { ...end, offset: to };
+    });
+    for await (const record of consumer.records({ signal, until })) {
       const { offset, partition } = record;
       const span = { from: readTo.get(partition) ?? 0, to: offset + 1 };
       readTo.set(partition, span.to);

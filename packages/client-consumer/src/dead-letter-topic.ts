@@ -3,9 +3,10 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
-import { RecordBatchBuilder } from "@millrace/protocol";
+import { type Offset, RecordBatchBuilder } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Span, Spans } from "./dead-letter-marks.js";
+import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
 import { findRepeats, type Repeats } from "./dead-letter-repeats.js";
 import { type Entry, type FailedRecord, LetterSource, storyOf } from "./dead-letter-source.js";
 import { type DeadLetter, originalHeaders } from "./processing/dead-letters.js";
@@ -82,8 +83,8 @@ export class DeadLetterTopic {
   }
 
   /**
-   * @internal As `read`, with one page in memory at a time. Each failure is on one page, and each
-   * iteration reads the letters again.
+   * @internal As `read`, with one page in memory at a time. The oldest page comes first, and each
+   * failure is on one page. Each iteration reads the letters again, unless they fit into one page.
    */
   static async readPages(
     client: ClusterClient,
@@ -91,23 +92,39 @@ export class DeadLetterTopic {
     { pageLetters = PAGE_LETTERS, signal }: { pageLetters?: number; signal?: AbortSignalLike },
   ): Promise<AsyncIterable<DeadLetterTopic> & { readonly isForeign: boolean }> {
     const source = await LetterSource.open({ client, topic, signal });
-    const repeats = await findRepeats(() => source.read());
-    async function* pages(): AsyncGenerator<DeadLetterTopic> {
-      let page = new DeadLetterTopic(source, repeats);
-      let bytes = 0;
-      for await (const entry of source.read()) {
-        const last = repeats.get(entry.story)?.at(-1) ?? entry;
-        if (last.partition === entry.partition && last.span.to === entry.span.to) {
+    const plan = new PagePlan();
+    const repeats = await findRepeats(
+      () => source.read(),
+      ({ letter: { failedAtMs, record } }) =>
+        plan.add(
+          record.partition,
+          record.offset,
+          failedAtMs,
+          RecordBatchBuilder.estimateBytes(record),
+        ),
+    );
+    const earlier = new Set(
+      [...repeats.values()].flatMap((places) =>
+        places.slice(0, -1).map(({ partition, span }) => `${partition}@${span.to - 1}`),
+      ),
+    );
+    const isLast = (partition: number, offset: Offset): boolean =>
+      !earlier.has(`${partition}@${offset}`);
+    const planned = plan.pages({ letters: pageLetters, bytes: PAGE_BYTES }, isLast);
+    const readPage = async (ranges: PageRanges): Promise<DeadLetterTopic> => {
+      const page = new DeadLetterTopic(source, repeats);
+      for await (const entry of source.read(ranges)) {
+        if (isLast(entry.partition, entry.letter.record.offset)) {
           page.#take(entry);
-          bytes += RecordBatchBuilder.estimateBytes(entry.letter.record);
-        }
-        if (page.#byStory.size >= pageLetters || bytes >= PAGE_BYTES) {
-          yield page;
-          page = new DeadLetterTopic(source, repeats);
-          bytes = 0;
         }
       }
-      yield page;
+      return page;
+    };
+    const only = planned.length === 1 ? await readPage(planned[0] as PageRanges) : undefined;
+    async function* pages(): AsyncGenerator<DeadLetterTopic> {
+      for (const ranges of planned) {
+        yield only ?? (await readPage(ranges));
+      }
     }
     return { isForeign: source.isForeign, [Symbol.asyncIterator]: pages };
   }

@@ -84,3 +84,26 @@ it("reads dead letters in pages, with a failure's several letters as one", () =>
     const { open } = await DeadLetterTopic.read(prod.client, "dead");
     expect(open.map(({ record }) => record.text())).toEqual(["v3"]);
   }));
+
+it("reads the oldest page of dead letters first, across partitions", () =>
+  World.run(async ({ prod }) => {
+    await prod.admin.createTopic("dead", { partitions: 3 });
+    const partitions = [2, 2, 2, 2, 0, 1, 0, 2, 1, 1];
+    const letters = partitions.map((partition, index) => ({
+      topic: "dead",
+      partition,
+      value: `v${index}`,
+      headers: [{ key: deadLetterHeaders.failedAt, value: String(index) }],
+    }));
+    await clientOf(prod).producer().send(letters);
+    const seen = [];
+    for await (const page of await DeadLetterTopic.readPages(prod.client, "dead", {
+      pageLetters: 3,
+    })) {
+      seen.push(...page.open.map(({ record }) => record.text()));
+      await page.finish(page.open.filter(({ record }) => record.text() !== "v1"));
+    }
+    expect(seen).toEqual(numbered(10));
+    const { open } = await DeadLetterTopic.read(prod.client, "dead");
+    expect(open.map(({ record }) => record.text())).toEqual(["v1"]);
+  }));
