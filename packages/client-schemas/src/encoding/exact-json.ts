@@ -1,10 +1,9 @@
 // JSON in which 64-bit integers keep all their digits.
 
-import { isBytes, toBase64 } from "@millrace/client-core";
+import { isBytes } from "@millrace/client-core";
+import { base64Of } from "@millrace/client-core/internal";
 
 const BIGINT_KEY = "\u0000bigint";
-/** A multiple of 3, so that the pieces join without padding. */
-const BASE64_PIECE_BYTES = 3 * 2_048;
 /** Escapes, quotes and numbers. A pattern for whole strings would need stack for each escape. */
 const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 
@@ -25,14 +24,6 @@ export function parseExactJson(text: string): unknown {
   return JSON.parse(marked, (_, value) =>
     typeof value?.[BIGINT_KEY] === "string" ? BigInt(value[BIGINT_KEY]) : value,
   );
-}
-
-function base64Of(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += BASE64_PIECE_BYTES) {
-    text += toBase64(bytes.subarray(at, at + BASE64_PIECE_BYTES));
-  }
-  return text;
 }
 
 /** Writes a bigint as a number, bytes as base64, and `NaN` and the infinities as strings. */

@@ -27,7 +27,6 @@ export {
 export { formatIdMark, type IdMark, parseIdMark } from "../id-mark.js";
 export { joined } from "../joined.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
-export { offsetRecord, offsetRecordKey } from "../messages/group-records.js";
 export { GROUP_ID_LENGTH_MAX, type QueuePage } from "../messages/groups.js";
 export { branchKind, topicHistory } from "../messages/history.js";
 export { scheduleEnd, sourceCutPosition } from "../messages/mirror-cuts.js";

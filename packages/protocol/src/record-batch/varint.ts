@@ -5,9 +5,6 @@
 const TWO_32 = 0x100000000;
 const VARLONG_BYTES_MAX = 10;
 
-/** Largest encoding of a 32-bit value. */
-export const VARINT_BYTES_MAX = 5;
-
 /** Bytes that `writeVarint(value)` takes; `value` is a safe integer. */
 export function varintSize(value: number): number {
   let rest = value >= 0 ? value * 2 : -value * 2 - 1;

@@ -6,6 +6,7 @@ import { errorCode, type ResponseOf as NativeResponseOf } from "@millrace/protoc
 import type { Needs } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
+import { groupBy } from "../../util/group-by.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
@@ -21,13 +22,8 @@ function byTopic<Entry extends { readonly name: string }, Result>(
   entries: readonly Entry[],
   result: (entry: Entry) => Result,
 ): readonly { readonly name: string; readonly partitions: readonly Result[] }[] {
-  const topics = new Map<string, Result[]>();
-  for (const entry of entries) {
-    const known = topics.get(entry.name) ?? [];
-    known.push(result(entry));
-    topics.set(entry.name, known);
-  }
-  return [...topics].map(([name, partitions]) => ({ name, partitions }));
+  const topics = groupBy(entries, ({ name }) => name);
+  return topics.map(([name, own]) => ({ name, partitions: own.map((entry) => result(entry)) }));
 }
 
 type Elected = NativeResponseOf<"electLeaders">["partitions"][number];

@@ -10,6 +10,7 @@ import { inParts } from "../../handlers/base/in-parts.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { ruleText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
+import { groupBy } from "../../util/group-by.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation, Problem } from "../translation/handler.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "../translation/text-limits.js";
@@ -132,12 +133,10 @@ export const describeAcls: KafkaOperation<"describeAcls", Services> = {
   quota: "time",
   handle(broker, filter) {
     const { image } = broker.controller;
-    const byResource = new Map<string, KafkaRule[]>();
-    for (const rule of found(image, filter).map(kafkaRule)) {
-      const key = [rule.resourceType, rule.patternType, rule.resourceName].join(" ");
-      byResource.set(key, [...(byResource.get(key) ?? []), rule]);
-    }
-    const resources = [...byResource.values()].map((acls) => {
+    const byResource = groupBy(found(image, filter).map(kafkaRule), (rule) =>
+      [rule.resourceType, rule.patternType, rule.resourceName].join(" "),
+    );
+    const resources = byResource.map(([, acls]) => {
       const { patternType, resourceName, resourceType } = acls[0] as KafkaRule;
       return { patternType, resourceName, resourceType, acls };
     });

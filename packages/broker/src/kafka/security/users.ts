@@ -16,6 +16,7 @@ import { onCluster } from "../../requests/authorization.js";
 import type { Verifier } from "../../security/scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM, scramHash } from "../../security/scram-hashes.js";
 import { credentialFor, storedCredentials } from "../../security/user-credentials.js";
+import { groupBy } from "../../util/group-by.js";
 import { KafkaRefusal, problemOf } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 
@@ -158,13 +159,7 @@ async function alter(
 }
 
 function byUser({ deletions, upsertions }: Request): Map<string, Alteration[]> {
-  const users = new Map<string, Alteration[]>();
-  for (const alteration of [...deletions, ...upsertions]) {
-    const own = users.get(alteration.name) ?? [];
-    own.push(alteration);
-    users.set(alteration.name, own);
-  }
-  return users;
+  return new Map(groupBy([...deletions, ...upsertions], ({ name }) => name));
 }
 
 export const alterUserScramCredentials: KafkaOperation<"alterUserScramCredentials", Services> = {

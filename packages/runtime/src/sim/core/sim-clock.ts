@@ -2,6 +2,7 @@
 // drifts), and the view of them that one process gets, with its timers.
 
 import type { AbortSignalLike, Clock, Timer } from "../../index.js";
+import { sleepOn } from "../../sleep.js";
 import type { EventOwner } from "./event-queue.js";
 import { grainMs, roundDownToGrain, roundUpToGrain } from "./scheduler.js";
 import type { World } from "./world.js";
@@ -84,22 +85,7 @@ export class SimClock implements Clock {
   }
 
   sleep(delayMs: number, signal?: AbortSignalLike): Promise<void> {
-    return new Promise((resolve, reject) => {
-      if (signal?.aborted === true) {
-        reject(signal.reason);
-        return;
-      }
-      const onAbort = (): void => {
-        timer.cancel();
-        signal?.removeEventListener("abort", onAbort);
-        reject(signal?.reason);
-      };
-      const timer = this.setTimer(delayMs, () => {
-        signal?.removeEventListener("abort", onAbort);
-        resolve();
-      });
-      signal?.addEventListener("abort", onAbort, { once: true });
-    });
+    return sleepOn(this, delayMs, signal);
   }
 
   defer(callback: () => void): void {
