@@ -5,10 +5,10 @@ import { newestNode } from "../fetch.js";
 
 export interface Contender {
   readonly name: string;
-  readonly server: ServerKind;
+  readonly server: ServerKind | "floor";
   readonly durability: string;
   /** The client that makes the load. */
-  readonly load: "millrace" | "java" | "nats";
+  readonly load: "millrace" | "java" | "nats" | "floor";
   /** The built checkout that has Millrace's broker and SDK. Default: this one. */
   readonly root?: string;
   /** The Node.js that runs broker and SDK. Default: this process' own. */
@@ -29,6 +29,7 @@ export const contenders: readonly Contender[] = [
     node: newestNode(),
   },
   { name: "nats", server: "nats", durability: "default", load: "nats" },
+  { name: "floor", server: "floor", durability: "sync", load: "floor" },
 ];
 /** The contenders that `--against` also runs from the other checkout. */
 export const compared: ReadonlySet<string> = new Set(["millrace", "millrace-java"]);

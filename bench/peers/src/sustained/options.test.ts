@@ -12,6 +12,7 @@ it.each([
   ["--rates", "5k"],
   ["--rates", "500,"],
   ["--rounds", "x"],
+  ["--turns", "0"],
   ["--seconds", "1s"],
   ["--partitions", "0"],
   ["--brokers", "1,0"],

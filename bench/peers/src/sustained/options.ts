@@ -16,6 +16,8 @@ export const usage: string = `npm run bench:peers -- --sustained [options]
                       is reported with its range (default: 0,5000,500)
   --seconds N         the length of a stretch (default: 30)
   --rounds N          default: 1
+  --turns N           keeps all servers running, which then take N turns at
+                      each rate; a stall of the disk spoils only one turn
   --partitions N      default: 48
   --lz4               sends JSON-like records with lz4, in place of random ones
   --against CHECKOUT  also runs ${[...compared].join(" and ")} from that built checkout
@@ -29,6 +31,8 @@ export interface Options {
   readonly rates: readonly number[];
   readonly seconds: number;
   readonly rounds: number;
+  /** Undefined: the servers run one after the other. */
+  readonly turns: number | undefined;
   readonly partitions: number;
   readonly lz4: boolean;
   readonly quick: boolean;
@@ -47,6 +51,7 @@ export function parseOptions(parameters: readonly string[]): Options {
       rates: { type: "string", default: "0,5000,500" },
       seconds: { type: "string", default: "30" },
       rounds: { type: "string", default: "1" },
+      turns: { type: "string" },
       partitions: { type: "string", default: "48" },
       lz4: { type: "boolean", default: false },
       against: { type: "string" },
@@ -68,6 +73,7 @@ export function parseOptions(parameters: readonly string[]): Options {
     rates: values.rates.split(",").map((text) => wholeNumber("--rates", text, 0)),
     seconds: wholeNumber("--seconds", values.seconds, 1),
     rounds: wholeNumber("--rounds", values.rounds, 1),
+    turns: values.turns === undefined ? undefined : wholeNumber("--turns", values.turns, 1),
     partitions: wholeNumber("--partitions", values.partitions, 1),
     lz4,
     quick,

@@ -1,0 +1,127 @@
+// A contender that runs: its servers, its load, and the measurement of a stretch.
+
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { kafkaClassPath } from "../fetch.js";
+import { createPayloads } from "../payload.js";
+import { builtDirectory, checkout } from "../places.js";
+import { cpuSeconds, deviceWrittenBytes, peakBytes } from "../proc.js";
+import { clientJvm } from "../run-process.js";
+import { startFloor } from "../servers/floor.js";
+import type { RunningServer } from "../servers/server.js";
+import { startServer } from "../servers/start.js";
+import type { Contender } from "./contenders.js";
+import { type LoadProcess, startLoad } from "./load-process.js";
+import type { Options } from "./options.js";
+import { isWarm, WINDOW_SECONDS } from "./warm-up.js";
+
+const shape = { topic: "orders", recordBytes: 1024, keys: 100_000, window: 20_000 };
+/** A JVM's rate can rest on a plateau while its compiler is busy. */
+const LEAST_WARM_UP_SECONDS = { java: 60, other: 30 };
+/** Small batches take other paths than a saturated warm-up, and those need compiling too. */
+const PACED_WARM_UP_SECONDS = { first: 15, later: 1 };
+
+interface Parts {
+  readonly contender: Contender;
+  readonly options: Options;
+  readonly directory: string;
+  readonly server: RunningServer;
+  readonly load: LoadProcess;
+}
+
+export class Subject {
+  readonly parts: Parts;
+  #wasPaced = false;
+
+  private constructor(parts: Parts) {
+    this.parts = parts;
+  }
+
+  static async start(contender: Contender, brokers: number, options: Options): Promise<Subject> {
+    const { durability, node = process.execPath, root = checkout, server: kind } = contender;
+    const directory = mkdtempSync(join(options.dataDirectory, "millrace-sustained-"));
+    const logFile = join(directory, "server.log");
+    const request = { durability, brokers, directory, logFile, node, root };
+    const server = await (kind === "floor" ? startFloor(request) : startServer({ kind, ...request }));
+    const isJava = contender.load === "java";
+    const payloadFile = join(directory, "payloads");
+    const payloads = createPayloads(options.lz4 ? "json" : "random", shape.recordBytes);
+    writeFileSync(payloadFile, Buffer.concat(payloads));
+    const load = startLoad(
+      isJava
+        ? ["java", ...clientJvm, "-cp", kafkaClassPath(), "Load"]
+        : [node, join(builtDirectory, "sustained", `${contender.load}.js`)],
+      {
+        ...shape,
+        partitions: options.partitions,
+        address: isJava ? server.address.replace("ws://", "") : server.address,
+        payloadFile,
+        compression: options.lz4 ? "lz4" : "none",
+        replicas: brokers,
+        root,
+        topicConfig: server.topicConfig,
+      },
+    );
+    return new Subject({ contender, options, directory, server, load });
+  }
+
+  get name(): string {
+    return this.parts.contender.name;
+  }
+
+  /** Runs at the highest of the measured rates until the server is warm. Returns its curve. */
+  async warmUp(): Promise<number[]> {
+    const { contender, load, options } = this.parts;
+    const leastSeconds = LEAST_WARM_UP_SECONDS[contender.load === "java" ? "java" : "other"];
+    const rate = options.rates.includes(0) ? 0 : Math.max(...options.rates);
+    this.#wasPaced = rate > 0;
+    const rates: number[] = [];
+    do {
+      const window = { rate, seconds: options.quick ? 1 : WINDOW_SECONDS };
+      const { records, seconds } = await load.run(window);
+      rates.push(Math.round(records / seconds));
+    } while (!options.quick && !isWarm(rates, leastSeconds));
+    return rates;
+  }
+
+  /** Returns the figures of one stretch, by their names. A rate of 0 saturates. */
+  async measure(rate: number): Promise<Record<string, number>> {
+    const { load, options, server } = this.parts;
+    const { pids } = server;
+    if (rate > 0) {
+      spawnSync("sync");
+      const isFirst = !this.#wasPaced && !options.quick;
+      await load.run({ rate, seconds: PACED_WARM_UP_SECONDS[isFirst ? "first" : "later"] });
+      this.#wasPaced = true;
+    }
+    // Bytes count for the stretch that wrote them, whenever they reach the disk.
+    spawnSync("sync");
+    const before = {
+      cpu: cpuSeconds(pids),
+      client: cpuSeconds([load.pid]),
+      disk: deviceWrittenBytes(options.dataDirectory),
+    };
+    const { p50, p99, records, seconds } = await load.run({ rate, seconds: options.seconds });
+    const cpu = { brokers: cpuSeconds(pids), client: cpuSeconds([load.pid]) };
+    spawnSync("sync");
+    const diskBytes = deviceWrittenBytes(options.dataDirectory) - before.disk;
+    const replicatedBytes = records * shape.recordBytes * pids.length;
+    return {
+      "records/s": Math.round(records / seconds),
+      ...(p50 !== undefined && p99 !== undefined && { "p50 ms": p50, "p99 ms": p99 }),
+      "brokers' CPU µs/record": ((cpu.brokers - before.cpu) * 1e6) / records,
+      "client's CPU µs/record": ((cpu.client - before.client) * 1e6) / records,
+      ...(Number.isFinite(diskBytes) && { "disk bytes/byte": diskBytes / replicatedBytes }),
+      "peak MB": Math.round(Math.max(...pids.map((pid) => peakBytes([pid]))) / 1e6),
+    };
+  }
+
+  async stop(): Promise<void> {
+    const { directory, load, server } = this.parts;
+    await load.stop();
+    await server.stop();
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+    spawnSync("sync");
+  }
+}
