@@ -42,6 +42,8 @@ export interface Answer<Name extends ApiName> {
   readonly body: ResponseOf<Name>;
   /** The byte string behind the body, empty when there is none. */
   readonly records: Uint8Array;
+  /** Only between brokers: gives the response's memory back, after which nothing may read it. */
+  readonly release?: (() => void) | undefined;
 }
 
 export interface WaitOptions {

@@ -31,6 +31,8 @@ export interface AppendOptions {
 export interface FollowerAppendOptions {
   /** As in `AppendOptions`. */
   readonly isBorrowed?: boolean | undefined;
+  /** False: the batches leave memory once they are written, because they have no readers here. */
+  readonly isCached?: boolean | undefined;
   /** The leader epoch in which the batches were fetched: none of them may be of a later one. */
   readonly leaderEpoch: number;
   /** The leader's log is compacted, or was: offsets may be missing between batches. */

@@ -43,7 +43,9 @@ export class Subject {
     const directory = mkdtempSync(join(options.dataDirectory, "millrace-sustained-"));
     const logFile = join(directory, "server.log");
     const request = { durability, brokers, directory, logFile, node, root };
-    const server = await (kind === "floor" ? startFloor(request) : startServer({ kind, ...request }));
+    const server = await (kind === "floor"
+      ? startFloor(request)
+      : startServer({ kind, ...request }));
     const isJava = contender.load === "java";
     const payloadFile = join(directory, "payloads");
     const payloads = createPayloads(options.lz4 ? "json" : "random", shape.recordBytes);

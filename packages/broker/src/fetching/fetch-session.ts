@@ -3,6 +3,7 @@
 // request means for its session; reading and waiting are the fetch handler's.
 
 import type { RequestOf, ResponseOf, WireErrorName } from "@millrace/protocol";
+import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 import { IdlePartitions } from "./idle-partitions.js";
 
@@ -39,7 +40,7 @@ export class FetchSession {
    * The partitions in reading order: one that returned records moves to the end, so that none
    * starves.
    */
-  readonly #partitions = new Set<SessionPartition>();
+  readonly #partitions = new YoungSet<SessionPartition>();
   readonly #byName = new PartitionMap<SessionPartition>();
 
   constructor(options: { id: number; owner: object; nowMs: number }) {
@@ -137,7 +138,7 @@ export interface FetchSessionLimits {
 export class FetchSessions {
   readonly #limits: FetchSessionLimits;
   /** In order of use, the longest unused first. */
-  readonly #sessions = new Map<number, FetchSession>();
+  readonly #sessions = new YoungMap<number, FetchSession>();
 
   constructor(limits: FetchSessionLimits) {
     this.#limits = limits;

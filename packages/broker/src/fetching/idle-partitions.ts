@@ -2,6 +2,7 @@
 // so its cost depends on the partitions with records.
 
 import type { RequestOf } from "@millrace/protocol";
+import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 import type { Isolation, Partition } from "../partitions/partition.js";
 
 type Entry = RequestOf<"fetch">["partitions"][number];
@@ -11,9 +12,9 @@ const SKIPPED_MS_MAX = 500;
 
 export class IdlePartitions {
   readonly #endWait: () => void;
-  readonly #idle = new Set<Entry>();
+  readonly #idle = new YoungSet<Entry>();
   /** A watch outlasts the idleness, because an open transaction's records get readable later. */
-  readonly #unwatchers = new Map<Entry, () => void>();
+  readonly #unwatchers = new YoungMap<Entry, () => void>();
   #isolation: Isolation = 0;
   #expiresAtMs = Number.NEGATIVE_INFINITY;
 

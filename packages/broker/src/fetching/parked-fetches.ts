@@ -5,6 +5,7 @@
 // first, however many consumers wait for the same.
 
 import type { Clock } from "@millrace/runtime";
+import { YoungSet } from "@millrace/runtime/internal";
 import type { Isolation, Partition } from "../partitions/partition.js";
 
 export interface WatchedPartition {
@@ -32,7 +33,7 @@ export class ParkedFetches {
   readonly #clock: Clock;
   readonly #maxWatched: number;
   /** Longest wait first. */
-  readonly #parked = new Set<() => void>();
+  readonly #parked = new YoungSet<() => void>();
   #watchedCount = 0;
   #isClosed = false;
 

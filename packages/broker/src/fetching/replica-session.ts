@@ -11,6 +11,7 @@ import {
   type WireErrorName,
   wireErrors,
 } from "@millrace/protocol";
+import { YoungSet } from "@millrace/runtime/internal";
 import type { LogSlice } from "@millrace/storage";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
@@ -74,9 +75,9 @@ export class ReplicaSession implements FollowerSession {
   readonly #partitions: PartitionSet;
   readonly #followed = new PartitionMap<Followed>();
   /** These partitions have records or an error for the follower. */
-  readonly #due = new Set<Followed>();
+  readonly #due = new YoungSet<Followed>();
   /** Their high watermark moved, which a later response reports. */
-  readonly #stale = new Set<Followed>();
+  readonly #stale = new YoungSet<Followed>();
   #staleToldMs = Number.NEGATIVE_INFINITY;
   #epoch = 0;
   #endWait: (() => void) | undefined;

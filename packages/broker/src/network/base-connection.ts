@@ -9,6 +9,7 @@ import type {
   ConnectionSecurity,
   Logger,
 } from "@millrace/runtime";
+import { YoungSet } from "@millrace/runtime/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { CallConnection } from "../handlers/base/handler.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
@@ -43,7 +44,7 @@ export abstract class BaseConnection implements ConnectionEvents, CallConnection
   readonly number: number;
   readonly facts: ClientFacts;
   readonly credentials: Peer;
-  readonly waits = new Set<() => void>();
+  readonly waits = new YoungSet<() => void>();
   clientId: string | null = null;
   workMs = 0;
   protected readonly options: ConnectionOptions;

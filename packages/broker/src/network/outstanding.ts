@@ -18,7 +18,7 @@ const noBytes = new Uint8Array(0);
 export interface OutstandingOptions {
   readonly connection: Pick<AcceptedConnection, "pauseReading" | "resumeReading">;
   /** Ends of long polls. */
-  readonly waits: ReadonlySet<() => void>;
+  readonly waits: Iterable<() => void>;
   readonly budget: ByteBudget;
   readonly maxRequests: number;
   readonly maxBytes: number;

@@ -5,6 +5,7 @@
 import type { PartitionImage } from "@millrace/controller";
 import { MillraceError, type WireErrorName } from "@millrace/protocol";
 import type { DiagnosticsChannel } from "@millrace/runtime";
+import { YoungSet } from "@millrace/runtime/internal";
 import type { FlushWaiter, Log, LogConfig, LogSlice } from "@millrace/storage";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
@@ -60,7 +61,7 @@ export class Partition {
   #changes: DiagnosticsChannel | undefined;
   readonly #role: PartitionRole;
   #image: PartitionImage;
-  readonly #watchers = new Set<() => void>();
+  readonly #watchers = new YoungSet<() => void>();
   readonly #unsubscribe: () => void;
   #wasRemoved = false;
   #hasMoved = false;

@@ -2,6 +2,7 @@
 // flushed offsets, which saves a report and its response, and the leader gathers records meanwhile.
 
 import type { Clock, Timer } from "@millrace/runtime";
+import { YoungSet } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 
 /** One slow log delays the acknowledgements of the others by at most this long. */
@@ -11,7 +12,7 @@ type Marks = Pick<Log, "flushedOffset" | "logEndOffset">;
 
 export class FlushWait {
   readonly #clock: Pick<Clock, "setTimer">;
-  readonly #unflushed = new Set<Marks>();
+  readonly #unflushed = new YoungSet<Marks>();
   #wait: { readonly timer: Timer; readonly resolve: () => void } | undefined;
 
   constructor(clock: Pick<Clock, "setTimer">) {

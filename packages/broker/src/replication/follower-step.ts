@@ -33,7 +33,7 @@ export function divergence(leader: ComparedLog, follower: FollowerEnd): EpochEnd
     return undefined;
   }
   const end =
-    lastFetchedEpoch > latestEpoch
+    lastFetchedEpoch >= latestEpoch
       ? { epoch: latestEpoch, endOffset: logEndOffset }
       : leader.endOffsetForEpoch(lastFetchedEpoch);
   return end.epoch < lastFetchedEpoch || end.endOffset < fetchOffset ? end : undefined;

@@ -11,7 +11,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
-import type { Work } from "@millrace/runtime/internal";
+import { type Work, YoungSet } from "@millrace/runtime/internal";
 import type { NodeChannelName, NodeRequests } from "../nodes/node-requests.js";
 import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 import { FlushWait } from "./flush-wait.js";
@@ -60,10 +60,10 @@ export class ReplicaFetcher {
   readonly #options: ReplicaFetcherOptions;
   readonly #followed = new PartitionMap<Followed>();
   /** The next fetch must name these partitions. */
-  readonly #toAsk = new Set<ReplicaFollower>();
+  readonly #toAsk = new YoungSet<ReplicaFollower>();
   readonly #forgotten = new PartitionMap<PartitionName>();
   readonly #flushWait: FlushWait;
-  readonly #flushed = new Set<ReplicaFollower>();
+  readonly #flushed = new YoungSet<ReplicaFollower>();
   /** 0: the leader does not know this connection. */
   #sessionEpoch = 0;
   /** As the leader knows it. */
@@ -273,6 +273,7 @@ export class ReplicaFetcher {
       const answer = await nodes.request(leaderId, "fetch", request, { channel, timeoutMs });
       this.#isFetching = false;
       this.#takeAll(answer.body.partitions, answer.records);
+      answer.release?.();
       await this.#flushWait.wait();
       if (channel === "catch-up" && answer.records.length > 0) {
         // Half of the time belongs to others.

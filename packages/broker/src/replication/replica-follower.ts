@@ -125,7 +125,7 @@ export class ReplicaFollower {
     };
   }
 
-  /** @param records lie in memory that others keep: the log takes copies */
+  /** @param records are lent until the call returns: the log takes copies */
   take(answer: Answer, records: Uint8Array): Next | Promise<Next> {
     this.gate?.passed(records.length, answer.highWatermark);
     if (this.#isOver) {
@@ -194,7 +194,11 @@ export class ReplicaFollower {
 
   #append(answer: Answer, records: Uint8Array): Next {
     const { leaderEpoch, log } = this;
-    const outcome = log.appendAsFollower(records, { leaderEpoch, isBorrowed: true });
+    const outcome = log.appendAsFollower(records, {
+      leaderEpoch,
+      isBorrowed: true,
+      isCached: false,
+    });
     this.#heard(answer);
     if (!outcome.ok) {
       return { refusal: new MillraceError(outcome.error, outcome.message) };

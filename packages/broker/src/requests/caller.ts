@@ -2,7 +2,7 @@
 // for all of its requests, and `createCaller` makes one for a client without a connection.
 
 import type { AbortSignalLike, ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
-import { timeSlices } from "@millrace/runtime/internal";
+import { timeSlices, YoungSet } from "@millrace/runtime/internal";
 import { Sender } from "../partitions/sender.js";
 import type { User } from "../security/login.js";
 import type { Logins } from "../security/logins.js";
@@ -41,7 +41,7 @@ export interface Caller {
   /** Calls back when the caller disconnects. Returns the unsubscribe function. */
   whenClosed(callback: () => void): () => void;
   /** Callbacks that end the caller's long polls: on a disconnect, or when they block requests. */
-  readonly waits: Set<() => void>;
+  readonly waits: YoungSet<() => void>;
   /** Keeps the caller's appends in order. */
   readonly sender: Sender;
   /** The byte budget for responses. */
@@ -74,7 +74,7 @@ export function createCaller(
   { logins, responses, runtime }: { logins: Logins; responses: ByteBudget; runtime: ServerRuntime },
   { clientId = null, host, listenerName, remoteAddress, security, signal, user }: CallerOptions,
 ): Caller {
-  const waits = new Set<() => void>();
+  const waits = new YoungSet<() => void>();
   const closeCallbacks = new Set<() => void>();
   const close = (): void => {
     for (const callback of [...waits, ...closeCallbacks]) {

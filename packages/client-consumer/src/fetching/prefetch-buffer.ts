@@ -5,6 +5,7 @@
 // that case, so that the other partitions are still read.
 
 import type { BatchHeader } from "@millrace/protocol";
+import { YoungSet } from "@millrace/runtime/internal";
 import type { FetchedChunk, PartitionState } from "../partitions/partition-state.js";
 
 export interface PrefetchLimits {
@@ -26,7 +27,7 @@ const RESPONSE_SHARE = 1 / 4;
 export class PrefetchBuffer {
   readonly #limits: PrefetchLimits;
   /** Partitions with chunks; the first is next. */
-  readonly #turns = new Set<PartitionState>();
+  readonly #turns = new YoungSet<PartitionState>();
   #bytes = 0;
 
   constructor(limits: PrefetchLimits) {

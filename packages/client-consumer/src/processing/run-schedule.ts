@@ -8,6 +8,7 @@
 // open records are bounded. At the bound it waits, and others continue.
 
 import type { Offset } from "@millrace/protocol";
+import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { hasRoom, type RunRoomOptions } from "./run-capacity.js";
@@ -29,13 +30,13 @@ export class RunSchedule {
   readonly #options: RunScheduleOptions;
   readonly #progress = new Map<PartitionState, PartitionProgress>();
   /** Partitions with records that are not done. They divide the room. */
-  readonly #occupied = new Set<PartitionProgress>();
+  readonly #occupied = new YoungSet<PartitionProgress>();
   /**
    * Those that are not empty; the first record of a lane that is neither ready nor resting is
    * running.
    */
-  readonly #lanes = new Map<unknown, Lane>();
-  readonly #readyLanes = new Set<Lane>();
+  readonly #lanes = new YoungMap<unknown, Lane>();
+  readonly #readyLanes = new YoungSet<Lane>();
   readonly #restingLanes = new Set<Lane>();
   #running = 0;
   #setAside = 0;

@@ -118,18 +118,19 @@ export class BrokerConnection implements RequestHolder {
     signal: AbortSignalLike,
   ): Promise<BrokerConnection> {
     const { clock, network } = settings.runtime;
-    const { connectTimeoutMs, maxFrameBytes, isNode: takesAnyCertificate } = settings;
+    const { connectTimeoutMs, maxFrameBytes, isNode } = settings;
     const deadlineMs = clock.monotonicMs() + connectTimeoutMs;
     let node: BrokerConnection | undefined;
     try {
       // A user's own runtime may read the limit under its deprecated name.
       const limits = { maxFrameBytes, maxMessageBytes: maxFrameBytes };
-      const options = { ...limits, connectTimeoutMs, signal, takesAnyCertificate };
+      const ofNode = { takesAnyCertificate: isNode, lendsMessages: isNode };
+      const options = { ...limits, ...ofNode, connectTimeoutMs, signal };
       await network.dial(url, options, (connection) => {
         const attached = new BrokerConnection(settings, url, connection);
         node = attached;
         return {
-          onMessage: (message) => attached.#onMessage(message),
+          onMessage: (message, release) => attached.#onMessage(message, release),
           onClose: (reason) => attached.#onClose(reason),
         };
       });
@@ -309,7 +310,7 @@ export class BrokerConnection implements RequestHolder {
     this.#versions = commonVersions(hello.apis);
   }
 
-  #onMessage(message: Uint8Array): void {
+  #onMessage(message: Uint8Array, release: (() => void) | undefined): void {
     if (this.#closeError !== undefined) {
       return;
     }
@@ -320,13 +321,13 @@ export class BrokerConnection implements RequestHolder {
       return;
     }
     try {
-      this.#onAnswer(message);
+      this.#onAnswer(message, release);
     } catch (error) {
       this.#violation(reasonOf(error));
     }
   }
 
-  #onAnswer(message: Uint8Array): void {
+  #onAnswer(message: Uint8Array, release: (() => void) | undefined): void {
     const frame = decodeResponseFrame(message);
     const request = this.#inFlight.take(frame.correlationId);
     if (request === undefined) {
@@ -338,7 +339,8 @@ export class BrokerConnection implements RequestHolder {
         request.fail(errorFromAnswer(frame.errorCode, frame.body));
       } else if (!request.isSettled) {
         const body: unknown = frame.body.as(apis[request.api].response, request.api);
-        request.answer({ body, records: frame.records });
+        const { records } = frame;
+        request.answer(release === undefined ? { body, records } : { body, records, release });
       }
     } catch (error) {
       request.fail(violationError(this.url, reasonOf(error)));

@@ -2,6 +2,8 @@
 // yet. A request that its caller gave up stays in the table: its response will come, and the broker
 // counts it until then. Pure.
 
+import { YoungMap } from "@millrace/runtime/internal";
+
 const CORRELATION_ID_MAX = 0x7fffffff;
 
 /** 1, 2, 3, ... and round again. 0 is left to `hello`. */
@@ -19,7 +21,7 @@ export class CorrelationIds {
 }
 
 export class InFlightTable<Entry> {
-  readonly #entries = new Map<number, Entry>();
+  readonly #entries = new YoungMap<number, Entry>();
 
   get size(): number {
     return this.#entries.size;

@@ -17,6 +17,7 @@ import type { Costed } from "./credits.js";
 export interface RawAnswer {
   readonly body: unknown;
   readonly records: Uint8Array;
+  readonly release?: (() => void) | undefined;
 }
 
 /** The holder of a request, which is notified when the caller stops waiting. */

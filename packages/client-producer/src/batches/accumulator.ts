@@ -6,6 +6,7 @@ import {
   type MillraceError,
   type RecordInput,
 } from "@millrace/protocol";
+import { YoungSet } from "@millrace/runtime/internal";
 import type { BatchAcknowledgement } from "../producer-record.js";
 import type { BatchBuffers } from "./batch-buffers.js";
 import { expiryError } from "./batch-expiry.js";
@@ -81,9 +82,9 @@ export class Accumulator {
   readonly #options: AccumulatorOptions;
   readonly #queues = new Map<string, (PartitionQueue | undefined)[]>();
   /** Queues that hold batches. */
-  readonly #active = new Set<PartitionQueue>();
+  readonly #active = new YoungSet<PartitionQueue>();
   /** Queues with a batch that waits for its turn, in the order of service. */
-  readonly #unsent = new Set<PartitionQueue>();
+  readonly #unsent = new YoungSet<PartitionQueue>();
   /** No batch's time is over before: thousands of them are not looked at each time. */
   #nothingExpiresBeforeMs = Number.POSITIVE_INFINITY;
 

@@ -51,11 +51,19 @@ interface SingleWaiter {
   readonly reject: (error: MillraceError) => void;
 }
 
-interface BulkRun extends RecordRun {
+/** A class for the same reason as `SettledRun`. */
+class BulkRun implements RecordRun {
   readonly receiver: BulkReceiver;
+  readonly firstIndex: number;
   firstDelta: number;
-  count: number;
+  count = 1;
   indexes: number[] | undefined;
+
+  constructor(receiver: BulkReceiver, firstIndex: number, firstDelta: number) {
+    this.receiver = receiver;
+    this.firstIndex = firstIndex;
+    this.firstDelta = firstDelta;
+  }
 }
 
 export class ProducerBatch {
@@ -108,8 +116,8 @@ export class ProducerBatch {
   /** Places of records whose senders gave up. Few batches have any. */
   #withdrawn: Set<number> | undefined;
   #singles: SingleWaiter[] = [];
-  #runs: BulkRun[] = [];
-  #listeners: (() => void)[] = [];
+  readonly #runs: BulkRun[] = [];
+  readonly #listeners: (() => void)[] = [];
 
   constructor(
     place: { readonly topic: string; readonly partition: number },
@@ -178,13 +186,7 @@ export class ProducerBatch {
       last.count++;
       return;
     }
-    this.#runs.push({
-      receiver,
-      firstDelta: delta,
-      count: 1,
-      firstIndex: index,
-      indexes: undefined,
-    });
+    this.#runs.push(new BulkRun(receiver, index, delta));
   }
 
   /**
@@ -401,9 +403,10 @@ export class ProducerBatch {
     for (const listener of this.#listeners) {
       listener();
     }
-    this.#singles = [];
-    this.#runs = [];
-    this.#listeners = [];
+    // An array in the old generation would keep its elements alive after the batch has gone.
+    this.#singles.length = 0;
+    this.#runs.length = 0;
+    this.#listeners.length = 0;
   }
 }
 

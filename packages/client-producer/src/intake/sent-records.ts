@@ -4,16 +4,29 @@
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { withDuplicate } from "../batches/duplicate-metadata.js";
 import type { BulkReceiver, ProducerBatch, RecordRun } from "../batches/producer-batch.js";
-import type { RecordMetadata } from "../producer-record.js";
+import type { BatchAcknowledgement, RecordMetadata } from "../producer-record.js";
 
-interface SettledRun {
+/**
+ * The outcome of a run, without the rest of its batch. V8 allocates a literal's objects in the old
+ * generation after one burst, and never those of a class (ADR 23).
+ */
+class SettledRun {
   readonly run: RecordRun;
-  readonly batch: ProducerBatch;
+  readonly topic: string;
+  readonly partition: number;
+  readonly acknowledgement: BatchAcknowledgement | undefined;
+
+  constructor(run: RecordRun, { acknowledgement, partition, topic }: ProducerBatch) {
+    this.run = run;
+    this.topic = topic;
+    this.partition = partition;
+    this.acknowledgement = acknowledgement;
+  }
 }
 
 /** Where each record is. */
 interface Places {
-  readonly batches: readonly ProducerBatch[];
+  readonly outcomes: readonly SettledRun[];
   readonly deltas: Int32Array;
 }
 
@@ -42,13 +55,13 @@ export class SentRecords implements Iterable<RecordMetadata> {
   /** Metadata of the record at `index`; undefined when there is none. */
   at(index: number): RecordMetadata | undefined {
     this.#places ??= placesOf(this.#runs, this.length);
-    const { batches, deltas } = this.#places;
-    const batch = batches[index];
+    const { outcomes, deltas } = this.#places;
+    const outcome = outcomes[index];
     const delta = deltas[index];
     const timestamp = this.#timestamps[index];
-    const acknowledgement = batch?.acknowledgement;
+    const acknowledgement = outcome?.acknowledgement;
     if (
-      batch === undefined ||
+      outcome === undefined ||
       acknowledgement === undefined ||
       delta === undefined ||
       timestamp === undefined
@@ -57,8 +70,8 @@ export class SentRecords implements Iterable<RecordMetadata> {
     }
     const { baseOffset, logAppendTime, replicas, fsynced } = acknowledgement;
     const metadata = {
-      topic: batch.topic,
-      partition: batch.partition,
+      topic: outcome.topic,
+      partition: outcome.partition,
       offset: baseOffset < 0 ? -1 : baseOffset + delta,
       timestamp: logAppendTime < 0 ? timestamp : logAppendTime,
       replicas,
@@ -83,16 +96,17 @@ export class SentRecords implements Iterable<RecordMetadata> {
 }
 
 function placesOf(runs: readonly SettledRun[], length: number): Places {
-  const batches = new Array<ProducerBatch>(length);
+  const outcomes = new Array<SettledRun>(length);
   const deltas = new Int32Array(length);
-  for (const { run, batch } of runs) {
+  for (const settled of runs) {
+    const { run } = settled;
     for (let at = 0; at < run.count; at++) {
       const index = run.indexes?.[at] ?? run.firstIndex + at;
-      batches[index] = batch;
+      outcomes[index] = settled;
       deltas[index] = run.firstDelta + at;
     }
   }
-  return { batches, deltas };
+  return { outcomes, deltas };
 }
 
 /** Gathers the outcomes of one such call; settles when the last of its records is decided. */
@@ -125,7 +139,7 @@ export class BulkSend implements BulkReceiver {
   }
 
   settle(run: RecordRun, batch: ProducerBatch): void {
-    this.#runs.push({ run, batch });
+    this.#runs.push(new SettledRun(run, batch));
     if (batch.error !== undefined) {
       this.#countFailure(run.count, batch.error);
     }

@@ -10,3 +10,4 @@ export { RETRY_PAUSE_MS, type RetryReport, retry, stallReport } from "../retry.j
 export { sleepOn } from "../sleep.js";
 export { type Stall, StallMonitor, type Work, withStallMonitor } from "../stall-monitor.js";
 export { timeSlices } from "../time-slices.js";
+export { YoungMap, YoungSet } from "../young-collections.js";

@@ -4,6 +4,7 @@
 // never wait. Knows nothing about files: a round is the log's own.
 
 import type { Clock } from "@millrace/runtime";
+import { YoungSet } from "@millrace/runtime/internal";
 import { RecentLogs } from "./recent-logs.js";
 
 /** How a round becomes durable: by a sync of the log's own file, or in the commit journal. */
@@ -61,15 +62,15 @@ const FEW_RECENT_LOGS = 7;
 export class CommitScheduler {
   readonly #options: CommitSchedulerOptions;
   /** In the order in which they get their turn. */
-  readonly #queue = new Set<CommitTarget>();
-  readonly #urgent = new Set<CommitTarget>();
+  readonly #queue = new YoungSet<CommitTarget>();
+  readonly #urgent = new YoungSet<CommitTarget>();
   /**
    * Had their turn while others shared the journal, and have to sync their own file. Before the
    * queue.
    */
-  readonly #forFile = new Set<CommitTarget>();
-  readonly #inFile = new Set<CommitTarget>();
-  readonly #inJournal = new Set<CommitTarget>();
+  readonly #forFile = new YoungSet<CommitTarget>();
+  readonly #inFile = new YoungSet<CommitTarget>();
+  readonly #inJournal = new YoungSet<CommitTarget>();
   readonly #recent = new RecentLogs(FEW_RECENT_LOGS);
   #isWoken = false;
   /** The log whose commit began last. */

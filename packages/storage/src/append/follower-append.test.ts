@@ -73,6 +73,20 @@ describe("appending as a follower", () => {
       { "message.timestamp.type": "LogAppendTime" },
     ));
 
+  it("reads uncached batches, and those before them, from the file", () =>
+    withLog(async (log) => {
+      const isInMemory = async (offset: number) => {
+        const slice = log.read({ offset, endOffset: 3, maxBytes: 1000, minOneBatch: true });
+        return slice === (await slice);
+      };
+      for (const [index, batch] of history.entries()) {
+        log.appendAsFollower(leaderBatch(batch), { leaderEpoch: 5, isCached: index !== 1 });
+        await log.whenFlushed(index);
+      }
+      expect(await Promise.all([0, 1, 2].map(isInMemory))).toEqual([false, false, true]);
+      expect(await readAll(log)).toEqual(joined(history.map(leaderBatch)));
+    }));
+
   it("learns the producers' sequences: as the leader it answers a retry with the original offset (redpanda#3039)", () =>
     withLog(async (log) => {
       log.appendAsFollower(joined(history.map(leaderBatch)), { leaderEpoch: 5 });

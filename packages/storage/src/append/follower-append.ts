@@ -129,12 +129,13 @@ function accept(
   const { bytes: own, hold } =
     options.isBorrowed === true ? copyOf(log, batches) : { bytes: batches, hold: undefined };
   const baseOffset = headers[0]?.baseOffset ?? marks.end;
+  const { isCached } = options;
   let position = 0;
   for (const header of headers) {
     epochs.assign(header.leaderEpoch, header.baseOffset);
     const bytes = headers.length === 1 ? own : own.subarray(position, position + header.sizeBytes);
     const undo = producers.apply(withOutcome(header, bytes), nowMs);
-    tail.append({ bytes, header, undo, hold: hold?.another() });
+    tail.append({ bytes, header, undo, hold: hold?.another(), isCached });
     marks.appended(header.lastOffset + 1);
     position += header.sizeBytes;
   }

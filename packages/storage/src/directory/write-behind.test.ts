@@ -56,6 +56,24 @@ it("gives each file many rounds in one write, within half a second", () =>
     expect(counts.writes).toBe(LOGS);
   }));
 
+it("writes each file half a second after its own first deferred bytes", () =>
+  run(async (simulation) => {
+    const { counts, logs, manager } = await scene(simulation);
+    const others = await Promise.all(logs.map((_, index) => createLog(manager, {}, LOGS + index)));
+    for (const group of [others, logs, others]) {
+      for (const log of group) {
+        log.hasOtherReplicas = true;
+      }
+      await Promise.all(group.map((log) => appendFlushed(log, { values: ["value"] })));
+      await simulation.sleep(group === logs ? 100 : 200);
+    }
+    // The others began 500 ms ago, and the first logs 300 ms ago.
+    await simulation.sleep(20);
+    expect(counts.writes).toBe(LOGS);
+    await simulation.sleep(200);
+    expect(counts.writes).toBe(2 * LOGS);
+  }));
+
 it("shows deferred records to a reader of the file", () =>
   run(async (simulation) => {
     const { everywhere, rounds, valuesIn } = await scene(simulation);

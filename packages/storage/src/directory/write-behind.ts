@@ -4,6 +4,7 @@
 // reserve.
 
 import type { FileHandle, Timer } from "@millrace/runtime";
+import { YoungMap } from "@millrace/runtime/internal";
 import { isFileError, writeFully } from "../files/files.js";
 import type { SmallIo } from "../files/small-io.js";
 import type { DeferredWrite, DeferredWriter, WriteBehindFile } from "../files/write-behind-file.js";
@@ -18,6 +19,10 @@ const FILE_BYTES_MAX = 32 * 1024;
 const BLOCK_BYTES = 4 * 1024;
 /** Below the second after which a released reserve is made again. */
 const DELAY_MS_MAX = 500;
+/** Files that are due within this time of each other are written together. */
+const STEP_MS = 20;
+/** The time between two checks of the free space. */
+const ROOM_CHECK_MS = 500;
 /** The disk has much room when this multiple of the limit is free. */
 const FREE_TIMES = 1024;
 
@@ -34,8 +39,12 @@ export interface WriteBehindOptions {
 
 export class WriteBehind implements DeferredWriter {
   readonly #options: WriteBehindOptions;
-  /** The files that got deferred bytes since the last tick. */
-  readonly #files = new Set<WriteBehindFile>();
+  /**
+   * The time by which each file is written, earliest first. Writing all files at once would block
+   * the event loop for milliseconds.
+   */
+  readonly #dueMs = new YoungMap<WriteBehindFile, number>();
+  #dueTimer: Timer | undefined;
   /** The disk space that all deferred bytes may need. */
   #neededBytes = 0;
   /** True from a tick that found much free space until the next tick. */
@@ -60,8 +69,14 @@ export class WriteBehind implements DeferredWriter {
   }
 
   defer(file: WriteBehindFile, write: DeferredWrite): void {
-    this.#neededBytes += write.sizeBytes + (file.deferredBytes === 0 ? BLOCK_BYTES : 0);
-    this.#files.add(file);
+    if (file.deferredBytes === 0) {
+      const { clock } = this.#options.runtime;
+      this.#neededBytes += BLOCK_BYTES;
+      this.#dueMs.delete(file);
+      this.#dueMs.set(file, clock.monotonicMs() + DELAY_MS_MAX);
+      this.#dueTimer ??= clock.setTimer(DELAY_MS_MAX, () => this.#writeDue());
+    }
+    this.#neededBytes += write.sizeBytes;
     file.defer(write, this);
     if (file.deferredBytes >= FILE_BYTES_MAX) {
       void file.catchUp();
@@ -87,6 +102,8 @@ export class WriteBehind implements DeferredWriter {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#dueTimer?.cancel();
+    this.#dueTimer = undefined;
     this.#hasMuchRoom = false;
   }
 
@@ -97,15 +114,28 @@ export class WriteBehind implements DeferredWriter {
     }
     const { reserve } = this.#options;
     await reserve.drop();
-    this.#catchUpAll();
+    this.#writeDueBy(Number.POSITIVE_INFINITY);
     await reserve.useAll(() => writeFully(file, write.chunks, write.position));
   }
 
-  #catchUpAll(): void {
-    const files = this.#options.hasFailed() ? [] : [...this.#files];
-    this.#files.clear();
-    for (const file of files) {
-      void file.catchUp();
+  #writeDue(): void {
+    const { clock } = this.#options.runtime;
+    const nowMs = clock.monotonicMs();
+    this.#writeDueBy(nowMs + STEP_MS);
+    const [nextMs] = this.#dueMs.values();
+    this.#dueTimer =
+      nextMs === undefined ? undefined : clock.setTimer(nextMs - nowMs, () => this.#writeDue());
+  }
+
+  #writeDueBy(timeMs: number): void {
+    for (const [file, dueMs] of this.#dueMs) {
+      if (dueMs > timeMs) {
+        return;
+      }
+      this.#dueMs.delete(file);
+      if (!this.#options.hasFailed()) {
+        void file.catchUp();
+      }
     }
   }
 
@@ -115,14 +145,13 @@ export class WriteBehind implements DeferredWriter {
 
   #tick(): void {
     const { bytesMax, path, runtime } = this.#options;
-    this.#catchUpAll();
     if (!this.#wasAsked) {
       this.#hasMuchRoom = false;
       this.#timer = undefined;
       return;
     }
     this.#wasAsked = false;
-    const timer = this.#tickAfter(DELAY_MS_MAX);
+    const timer = this.#tickAfter(ROOM_CHECK_MS);
     this.#timer = timer;
     void runtime.fileSystem
       .availableBytes(path)

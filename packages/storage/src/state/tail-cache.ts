@@ -28,6 +28,8 @@ export interface PendingBatch {
   readonly undo: ProducerUndo | undefined;
   /** As in `TailBatch`. */
   readonly hold: Hold | undefined;
+  /** Whether the tail keeps the batch after its write. Default true. */
+  readonly isCached?: boolean | undefined;
 }
 
 const COMPACT_AT = 1024;
@@ -241,12 +243,19 @@ export class LogTail {
 
   /** The oldest `count` unwritten batches are in the file now. */
   wrote(count: number): void {
-    for (const { bytes, header, hold } of this.#pending.splice(0, count)) {
-      const batch = { bytes, baseOffset: header.baseOffset, lastOffset: header.lastOffset, hold };
-      this.#written.push(batch);
+    for (const { bytes, header, hold, isCached = true } of this.#pending.splice(0, count)) {
+      const { baseOffset, lastOffset } = header;
       this.#pendingBytes -= bytes.byteLength;
-      this.#cachedBytes += bytes.byteLength;
-      this.#cache.add(this, batch);
+      if (isCached) {
+        const batch = { bytes, baseOffset, lastOffset, hold };
+        this.#written.push(batch);
+        this.#cachedBytes += bytes.byteLength;
+        this.#cache.add(this, batch);
+      } else {
+        // The tail must have no gap.
+        this.dropThrough(baseOffset);
+        hold?.release();
+      }
     }
     this.#compact();
   }

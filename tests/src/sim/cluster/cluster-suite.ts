@@ -9,7 +9,7 @@ export const clusterSuite: Suite = {
   unit: "records",
   bugs: clusterBugs,
   plantedSeedsMax: 60,
-  rareBugs: { "shows-what-only-the-leader-has": 17 },
+  rareBugs: { "says-flushed-when-fetched": 46, "shows-what-only-the-leader-has": 20 },
   requiredFaults: [],
   faultsSeenWithin: 200,
   run: runClusterSeed,

@@ -161,6 +161,14 @@ const bugs: Readonly<Record<string, Planted>> = {
       })),
     })),
   },
+  "followers-keep-lent-records": {
+    changeBroker: logging((log) => {
+      const append = log.appendAsFollower.bind(log);
+      return {
+        appendAsFollower: (batches, options) => append(batches, { ...options, isBorrowed: false }),
+      };
+    }),
+  },
   "never-syncs": {
     changeRuntime: (runtime) => ({
       ...runtime,

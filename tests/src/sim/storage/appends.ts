@@ -56,7 +56,8 @@ async function appendOnce(life: Life, open: OpenLog): Promise<void> {
     refuseConfused(life, open, first.bytes);
   }
   const fetched = asFetched(life, open, fresh);
-  const outcome = log.appendAsFollower(fetched, { leaderEpoch: model.epoch + random.below(2) });
+  const leaderEpoch = model.epoch + random.below(2);
+  const outcome = log.appendAsFollower(fetched, { leaderEpoch, isCached: leaderEpoch % 2 === 0 });
   took(life, open, { outcome, batches: fresh });
   life.tally.count("fetched batch appended", outcome.ok ? fresh.length : 0);
 }

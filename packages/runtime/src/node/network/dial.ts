@@ -2,6 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 import type { createConnection, Socket, TcpNetConnectOpts } from "node:net";
+import { BufferPool } from "../../buffer-pool.js";
 import { frameLimitOf } from "../../deprecated.js";
 import { printable } from "../../logger.js";
 import {
@@ -15,6 +16,7 @@ import {
 import { webSocketUrlProblem } from "../../websocket-url.js";
 import { errnoOf } from "../file-errors.js";
 import { clearTimeout, setTimeout } from "../real-time.js";
+import { FREE_MESSAGE_BYTES_MAX } from "../sockets/bytes.js";
 import { createScratch } from "../sockets/own-socket.js";
 import { certificateProblem, connectTls, speaksNoTls } from "../tls/tls-dial.js";
 import type { TlsTrust } from "../tls/tls-trust.js";
@@ -86,15 +88,18 @@ function readRefusal(
  */
 export function createDial(trust: TlsTrust = {}): Network["dial"] {
   const scratch = createScratch();
+  const lent = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
   return (url, given, attach) => {
     const options = { ...given, maxFrameBytes: frameLimitOf(given), trust: given.trust ?? trust };
+    const pool = given.lendsMessages === true ? lent : undefined;
     return isLengthPrefixed(url)
       ? dialLengthPrefixed(url, { ...options, failureOf }, attach)
-      : dial(url, { ...options, scratch }, attach);
+      : dial(url, { ...options, pool, scratch }, attach);
   };
 }
 
 interface InnerOptions extends DialOptions {
+  readonly pool: BufferPool | undefined;
   readonly scratch: Uint8Array;
   readonly trust: TlsTrust;
 }
@@ -106,7 +111,7 @@ interface InnerOptions extends DialOptions {
  */
 function directly(
   url: string,
-  { maxFrameBytes, scratch, takesAnyCertificate = false, trust }: InnerOptions,
+  { maxFrameBytes, pool, scratch, takesAnyCertificate = false, trust }: InnerOptions,
   onDialed: (dialed: DialedSocket) => void,
 ): { createConnection?: typeof createConnection } {
   if (/^wss:/i.test(url)) {
@@ -118,7 +123,7 @@ function directly(
     return {};
   }
   const connect = ({ host = "", port }: TcpNetConnectOpts): Socket => {
-    const dialed = new DialedSocket({ host, port: Number(port), maxFrameBytes, scratch });
+    const dialed = new DialedSocket({ host, port: Number(port), maxFrameBytes, pool, scratch });
     onDialed(dialed);
     return dialed.socket;
   };

@@ -17,6 +17,7 @@ import {
 import { malformedRequest, refuse, toHttpRequest } from "../http/http-answers.js";
 import { HttpExchanges } from "../http/http-exchanges.js";
 import { clearInterval, clearTimeout, monotonicMs, setInterval, setTimeout } from "../real-time.js";
+import { FREE_MESSAGE_BYTES_MAX } from "../sockets/bytes.js";
 import { createScratch } from "../sockets/own-socket.js";
 import { PartialMessages, TURNS_INTERVAL_MS } from "../sockets/partial-messages.js";
 import { NodeAcceptedConnection } from "../websocket/accepted-connection.js";
@@ -32,8 +33,6 @@ const MAX_HEADER_BYTES = 8 * 1024;
 const KEEP_ALIVE_TIMEOUT_MS = 5_000;
 /** Sockets that have closed may still count for a moment. */
 const SPARE_SOCKETS = 64;
-/** Memory of messages that is kept for the next ones. */
-const FREE_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 const DEFAULT_GRACE_MS = 1_000;
 const GOING_AWAY = 1_001;
 const INTERNAL_ERROR = 1_011;

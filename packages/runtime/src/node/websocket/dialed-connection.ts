@@ -23,10 +23,10 @@ export class DialedConnection extends WebSocketConnection {
 
   override attach(events: ConnectionEvents): void {
     super.attach(events);
-    this.#direct?.start((message) => {
+    this.#direct?.start((message, release) => {
       // Not after the peer's close frame, which only ws has seen.
       if (this.isOpen) {
-        this.receive(message);
+        this.receive(message, release);
       }
     });
   }

@@ -4,6 +4,8 @@
 // any socket.
 
 import { connect, type Socket } from "node:net";
+import type { BufferPool } from "../../buffer-pool.js";
+import type { ConnectionEvents } from "../../network.js";
 import { messageMemory } from "../sockets/bytes.js";
 import { FrameSplitter } from "./frame-splitter.js";
 
@@ -13,6 +15,8 @@ export interface DialedSocketOptions {
   readonly maxFrameBytes: number;
   /** The temporary buffer for reads. Sockets of one thread may share it. */
   readonly scratch: Uint8Array;
+  /** Memory for large messages, which are then lent; without it each gets its own. */
+  readonly pool?: BufferPool | undefined;
 }
 
 export class DialedSocket {
@@ -20,17 +24,18 @@ export class DialedSocket {
   readonly socket: Socket;
   readonly #splitter: FrameSplitter;
   readonly #headEnd = new HeadEnd();
-  #onMessage: ((message: Uint8Array) => void) | undefined;
+  #onMessage: ConnectionEvents["onMessage"] | undefined;
   /** node:http was given the response exactly to its end, so that what comes now begins a frame. */
   #isAtFrame = false;
 
-  constructor({ host, port, maxFrameBytes, scratch }: DialedSocketOptions) {
+  constructor({ host, port, maxFrameBytes, pool, scratch }: DialedSocketOptions) {
     this.#splitter = new FrameSplitter({
       isMasked: false,
       sureShare: 0,
       maxFrameBytes,
       allocate: messageMemory,
-      onMessage: (message) => this.#onMessage?.(message),
+      pool,
+      onMessage: (message, release) => this.#onMessage?.(message, release),
       onOther: (bytes) => this.#handOn(bytes),
     });
     this.socket = connect({
@@ -50,7 +55,7 @@ export class DialedSocket {
   /**
    * From now on the socket carries frames. Called while it emits the end of the server's response.
    */
-  start(onMessage: (message: Uint8Array) => void): void {
+  start(onMessage: ConnectionEvents["onMessage"]): void {
     this.#onMessage = onMessage;
   }
 

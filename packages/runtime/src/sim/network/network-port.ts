@@ -126,6 +126,7 @@ function dialAddress(context: NetworkPortContext, dial: Dial): Promise<Connectio
     process,
     remoteAddress: `${address.host}:${address.port}`,
     maxFrameBytes: frameLimitOf(options),
+    lends: options.lendsMessages,
   });
   return new Promise((resolve, reject) => {
     let isOver = false;
