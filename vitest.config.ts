@@ -55,8 +55,8 @@ const faultRuns = [
 const systemTests = [
   ...faultRuns,
   "tests/src/{backups,balancing,cli,cluster,examples,fairness,groups,history,http}/**/*.test.ts",
-  "tests/src/{kafka-oracle,mirrors,queues,schedules,security,settings,streams,tiering}/**/*.test.ts",
-  "tests/src/releases/{data,programs}.test.ts",
+  "tests/src/{kafka-oracle,mirrors,queues,record-ids,releases,schedules,security}/**/*.test.ts",
+  "tests/src/{settings,streams,streams-oracle,tiering}/**/*.test.ts",
   "tests/src/sdk/{any-fault,bounded-read,restraint}.test.ts",
   "apps/broker/src/membership.test.ts",
   "apps/sdk/src/guides.test.ts",

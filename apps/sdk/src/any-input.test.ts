@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
 import { type RunningServer, startServer } from "@millrace/server";
 import fc from "fast-check";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { isMillraceError, json, Millrace, text } from "./index.js";
 
 const directory = mkdtempSync(join(tmpdir(), "millrace-any-input-"));
@@ -59,6 +59,9 @@ describe("habits of kafkajs", () => {
 
 describe("options of any kind", () => {
   it("make a client, a producer, a consumer, an admin or a typed topic, or an error of ours", async () => {
+    // A client that is made of a random string has the default logger.
+    const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
     const names = ["bootstrap", "clientId", "logger", "requestTimeoutMs", "lingerMs", "acks"];
     const more = ["partitioner", "topics", "partitions", "from", "timeoutMs", "key", "value"];
     const made = fc.constantFrom("client", "producer", "consumer", "admin", "topic");

@@ -101,6 +101,7 @@ describe("an ordinary object", () => {
 
 it("reads JSON behind an id without register, and in a table", async () => {
   const name = await newTopic();
+  await client.admin().alterConfig({ topic: name }, { set: { "cleanup.policy": "compact" } });
   await client
     .topic(name, { key: text(), value: A, register: true, idIn: "prefix" })
     .send({ key: "k", value: { a: 1 } });
