@@ -30,3 +30,17 @@ it("reports a tight disk, and pauses moves only when little space is left", asyn
   expect(await watched(200 * MB, 8 * MB)).toEqual([true, true, true]);
   expect(await watched(1e6 * MB, 40_000 * MB)).toEqual([true, false, false]);
 });
+
+it("looks at the disk more often while a move brings records", async () => {
+  const received = { totalBytes: 0 };
+  const task = diskWatch({
+    controller: { image: emptyImage() },
+    partitions: { moves: { received } },
+  });
+  const idleMs = task.intervalMs;
+  received.totalBytes = MB;
+  await task.run();
+  expect(task.intervalMs).toBeLessThan(idleMs);
+  await task.run();
+  expect(task.intervalMs).toBe(idleMs);
+});

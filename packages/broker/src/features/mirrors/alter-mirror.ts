@@ -10,7 +10,7 @@ import {
 } from "@millrace/protocol";
 import { rewindableCut } from "../../cuts/stored-cut.js";
 import { removeMirror } from "./as-source.js";
-import { createMirror, describeRemote } from "./begin-mirror.js";
+import { createMirror, describeRemote, refusal } from "./begin-mirror.js";
 import { emptySelection } from "./notes.js";
 import { isInactive, stateAfter } from "./phases.js";
 import { reverseMirror } from "./reverse-mirror.js";
@@ -88,20 +88,17 @@ async function rewindStep(
   { broker, cuts }: MirrorServices,
   mirror: Mirror,
 ): Promise<Mirror["cutStep"]> {
-  const refusal = (reason: string): MillraceError =>
-    new MillraceError(
-      "POLICY_VIOLATION",
-      `cannot promote the mirror ${mirror.name} consistently: ${reason}`,
-    );
+  const refused = (reason: string): MillraceError =>
+    refusal(`cannot promote the mirror ${mirror.name} consistently: ${reason}`);
   if (mirror.cutStep === "rewind" || mirror.cutTimeMs !== null) {
     return mirror.cutStep;
   }
   if (mirror.state === "promoting" || mirror.state === "promoted") {
-    throw refusal("it was promoted without --consistent");
+    throw refused("it was promoted without --consistent");
   }
   const { cut } = await cuts.read(mirror.name);
   if (rewindableCut(cut, broker.controller.image, mirror) === undefined) {
-    throw refusal(
+    throw refused(
       "it has no cut of its source. Cuts need this release on all brokers of both clusters, a Millrace source that is no mirror itself, and a mirror that has caught up. Promote it with --now alone, and reset its stream applications",
     );
   }
@@ -110,27 +107,25 @@ async function rewindStep(
 
 /** @throws MillraceError `POLICY_VIOLATION` if the mirror's state refuses the action */
 function nextState(image: MetadataImage, mirror: Mirror, action: Request["action"]): State {
-  const refusal = (reason: string): MillraceError => {
-    const verb = action === "promoteNow" ? "promote" : action;
-    const message = `cannot ${verb} the mirror ${mirror.name}: it is ${reason}`;
-    return new MillraceError("POLICY_VIOLATION", message);
-  };
+  const verb = action === "promoteNow" ? "promote" : action;
+  const refused = (reason: string): MillraceError =>
+    refusal(`cannot ${verb} the mirror ${mirror.name}: it is ${reason}`);
   const state = stateAfter(action, mirror.state);
   if (state === undefined) {
     const isDraining = mirror.state === "draining";
-    throw refusal(isDraining ? "draining; resume it to cancel the promotion" : mirror.state);
+    throw refused(isDraining ? "draining; resume it to cancel the promotion" : mirror.state);
   }
   const isLeaving = state !== "running" && state !== "paused";
   if (isLeaving && mirror.isOutbound) {
-    throw refusal("outbound; delete it once its lag is 0");
+    throw refused("outbound; delete it once its lag is 0");
   }
   if (isLeaving && state !== mirror.state && isReversing(image, mirror)) {
-    throw refusal("reversing; wait until it runs");
+    throw refused("reversing; wait until it runs");
   }
   // A planned promotion asks the source for new topics first.
   if (state === "promoting" && state !== mirror.state && topicsOf(image, mirror).length === 0) {
     const reason = emptySelection(mirror);
-    throw refusal(`empty: ${mirror.notes.includes(reason) ? reason : "no topic has arrived yet"}`);
+    throw refused(`empty: ${mirror.notes.includes(reason) ? reason : "no topic has arrived yet"}`);
   }
   return state;
 }

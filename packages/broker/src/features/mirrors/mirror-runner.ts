@@ -4,6 +4,7 @@ import { AbortSource } from "@millrace/client-core";
 import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
 import type { Partition } from "../../partitions/partition.js";
 import { groupBy } from "../../util/group-by.js";
+import { hasSlept } from "../../util/has-slept.js";
 import { Copier } from "./copy/copier.js";
 import { Exporter } from "./copy/exporter.js";
 import { unknownLag } from "./copy/lag.js";
@@ -11,7 +12,6 @@ import { SwitchDuties } from "./copy/switch-duties.js";
 import { CutFollower } from "./cuts/cut-follower.js";
 import { CutKeeper } from "./cuts/cut-keeper.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
-import { pause } from "./pacing.js";
 import { isEnding } from "./phases.js";
 import { followTarget } from "./plan/follow-target.js";
 import { inboundPlan, Planner } from "./plan/planner.js";
@@ -108,7 +108,7 @@ export class MirrorRunner {
     const { broker, settings, signal } = this.#context;
     const { controller, runtime } = broker;
     // The constructor's caller is inside a metadata listener.
-    await pause(runtime.clock, 0, signal);
+    await hasSlept(runtime.clock, 0, signal);
     while (!signal.aborted) {
       const mirror = mirrorsOf(controller.image).get(settings.name);
       try {
@@ -118,7 +118,7 @@ export class MirrorRunner {
       } catch (error) {
         runtime.stalls?.retrying({ operation: `the loop of mirror ${settings.name}` }, error);
       }
-      await pause(runtime.clock, STEP_INTERVAL_MS, signal);
+      await hasSlept(runtime.clock, STEP_INTERVAL_MS, signal);
     }
   }
 

@@ -5,14 +5,15 @@ import { type NodeId, reasonOf } from "@millrace/protocol";
 import { InternalProducer } from "../../../partitions/internal-producer.js";
 import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js";
 import type { Partition } from "../../../partitions/partition.js";
+import { hasSlept } from "../../../util/has-slept.js";
 import { within } from "../../../util/within.js";
-import { pause, Throttle } from "../pacing.js";
 import { isCopying } from "../phases.js";
 import { causeOf, Problems, startOver } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { FetchedPartition, Source } from "../sources/source.js";
 import type { Worker, WorkerContext } from "../worker.js";
 import { type Asked, PartitionCopy } from "./partition-copy.js";
+import { Throttle } from "./throttle.js";
 
 const MIB = 1024 * 1024;
 /** The bytes in flight for all loops. A long link needs large responses to stay full. */
@@ -186,7 +187,7 @@ export class Copier implements Worker {
       stored = Promise.all(writes);
       await this.#throttle.pay(bytes, startedMs, signal);
       if (bytes < MIB) {
-        await pause(clock, LINGER_MS, signal);
+        await hasSlept(clock, LINGER_MS, signal);
       }
     }
     await stored;

@@ -9,7 +9,6 @@ import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 import { groupBy } from "../../../util/group-by.js";
 import { demandSuccess } from "../../cluster-requests.js";
-import { Throttle } from "../pacing.js";
 import { fault, Problems } from "../problems.js";
 import type { KafkaCluster, KafkaTopic } from "../sources/kafka-cluster.js";
 import { TRANSFER_TIMEOUT_MS } from "../sources/source.js";
@@ -17,6 +16,7 @@ import { checkNoLoop, ledPartitions, matchingTopics, partitionName } from "../to
 import type { Worker, WorkerContext } from "../worker.js";
 import { LagMeter } from "./lag.js";
 import { type Repacked, repack } from "./repack.js";
+import { Throttle } from "./throttle.js";
 
 const BATCH_BYTES_MAX = 512 * 1024;
 const PASS_BYTES_MAX = 8 * 1024 * 1024;

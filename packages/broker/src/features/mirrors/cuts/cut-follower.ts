@@ -6,8 +6,8 @@ import { encodeCbor, isMillraceError, MillraceError, reasonOf } from "@millrace/
 import { Mutex } from "@millrace/runtime/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
 import { type StoredCut, storedCut, topicsAtCut } from "../../../cuts/stored-cut.js";
+import { hasSlept } from "../../../util/has-slept.js";
 import { OwnSchedule } from "../../scheduling/shared.js";
-import { pause } from "../pacing.js";
 import { isCopying } from "../phases.js";
 import { Pass } from "../plan/pass.js";
 import { causeOf, fault, Problems } from "../problems.js";
@@ -232,7 +232,7 @@ export class CutFollower implements Worker {
       if (arrival !== undefined) {
         return arrival;
       }
-      await pause(clock, waitedMs < INTERVAL_MS ? ARRIVAL_POLL_MS : RETRY_MS, signal);
+      await hasSlept(clock, waitedMs < INTERVAL_MS ? ARRIVAL_POLL_MS : RETRY_MS, signal);
     }
   }
 

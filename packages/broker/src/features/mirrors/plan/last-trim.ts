@@ -2,8 +2,9 @@
 // so it stores the source's log starts, and applies them once the topics are writable.
 
 import type { AlterMirrorRequest } from "@millrace/controller/internal";
-import { errorName, MillraceError } from "@millrace/protocol";
+import { errorName } from "@millrace/protocol";
 import { groupBy } from "../../../util/group-by.js";
+import { demandSuccess } from "../../cluster-requests.js";
 import type { SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
 import type { Pass } from "./pass.js";
@@ -33,11 +34,9 @@ export async function trimToStarts({ own }: Pass, { entry, topic }: OwnTopic): P
     }));
     const request = { partitions, timeoutMs: TIMEOUT_MS };
     const { body } = await own.request(leader, "deleteRecords", request);
-    for (const { errorCode, errorMessage } of body.partitions) {
-      // A copy that was promoted before it reached its start has nothing to delete.
-      if (errorCode !== 0 && errorName(errorCode) !== "OFFSET_OUT_OF_RANGE") {
-        throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
-      }
-    }
+    // A copy that was promoted before it reached its start has nothing to delete.
+    demandSuccess(
+      body.partitions.filter((it) => errorName(it.errorCode) !== "OFFSET_OUT_OF_RANGE"),
+    );
   }
 }

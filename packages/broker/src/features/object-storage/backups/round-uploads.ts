@@ -5,6 +5,7 @@ import { copyOf, readBarrier } from "@millrace/controller/internal";
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import { UPLOADED_PARTITIONS_MAX } from "@millrace/protocol/internal";
 import { randomUuid } from "@millrace/runtime";
+import { groupBy } from "../../../util/group-by.js";
 import type { SnapshotPartition } from "./formats.js";
 import { type BackupContext, problemText } from "./uploader.js";
 
@@ -34,22 +35,15 @@ export class RoundUploads {
     const tasks: Task[] = topics.flatMap(({ partitions, topicId }) =>
       partitions.map(({ partition }) => ({ topicId, partition, problem: null })),
     );
+    const leaderOf = ({ partition, topicId }: Task): NodeId =>
+      controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1;
     let open = tasks;
     for (let attempt = 1; attempt <= ATTEMPTS && open.length > 0; attempt++) {
       if (attempt > 1) {
         await runtime.clock.sleep(RETRY_MS, signal);
       }
       this.assertController();
-      const byLeader = new Map<NodeId, Task[]>();
-      for (const task of open) {
-        const { topicId, partition } = task;
-        const leader =
-          controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1;
-        const own = byLeader.get(leader) ?? [];
-        own.push(task);
-        byLeader.set(leader, own);
-      }
-      await Promise.all(Array.from(byLeader, ([id, own]) => this.#uploadOn(id, own, job)));
+      await Promise.all(groupBy(open, leaderOf).map(([id, own]) => this.#uploadOn(id, own, job)));
       open = open.filter(
         (it) => it.problem !== null && controller.image.topicsById.has(it.topicId),
       );

@@ -12,11 +12,11 @@ import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@m
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Caller } from "../../../requests/caller.js";
+import { hasSlept } from "../../../util/has-slept.js";
 import type { TopicPart } from "../../feature-state.js";
 import { stepsOf } from "../../states.js";
 import { isDamage } from "../backups/archive.js";
 import { type Backup, openBackup } from "../backups/backups.js";
-import { hasSlept } from "../backups/has-slept.js";
 import { type BackupContext, PARALLEL_TRANSFERS, problemText } from "../backups/uploader.js";
 import { beginRestore } from "./begin.js";
 import { loadRecords } from "./load-records.js";

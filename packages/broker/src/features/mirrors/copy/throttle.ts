@@ -1,12 +1,8 @@
-// Waiting in a mirror's loops.
+// One mirror's bandwidth limit on this broker.
 
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import { hasSlept } from "../../../util/has-slept.js";
 
-/** Resolves after the delay, or as soon as the signal aborts. */
-export const pause = (clock: Clock, delayMs: number, signal: AbortSignalLike): Promise<void> =>
-  clock.sleep(delayMs, signal).catch(() => undefined);
-
-/** One mirror's bandwidth limit on this broker. */
 export class Throttle {
   readonly #clock: Clock;
   readonly #bytesPerMs: number;
@@ -28,7 +24,7 @@ export class Throttle {
     this.#dueMs = Math.max(this.#dueMs, startedMs) + bytes / this.#bytesPerMs;
     const delayMs = this.#dueMs - this.#clock.monotonicMs();
     if (delayMs > 0) {
-      await pause(this.#clock, Math.min(delayMs, 0x7fffffff), signal);
+      await hasSlept(this.#clock, Math.min(delayMs, 0x7fffffff), signal);
     }
   }
 }
