@@ -67,7 +67,7 @@ Measures Millrace and its peers with the same workloads, each server in a proces
                        temporary folder of the system
   --first-record       only how long a vitest file takes until it has consumed a record, with both brokers
   --list               names of peers and workloads
-  --report             only write docs/reference/benchmarks.md from the results
+  --report             only write benchmarks.md beside the results
 `;
 
 /** What was typed is not acceptable. */

@@ -1,4 +1,4 @@
-// docs/reference/benchmarks.md, from the results: the method, every table, what failed. Pure.
+// benchmarks.md, from the results: the method, every table, what failed. Pure.
 
 import { clients, type ServerKind } from "../clients.js";
 import type { Results } from "../results.js";
@@ -58,7 +58,7 @@ function targetTable(targets: readonly Target[]): string {
 
 const targetText = `What Millrace set itself, computed from this run. A ratio without a spread is one of medians. A ratio to the disk or the socket by
 themselves is taken in each round against slices right before and right after that very load, because a virtual disk changes its
-speed by the second; the figures are in docs/reference/benchmarks.md. \`diskRatio\` is that of four parts of load, each between two slices
+speed by the second; the figures are in benchmarks.md. \`diskRatio\` is that of four parts of load, each between two slices
 of the disk (1 MiB appends, each with \`fdatasync\`), as \`millrace bench produce\` has it.
 `;
 
@@ -116,7 +116,7 @@ npm run bench:peers -- --report                    # this page from ${resultFile
 
 ${roundsText(results)}
 
-These stretches are too short to warm a JVM up. [Sustained load](sustained-load.md) has the comparison with Apache Kafka.
+These stretches are too short to warm a JVM up. \`--sustained\` has the comparison with Apache Kafka.
 `;
 }
 

@@ -1,6 +1,6 @@
-// Writes docs/reference/benchmarks.md and its plots from a file of results, and prints the targets.
+// Writes benchmarks.md and its plots beside a file of results, and prints the targets.
 
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { clients } from "../clients.js";
 import { checkout } from "../places.js";
@@ -37,18 +37,18 @@ export async function writeReport(file: string): Promise<void> {
     drawPlots: (from: typeof results) => Promise<DrawnPlot[]>;
   };
   const plots = await drawPlots(results);
-  const docs = join(checkout, "docs", "reference");
-  rmSync(join(docs, "benchmarks"), { recursive: true, force: true });
-  mkdirSync(join(docs, "benchmarks"));
+  const folder = dirname(file);
+  mkdirSync(join(folder, "benchmarks"), { recursive: true });
   for (const { name, svg } of plots) {
-    writeFileSync(join(docs, "benchmarks", `${name}.svg`), `${svg}\n`);
+    writeFileSync(join(folder, "benchmarks", `${name}.svg`), `${svg}\n`);
   }
   const resultFile = relative(checkout, file);
-  const older = loadResults(join(dirname(file), "older-node.json"));
-  writeFileSync(join(docs, "benchmarks.md"), documentOf(results, { plots, resultFile, older }));
+  const older = loadResults(join(folder, "older-node.json"));
+  const page = join(folder, "benchmarks.md");
+  writeFileSync(page, documentOf(results, { plots, resultFile, older }));
   process.stdout.write(targetsText(results));
   if (older !== undefined) {
     process.stdout.write(olderTargetsText(results, older));
   }
-  process.stderr.write(`docs/reference/benchmarks.md and ${plots.length} plots are written\n`);
+  process.stderr.write(`${page} and ${plots.length} plots are written\n`);
 }
