@@ -1,8 +1,8 @@
 // Backups on one broker: it uploads on request, and runs the rounds while it is the controller.
 
+import { AbortSource } from "@millrace/client-core";
 import { readBarrier, roundsOf } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
-import { createAbortController } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
 import { hasSlept } from "../../util/has-slept.js";
 import { backupAgeMs } from "./backup-age.js";
@@ -34,7 +34,8 @@ export class BackupService {
   readonly tiering: TieringService;
   readonly restores: TopicRestores;
   readonly #context: BackupContext;
-  readonly #stop = createAbortController();
+  /** Each tiered partition listens, and Node's `AbortSignal` warns of more than ten listeners. */
+  readonly #stop = new AbortSource();
   readonly #startedMs: number;
   readonly #running: Promise<void>;
   #store: WatchedStore | undefined;
