@@ -19,9 +19,9 @@ const CONTENT_CHECKSUM = 0x04;
 const DICTIONARY = 0x01;
 /** The block descriptor of 64 KiB; 5 is 256 KiB, 6 is 1 MiB, 7 is 4 MiB. */
 const BLOCK_64_KIB = 4 << 4;
-const BLOCK_BYTES = 64 * 1024;
+export const BLOCK_BYTES: number = 64 * 1024;
 /** The maximum compressed size of such a block. */
-const BLOCK_BOUND = BLOCK_BYTES + Math.ceil(BLOCK_BYTES / 255) + 16;
+export const BLOCK_BOUND: number = BLOCK_BYTES + Math.ceil(BLOCK_BYTES / 255) + 16;
 const HEADER_BYTES = 7;
 /** In a block's size: the block is not compressed. */
 const RAW = 0x80000000;
@@ -38,26 +38,60 @@ export function writeLz4(workspaces: Workspaces, bytes: Uint8Array): Steps<Poole
 
 function* writeFrame(workspace: Workspace, bytes: Uint8Array): Steps<number> {
   const { bytes: memory, kernels, inputAt, outputAt } = workspace;
-  writeUint32(memory, outputAt, MAGIC);
-  memory[outputAt + 4] = VERSION_BITS | INDEPENDENT;
-  memory[outputAt + 5] = BLOCK_64_KIB;
-  memory[outputAt + 6] = xxh32(memory, outputAt + 4, outputAt + 6) >>> 8;
-  let at = outputAt + HEADER_BYTES;
-  for (let from = 0; from < bytes.length; from += BLOCK_BYTES) {
-    const block = bytes.subarray(from, from + BLOCK_BYTES);
+  let at = writeHeader(memory, outputAt);
+  for (const block of blocksOf(bytes)) {
     const size = kernels.writeLz4Block(inputAt, workspace.load(block), at + 4) - at - 4;
-    if (size < block.length) {
-      writeUint32(memory, at, size);
-      at += 4 + size;
-    } else {
-      writeUint32(memory, at, (RAW | block.length) >>> 0);
-      memory.set(block, at + 4);
-      at += 4 + block.length;
-    }
+    at = finishBlock(memory, at, block, size);
     yield;
   }
   writeUint32(memory, at, 0);
   return at + 4;
+}
+
+/** Returns the input of each block of a frame. */
+export function blocksOf(bytes: Uint8Array): Uint8Array[] {
+  return Array.from({ length: Math.ceil(bytes.length / BLOCK_BYTES) }, (_, index) =>
+    bytes.subarray(index * BLOCK_BYTES, (index + 1) * BLOCK_BYTES),
+  );
+}
+
+/** Returns the frame of `blocksOf`'s blocks, which were compressed elsewhere. */
+export function frameOf(
+  blocks: readonly Uint8Array[],
+  compressed: readonly Uint8Array[],
+): Uint8Array {
+  const frame = new Uint8Array(
+    compressed.reduce((sum, { length }) => sum + 4 + length, HEADER_BYTES + 4),
+  );
+  let at = writeHeader(frame, 0);
+  for (const [index, output] of compressed.entries()) {
+    frame.set(output, at + 4);
+    at = finishBlock(frame, at, blocks[index] as Uint8Array, output.length);
+  }
+  writeUint32(frame, at, 0);
+  return frame.subarray(0, at + 4);
+}
+
+function writeHeader(memory: Uint8Array, at: number): number {
+  writeUint32(memory, at, MAGIC);
+  memory[at + 4] = VERSION_BITS | INDEPENDENT;
+  memory[at + 5] = BLOCK_64_KIB;
+  memory[at + 6] = xxh32(memory, at + 4, at + 6) >>> 8;
+  return at + HEADER_BYTES;
+}
+
+/**
+ * Writes the size before the compressed bytes at `at + 4`, or replaces them with the block if they
+ * are no shorter. Returns the block's end.
+ */
+function finishBlock(memory: Uint8Array, at: number, block: Uint8Array, size: number): number {
+  if (size < block.length) {
+    writeUint32(memory, at, size);
+    return at + 4 + size;
+  }
+  writeUint32(memory, at, (RAW | block.length) >>> 0);
+  memory.set(block, at + 4);
+  return at + 4 + block.length;
 }
 
 interface FrameHeader {
