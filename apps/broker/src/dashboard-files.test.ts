@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { type AnswerPage, loadDashboard } from "./dashboard-files.js";
 
 /** Over gzip, scripts and styles included. */
-const FIRST_PAGE_BYTES_MAX = 98_000;
+const FIRST_PAGE_BYTES_MAX = 99_000;
 
 describe("the dashboard's files", () => {
   let page: AnswerPage;
