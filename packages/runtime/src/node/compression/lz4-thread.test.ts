@@ -44,6 +44,7 @@ describe.runIf(hasThreads)("with a thread", () => {
     const hex = (frame?: Uint8Array) => Buffer.from(frame ?? []).toString("hex");
     expect(frames.map(hex)).toEqual(expected.map(hex));
     expect(thread.compress(text(100))).toBeUndefined();
+    expect(await thread.compress(text(10_000))).toBeUndefined();
   });
 
   it("returns the jobs of a thread that fails", async () => {
@@ -51,9 +52,9 @@ describe.runIf(hasThreads)("with a thread", () => {
       parentPort.on("message", (blocks) => blocks.length === 0 ? parentPort.postMessage([]) : fail());`;
     const { thread, worker } = started(() => new Worker(program, { eval: true }));
     await once(worker, "message");
-    const job = thread.compress(text(10_000));
-    expect(job).toBeInstanceOf(Promise);
-    expect(await job).toBeUndefined();
+    const jobs = [1, 2].map(async () => await thread.compress(text(10_000)));
+    expect(await Promise.all(jobs)).toEqual([undefined, undefined]);
+    expect(worker.threadId).toBe(-1);
     expect(thread.compress(text(10_000))).toBeUndefined();
   });
 });

@@ -132,6 +132,11 @@ export class Lz4Thread {
   #send(worker: Worker): void {
     const jobs = this.#unsent;
     this.#unsent = [];
+    if (jobs.length === 1 && this.#sent.length === 0) {
+      // The caller of a lone job probably waits for it, so the handover would only add time.
+      jobs[0]?.resolve(undefined);
+      return;
+    }
     this.#sent.push(jobs);
     const copies = jobs.flatMap(({ blocks }) => blocks.map((block) => new Uint8Array(block)));
     worker.ref();
