@@ -224,3 +224,12 @@ it("ends a transaction by its signal, until its commit is requested", () =>
     }
     expect([...outcomes]).toEqual(["ABORTED true", "committed false"]);
   }));
+
+it("names the failed connection when a call's time ends within a look-up", () =>
+  World.run(async ({ prod }) => {
+    prod.host.hosts[0].crash({}, 600_000);
+    for (const timeoutMs of [1_000, 2_000, 3_000, 4_000, 6_000, 9_000]) {
+      const asked = clientOf(prod).admin().findRecord(job, { timeoutMs });
+      await expect(asked).rejects.toMatchObject({ code: "CONNECTION_FAILED" });
+    }
+  }));

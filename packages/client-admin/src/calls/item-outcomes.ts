@@ -65,6 +65,7 @@ export function call<T>(
     return Promise.reject(new MillraceError("REQUEST_TIMED_OUT", message));
   }
   let isRepeated = false;
+  let unreachable: MillraceError | undefined;
   return client.retry(
     async (number) => {
       try {
@@ -77,6 +78,12 @@ export function call<T>(
           isRepeated,
         });
       } catch (error) {
+        // A look-up that still waited for its connection would hide why there is none.
+        if (unreachable !== undefined && isLookUpTimeout(error)) {
+          throw unreachable;
+        }
+        unreachable =
+          isMillraceError(error) && error.code === "CONNECTION_FAILED" ? error : undefined;
         isRepeated ||= isOutcomeUnknown(error);
         throw error;
       }
@@ -84,6 +91,11 @@ export function call<T>(
     { timeoutMs: remainingMs(), signal, operation: "an admin call" },
   );
 }
+
+const isLookUpTimeout = (error: unknown): boolean =>
+  isMillraceError(error) &&
+  error.code === "REQUEST_TIMED_OUT" &&
+  error.details["api"] === "metadata";
 
 function isOutcomeUnknown(error: unknown): boolean {
   return (

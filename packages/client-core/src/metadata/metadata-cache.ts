@@ -158,7 +158,7 @@ export class MetadataCache {
     return new Promise((resolve, reject) => {
       const timer = this.#options.clock.setTimer(timeoutMs, () => {
         const message = `no response to metadata within ${Math.round(timeoutMs)} ms`;
-        reject(new MillraceError("REQUEST_TIMED_OUT", message));
+        reject(new MillraceError("REQUEST_TIMED_OUT", message, { details: { api: "metadata" } }));
       });
       errors.finally(() => timer.cancel()).then(resolve, reject);
     });
