@@ -90,3 +90,18 @@ describe("an answer", () => {
     });
   });
 });
+
+it("writes compact lists from an API's first flexible version on", () => {
+  const bodyAt = (apiVersion: number) => [
+    ...joined(
+      encodeResponse(
+        "createPartitions",
+        { apiVersion, correlationId: 0 },
+        { throttleTimeMs: 0, results: [] },
+      ),
+    ).subarray(4),
+  ];
+  expect(bodyAt(1)).toEqual([0, 0, 0, 0, 0, 0, 0, 0]);
+  // The header's tags, the throttle time, the list's length plus 1, and the body's tags.
+  expect(bodyAt(2)).toEqual([0, 0, 0, 0, 0, 1, 0]);
+});
