@@ -380,6 +380,7 @@ export abstract class Client implements AsyncDisposable {
    * Closes the consumers and waits for their running handlers, which may still send. Then flushes
    * and closes producers, admin clients and connections. After `timeoutMs` (default 30,000) in all,
    * handlers are aborted, and unsent records and transactions fail with `CLOSED`.
+   * A silent broker can add three seconds, for the last commits and for closing the connections.
    * Further calls return the first call's promise.
    */
   async close(options: CloseOptions<Duration> = {}): Promise<void> {

@@ -237,7 +237,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
 
   /**
    * Ends loops and fetching. Waits for running handlers, up to `timeoutMs` (default: no limit).
-   * Idempotent.
+   * The last commit and leaving the group get two seconds even then. Idempotent.
    */
   close(options: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
     warnOfUnknown(options, ["timeoutMs"], warnerOf(this.#core.client.runtime.logger));

@@ -165,6 +165,7 @@ const clientCalls = {
     client
       .consumer({ group: `q${++names}`, topics: "mail", mode: "queue", from: "earliest" })
       .run(() => {}, options),
+  add: (client, options) => client.queue(defineQueue(`a${++names}`)).add({}, options),
   work: (client, options) => client.queue(defineQueue(`w${++names}`)).work(() => {}, options),
   table: (client, options) => client.table("wide").ready(options),
   deadLetters: (client, options) => client.deadLetters("mail", options),

@@ -2,6 +2,7 @@
 
 import type { Admin, JobStatus, NewSchedule, ScheduleListing } from "@millrace/client-admin";
 import {
+  abortSignal,
   copyOptions,
   type Duration,
   optional,
@@ -10,6 +11,7 @@ import {
   refusal,
   rule,
   textOf,
+  underSignal,
 } from "@millrace/client-core";
 import type {
   Producer,
@@ -17,7 +19,7 @@ import type {
   RecordMetadata,
   Transaction,
 } from "@millrace/client-producer";
-import type { ClientRuntime } from "@millrace/runtime";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import { Topic, type TopicClient } from "../typed/topic.js";
 import { type JobHandler, JobWorker, type WorkOptions } from "./job-worker.js";
@@ -32,6 +34,8 @@ export interface AddOptions
   > {
   /** The job's record id. The queue takes one job for each id within the deduplication window. */
   readonly id?: string | undefined;
+  /** Ends the wait with `ABORTED`, as in `Producer.send`. */
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** The times of a schedule: `cron` or `everyMs`. */
@@ -56,6 +60,7 @@ const addOptions = {
   deliverAt: passed,
   headers: passed,
   replace: passed,
+  signal: optional(abortSignal),
   transaction: passed,
   ttlMs: passed,
 };
@@ -135,13 +140,13 @@ export class Queue<In, Out = In> {
     options: AddOptions & { readonly transaction?: Transaction } = {},
   ): Promise<unknown> {
     checkAddOptions(data, options);
-    const { id, transaction, ...rest } = options;
+    const { id, signal, transaction, ...rest } = options;
     const record = this.#topic.record({ ...rest, recordId: id, value: data });
     if (transaction !== undefined) {
       transaction.send(record);
-      return await this.#create();
+      return await underSignal(this.#create(), signal);
     }
-    const sent = this.#use(() => this.#producer.send(record));
+    const sent = this.#use(() => this.#producer.send(record, { signal }), signal);
     // A closing client waits until its producer has the job.
     this.#lookUps.add(this.#create().catch(() => {}));
     return await sent;
@@ -236,8 +241,8 @@ export class Queue<In, Out = In> {
   }
 
   /** Runs a call on the created queue. If the queue has been deleted, the next call creates it. */
-  async #use<T>(call: () => Promise<T>): Promise<T> {
-    await this.#create();
+  async #use<T>(call: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
+    await underSignal(this.#create(), signal);
     try {
       return await call();
     } catch (error) {

@@ -87,7 +87,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
 
   /**
    * Waits for running handlers and their acknowledgements, up to `timeoutMs` (default: no limit),
-   * and releases what is left. Idempotent.
+   * and releases what is left. A silent broker can add two seconds. Idempotent.
    */
   close(options: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
     const { logger } = this.#worker.context.link.client.runtime;

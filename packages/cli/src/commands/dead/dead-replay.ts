@@ -150,6 +150,9 @@ async function replay(
           : "Other groups pass over them. Consumers without a group and Kafka's clients get them, too.",
       );
     }
+    if (count === 0 && options.group !== undefined) {
+      terminal.note(`No open letter of the group ${options.group} matches.`);
+    }
     const question = `Send ${counted(count, "record")} to ${topics.join(", ")}?`;
     if (count > 0 && options.yes !== true && !(await confirm(context, question))) {
       terminal.note("Nothing was sent.");
