@@ -31,6 +31,8 @@ function optionsOrExit(): Options {
 
 const options = optionsOrExit();
 const medians = new Medians();
+// Each server and each load listens for the exit, and turns keep many of them running.
+process.setMaxListeners(0);
 
 /** Runs the contenders side by side; only one of them has load at any time. */
 async function measure(contenders: readonly Contender[], brokers: number): Promise<void> {
