@@ -233,13 +233,25 @@ export class BrokerConnection implements RequestHolder {
 
   /**
    * The caller gave up a request that was written. Its response may still come, so it stays in the
-   * table. But a peer that said nothing at all since it was asked is taken for dead.
+   * table. But a peer that said nothing at all since it was asked is taken for dead. One caller's
+   * short timeout proves nothing, and must not fail the other calls; a node chooses its own.
    */
   givenUp(request: PendingRequest, cause: "timeout" | "abort"): void {
-    if (cause === "timeout" && this.#lastMessageAtMs <= request.sentAtMs) {
+    if (cause !== "timeout" || this.#lastMessageAtMs > request.sentAtMs) {
+      return;
+    }
+    const waitedMs = this.#settings.runtime.clock.monotonicMs() - request.sentAtMs;
+    if (waitedMs >= SILENCE_MS || this.#isSilent || this.#settings.isNode === true) {
       const message = `${this.url} said nothing while ${request.api} timed out; the connection is taken for dead`;
       this.giveUp(new MillraceError("NETWORK_EXCEPTION", message, { details: { url: this.url } }));
     }
+  }
+
+  /** Whether a response is overdue, and no other message has come meanwhile. */
+  get #isSilent(): boolean {
+    const sinceMs = this.#settings.runtime.clock.monotonicMs() - SILENCE_MS;
+    const isDue = [...this.#inFlight.values()].some(({ dueAtMs }) => dueAtMs <= sinceMs);
+    return isDue && this.#lastMessageAtMs <= sinceMs;
   }
 
   async #sayHello(deadlineMs: number, signal: AbortSignalLike): Promise<void> {
@@ -403,9 +415,7 @@ export class BrokerConnection implements RequestHolder {
       if (this.#inFlight.size === 0 || this.#isClosed) {
         return;
       }
-      const sinceMs = clock.monotonicMs() - SILENCE_MS;
-      const isDue = [...this.#inFlight.values()].some(({ dueAtMs }) => dueAtMs <= sinceMs);
-      const isSilent = isDue && this.#lastMessageAtMs <= sinceMs;
+      const isSilent = this.#isSilent;
       if (isSilent) {
         this.#events?.onSilent();
       }

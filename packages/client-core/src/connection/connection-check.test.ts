@@ -41,3 +41,34 @@ it("keeps the connection to a broker that is frozen for a while", () =>
     }
     expect(await codeOf(client.request("any", "describeCluster", {}))).toBe("none");
   }));
+
+it("keeps the connection for other calls when one call's short timeout ends", () =>
+  inWorld(async (world) => {
+    const broker = await world.broker("broker");
+    const client = world.client();
+    await client.request("any", "describeCluster", {});
+    broker.handlers.describeCluster = async () => {
+      await world.simulation.sleep(200);
+      return { body: broker.describeCluster() };
+    };
+    const calls = [{}, { timeoutMs: 50 }].map((options) =>
+      codeOf(client.request("any", "describeCluster", {}, options)),
+    );
+    expect(await Promise.all(calls)).toEqual(["none", "REQUEST_TIMED_OUT"]);
+    expect(broker.connections).toHaveLength(1);
+  }));
+
+it("replaces a dead connection although each call has a short timeout", () =>
+  inWorld(async (world) => {
+    const broker = await world.broker("broker");
+    const client = world.client();
+    await client.request("any", "describeCluster", {});
+    const [dead] = broker.connections;
+    broker.handlers.describeCluster = ({ connection }) =>
+      connection === dead ? "none" : { body: broker.describeCluster() };
+    const codes = [];
+    while (codes.length < 12) {
+      codes.push(await codeOf(client.request("any", "describeCluster", {}, { timeoutMs: 200 })));
+    }
+    expect([codes[0], codes.at(-1)]).toEqual(["REQUEST_TIMED_OUT", "none"]);
+  }));

@@ -147,7 +147,7 @@ describe("a broker that is slow or silent", () => {
       const broker = await world.broker("broker", { handlers: { describeCluster: () => "none" } });
       const client = world.client();
       await client.metadata.refresh([]);
-      expect(await codeOf(ask(client, 300))).toBe("REQUEST_TIMED_OUT");
+      expect(await codeOf(ask(client, 1_500))).toBe("REQUEST_TIMED_OUT");
       await world.simulation.sleep(10);
       expect(broker.openConnections).toBe(0);
     }));

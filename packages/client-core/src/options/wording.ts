@@ -33,6 +33,9 @@ export function kindOf(value: unknown): string {
   if (typeof value !== "object") {
     return withArticle(typeof value);
   }
+  if (value instanceof Date && Number.isNaN(value.getTime())) {
+    return "an invalid Date";
+  }
   const name = classOf(value);
   return withArticle(name === "Object" || name === "Array" ? name.toLowerCase() : name);
 }
