@@ -16,6 +16,9 @@ import { covers, type Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
 
 function scopeOf(): Scope {
+  if ("queue" in code.sdk.Millrace.prototype) {
+    return "parking";
+  }
   if ("describeBalance" in code.sdk.Admin.prototype) {
     return "jobs";
   }

@@ -7,9 +7,11 @@ import { ADMIN, type SampleCluster } from "./sample-cluster.js";
 import {
   covers,
   DEAD_LETTERS,
+  FULL_QUEUE,
   hasUsers,
   loginOf,
   PAUSED_QUEUE,
+  POSTPONED_JOBS,
   QUEUE,
   type Scope,
   TOPIC_WITH_IDS,
@@ -199,6 +201,26 @@ async function writeSchedules(client: Millrace): Promise<void> {
   await schedules.delete("deleted");
 }
 
+/** Fills a queue with jobs that wait for a day. The job behind them runs only if they are parked. */
+async function writeParkedJobs(cluster: SampleCluster, client: Millrace): Promise<void> {
+  const topic = FULL_QUEUE;
+  const producer = client.producer();
+  await client.admin().createTopic(topic);
+  await producer.send(numbers(POSTPONED_JOBS + 1).map(() => ({ topic, value: "call" })));
+  const worker = client.consumer({ group: FULL_QUEUE, topics: topic, mode: "queue" });
+  const running = worker.run(
+    (record) => (record.offset < POSTPONED_JOBS ? record.release({ delayMs: "1d" }) : undefined),
+    { concurrency: 100 },
+  );
+  await cluster.clientRuntime.clock.sleep(30_000);
+  await worker.close();
+  await running;
+  for (const value of ["draft", "final"]) {
+    await producer.send({ topic, value, recordId: "debounced", delayMs: "1d", replace: true });
+  }
+  await client.admin().alterConfig("cluster", { set: { "group.consumer.max.size": "200" } });
+}
+
 /** Sends the first batch of a producer to partition 0, and returns its offset. */
 async function produceBatch(
   { clientRuntime: { clock, compute }, code }: SampleCluster,
@@ -302,6 +324,9 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
     await writeSettings(client);
     await writeJobs(cluster, client);
     await writeSchedules(client);
+  }
+  if (covers(scope, "parking")) {
+    await writeParkedJobs(cluster, client);
   }
   if (hasUsers(scope)) {
     await writeTransactions(cluster, client);

@@ -5,12 +5,13 @@ import { createHash } from "node:crypto";
 import type { Admin, Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
 
-const SCOPES = ["topics", "groups", "everything", "queues", "jobs"] as const;
+const SCOPES = ["topics", "groups", "everything", "queues", "jobs", "parking"] as const;
 
 /**
  * Each scope includes the earlier ones. `everything` adds transactions and users, and `queues` adds
  * queues, delayed records and schemas. `jobs` adds record ids, schedules, the control of queues,
- * cluster settings and pins.
+ * cluster settings and pins. `parking` adds the data of `metadata.version` 13: parked jobs, a
+ * replacement and a setting of groups.
  */
 export type Scope = (typeof SCOPES)[number];
 
@@ -25,6 +26,9 @@ export const QUEUE = "packers";
 export const DEAD_LETTERS = "jobs-dead";
 export const PAUSED_QUEUE = "mailers";
 export const TOPIC_WITH_IDS = "emails";
+export const FULL_QUEUE = "webhooks";
+/** More than the places of a queue's partition. */
+export const POSTPONED_JOBS = 3_600;
 
 /** Each sample partition ends with a plain record, so a consumer reaches the end offset. */
 async function partitionFacts(
@@ -138,6 +142,21 @@ async function settingFacts(admin: Admin) {
   };
 }
 
+async function parkingFacts(admin: Admin) {
+  const jobs: string[] = [];
+  for (const offset of [0, 1, POSTPONED_JOBS - 1, POSTPONED_JOBS]) {
+    const job = await admin.queues.job(FULL_QUEUE, { topic: FULL_QUEUE, partition: 0, offset });
+    jobs.push(`${offset} ${job.state}, attempts ${"attempts" in job ? job.attempts : "none"}`);
+  }
+  const [queue] = await admin.describeQueue(FULL_QUEUE);
+  const replacement = await admin.scheduled.get({ topic: FULL_QUEUE, recordId: "debounced" });
+  return {
+    metadataVersion: (await admin.quorum.upgrade({ validateOnly: true })).from,
+    fullQueue: { jobs, delayed: queue?.delayed, waiting: queue?.waiting, isFull: queue?.isFull },
+    replacement: Buffer.from(replacement?.value ?? []).toString(),
+  };
+}
+
 export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<object> {
   const auth = loginOf(scope);
   const client = cluster.client(auth);
@@ -184,6 +203,9 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
   }
   if (covers(scope, "jobs")) {
     Object.assign(facts, await jobFacts(admin), await settingFacts(admin));
+  }
+  if (covers(scope, "parking")) {
+    Object.assign(facts, await parkingFacts(admin));
   }
   await client.close();
   return facts;
