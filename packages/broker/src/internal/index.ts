@@ -10,6 +10,6 @@ export type { Backup, Shortfall } from "../features/object-storage/backups/backu
 export { loadBackups } from "../features/object-storage/feature.js";
 export { RESTORE_PLAN_FILE } from "../features/object-storage/restore/plan-file.js";
 export type { RestoreReport } from "../features/object-storage/restore/restore.js";
-export { runAfter } from "../features/scheduling/recurrence.js";
+export { runAfter } from "../features/scheduling/recurring/recurrence.js";
 export { verifierToKeep } from "../handlers/security/users.js";
 export { InternalProducer } from "../partitions/internal-producer.js";

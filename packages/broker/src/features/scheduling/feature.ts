@@ -1,7 +1,12 @@
-// Delayed records and schedules: their operations, their metrics and their shutdown.
+// Delayed records and schedules: their operations, their metrics and their shutdown. A `Scheduler`
+// runs on each led partition of the schedule, and the folders hold its parts:
+//   log/        the schedule's records           waiting/    the index of what waits
+//   delivery/   the lanes, which send            labels/     record ids, and their conflicts
+//   recurring/  schedules and their runs         requests/   what clients send and ask
+//   mirroring/  a mirror's copies                restore/    the state in a backup
 
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
-import { checkEnvelopes } from "./envelope-check.js";
+import { checkEnvelopes } from "./requests/envelope-check.js";
 import { writeMetrics } from "./metrics.js";
 import * as operations from "./operations.js";
 import { Schedulers, type SchedulingShares } from "./schedulers.js";

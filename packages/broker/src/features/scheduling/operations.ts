@@ -5,16 +5,16 @@ import { MillraceError } from "@millrace/protocol";
 import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
-import { asWriter, mayUseKey } from "./change-checks.js";
-import { enableLabels, enableReplacements } from "./enable-labels.js";
-import { originOf } from "./entry.js";
-import { checkDueTime, targetTopic } from "./envelope-check.js";
-import type { Lane } from "./lane.js";
-import { previewOf } from "./preview.js";
-import { readChanges } from "./schedule-changes.js";
+import { asWriter, mayUseKey } from "./requests/change-checks.js";
+import { enableLabels, enableReplacements } from "./log/enable-labels.js";
+import { originOf } from "./log/entry.js";
+import { checkDueTime, targetTopic } from "./requests/envelope-check.js";
+import type { Lane } from "./delivery/lane.js";
+import { previewOf } from "./requests/preview.js";
+import { readChanges } from "./mirroring/schedule-changes.js";
 import { inTime, type SchedulingBroker } from "./services.js";
 
-export { deleteSchedule, listSchedules, upsertSchedule } from "./schedule-operations.js";
+export { deleteSchedule, listSchedules, upsertSchedule } from "./requests/schedule-operations.js";
 
 /** A token learns only that a record outside its key prefixes has the id, and differs. */
 const HIDDEN_HOLDER = { offset: 0, token: "", partition: 0, deliverAt: -1, checksum: 2 ** 32 };

@@ -1,9 +1,9 @@
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { FeatureState, Switch, SwitchedTopic } from "../feature-state.js";
-import { withLateDeliveries } from "./late-deliveries.js";
-import { loadDelayed } from "./load-delayed.js";
-import { OwnSchedule } from "./own-schedule.js";
-import { finishArrived } from "./restored-schedule.js";
+import { withLateDeliveries } from "./mirroring/late-deliveries.js";
+import { loadDelayed } from "./restore/load-delayed.js";
+import { OwnSchedule } from "./mirroring/own-schedule.js";
+import { finishArrived } from "./restore/restored-schedule.js";
 
 const scheduleOf = (
   mirror: Switch,

@@ -1,0 +1,61 @@
+// A delayed record as its topic gets it: the same record, sent at the time of its delivery.
+
+import { textBytes } from "@millrace/client-core";
+import { partitionForKey, type RecordInput } from "@millrace/protocol";
+import {
+  EXPIRY_HEADER,
+  headersOfCopy,
+  PLACED_BY_KEY_HEADER,
+  RECORD_COPY_HEADER,
+  TTL_HEADER,
+} from "@millrace/protocol/internal";
+import { createTextDecoder } from "@millrace/runtime";
+import { type Entry, withMovedExpiry } from "../log/entry.js";
+
+type Headers = Entry["headers"];
+
+const envelopeHeaders = [PLACED_BY_KEY_HEADER, TTL_HEADER];
+const decoder = createTextDecoder();
+
+/**
+ * Returns the record's headers, without those that belong to the envelope. An id that the envelope
+ * lacks was passed on by an SDK of 0.3.0, so the record is a copy.
+ */
+export function ownHeaders({ headers, label }: Pick<Entry, "headers" | "label">): Headers {
+  const own = headers.filter(({ key }) => !envelopeHeaders.includes(key));
+  return label?.name ? own : headersOfCopy(own);
+}
+
+/** Returns the headers that are the same before and after the delivery. */
+export const lastingHeaders = (headers: Headers): Headers =>
+  headers.filter(
+    ({ key }) => ![...envelopeHeaders, EXPIRY_HEADER, RECORD_COPY_HEADER].includes(key),
+  );
+
+/** Returns the record with that timestamp. Its `ttlMs` begins then, however late that is. */
+export function deliveredAt(entry: Entry, nowMs: number): RecordInput {
+  const { dueAtMs, headers, key, value } = entry;
+  const own = ownHeaders(entry);
+  const ttl = headers.findLast((header) => header.key === TTL_HEADER)?.value;
+  const ttlMs = ttl ? Number(decoder.decode(ttl)) : Number.NaN;
+  if (!Number.isSafeInteger(ttlMs)) {
+    // An envelope without that header has the expiry for a delivery on time.
+    const lateMs = Math.max(0, nowMs - dueAtMs);
+    return { key, value, headers: withMovedExpiry(own, lateMs), timestamp: nowMs };
+  }
+  const expiresAtMs = Math.min(Math.ceil(nowMs + ttlMs), Number.MAX_SAFE_INTEGER);
+  const expiry = { key: EXPIRY_HEADER, value: String(expiresAtMs) };
+  const others = own.filter((header) => header.key !== EXPIRY_HEADER);
+  return { key, value, headers: [...others, expiry], timestamp: nowMs };
+}
+
+/** Returns the partition that a send would choose today, unless the sender has chosen one. */
+export function partitionAmong(
+  { headers, key, label, partition }: Pick<Entry, "headers" | "key" | "label" | "partition">,
+  partitionCount: number,
+): number {
+  const followsKey = headers.some((header) => header.key === PLACED_BY_KEY_HEADER);
+  return followsKey
+    ? partitionForKey(key ?? textBytes(label?.name ?? ""), partitionCount)
+    : partition;
+}

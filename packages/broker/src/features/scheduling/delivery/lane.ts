@@ -1,0 +1,412 @@
+// Delivers the due records of one target partition, one batch at a time and exactly once. The lane
+// announces each batch in the schedule before it sends it as an idempotent producer. A new leader
+// repeats an announced batch that has no tombstones, and the target recognizes the repetition.
+
+import { allBrokersSupport, readBarrier, readOnlyReason } from "@millrace/controller/internal";
+import {
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordBatchBuilder,
+  reasonOf,
+} from "@millrace/protocol";
+import { idTokenOf, RECORD_ID_HEADER, scheduleIdOf } from "@millrace/protocol/internal";
+import { assertInvariant, LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { Admission } from "../../../partitions/admission.js";
+import { InternalProducer } from "../../../partitions/internal-producer.js";
+import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
+import type { ProducerIds } from "../../../partitions/producer-ids.js";
+import { within } from "../../../util/within.js";
+import { deliveredAt, ownHeaders } from "./delivered-form.js";
+import { DueRecords } from "./due-records.js";
+import { type Entry, enclose, type NewRecord, newKey, openEnvelope, receiptOf } from "../log/entry.js";
+import { placeAgain } from "./place-again.js";
+import { RefusedRecords } from "./refused-records.js";
+import { type Delivery, type ScheduleLog, type Target, tombstoneOf } from "../log/schedule-log.js";
+import { Section, type SectionContext } from "../waiting/section.js";
+
+export interface SchedulerServices extends InternalTopicServices {
+  readonly producerIds: ProducerIds;
+}
+
+/** The outcomes of delayed records, as the broker's metrics count them. */
+export interface ScheduleCounts
+  extends Record<"delivered" | "cancelled" | "replaced" | "dropped" | "duplicate", number> {
+  /** The outcomes of schedules that were due. */
+  readonly runs: Record<"started" | "merged", number>;
+}
+
+export interface LaneContext extends SectionContext {
+  readonly services: SchedulerServices;
+  readonly log: ScheduleLog;
+  readonly counts: ScheduleCounts;
+  /** Starts the lanes whose refused records are due again. */
+  wake(): void;
+  /** A labelled record has reached its topic, and its tombstone follows. */
+  onDelivered(offset: Offset): void;
+  /** Returns the note that a delivered replacement leaves for a mirror's old source, if any. */
+  notesOn(entry: Entry): NewRecord[];
+}
+
+const BATCH_RECORDS_MAX = 2_000;
+const BATCH_BYTES_MAX = 1024 * 1024;
+const SEQUENCE_MODULUS = 2 ** 31;
+const SEND_TIMEOUT_MS = 20_000;
+/** Room in a full index of ids comes without notice, so records with ids ask this often. */
+const ID_RETRY_MAX_MS = 10_000;
+/** The errors by which a topic refuses a batch for its content. */
+const refusals: ReadonlySet<string> = new Set([
+  "INVALID_RECORD",
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+  "TOO_MANY_RECORD_IDS",
+]);
+
+interface Attempt {
+  readonly topic: string;
+  readonly records: ReadonlyMap<Offset, Entry>;
+  /** The batch was announced earlier, and may have been sent. */
+  readonly isRepeated: boolean;
+}
+
+export class Lane extends Section implements Target {
+  readonly partition: number;
+  /** The newest announced batch. It is unfinished while its records are in the index. */
+  last: Delivery | undefined;
+  /** Whether its last attempt has failed. */
+  isFailing = false;
+  readonly refused: RefusedRecords;
+  readonly #context: LaneContext;
+  readonly #due = new DueRecords();
+  readonly #isWaiting = (offset: Offset): boolean =>
+    this.#context.waiting.get(offset) !== undefined;
+
+  constructor({ partition, topicId }: Target, context: LaneContext) {
+    super(topicId, "records", context);
+    this.partition = partition;
+    this.refused = new RefusedRecords(context.services.runtime, context.wake);
+    this.#context = context;
+  }
+
+  get hasWork(): boolean {
+    return this.#due.length > 0 || this.inFlight !== undefined;
+  }
+
+  /** The time of the oldest record that is due and not delivered; undefined for none. */
+  get overdueSinceMs(): number | undefined {
+    const offset = this.inFlight?.offsets[0] ?? this.#due.first;
+    return offset === undefined || this.isDormant
+      ? undefined
+      : this.#context.waiting.get(offset)?.dueAtMs;
+  }
+
+  /** The announced batch, while its records wait. */
+  get inFlight(): Delivery | undefined {
+    const first = this.last?.offsets[0];
+    return first !== undefined && this.#isWaiting(first) ? this.last : undefined;
+  }
+
+  addDue(offset: Offset): void {
+    // A dormant lane takes none of its due records, and its mirror removes them.
+    if (this.#due.length > 2 * this.waitingCount) {
+      this.#due.keep(this.#isWaiting);
+    }
+    this.#due.add(offset);
+  }
+
+  /** Makes the refused records due again if their topic has changed. Returns whether it has. */
+  retryRefused(): boolean {
+    if (this.refused.isEmpty) {
+      return false;
+    }
+    const topic = this.#context.services.controller.image.topicsById.get(this.topicId)?.name;
+    const offsets = this.refused.takeUnless(topic && this.#admissionOf(topic).fingerprint);
+    for (const offset of offsets) {
+      this.addDue(offset);
+    }
+    return offsets.length > 0;
+  }
+
+  override isDelivering(offset: Offset): boolean {
+    return this.last?.offsets.includes(offset) === true;
+  }
+
+  /** Whether the record is due, and its topic is unavailable or refuses it. */
+  isStuck(offset: Offset): boolean {
+    return this.isFailing || this.refused.has(offset);
+  }
+
+  override remove(offset: Offset): void {
+    this.refused.delete(offset);
+    this.#due.forget(offset);
+    super.remove(offset);
+  }
+
+  /**
+   * Delivers one batch, or drops it if its topic was deleted.
+   * @throws MillraceError why it is not finished; the next call goes on with the same batch
+   */
+  async deliver(): Promise<void> {
+    const { counts, log, services } = this.#context;
+    const topic = await this.#topicName();
+    await this.#leaveForeignId();
+    const repeated = this.inFlight;
+    const delivery = repeated ?? (await this.#announceNext(topic));
+    const offsets = delivery?.offsets ?? [];
+    const records = await log.read(offsets, openEnvelope);
+    if (topic !== undefined && delivery !== undefined) {
+      const attempt = { topic, records, isRepeated: repeated !== undefined };
+      if (!(await this.#sendOrWithdraw(delivery, attempt))) {
+        return;
+      }
+    }
+    this.isFailing = false;
+    await this.#finish([...records.values()], topic);
+    for (const offset of offsets) {
+      this.remove(offset);
+    }
+    counts[topic === undefined ? "dropped" : "delivered"] += records.size;
+    if (topic === undefined && records.size > 0) {
+      const fields = { topicId: this.topicId, records: records.size };
+      services.runtime.logger.warn(fields, "delayed records are dropped: their topic was deleted");
+    }
+    if (topic === undefined && this.last !== undefined) {
+      await log.announce(this, null);
+      this.last = undefined;
+    }
+  }
+
+  /** Stores the tombstones, together with a receipt for each record id. */
+  async #finish(entries: readonly Entry[], topic: string | undefined): Promise<void> {
+    const { log, notesOn, onDelivered, services } = this.#context;
+    const notes = entries.flatMap(notesOn);
+    if (notes.length > 0) {
+      await log.writeAll(notes);
+    }
+    const { clock, random } = services.runtime;
+    const config = topic === undefined ? undefined : services.partitions.config(topic);
+    const records = entries.map(tombstoneOf);
+    const nowMs = clock.nowMs();
+    for (const entry of entries) {
+      const receipt = config && receiptOf(entry, nowMs, config);
+      if (receipt !== undefined) {
+        records.push(enclose(receipt, newKey(random)));
+        onDelivered(entry.offset);
+      }
+    }
+    await log.write(records);
+  }
+
+  /** Resolves to false if the topic has refused the batch. Its records then wait again. */
+  async #sendOrWithdraw(
+    delivery: Delivery,
+    { isRepeated, records, topic }: Attempt,
+  ): Promise<boolean> {
+    const { offsets } = delivery;
+    try {
+      await this.#send(
+        delivery,
+        offsets.flatMap((offset) => records.get(offset) ?? []),
+      );
+      return true;
+    } catch (error) {
+      if (!this.#provesUnstored(error, isRepeated)) {
+        throw error;
+      }
+      await this.#withdraw(delivery, isRepeated);
+      const [only] = records.size === 1 ? records.values() : [];
+      if (error.code === "TOO_MANY_RECORD_IDS") {
+        this.#setIdsAside([...records.values()], topic, error);
+        this.#due.putBack(offsets);
+      } else if (only === undefined) {
+        this.#due.putBackSingly(offsets);
+      } else {
+        this.#setAside(only, topic, error);
+        this.refused.retryLater();
+      }
+      return false;
+    }
+  }
+
+  /** Whether the target has refused the batch, and has not stored it in an earlier attempt. */
+  #provesUnstored(error: unknown, isRepeated: boolean): error is MillraceError {
+    const { image } = this.#context.services.controller;
+    return (
+      isMillraceError(error) &&
+      refusals.has(error.code) &&
+      (!isRepeated || allBrokersSupport(image, "repeatsBeforeRules"))
+    );
+  }
+
+  /** Withdraws an announcement, so that its records can be cancelled or sent in other batches. */
+  async #withdraw(delivery: Delivery, isRepeated: boolean): Promise<void> {
+    // An earlier attempt that is still on its way must not pass for the next batch.
+    const sender = isRepeated
+      ? { producerId: await this.#context.services.producerIds.allocate(), baseSequence: 0 }
+      : delivery;
+    await this.#announce({ ...sender, offsets: [] });
+  }
+
+  #setAside({ envelopeKey, label, offset }: Entry, topic: string, cause: unknown): void {
+    const { partition } = this.#context.log.partition;
+    if (!this.#isWaiting(offset)) {
+      return;
+    }
+    const isRun = label?.kind === "run";
+    this.refused.add(offset, {
+      subject: isRun
+        ? `schedule ${label.name}`
+        : scheduleIdOf({ partition, offset, token: idTokenOf(envelopeKey) }),
+      rules: this.#admissionOf(topic).fingerprint,
+      problem: `topic ${topic} refuses it, because ${reasonOf(cause)}`,
+      remedy: `change the topic's setting, or run millrace ${isRun ? "schedules upsert" : "scheduled cancel"}`,
+    });
+  }
+
+  /** Only the records with ids wait for room in the index. Health names their topic once. */
+  #setIdsAside(entries: readonly Entry[], topic: string, cause: MillraceError): void {
+    const refusal = {
+      subject: `${topic}-${this.partition}`,
+      rules: this.#admissionOf(topic).fingerprint,
+      problem: "records with ids wait",
+      remedy: reasonOf(cause),
+    };
+    for (const entry of entries) {
+      const hasId = ownHeaders(entry).some(({ key }) => key === RECORD_ID_HEADER);
+      if (hasId && this.#isWaiting(entry.offset)) {
+        this.refused.add(entry.offset, refusal);
+      }
+    }
+    this.refused.retryLater(ID_RETRY_MAX_MS);
+  }
+
+  /** A restored schedule has the old cluster's producer ids, which every target refuses. */
+  async #leaveForeignId(): Promise<void> {
+    const { controller, producerIds } = this.#context.services;
+    const isForeign = (): boolean => {
+      const { firstProducerId, nextProducerId } = controller.image;
+      const id = this.last?.producerId;
+      return id !== undefined && (id < firstProducerId || id >= nextProducerId);
+    };
+    if (isForeign()) {
+      await readBarrier(controller);
+    }
+    if (isForeign()) {
+      const offsets = this.inFlight?.offsets ?? [];
+      await this.#announce({ producerId: await producerIds.allocate(), baseSequence: 0, offsets });
+    }
+  }
+
+  /** Returns undefined only if the topic is certainly deleted. */
+  async #topicName(): Promise<string | undefined> {
+    const { controller } = this.#context.services;
+    if (!controller.image.topicsById.has(this.topicId)) {
+      await readBarrier(controller);
+    }
+    return controller.image.topicsById.get(this.topicId)?.name;
+  }
+
+  async #announceNext(topic: string | undefined): Promise<Delivery | undefined> {
+    const { controller, partitions, producerIds } = this.#context.services;
+    // Records that wait for a read-only topic are not announced, so that they can be cancelled.
+    const readOnly = topic && readOnlyReason(controller.image, this.topicId);
+    if (readOnly !== undefined) {
+      // The promoted mirror takes the records over, and the lane's work ends with them.
+      this.#due.keep(this.#isWaiting);
+      if (!this.hasWork) {
+        return undefined;
+      }
+      throw new MillraceError("POLICY_VIOLATION", readOnly);
+    }
+    const { last } = this;
+    const producerId = last?.producerId ?? (await producerIds.allocate());
+    const due = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
+    const accepted = await this.#admit(due, topic).catch((error: unknown) => {
+      this.#due.putBack(due);
+      throw error;
+    });
+    // A record may have been cancelled during the check.
+    const offsets = accepted.filter(
+      (offset) => this.#isWaiting(offset) && !this.isReserved(offset),
+    );
+    const baseSequence = last ? (last.baseSequence + last.offsets.length) % SEQUENCE_MODULUS : 0;
+    return offsets.length === 0
+      ? undefined
+      : await this.#announce({ producerId, baseSequence, offsets });
+  }
+
+  /** Returns the due records that belong here, and that the topic's settings do not rule out. */
+  async #admit(offsets: Offset[], topic: string | undefined): Promise<Offset[]> {
+    const { log, waiting } = this.#context;
+    if (topic === undefined) {
+      return offsets;
+    }
+    await placeAgain(this, offsets, this.#context);
+    const admission = this.#admissionOf(topic);
+    // An envelope is larger than its record.
+    const isSuspect = (offset: Offset): boolean =>
+      admission.requiresKey ||
+      RECORD_BATCH_HEADER_BYTES + (waiting.get(offset)?.sizeBytes ?? 0) > admission.maxBatchBytes;
+    for (const entry of (await log.read(offsets.filter(isSuspect), openEnvelope)).values()) {
+      try {
+        admission.admit({ ...entry, headers: ownHeaders(entry) }, 0);
+      } catch (error) {
+        this.#setAside(entry, topic, error);
+      }
+    }
+    return offsets.filter((offset) => !this.refused.has(offset));
+  }
+
+  #admissionOf(topic: string): Admission {
+    return new Admission(topic, this.#context.services.partitions.config(topic));
+  }
+
+  async #announce(delivery: Delivery): Promise<Delivery> {
+    const reserved = delivery.offsets.filter((offset) => this.isReserved(offset));
+    assertInvariant(reserved.length === 0, "a record is delivered or cancelled, never both", {
+      reserved,
+    });
+    // From here on the records cannot be cancelled. The write fails only with the leadership.
+    this.last = delivery;
+    await this.#context.log.announce(this, delivery);
+    return delivery;
+  }
+
+  #takeDue(maxBytes: number): Offset[] {
+    return this.#due.take({
+      maxRecords: BATCH_RECORDS_MAX,
+      maxBytes: maxBytes - RECORD_BATCH_HEADER_BYTES,
+      // A record is missing if it was cancelled, or was in a batch that a former leader announced.
+      sizeOf: (offset) =>
+        this.refused.has(offset) ? undefined : this.#context.waiting.get(offset)?.sizeBytes,
+    });
+  }
+
+  async #send(delivery: Delivery, records: readonly Entry[]): Promise<void> {
+    if (records.length === 0) {
+      return;
+    }
+    const { services } = this.#context;
+    const { clock, compute } = services.runtime;
+    const builder = new RecordBatchBuilder();
+    const nowMs = clock.nowMs();
+    for (const record of records) {
+      builder.append(deliveredAt(record, nowMs));
+    }
+    const { baseSequence, producerId } = delivery;
+    const producerEpoch = LASTING_PRODUCER_EPOCH;
+    const batch = builder.build({ producerId, producerEpoch, baseSequence, compute });
+    try {
+      await within(clock, SEND_TIMEOUT_MS, new InternalProducer(services).sendTo(this, batch));
+    } catch (error) {
+      // The target has lost earlier batches, so it lacks this one too. A former leader gets the
+      // same error for an old batch, but cannot announce another.
+      if (isMillraceError(error) && error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER") {
+        const fresh = { producerId: await services.producerIds.allocate(), baseSequence: 0 };
+        await this.#announce({ ...delivery, ...fresh });
+      }
+      throw error;
+    }
+  }
+}

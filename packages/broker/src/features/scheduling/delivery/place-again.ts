@@ -1,0 +1,55 @@
+// Moves due records to the partitions that their keys have today, after their topic has grown.
+
+import { partitionsAddedAtMs } from "@millrace/controller/internal";
+import type { Offset } from "@millrace/protocol";
+import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
+import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
+import { partitionAmong } from "./delivered-form.js";
+import { type Entry, enclose, moved, type NewRecord, newKey, openEnvelope } from "../log/entry.js";
+import { type ScheduleLog, type Target, tombstoneOf } from "../log/schedule-log.js";
+import type { WaitingRecords } from "../waiting/waiting-records.js";
+
+interface Parts {
+  readonly log: ScheduleLog;
+  readonly services: InternalTopicServices;
+  readonly waiting: WaitingRecords;
+}
+
+interface DueLane extends Target {
+  reserve(offset: Offset): boolean;
+  remove(offset: Offset): void;
+}
+
+/**
+ * Replaces the envelopes that belong to another lane, and removes them from this one. A lane
+ * announces only its own records, so the move needs a new envelope.
+ */
+export async function placeAgain(
+  lane: DueLane,
+  offsets: readonly Offset[],
+  { log, services, waiting }: Parts,
+): Promise<void> {
+  if (partitionsAddedAtMs(services.controller.image, lane.topicId) === undefined) {
+    return;
+  }
+  const entries = await log.read(offsets, openEnvelope);
+  const partitionCount = partitionCountOf(services, lane.topicId);
+  const moves = new Map<Offset, NewRecord[]>();
+  // The order of the offsets is that of the delivery, and the successors keep it.
+  for (const entry of offsets.flatMap((offset): Entry | [] => entries.get(offset) ?? [])) {
+    const partition = partitionCount === 0 ? lane.partition : partitionAmong(entry, partitionCount);
+    if (partition === lane.partition || waiting.get(entry.offset) === undefined) {
+      continue;
+    }
+    const content = entry.label === undefined ? entry : moved(entry, entry.dueAtMs);
+    const successor = enclose({ ...content, partition }, newKey(services.runtime.random));
+    const move = [tombstoneOf(entry), successor];
+    if (log.fits(move) && lane.reserve(entry.offset)) {
+      moves.set(entry.offset, move);
+    }
+  }
+  await log.writeGroups([...moves.values()]);
+  for (const offset of moves.keys()) {
+    lane.remove(offset);
+  }
+}

@@ -1,0 +1,115 @@
+// Decides among the entries that share a name. The decision depends only on the entries that still
+// wait, so it is the same after a compaction, on a new leader, in a restore and on a mirror. A receipt
+// is only a hint: the topic decides whether a delivered id is still taken.
+
+import { copyOriginOf } from "@millrace/protocol/internal";
+import { type EntryHead, isCancellationNote, originOf } from "../log/entry.js";
+
+export interface Verdict {
+  /** The record that has the id, or else the receipt of the last one. */
+  readonly holder: EntryHead | undefined;
+  /** The entries to finish. A crash may keep any prefix of their tombstones. */
+  readonly losers: readonly Loser[];
+  /** Present if the holder is a duplicate in case the topic still has the receipt's record. */
+  readonly doubt?: Doubt | undefined;
+}
+
+export interface Doubt {
+  readonly record: EntryHead;
+  readonly receipt: EntryHead;
+}
+
+export interface Loser {
+  readonly entry: EntryHead;
+  readonly outcome?: "cancelled" | "replaced" | "duplicate" | "differing_duplicate";
+}
+
+export interface Circumstances {
+  readonly nowMs: number;
+  /** Whether the record may have reached its topic already. */
+  hasLeft(entry: EntryHead): boolean;
+  /** Whether the topic had the record's id after the record was sent; undefined if that is unknown. */
+  isInTopic(entry: EntryHead): boolean | undefined;
+}
+
+/** The leader wrote an entry with an origin for the id's holder, so that entry precedes all sends. */
+const rankOf = ({ label }: EntryHead): number => (label?.origin ? 0 : 1);
+
+const duplicateOf = (first: EntryHead, entry: EntryHead): Loser => ({
+  entry,
+  outcome:
+    (first.checksum ?? entry.checksum) === entry.checksum ? "duplicate" : "differing_duplicate",
+});
+
+/** Applies the sends and cancellations of one record id in the order of the log. */
+export function judgeRecords(entries: readonly EntryHead[], circumstances: Circumstances): Verdict {
+  const { hasLeft, isInTopic, nowMs } = circumstances;
+  const losers: Loser[] = [];
+  let holder: EntryHead | undefined;
+  let receipt: EntryHead | undefined;
+  let doubt: Doubt | undefined;
+
+  const finish = (loser: Loser): void => {
+    if (!hasLeft(loser.entry)) {
+      losers.push(loser);
+    }
+  };
+  const send = (record: EntryHead): void => {
+    if (holder === undefined) {
+      sendFirst(record);
+    } else if (record.isReplacement !== true) {
+      finish(duplicateOf(holder, record));
+    } else if (originOf(record).offset < originOf(holder).offset) {
+      finish({ entry: record, outcome: "replaced" });
+    } else {
+      finish({ entry: holder, outcome: "replaced" });
+      holder = record;
+    }
+  };
+  const sendFirst = (record: EntryHead): void => {
+    const wasAdmitted = record.isReplacement === true || rankOf(record) === 0 || hasLeft(record);
+    if (receipt === undefined || wasAdmitted) {
+      holder = record;
+    } else if (isInTopic(record) === true) {
+      losers.push(duplicateOf(receipt, record));
+    } else if (isInTopic(record) === false) {
+      losers.push({ entry: receipt });
+      [holder, receipt] = [record, undefined];
+    } else {
+      [holder, doubt] = [record, { record, receipt }];
+    }
+  };
+
+  // An id needs one note, and the copy of a note has done its work before the promotion.
+  const notes = entries.filter(isCancellationNote);
+  const kept = notes.findLast(({ envelopeKey }) => copyOriginOf(envelopeKey) === undefined);
+  losers.push(...notes.filter((note) => note !== kept).map((entry) => ({ entry })));
+
+  const decisive = entries.filter((entry) => !isCancellationNote(entry));
+  for (const entry of decisive.sort((a, b) => rankOf(a) - rankOf(b) || a.offset - b.offset)) {
+    const kind = entry.label?.kind;
+    if (kind === "cancellation") {
+      if (holder !== undefined && !hasLeft(holder)) {
+        losers.push({ entry: holder, outcome: "cancelled" });
+        holder = undefined;
+      }
+      losers.push({ entry });
+    } else if (kind !== "receipt") {
+      send(entry);
+    } else if (entry.dueAtMs > nowMs) {
+      // Each delivery of a debounced id leaves a receipt, and the last one is enough.
+      if (receipt !== undefined) {
+        losers.push({ entry: receipt });
+      }
+      receipt = entry;
+    }
+  }
+  return { holder: holder ?? receipt, losers, doubt: doubt?.record === holder ? doubt : undefined };
+}
+
+/** The newest of the schedules with one id and one topic stays. */
+export function judgeSchedules(entries: readonly EntryHead[]): Verdict {
+  const isReplaced = ({ offset, topicId }: EntryHead): boolean =>
+    entries.some((other) => other.topicId === topicId && other.offset > offset);
+  return { holder: undefined, losers: entries.filter(isReplaced).map((entry) => ({ entry })) };
+}

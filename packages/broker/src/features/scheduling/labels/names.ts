@@ -1,0 +1,167 @@
+// The entries of one partition of the schedule by name. Producers append sends and cancellations
+// unconditionally, and `settle` gives them their effect once they are committed.
+
+import { textBytes } from "@millrace/client-core";
+import { murmur2, type Offset } from "@millrace/protocol";
+import { CancelledIds } from "./cancelled-ids.js";
+import {
+  type Circumstances,
+  type Doubt,
+  judgeRecords,
+  judgeSchedules,
+  type Loser,
+  type Verdict,
+} from "./conflicts.js";
+import type { SchedulerContext } from "../context.js";
+import {
+  type EntryHead,
+  enclose,
+  headOf,
+  moved,
+  namesOf,
+  newKey,
+  openEnvelope,
+  ownNameOf,
+} from "../log/entry.js";
+import { NameIndex } from "./name-index.js";
+import type { ReceiptChecks } from "./receipt-checks.js";
+import { tombstoneOf } from "../log/schedule-log.js";
+
+const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
+
+export class Names {
+  readonly cancelled: CancelledIds;
+  readonly #context: SchedulerContext;
+  readonly #checks: ReceiptChecks;
+  /** The delivered records whose receipts the index has not read yet. */
+  readonly #delivered = new Set<Offset>();
+  readonly #index = new NameIndex(
+    (offset) => this.#context.waiting.get(offset) !== undefined || this.#delivered.has(offset),
+  );
+  /** Producers' entries from this offset on have no effect yet. */
+  #settledEnd: Offset = 0;
+
+  constructor(context: SchedulerContext, checks: ReceiptChecks) {
+    this.#checks = checks;
+    this.#context = context;
+    this.cancelled = new CancelledIds(context);
+  }
+
+  /** Returns whether the entry needs `settle`. */
+  add(entry: Pick<EntryHead, "envelopeKey" | "label" | "offset" | "topicId">): boolean {
+    this.cancelled.add(entry);
+    const shared = namesOf(entry).map((name) => this.#index.add(hashOf(name), entry.offset));
+    const kind = entry.label?.kind;
+    return kind === "cancellation" || (kind !== "run" && shared.includes(true));
+  }
+
+  /** Keeps a record's name until `finished`, although its lane removes it earlier. */
+  delivered(offset: Offset): void {
+    this.#delivered.add(offset);
+  }
+
+  finished(offset: Offset): void {
+    this.#delivered.delete(offset);
+    this.cancelled.finished(offset);
+  }
+
+  /** Returns the offsets of the entries that may have a name, settled or not. */
+  candidatesFor(name: string): readonly Offset[] {
+    return this.#index.offsetsOf(hashOf(name));
+  }
+
+  /** Returns the entries of each name that has any, in the order of the log. */
+  async findAll(names: readonly string[]): Promise<Map<string, EntryHead[]>> {
+    const wanted = new Set(names);
+    const offsets = [...wanted].flatMap((name) => this.candidatesFor(name));
+    const found = new Map<string, EntryHead[]>();
+    for (const entry of (await this.#context.log.read(offsets, headOf)).values()) {
+      const ownNames = this.#isSettled(entry) ? namesOf(entry) : [];
+      for (const name of ownNames.filter((it) => wanted.has(it))) {
+        const entries = found.get(name) ?? [];
+        entries.push(entry);
+        found.set(name, entries);
+      }
+    }
+    return found;
+  }
+
+  async find(name: string): Promise<EntryHead[]> {
+    return (await this.findAll([name])).get(name) ?? [];
+  }
+
+  #isSettled({ label, offset }: EntryHead): boolean {
+    const isSent = label?.kind === "cancellation" || (label?.kind === "record" && !label.origin);
+    return !isSent || offset < this.#settledEnd;
+  }
+
+  /** Returns the verdict on the entries with one record id's name. */
+  judge(entries: readonly EntryHead[]): Verdict {
+    return judgeRecords(entries, this.#circumstances);
+  }
+
+  /**
+   * Finishes the duplicates, the cancelled and replaced records, and the cancellations. Resolves to
+   * the records that only their topic can judge.
+   * @param offsets all entries so far for which `add` has returned true
+   */
+  async settle(offsets: readonly Offset[]): Promise<Doubt[]> {
+    const { count, sectionAt, log, readEnd } = this.#context;
+    this.#settledEnd = readEnd();
+    const names = await log.read(offsets, (record) => ownNameOf(headOf(record)));
+    const groups = await this.findAll([...names.values()].flatMap((name) => name ?? []));
+    const verdicts = Array.from(groups.values(), (entries) =>
+      entries[0]?.label?.kind === "schedule" ? judgeSchedules(entries) : this.judge(entries),
+    );
+    const losers = verdicts.flatMap(({ holder, losers: all }) =>
+      all.filter((it) => !isTwin(it, holder)),
+    );
+    for (const { entry } of losers) {
+      sectionAt(entry.offset)?.reserve(entry.offset);
+    }
+    await log.writeAll(
+      losers.flatMap(({ entry, outcome }) => [
+        ...(outcome === "cancelled" ? this.cancelled.notesOn(entry) : []),
+        tombstoneOf(entry),
+      ]),
+    );
+    for (const { entry, outcome } of losers) {
+      sectionAt(entry.offset)?.remove(entry.offset);
+      if (outcome !== undefined) {
+        count(entry.topicId, outcome);
+      }
+    }
+    await Promise.all(verdicts.map((verdict) => this.#finishTwins(verdict)));
+    return verdicts.flatMap(({ doubt }) => doubt ?? []);
+  }
+
+  /**
+   * A producer without idempotence may store one envelope twice. The twin's tombstone would let
+   * compaction remove both, so the holder gets a new key first. A holder that is being delivered
+   * keeps its key, and its receipt finishes the twin.
+   */
+  async #finishTwins({ holder, losers }: Verdict): Promise<void> {
+    const { sectionAt, log, services } = this.#context;
+    const twins = losers.filter((it) => isTwin(it, holder)).map(({ entry }) => entry);
+    if (holder === undefined || twins.length === 0) {
+      return;
+    }
+    const entry = (await log.read([holder.offset], openEnvelope)).get(holder.offset);
+    if (entry !== undefined && sectionAt(entry.offset)?.reserve(entry.offset) === true) {
+      const copy = enclose(moved(entry, entry.dueAtMs), newKey(services.runtime.random));
+      await log.writeAll([copy, ...[entry, ...twins].map(tombstoneOf)]);
+    }
+  }
+
+  get #circumstances(): Circumstances {
+    const { sectionAt, services } = this.#context;
+    return {
+      nowMs: services.runtime.clock.nowMs(),
+      hasLeft: ({ offset }) => sectionAt(offset)?.isDelivering(offset) ?? true,
+      isInTopic: ({ offset }) => this.#checks.isInTopic(offset),
+    };
+  }
+}
+
+const isTwin = ({ entry }: Loser, holder: EntryHead | undefined): boolean =>
+  holder?.envelopeKey.every((byte, at) => byte === entry.envelopeKey[at]) === true;

@@ -1,0 +1,37 @@
+import {
+  areReplacementsEnabled,
+  areSchedulesEnabled,
+  brokerWithout,
+} from "@millrace/controller/internal";
+import { MillraceError } from "@millrace/protocol";
+import type { SchedulerServices } from "../delivery/lane.js";
+
+/**
+ * Raises `metadata.version` before the first envelope with a label.
+ * @throws MillraceError `POLICY_VIOLATION` while a broker runs an older release
+ */
+export async function enableLabels({
+  controller,
+}: Pick<SchedulerServices, "controller">): Promise<void> {
+  if (!areSchedulesEnabled(controller.image)) {
+    await controller.submit("enableSchedules", {});
+  }
+}
+
+/**
+ * Raises `metadata.version` before the first record with `replace`.
+ * @throws MillraceError `POLICY_VIOLATION` while a broker runs an older release
+ */
+export async function enableReplacements({
+  controller,
+}: Pick<SchedulerServices, "controller">): Promise<void> {
+  // An older controller would ignore the request's field, and report a success.
+  const older = brokerWithout(controller.image, "replacements");
+  if (older !== undefined) {
+    const message = `replace needs broker ${older.nodeId} to run a newer release: upgrade all brokers first`;
+    throw new MillraceError("POLICY_VIOLATION", message);
+  }
+  if (!areReplacementsEnabled(controller.image)) {
+    await controller.submit("enableSchedules", { replaces: true });
+  }
+}

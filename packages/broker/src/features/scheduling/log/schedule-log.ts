@@ -1,0 +1,289 @@
+// One partition of `__millrace_scheduled`, as its leader reads and writes it. The topic is
+// compacted, and has four kinds of records:
+// - an envelope, which a producer or the leader wrote;
+// - its tombstone, once the record is delivered or cancelled, with the envelope's offset as a
+//   header;
+// - the last delivery to each target partition, which is written before it is sent;
+// - the last checkpoint.
+
+import {
+  array,
+  batchHeaders,
+  checkedItem,
+  type DecodedRecord,
+  encodeCbor,
+  encodeRecordValue,
+  type Infer,
+  integer,
+  MillraceError,
+  map,
+  type Offset,
+  openRecordValue,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordBatchBuilder,
+  RecordWalker,
+  readBatch,
+  readRecordHeaders,
+  type TopicId,
+  tuple,
+  uuid,
+} from "@millrace/protocol";
+import {
+  decodeEnvelope,
+  dueTimeOf,
+  ENVELOPE_KEY_BYTES,
+  type EnvelopeLabel,
+} from "@millrace/protocol/internal";
+import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
+import { retry, stallReport } from "@millrace/runtime/internal";
+import { BatchCursor } from "../../../partitions/batch-cursor.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { InternalProducer } from "../../../partitions/internal-producer.js";
+import { COMMITTED, type Partition } from "../../../partitions/partition.js";
+import { type Checkpoint, checkpointKind } from "./checkpoint.js";
+import type { EntryHead, NewRecord } from "./entry.js";
+
+export interface Target {
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+/** A batch for a target. Repeating it under the same producer id and sequence stores it once. */
+const deliveryKind = {
+  type: 1,
+  version: 0,
+  body: map({ producerId: integer(0), baseSequence: integer(0), offsets: array(integer(0)) }),
+};
+export type Delivery = Infer<typeof deliveryKind.body>;
+
+/** Longer than an envelope's key. */
+const deliveryKey = tuple({ topicId: uuid, partition: integer(0) });
+/** Shorter than an envelope's key. */
+const CHECKPOINT_KEY = "checkpoint";
+
+export interface ScheduledEnvelope {
+  readonly offset: Offset;
+  /** A view of the batch. */
+  readonly key: Uint8Array;
+  readonly appendedAtMs: number;
+  readonly dueAtMs: number;
+  readonly sizeBytes: number;
+  readonly label: EnvelopeLabel | undefined;
+}
+
+export interface ScheduleListener {
+  scheduled(target: Target, record: ScheduledEnvelope): void;
+  /** `key` is a view of the batch. */
+  finished(offset: Offset, key: Uint8Array): void;
+  delivering(target: Target, delivery: Delivery): void;
+  checkpointed(checkpoint: Checkpoint): void;
+}
+
+const OFFSET_HEADER = "offset";
+const REPLAY_BYTES = 1024 * 1024;
+const WRITE_BYTES = 512 * 1024;
+const LOOKUP_BYTES = 16 * 1024;
+
+const decoder = createTextDecoder();
+
+const bytesOf = (records: readonly NewRecord[]): number =>
+  records.reduce(
+    (sum, record) => sum + RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 }),
+    0,
+  );
+
+export class ScheduleLog {
+  readonly partition: Partition;
+  readonly #runtime: ServerRuntime;
+  readonly #leaderEpoch: number;
+  #isClosed = false;
+
+  constructor(partition: Partition, runtime: ServerRuntime) {
+    this.partition = partition;
+    this.#runtime = runtime;
+    this.#leaderEpoch = partition.leaderEpoch;
+  }
+
+  /** False once the leadership under which it was opened has ended. */
+  get isLed(): boolean {
+    const { isLeading, isRemoved, leaderEpoch } = this.partition;
+    return !this.#isClosed && isLeading && !isRemoved && leaderEpoch === this.#leaderEpoch;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /**
+   * Passes some committed records from `from` on to the listener. Returns where to go on.
+   * @throws MillraceError if the log cannot be read. The listener may have seen a part.
+   */
+  async replay(from: Offset, listener: ScheduleListener): Promise<Offset> {
+    const { partition } = this;
+    const offset = Math.max(from, partition.logStartOffset);
+    const range = { offset, maxBytes: REPLAY_BYTES, minOneBatch: true, isolation: COMMITTED };
+    const slice = await partition.read(range);
+    await replayBatches(slice.chunks, listener, this.#runtime.compute);
+    slice.release?.();
+    if (slice.nextOffset <= offset) {
+      throw new MillraceError("CORRUPT_MESSAGE", `the schedule cannot be read at offset ${offset}`);
+    }
+    return slice.nextOffset;
+  }
+
+  /**
+   * Reads envelopes, and passes each to `use`. One is missing only if compaction has replaced it by
+   * a copy that its producer sent twice.
+   */
+  async read<T>(
+    offsets: readonly Offset[],
+    use: (envelope: DecodedRecord) => T,
+  ): Promise<Map<Offset, T>> {
+    const cursor = new BatchCursor(this.partition, this.#runtime.compute, LOOKUP_BYTES);
+    const found = new Map<Offset, T>();
+    for (const offset of offsets.toSorted((a, b) => a - b)) {
+      const record = (await cursor.get(offset, COMMITTED)).record(offset);
+      if (record !== undefined) {
+        found.set(offset, use(record));
+      }
+    }
+    return found;
+  }
+
+  /** Stores a target's next delivery; null forgets the target. */
+  announce({ partition, topicId }: Target, delivery: Delivery | null): Promise<void> {
+    const key = encodeCbor({ topicId, partition }, deliveryKey);
+    return this.write([{ key, value: delivery && encodeRecordValue(deliveryKind, delivery) }]);
+  }
+
+  checkpoint(checkpoint: Checkpoint): Promise<void> {
+    const value = encodeRecordValue(checkpointKind, checkpoint);
+    return this.write([{ key: CHECKPOINT_KEY, value }]);
+  }
+
+  /** Whether `write` takes these records. */
+  fits(records: readonly NewRecord[]): boolean {
+    return (
+      RECORD_BATCH_HEADER_BYTES + bytesOf(records) <= this.partition.log.config.maxMessageBytes
+    );
+  }
+
+  /** Stores any number of records, in as many batches as they need. */
+  writeAll(records: readonly NewRecord[]): Promise<void> {
+    return this.writeGroups(records.map((record) => [record]));
+  }
+
+  /** As `writeAll`. The records of one group share a batch, so a crash keeps all of them or none. */
+  async writeGroups(groups: readonly (readonly NewRecord[])[]): Promise<void> {
+    let batch: NewRecord[] = [];
+    let batchBytes = 0;
+    for (const group of groups) {
+      const bytes = bytesOf(group);
+      if (batchBytes + bytes > WRITE_BYTES) {
+        await this.write(batch);
+        [batch, batchBytes] = [[], 0];
+      }
+      batch.push(...group);
+      batchBytes += bytes;
+    }
+    await this.write(batch);
+  }
+
+  /**
+   * Stores all of the records or none, and resolves when they are replicated. A write that the log
+   * has refused or rolled back is repeated.
+   * @throws MillraceError `NOT_LEADER_OR_FOLLOWER`
+   */
+  async write(records: readonly NewRecord[]): Promise<void> {
+    const { clock, compute, stalls } = this.#runtime;
+    const work = { operation: "writing the schedule", subject: String(this.partition.partition) };
+    if (records.length === 0) {
+      return;
+    }
+    const options = { clock, report: stallReport(stalls, work), isOver: () => !this.isLed };
+    const isWritten = await retry(options, async () => {
+      const builder = new RecordBatchBuilder({
+        initialBytes: RECORD_BATCH_HEADER_BYTES + bytesOf(records),
+      });
+      const timestamp = clock.nowMs();
+      for (const record of records) {
+        builder.append({ ...record, timestamp });
+      }
+      await InternalProducer.write(this.partition, builder.build({ compute }));
+      return true;
+    });
+    if (isWritten === undefined) {
+      throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
+    }
+  }
+}
+
+/** Returns the record that finishes an envelope. */
+export const tombstone = (offset: Offset, key: Uint8Array): NewRecord => ({
+  key,
+  value: null,
+  headers: [{ key: OFFSET_HEADER, value: String(offset) }],
+});
+
+export const tombstoneOf = ({ envelopeKey, offset }: EntryHead): NewRecord =>
+  tombstone(offset, envelopeKey);
+
+/** Returns the offset of the envelope that a tombstone ends. */
+export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): Offset =>
+  Number(decoder.decode(headers[0]?.value ?? new Uint8Array(0)));
+
+/** Passes the records of whole batches to the listener. */
+export async function replayBatches(
+  chunks: readonly Uint8Array[],
+  listener: ScheduleListener,
+  compute: Compute,
+): Promise<void> {
+  const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+  for (const chunk of chunks) {
+    for (const { position } of batchHeaders(chunk)) {
+      const read = readBatch(chunk, position, options);
+      const { header, payload } = read instanceof Promise ? await read : read;
+      for (const record = new RecordWalker(header, payload); record.next(); ) {
+        replayRecord(record, listener);
+      }
+    }
+  }
+}
+
+function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
+  const { bytes, end, keyLength, keyStart, offset, valueLength, valueStart } = record;
+  const value = valueLength < 0 ? null : bytes.subarray(valueStart, valueStart + valueLength);
+  const key = bytes.subarray(keyStart, keyStart + keyLength);
+  if (keyLength !== ENVELOPE_KEY_BYTES) {
+    if (value !== null) {
+      replayOwnRecord(key, value, listener);
+    }
+  } else if (value === null) {
+    const headers = readRecordHeaders({ bytes, start: valueStart, end, offset });
+    listener.finished(finishedOffsetOf({ headers }), key);
+  } else {
+    const envelope = decodeEnvelope(value);
+    const dueAtMs = dueTimeOf(envelope, record.timestamp);
+    listener.scheduled(envelope, {
+      offset,
+      key,
+      appendedAtMs: record.timestamp,
+      dueAtMs,
+      sizeBytes: end - record.start,
+      label: envelope.label,
+    });
+  }
+}
+
+/** Passes on a record that a leader wrote: a delivery or a checkpoint. */
+function replayOwnRecord(key: Uint8Array, value: Uint8Array, listener: ScheduleListener): void {
+  const { body, type, version } = openRecordValue(value);
+  if (type === deliveryKind.type && version <= deliveryKind.version) {
+    const target = checkedItem(key).as(deliveryKey, "target");
+    listener.delivering(target, body.as(deliveryKind.body, "delivery"));
+  } else if (type === checkpointKind.type && version <= checkpointKind.version) {
+    listener.checkpointed(body.as(checkpointKind.body, "checkpoint"));
+  } else {
+    throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the schedule");
+  }
+}

@@ -1,0 +1,326 @@
+// A mirror's copies of its source's delayed records, in one partition of the schedule. They wait
+// like any other record, but no lane delivers to a topic before its promotion.
+
+import { mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
+import {
+  encodeCbor,
+  MillraceError,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import {
+  type CopyOrigin,
+  copyKey,
+  copyOriginOf,
+  encodeEnvelope,
+  tokenOf,
+} from "@millrace/protocol/internal";
+import type { ServerRuntime } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
+import { inParallel } from "../../../partitions/in-parallel.js";
+import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
+import type { SchedulerContext } from "../context.js";
+import { lastingHeaders, partitionAmong } from "../delivery/delivered-form.js";
+import { enableLabels } from "../log/enable-labels.js";
+import {
+  type EntryHead,
+  enclose,
+  headOf,
+  isCancellationNote,
+  openEnvelope,
+  ownNameOf,
+} from "../log/entry.js";
+import type { Lane } from "../delivery/lane.js";
+import type { Names } from "../labels/names.js";
+import { nextRunOf } from "../recurring/recurrence.js";
+import { type ScheduleEnd, visitAtCut, type WaitingCopy } from "./schedule-changes.js";
+import { tombstone, tombstoneOf } from "../log/schedule-log.js";
+
+type Request = RequestOf<"followSchedule">;
+type Response = ResponseOf<"followSchedule">;
+
+interface Copy extends CopyOrigin {
+  readonly offset: Offset;
+}
+
+const NOTHING: Response = { tokens: [], digests: [] };
+
+/** Returns a hash that a waiting record shares with its delivery. */
+export function digestOf(
+  record: Pick<WaitingCopy, "headers" | "key" | "partition" | "topicId" | "value">,
+  { compute }: Pick<ServerRuntime, "compute">,
+): string {
+  const { headers, key, partition, topicId, value } = record;
+  const lasting = lastingHeaders(headers).map((it) => [it.key, it.value]);
+  const fields = [topicId, partition, key, value, lasting];
+  return tokenOf(compute.sha256(encodeCbor(fields)));
+}
+
+/** Returns the name of the id that a record takes, or that a note says is cancelled. */
+function idNameOf({ label, topicId }: WaitingCopy): string | undefined {
+  const entry = { label: label ?? undefined, topicId };
+  return label?.kind === "record" || isCancellationNote(entry) ? ownNameOf(entry) : undefined;
+}
+
+export class ScheduleCopies {
+  readonly #context: SchedulerContext;
+  readonly #names: Names;
+  readonly #byToken = new Map<string, Copy>();
+  /** Requests run one after the other, so that each sees the records of the last. */
+  readonly #mutex = new Mutex();
+
+  constructor(context: SchedulerContext, names: Names) {
+    this.#context = context;
+    this.#names = names;
+  }
+
+  scheduled(offset: Offset, key: Uint8Array): void {
+    const origin = copyOriginOf(key);
+    if (origin !== undefined) {
+      this.#byToken.set(tokenOf(key), { ...origin, offset });
+    }
+  }
+
+  finished(offset: Offset, key: Uint8Array): void {
+    if (copyOriginOf(key) !== undefined && this.#byToken.get(tokenOf(key))?.offset === offset) {
+      this.#byToken.delete(tokenOf(key));
+    }
+  }
+
+  /** Returns the offset of the copy that waits under a token. */
+  offsetOf(token: string): Offset | undefined {
+    const offset = this.#byToken.get(token)?.offset;
+    return offset === undefined ? undefined : this.#context.waiting.get(offset)?.offset;
+  }
+
+  /** As the old source: returns the number of records that the promoted mirror never saw, by topic. */
+  countStranded(lanes: readonly Lane[]): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const { topicId, waitingCount } of lanes.filter(({ isDormant }) => isDormant)) {
+      counts.set(topicId, (counts.get(topicId) ?? 0) + waitingCount);
+    }
+    const isDormant = this.#dormantIn([...counts.keys()]);
+    for (const copy of this.#byToken.values()) {
+      const section = this.#context.sectionAt(copy.offset);
+      if (section?.content === "records" && isDormant(copy)) {
+        counts.set(section.topicId, (counts.get(section.topicId) ?? 0) - 1);
+      }
+    }
+    return counts;
+  }
+
+  serve(request: Request): Promise<Response> {
+    return this.#mutex.run(async () => {
+      await this.#context.whenRead();
+      const response = await this.#run(request);
+      await this.#context.whenRead();
+      return response;
+    });
+  }
+
+  async #run(request: Request): Promise<Response> {
+    const { end, step, topicIds } = request;
+    if (step === "add") {
+      return await this.#add(request);
+    }
+    if (step === "listDue") {
+      await this.#skipRuns(request);
+      return await this.#listDue(request);
+    }
+    if (step === "handOver" && end !== null) {
+      await this.#handOver(topicIds, end);
+    } else {
+      await this.#remove(request);
+    }
+    return NOTHING;
+  }
+
+  async #add(request: Request): Promise<Response> {
+    const { cutNumber, records, tokens } = request;
+    if (records.some(({ label }) => label !== null)) {
+      await enableLabels(this.#context.services);
+    }
+    const { image } = this.#context.services.controller;
+    const topicOf = (token: string): string | undefined => {
+      const offset = this.offsetOf(token);
+      return offset === undefined ? undefined : this.#context.sectionAt(offset)?.topicId;
+    };
+    const unseen = await this.#unseenAmong(request);
+    // A record that merely returns is older than an unseen one with its id.
+    const fresh = records
+      .filter(({ token, topicId }) => topicOf(token) !== topicId)
+      .filter((record) => record.isOwn !== false || !unseen.has(idNameOf(record) ?? ""));
+    // A restored topic's records have the tokens of the deleted topic's, whose copies may still wait.
+    const orphans = fresh.flatMap(({ token }) => {
+      const [copy, topicId] = [this.#byToken.get(token), topicOf(token)];
+      const isOrphan = copy && topicId !== undefined && !image.topicsById.has(topicId);
+      return isOrphan ? [tombstone(copy.offset, copyKey(token, copy))] : [];
+    });
+    const envelopes = fresh.map(({ deliverAt: timeMs, headers, offset: _, token, ...record }) => {
+      const entry = mirroredTopics(image).get(record.topicId);
+      const state = mirrorsOf(image).get(entry?.mirror ?? "")?.state;
+      // A late request must not add to the records that a promotion has settled.
+      if (entry?.phase !== "copying" || (state !== "running" && state !== "draining")) {
+        throw new MillraceError("INVALID_UPDATE_VERSION", "the mirror has stopped copying");
+      }
+      const key = copyKey(token, { generation: entry.generation, cutNumber: cutNumber ?? 0 });
+      const label = record.label ?? undefined;
+      return { key, value: encodeEnvelope({ ...record, label, isDelay: false, timeMs }), headers };
+    });
+    await this.#context.log.writeAll([...orphans, ...envelopes]);
+    await this.#giveWay(records, unseen);
+    return { ...NOTHING, tokens: tokens.filter((token) => this.offsetOf(token) !== undefined) };
+  }
+
+  /** As the old source: finds its records with these ids that never reached the promoted cluster. */
+  async #unseenAmong({ records, topicIds }: Request): Promise<Map<string, EntryHead>> {
+    const offsets = records.flatMap((record) => {
+      const name = idNameOf(record);
+      return name === undefined ? [] : this.#names.candidatesFor(name);
+    });
+    const isDormant = this.#dormantIn(topicIds);
+    const unseen = new Map<string, EntryHead>();
+    for (const entry of (await this.#context.log.read(offsets, headOf)).values()) {
+      const origin = copyOriginOf(entry.envelopeKey);
+      const isCopy = origin !== undefined && isDormant({ ...origin, offset: entry.offset });
+      const name = entry.label?.kind === "record" ? ownNameOf(entry) : undefined;
+      if (name !== undefined && !isCopy) {
+        unseen.set(name, entry);
+      }
+    }
+    return unseen;
+  }
+
+  /** Removes the unseen records whose ids the promoted cluster has since sent or cancelled. */
+  async #giveWay(
+    records: Request["records"],
+    unseen: ReadonlyMap<string, EntryHead>,
+  ): Promise<void> {
+    const { count, sectionAt, log } = this.#context;
+    const losers = records.flatMap((record) => {
+      const entry = record.isOwn === true ? unseen.get(idNameOf(record) ?? "") : undefined;
+      return entry !== undefined && sectionAt(entry.offset)?.reserve(entry.offset) === true
+        ? [{ entry, isCancelled: record.label?.kind === "cancellation" }]
+        : [];
+    });
+    await log.writeAll(losers.map(({ entry }) => tombstoneOf(entry)));
+    for (const { entry, isCancelled } of losers) {
+      count(entry.topicId, isCancelled ? "cancelled" : "replaced");
+    }
+  }
+
+  async #remove({ cutNumber, tokens, topicIds }: Request): Promise<void> {
+    const isDormant = this.#dormantIn(topicIds);
+    const later =
+      cutNumber === null ? [] : [...this.#byToken].filter(([, it]) => it.cutNumber > cutNumber);
+    const tombstones = [...new Set([...tokens, ...later.map(([token]) => token)])].flatMap(
+      (token) => {
+        const copy = this.#byToken.get(token);
+        return copy && isDormant(copy) ? [tombstone(copy.offset, copyKey(token, copy))] : [];
+      },
+    );
+    await this.#context.log.writeAll(tombstones);
+  }
+
+  /** Moves the copies of schedules past the runs that the source has delivered after the cut. */
+  async #skipRuns({ runs, topicIds }: Request): Promise<void> {
+    const { sectionAt, log } = this.#context;
+    const isDormant = this.#dormantIn(topicIds);
+    const lastRuns = new Map(runs.map((run) => [`${run.topicId} ${run.id}`, run.dueAt]));
+    const copies = [...this.#byToken.values()].filter(
+      (it) => runs.length > 0 && isDormant(it) && sectionAt(it.offset)?.content === "schedules",
+    );
+    const entries = await log.read(
+      copies.map(({ offset }) => offset),
+      openEnvelope,
+    );
+    await inParallel([...entries.values()], async (entry) => {
+      const lastMs = lastRuns.get(`${entry.topicId} ${entry.label?.name}`) ?? -1;
+      if (entry.label?.recurrence && entry.dueAtMs <= lastMs) {
+        const dueAtMs = nextRunOf(entry.label.recurrence, entry.dueAtMs, lastMs);
+        // The key stays, because the stored cut knows the copy by it.
+        const next =
+          dueAtMs === undefined ? [] : [enclose({ ...entry, dueAtMs }, entry.envelopeKey)];
+        await log.write([tombstoneOf(entry), ...next]);
+      }
+    });
+  }
+
+  async #listDue({ topicIds, untilMs }: Request): Promise<Response> {
+    const { sectionAt, log, services, waiting } = this.#context;
+    const isDormant = this.#dormantIn(topicIds);
+    const dueAt = ({ offset }: Copy): number => waiting.get(offset)?.dueAtMs ?? 0;
+    const due = [...this.#byToken.values()].filter(
+      (it) => isDormant(it) && sectionAt(it.offset)?.content === "records" && dueAt(it) <= untilMs,
+    );
+    // Of equal records, the source has delivered the earliest.
+    const offsets = due.sort((one, other) => dueAt(one) - dueAt(other)).map((it) => it.offset);
+    const found = await log.read(offsets, (envelope) => {
+      const { envelopeKey, ...content } = openEnvelope(envelope);
+      const count = partitionCountOf(services, content.topicId);
+      const partition = partitionAmong(content, count);
+      const digest = digestOf({ ...content, partition }, services.runtime);
+      return { token: tokenOf(envelopeKey), digest };
+    });
+    const listed = offsets.flatMap((offset) => found.get(offset) ?? []);
+    return { tokens: listed.map((it) => it.token), digests: listed.map((it) => it.digest) };
+  }
+
+  /** As the old source: removes the records that the promoted mirror delivers. */
+  async #handOver(topicIds: readonly string[], end: ScheduleEnd): Promise<void> {
+    const { sectionAt, log, services, waiting } = this.#context;
+    const { controller, runtime } = services;
+    const isReadOnly = (topicId: string): boolean =>
+      (mirroredTopics(controller.image).get(topicId)?.phase ?? "writable") !== "writable";
+    if (!topicIds.every(isReadOnly)) {
+      throw new MillraceError("INVALID_UPDATE_VERSION", "a topic to hand over is still writable");
+    }
+    // A schedule may have run just before its topic became read-only.
+    await this.#context.whenRead();
+    const wanted = new Set(topicIds);
+    const copied = [...waiting.offsetsBefore(end.stableOffset)];
+    for (let from = end.stableOffset; from < end.endOffset; ) {
+      const range = { compute: runtime.compute, end, from };
+      from = await visitAtCut(log.partition, range, ({ offset }) => void copied.push(offset));
+    }
+    const atCut = new Set(copied);
+    const offsets = [...waiting.offsetsBefore(Number.POSITIVE_INFINITY)].filter(
+      (offset) =>
+        wanted.has(sectionAt(offset)?.topicId ?? "") &&
+        (atCut.has(offset) || waiting.get(offset)?.isLabelled),
+    );
+    const entries = [...(await log.read(offsets, headOf)).values()];
+    const handed = entries.filter((it) => atCut.has(it.offset) || isSuperseded(it, end));
+    await log.writeAll(handed.map(tombstoneOf));
+    const later = handed.filter((it) => it.label?.kind === "schedule" && !atCut.has(it.offset));
+    if (later.length > 0) {
+      const fields = { schedules: later.map(({ label }) => label?.name) };
+      runtime.logger.warn(
+        fields,
+        "schedules give way to those of the promoted mirror: upsert any that it lacks",
+      );
+    }
+  }
+
+  /** A copy from before an earlier promotion of its topic is this cluster's own record. */
+  #dormantIn(topicIds: readonly string[]): (copy: Copy) => boolean {
+    const entries = mirroredTopics(this.#context.services.controller.image);
+    const wanted = new Set(topicIds);
+    return ({ generation, offset }) => {
+      const topicId = this.#context.sectionAt(offset)?.topicId ?? "";
+      const entry = wanted.has(topicId) ? entries.get(topicId) : undefined;
+      return entry?.phase === "copying" && (entry.generation & 0xff) === generation;
+    };
+  }
+}
+
+/**
+ * Whether the promoted mirror's state replaces a labelled entry that was written after its cut. Only
+ * the records that the mirror has never seen remain.
+ */
+function isSuperseded({ envelopeKey, label }: EntryHead, { endOffset }: ScheduleEnd): boolean {
+  const isUnseenRecord =
+    label?.kind === "record" && (label.origin?.offset ?? endOffset) >= endOffset;
+  return copyOriginOf(envelopeKey) === undefined && !isUnseenRecord;
+}

@@ -1,0 +1,96 @@
+// Compares the stored times of a schedule's partition with the clock, at a start and after a jump.
+// Only an envelope that was appended in the future can have a time from a wrong clock.
+// - A schedule returns to the runs that it has skipped.
+// - A record with `delayMs` waits for that long from now on, by the monotonic clock. Its stored time
+//   stays, because the present clock may be the wrong one.
+
+import type { DecodedRecord, Offset } from "@millrace/protocol";
+import { decodeEnvelope } from "@millrace/protocol/internal";
+import { jobClock, retry, stallReport } from "@millrace/runtime/internal";
+import type { SchedulerContext } from "../context.js";
+import { CLOCK_SLACK_MS } from "./run-times.js";
+import type { Schedules } from "./schedules.js";
+import { type WaitingRecord, WaitingRecords } from "../waiting/waiting-records.js";
+
+const READ_ENTRIES = 10_000;
+
+export class ClockCheck {
+  readonly #context: SchedulerContext;
+  readonly #schedules: Schedules;
+  #newestAppendMs = 0;
+  /** The wall clock minus the monotonic clock, at the last check. */
+  #differenceMs = Number.POSITIVE_INFINITY;
+  /** The records from the future, with their due times by the monotonic clock. */
+  #early = new WaitingRecords();
+  #isChecking = false;
+
+  constructor(context: SchedulerContext, schedules: Schedules) {
+    this.#context = context;
+    this.#schedules = schedules;
+  }
+
+  noteAppend(appendedAtMs: number): void {
+    this.#newestAppendMs = Math.max(this.#newestAppendMs, appendedAtMs);
+  }
+
+  /** Starts a check at the first call, and whenever the clock has jumped. */
+  look(): void {
+    const { clock } = this.#context.services.runtime;
+    const differenceMs = clock.nowMs() - clock.monotonicMs();
+    if (!this.#isChecking && Math.abs(differenceMs - this.#differenceMs) > CLOCK_SLACK_MS) {
+      this.#differenceMs = differenceMs;
+      void this.#checkUntilDone();
+    }
+  }
+
+  /** Returns the next record from the future whose delay has passed, once. */
+  takeDue(): WaitingRecord | undefined {
+    const { services, waiting } = this.#context;
+    const nowMs = jobClock(services.runtime.clock).monotonicMs();
+    for (let due = this.#early.takeDue(nowMs); due; due = this.#early.takeDue(nowMs)) {
+      this.#early.remove(due.offset);
+      if (waiting.get(due.offset) !== undefined) {
+        return due;
+      }
+    }
+    return undefined;
+  }
+
+  async #checkUntilDone(): Promise<void> {
+    const { log, services } = this.#context;
+    const { clock, stalls } = services.runtime;
+    const subject = String(log.partition.partition);
+    const report = stallReport(stalls, { operation: "checking the schedule's times", subject });
+    this.#isChecking = true;
+    await retry({ clock, report, isOver: () => !log.isLed }, () => this.#check());
+    this.#isChecking = false;
+  }
+
+  async #check(): Promise<void> {
+    const { log, services, waiting } = this.#context;
+    const { clock } = services.runtime;
+    const futureMs = clock.nowMs() + CLOCK_SLACK_MS;
+    const startMs = jobClock(clock).monotonicMs();
+    this.#early = new WaitingRecords();
+    this.#schedules.endClockReports();
+    const offsets =
+      this.#newestAppendMs > futureMs ? [...waiting.offsetsBefore(Number.POSITIVE_INFINITY)] : [];
+    const schedules: Offset[] = [];
+    const note = ({ offset, timestamp, value }: DecodedRecord): void => {
+      const record = waiting.get(offset);
+      if (record === undefined || value === null || timestamp <= futureMs) {
+        return;
+      }
+      const { isDelay, label, timeMs } = decodeEnvelope(value);
+      if (label?.kind === "schedule") {
+        schedules.push(offset);
+      } else if (isDelay || label?.kind === "run") {
+        this.#early.add({ ...record, dueAtMs: startMs + (isDelay ? timeMs : 0) });
+      }
+    };
+    for (let from = 0; from < offsets.length; from += READ_ENTRIES) {
+      await log.read(offsets.slice(from, from + READ_ENTRIES), note);
+    }
+    await Promise.all(schedules.map((offset) => this.#schedules.rewind(offset)));
+  }
+}

@@ -1,0 +1,295 @@
+// The schedules in one partition of `__millrace_scheduled`. A schedule waits like a delayed record.
+// When it is due, one batch replaces it by its successor and by a run, which a lane delivers.
+
+import { textBytes } from "@millrace/client-core";
+import { readBarrier } from "@millrace/controller/internal";
+import {
+  encodeCbor,
+  MillraceError,
+  type Offset,
+  partitionForKey,
+  type RequestOf,
+  reasonOf,
+  type TopicId,
+} from "@millrace/protocol";
+import {
+  labelOf,
+  type Recurrence,
+  SCHEDULE_ID_HEADER,
+  SCHEDULE_TIME_HEADER,
+} from "@millrace/protocol/internal";
+import { isReadOnly } from "../waiting/backlog.js";
+import { type Authorize, demandWritable } from "../requests/change-checks.js";
+import type { SchedulerContext } from "../context.js";
+import { type Entry, type EntryContent, enclose, nameOf, newKey, openEnvelope } from "../log/entry.js";
+import type { Names } from "../labels/names.js";
+import { firstRunOf, refuseMisread } from "./recurrence.js";
+import type { Plan, Rounds } from "../labels/rounds.js";
+import { afterRun, firstTimes, isAhead, type RunTimes, rewound } from "./run-times.js";
+import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
+
+export type Definition = RequestOf<"upsertSchedule">;
+
+export interface ListedSchedule {
+  readonly id: string;
+  readonly topicId: TopicId;
+  readonly recurrence: Recurrence;
+  readonly nextAt: number;
+}
+
+const operation = "running a schedule";
+
+/** Returns the headers that a run has beside its schedule's own. */
+export const runHeaders = (id: string, dueAtMs: number): Entry["headers"] => [
+  { key: SCHEDULE_ID_HEADER, value: textBytes(id) },
+  { key: SCHEDULE_TIME_HEADER, value: textBytes(String(dueAtMs)) },
+];
+
+export class Schedules {
+  readonly #context: SchedulerContext;
+  readonly #names: Names;
+  readonly #rounds: Rounds;
+  readonly #byOffset = new Map<Offset, ListedSchedule>();
+  /** The ids of the schedules that health names, because they are ahead of the clock. */
+  readonly #ahead = new Set<string>();
+
+  constructor(context: SchedulerContext, names: Names, rounds: Rounds) {
+    this.#context = context;
+    this.#names = names;
+    this.#rounds = rounds;
+  }
+
+  add(topicId: TopicId, { dueAtMs: nextAt, label, offset }: ScheduledEnvelope): void {
+    if (label?.recurrence) {
+      this.#byOffset.set(offset, { id: label.name, topicId, recurrence: label.recurrence, nextAt });
+    }
+  }
+
+  remove(offset: Offset): void {
+    const subject = this.#byOffset.get(offset)?.id;
+    if (subject !== undefined) {
+      this.#byOffset.delete(offset);
+      this.#context.services.runtime.stalls?.resolved({ operation, subject });
+    }
+  }
+
+  stop(): void {
+    for (const { id: subject } of this.#byOffset.values()) {
+      this.#context.services.runtime.stalls?.resolved({ operation, subject });
+    }
+  }
+
+  list(): Promise<ListedSchedule[]> {
+    return this.#rounds.read(() => [...this.#byOffset.values()]);
+  }
+
+  /**
+   * Resolves to the time of the next run, which stays unless the recurrence changes.
+   * @throws MillraceError `POLICY_VIOLATION` for a new id beside `most` others
+   */
+  upsert(definition: Definition, authorize: Authorize, most: number): Promise<number> {
+    const { controller, runtime } = this.#context.services;
+    const { id, recurrence, topicId } = definition;
+    return this.#rounds.change(async (): Promise<Plan<number>> => {
+      const { all, live } = await this.#find(id, authorize);
+      const kept = live.find(({ label }) => isSameRecurrence(recurrence, label?.recurrence));
+      if (kept !== undefined && all.length === 1 && isSameRecord(kept, definition)) {
+        return { carryOut: () => kept.dueAtMs };
+      }
+      if (kept === undefined) {
+        refuseMisread(recurrence);
+      }
+      const carryOut = async (): Promise<number> => {
+        demandWritable(controller.image, topicId);
+        if (all.length === 0 && this.#byOffset.size >= most) {
+          const message = `the partition for schedule ${id} holds its limit of ${most} schedules: delete some`;
+          throw new MillraceError("POLICY_VIOLATION", message);
+        }
+        const nowMs = runtime.clock.nowMs();
+        const times = kept ? timesOf(kept) : firstTimes(firstRunOf(recurrence, nowMs), nowMs);
+        const label = { ...labelOf("schedule", id), recurrence };
+        await this.#replace(all, [withTimes({ ...definition, partition: 0, label }, times)]);
+        await this.#retireRefusedRuns(all);
+        return times.dueAtMs;
+      };
+      return { subject: id, carryOut };
+    });
+  }
+
+  /** Resolves to false if no schedule has the id. */
+  delete(id: string, authorize: Authorize): Promise<boolean> {
+    return this.#rounds.change(async () => {
+      const { all, live, readOnly } = await this.#find(id, authorize);
+      const carryOut = async (): Promise<boolean> => {
+        for (const entry of live.length > 0 ? live : readOnly) {
+          authorize(entry);
+          demandWritable(this.#context.services.controller.image, entry.topicId);
+        }
+        await this.#replace(all, []);
+        await this.#retireRefusedRuns(all);
+        return live.length > 0;
+      };
+      return { subject: id, carryOut };
+    });
+  }
+
+  /** Runs a due schedule, within a round. Resolves to false if its topic has become read-only. */
+  async run(offset: Offset): Promise<boolean> {
+    const { controller, runtime } = this.#context.services;
+    const schedule = this.#byOffset.get(offset);
+    const entry = (await this.#context.log.read([offset], openEnvelope)).get(offset);
+    if (schedule === undefined || entry === undefined) {
+      return true;
+    }
+    const { id, topicId } = schedule;
+    // A run of an earlier version may have been refused after the upsert.
+    await this.#retireRefusedRuns([entry], (run) => isRunOf(entry, run));
+    const isStuck = await this.#hasStuckRun(schedule);
+    if (!controller.image.topicsById.has(topicId)) {
+      await readBarrier(controller);
+    }
+    if (isReadOnly(controller.image, topicId)) {
+      return false;
+    }
+    const topic = controller.image.topicsById.get(topicId);
+    if (topic === undefined) {
+      await this.#replace([entry], []);
+      runtime.logger.warn({ schedule: id, topicId }, "a schedule has ended: its topic was deleted");
+      return true;
+    }
+    let next: RunTimes | undefined;
+    try {
+      next = afterRun(schedule.recurrence, timesOf(entry), runtime.clock.nowMs());
+    } catch (error) {
+      // The broker that accepted the schedule may know more time zones than this one.
+      const remedy = "update this broker's Node.js, or change the schedule";
+      runtime.stalls?.blocked({ operation, subject: id }, `${reasonOf(error)}: ${remedy}`);
+      return true;
+    }
+    const runs = isStuck ? [] : [runOf(entry, id, topic.partitions.length)];
+    const successors = next === undefined ? [] : [withTimes(entry, next)];
+    await this.#replace([entry], [...runs, ...successors]);
+    this.#context.counts.runs[isStuck ? "merged" : "started"] += 1;
+    return true;
+  }
+
+  /** Returns a schedule from the future to the runs that it has skipped, or reports it. */
+  rewind(offset: Offset): Promise<void> {
+    const { controller, runtime } = this.#context.services;
+    return this.#rounds.change(async () => {
+      const schedule = this.#byOffset.get(offset);
+      const entry = schedule && (await this.#context.log.read([offset], openEnvelope)).get(offset);
+      const carryOut = async (): Promise<void> => {
+        if (!schedule || !entry || isReadOnly(controller.image, entry.topicId)) {
+          return;
+        }
+        const { id, recurrence } = schedule;
+        const nowMs = runtime.clock.nowMs();
+        const times = rewound(recurrence, timesOf(entry), nowMs);
+        if (times !== undefined) {
+          await this.#replace([entry], [withTimes(entry, times)]);
+          runtime.logger.warn({ schedule: id }, "the clock went back, so a schedule runs earlier");
+        } else if (isAhead(recurrence, entry.dueAtMs, nowMs)) {
+          const cause = `its runs until ${new Date(entry.dueAtMs).toISOString()} took place while the clock was ahead: correct the clock, or run millrace schedules delete and upsert`;
+          this.#ahead.add(id);
+          runtime.stalls?.blocked({ operation, subject: id }, cause);
+          runtime.logger.warn({ schedule: id }, `a schedule waits, because ${cause}`);
+        }
+      };
+      return { subject: schedule?.id, carryOut };
+    });
+  }
+
+  /** Ends the reports of `rewind`, because the clock has jumped again. */
+  endClockReports(): void {
+    for (const subject of this.#ahead) {
+      this.#context.services.runtime.stalls?.resolved({ operation, subject });
+    }
+    this.#ahead.clear();
+  }
+
+  /** Cancels the schedules' runs that their topics refuse, so that they hold up no later version. */
+  async #retireRefusedRuns(
+    schedules: readonly Entry[],
+    isKept: (run: Entry) => boolean = () => false,
+  ): Promise<void> {
+    const { count, laneAt, log } = this.#context;
+    const names = schedules.map(({ label, topicId }) => nameOf.run(topicId, label?.name ?? ""));
+    const refused = [...(await this.#names.findAll(names)).values()]
+      .flat()
+      .flatMap(({ offset }) => (laneAt(offset)?.refused.has(offset) ? [offset] : []));
+    const runs = [...(await log.read(refused, openEnvelope)).values()].filter(
+      (run) => !isKept(run) && laneAt(run.offset)?.reserve(run.offset),
+    );
+    await log.writeAll(runs.map(tombstoneOf));
+    for (const { offset, topicId } of runs) {
+      laneAt(offset)?.remove(offset);
+      count(topicId, "cancelled");
+    }
+  }
+
+  /** A run that cannot reach its topic stands for the later ones too. */
+  async #hasStuckRun({ id, topicId }: ListedSchedule): Promise<boolean> {
+    const runs = await this.#names.find(nameOf.run(topicId, id));
+    return runs.some(({ offset }) => this.#context.laneAt(offset)?.isStuck(offset));
+  }
+
+  /** `all` are the entries that a change replaces, and `live` those of them whose topic exists. */
+  async #find(
+    id: string,
+    authorize: Authorize,
+  ): Promise<Record<"all" | "live" | "readOnly", Entry[]>> {
+    const { log, services } = this.#context;
+    const offsets = (await this.#names.find(nameOf.schedule(id))).map(({ offset }) => offset);
+    const entries = [...(await log.read(offsets, openEnvelope)).values()];
+    const { image } = services.controller;
+    const readOnly = entries.filter(({ topicId }) => isReadOnly(image, topicId));
+    const all = entries.filter((entry) => !readOnly.includes(entry));
+    const live = all.filter(({ topicId }) => image.topicsById.has(topicId));
+    for (const entry of live) {
+      authorize(entry);
+    }
+    return { all, live, readOnly };
+  }
+
+  #replace(old: readonly Entry[], fresh: readonly EntryContent[]): Promise<void> {
+    const { log, services } = this.#context;
+    const envelopes = fresh.map((content) => enclose(content, newKey(services.runtime.random)));
+    return log.write([...old.map(tombstoneOf), ...envelopes]);
+  }
+}
+
+const timesOf = ({ dueAtMs, label }: Entry): RunTimes => ({
+  dueAtMs,
+  skipped: label?.skipped ?? [],
+  resumesAt: label?.resumesAt ?? 0,
+});
+
+function withTimes(
+  schedule: Omit<EntryContent, "dueAtMs">,
+  { dueAtMs, ...past }: RunTimes,
+): EntryContent {
+  return { ...schedule, dueAtMs, label: schedule.label && { ...schedule.label, ...past } };
+}
+
+const isRunOf = (schedule: Entry, run: Entry): boolean =>
+  isSameRecord(schedule, { ...run, headers: run.headers.slice(0, -runHeaders("", 0).length) });
+
+function runOf(schedule: Entry, id: string, partitionCount: number): EntryContent {
+  return {
+    ...schedule,
+    partition: partitionForKey(schedule.key ?? textBytes(id), partitionCount),
+    label: labelOf("run", id),
+    headers: [...schedule.headers, ...runHeaders(id, schedule.dueAtMs)],
+  };
+}
+
+const isSameRecurrence = (one: Recurrence, other: Recurrence | null | undefined): boolean =>
+  one.cron === other?.cron && one.timeZone === other.timeZone && one.everyMs === other.everyMs;
+
+function isSameRecord(entry: Entry, definition: Entry | Definition): boolean {
+  const bytesOf = ({ headers, key, topicId, value }: Entry | Definition): Uint8Array =>
+    encodeCbor([topicId, key, value, headers.map((it) => [it.key, it.value])]);
+  const [one, other] = [bytesOf(entry), bytesOf(definition)];
+  return one.length === other.length && one.every((byte, at) => byte === other[at]);
+}

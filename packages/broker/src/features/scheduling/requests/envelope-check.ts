@@ -1,0 +1,177 @@
+// Checks delayed records when they are sent: their envelopes, the sender's permissions, and the
+// admission of their own topics. Their delivery then needs no permission.
+
+import { textBytes } from "@millrace/client-core";
+import {
+  type DecodedRecord,
+  MillraceError,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordBatchBuilder,
+  readBatch,
+  type TopicId,
+  validateProducedBatch,
+} from "@millrace/protocol";
+import {
+  DELAY_MS_MAX,
+  decodeEnvelope,
+  dueTimeOf,
+  ENVELOPE_KEY_BYTES,
+  type EnvelopeLabel,
+  RECORD_ID_BYTES_MAX,
+  SCHEDULED_TOPIC,
+} from "@millrace/protocol/internal";
+import { Admission } from "../../../partitions/admission.js";
+import type { Access } from "../../../security/access.js";
+import { demandKey, demandWritable } from "./change-checks.js";
+import { ownHeaders } from "../delivery/delivered-form.js";
+import { enableLabels } from "../log/enable-labels.js";
+import { isDeliverable, MOVE_BYTES, marksReplacement } from "../log/entry.js";
+import type { SchedulingBroker } from "../services.js";
+
+/** A client checks the limit by its own clock, which may be this far ahead. */
+const SKEW_MS = 86_400_000;
+const DECOMPRESSED_BYTES_MAX = 16 * 1024 * 1024;
+const BATCH_BYTES_MAX = 0x7fffffff;
+
+export interface TargetTopic {
+  readonly name: string;
+  readonly partitionCount: number;
+  readonly admission: Admission;
+}
+
+/** @throws MillraceError why the caller cannot send delayed records to the topic */
+export async function targetTopic(
+  { controller, freshMetadata, partitions }: SchedulingBroker,
+  topicId: TopicId,
+  access: Access,
+): Promise<TargetTopic> {
+  if (!controller.image.topicsById.has(topicId)) {
+    await freshMetadata.whenCurrent();
+  }
+  const topic = controller.image.topicsById.get(topicId);
+  const forbidden = access.topicProblem(topicId, "write");
+  if (forbidden !== undefined && forbidden.code !== "UNKNOWN_TOPIC_ID") {
+    throw forbidden;
+  }
+  if (topic === undefined || forbidden !== undefined) {
+    throw new MillraceError("INVALID_RECORD", "the topic of a delayed record was deleted");
+  }
+  if (topic.isInternal) {
+    throw new MillraceError("POLICY_VIOLATION", `only brokers write to ${topic.name}`);
+  }
+  demandWritable(controller.image, topicId);
+  const admission = new Admission(topic.name, partitions.config(topic.name));
+  return { name: topic.name, partitionCount: topic.partitions.length, admission };
+}
+
+const invalid = (problem: string): MillraceError =>
+  new MillraceError("INVALID_RECORD", `a delayed record ${problem}`);
+
+/** @throws MillraceError `INVALID_RECORD` */
+export function checkDueTime(dueAtMs: number, nowMs: number): void {
+  if (dueAtMs < 0 || dueAtMs > nowMs + DELAY_MS_MAX + SKEW_MS) {
+    throw invalid("is due more than a year from now by the broker's clock, or before 1970");
+  }
+}
+
+/** @throws MillraceError `INVALID_RECORD` */
+export function checkName(name: string, subject: string): void {
+  const { length } = textBytes(name);
+  if (length === 0 || length > RECORD_ID_BYTES_MAX) {
+    const message = `${subject} needs 1 to ${RECORD_ID_BYTES_MAX} bytes, and has ${length}`;
+    throw new MillraceError("INVALID_RECORD", message);
+  }
+}
+
+interface Labelled {
+  readonly label: EnvelopeLabel;
+  readonly record: DecodedRecord;
+  readonly schedulePartition: number;
+}
+
+function checkLabel(
+  { partitions, schedulers }: SchedulingBroker,
+  { label, record, schedulePartition }: Labelled,
+): void {
+  const { kind, name, origin, recurrence } = label;
+  if ((kind !== "record" && kind !== "cancellation") || origin !== null || recurrence !== null) {
+    throw invalid("has a label that only brokers write");
+  }
+  checkName(name, "a record id");
+  const partition = schedulers.partitionOf(name);
+  if (partition !== schedulePartition) {
+    throw invalid(`belongs in partition ${partition} of the schedule by its id`);
+  }
+  const bytes = RECORD_BATCH_HEADER_BYTES + RecordBatchBuilder.estimateBytes(record);
+  if (bytes + MOVE_BYTES > partitions.maxBatchBytes(SCHEDULED_TOPIC)) {
+    throw new MillraceError("MESSAGE_TOO_LARGE", "a delayed record with an id exceeds 1 MiB");
+  }
+}
+
+/** @throws MillraceError `POLICY_VIOLATION` */
+function demandRoom({ limits, schedulers }: SchedulingBroker, number: number): void {
+  const scheduler = schedulers.all().find(({ partition }) => partition.partition === number);
+  if (scheduler !== undefined && scheduler.size >= limits.delayedRecords) {
+    const message = `partition ${number} of the schedule holds its limit of ${limits.delayedRecords} delayed records: cancel some, or wait for their delivery`;
+    throw new MillraceError("POLICY_VIOLATION", message);
+  }
+}
+
+/** @throws MillraceError why the batch of envelopes is refused as a whole */
+export async function checkEnvelopes(
+  broker: SchedulingBroker,
+  batch: Uint8Array,
+  access: Access,
+  schedulePartition: number,
+): Promise<void> {
+  const { clock, compute } = broker.runtime;
+  validateProducedBatch(batch, 0, {
+    compute,
+    maxMessageBytes: BATCH_BYTES_MAX,
+    mayBeTransactional: true,
+  });
+  const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+  const nowMs = clock.nowMs();
+  const topics = new Map<TopicId, TargetTopic>();
+  let hasLabels = false;
+  let hasRecords = false;
+  for (const record of await readBatch(batch, 0, options)) {
+    if (record.key?.length !== ENVELOPE_KEY_BYTES || record.value === null) {
+      throw invalid(`needs an envelope with a key of ${ENVELOPE_KEY_BYTES} random bytes`);
+    }
+    const envelope = decodeEnvelope(record.value);
+    const { key, partition, topicId, value } = envelope;
+    const topic = topics.get(topicId) ?? (await targetTopic(broker, topicId, access));
+    topics.set(topicId, topic);
+    demandKey(access, topicId, key);
+    if (partition < 0 || partition >= topic.partitionCount) {
+      throw invalid(`names partition ${partition}, which ${topic.name} lacks`);
+    }
+    checkDueTime(dueTimeOf(envelope, nowMs), nowMs);
+    if (envelope.label !== undefined) {
+      checkLabel(broker, { label: envelope.label, record, schedulePartition });
+      hasLabels = true;
+      if (access.keyPrefixes(topicId) && marksReplacement(record.headers, envelope.label.name)) {
+        const message =
+          "a token with key prefixes cannot replace: the waiting record may have another key";
+        throw new MillraceError("TOPIC_AUTHORIZATION_FAILED", message);
+      }
+    }
+    if (isDeliverable(envelope)) {
+      hasRecords = true;
+      topic.admission.admit(
+        { key, value, headers: ownHeaders({ headers: record.headers, label: envelope.label }) },
+        record.offset,
+      );
+    }
+  }
+  if (hasRecords) {
+    demandRoom(broker, schedulePartition);
+  }
+  if (hasLabels) {
+    await enableLabels(broker);
+  }
+  for (const { admission } of topics.values()) {
+    await admission.confirm(broker.extensions.subjects);
+  }
+}

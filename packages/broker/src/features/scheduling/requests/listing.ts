@@ -1,0 +1,88 @@
+// Reads the pages of a list of delayed records. The order of delivery is unrelated to the order of
+// the log, so one page may touch every batch. A list that goes on therefore reads further ahead each
+// time, and a whole list passes over the log a bounded number of times.
+
+import type { DecodedRecord, Offset } from "@millrace/protocol";
+import type { Clock, Timer } from "@millrace/runtime";
+import type { ScheduleLog } from "../log/schedule-log.js";
+import type { Place, WaitingRecords } from "../waiting/waiting-records.js";
+
+/** The most records that are read ahead, as a share of the index. */
+const AHEAD_SHARE = 1 / 32;
+/** The records that were read ahead are kept this long. */
+const KEEP_MS = 30_000;
+
+export interface PageQuery {
+  isWanted(section: number): boolean;
+  readonly limit: number;
+  readonly after: Place | undefined;
+}
+
+interface ReadAhead<Preview> {
+  readonly previews: ReadonlyMap<Offset, Preview>;
+  /** The due times of its first and its last record. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly expiry: Timer;
+}
+
+export interface ListingParts<Preview> {
+  readonly clock: Clock;
+  readonly log: Pick<ScheduleLog, "read">;
+  readonly waiting: WaitingRecords;
+  previewOf(envelope: DecodedRecord): Preview;
+}
+
+export class Listing<Preview> {
+  readonly #parts: ListingParts<Preview>;
+  #ahead: ReadAhead<Preview> | undefined;
+
+  constructor(parts: ListingParts<Preview>) {
+    this.#parts = parts;
+  }
+
+  /** Returns waiting records in the order of delivery. The index decides which ones still wait. */
+  async page(query: PageQuery): Promise<Preview[]> {
+    const records = this.#parts.waiting.list(query.isWanted, query.limit, query.after);
+    const known = this.#ahead?.previews ?? new Map<Offset, Preview>();
+    const isKnown = records.every(({ offset }) => known.has(offset));
+    const previews = isKnown ? known : await this.#read(query);
+    return records.flatMap(({ offset }) => previews.get(offset) ?? []);
+  }
+
+  forget(): void {
+    this.#ahead?.expiry.cancel();
+    this.#ahead = undefined;
+  }
+
+  async #read({ after, isWanted, limit }: PageQuery): Promise<ReadonlyMap<Offset, Preview>> {
+    const { clock, log, previewOf, waiting } = this.#parts;
+    const records = waiting.list(isWanted, limit + this.#aheadCount(after), after);
+    const offsets = records.map(({ offset }) => offset);
+    const previews = await log.read(offsets, previewOf);
+    const [first, last] = [records[0], records.at(-1)];
+    // A dashboard polls the first page, which must not interrupt a long list.
+    if (after !== undefined && first !== undefined && last !== undefined) {
+      this.forget();
+      const expiry = clock.setTimer(KEEP_MS, () => this.forget());
+      this.#ahead = {
+        previews,
+        fromMs: Math.min(after.dueAtMs, first.dueAtMs),
+        toMs: last.dueAtMs,
+        expiry,
+      };
+    }
+    return previews;
+  }
+
+  /** Only a page that continues the last read doubles it, so a single page costs no more. */
+  #aheadCount(after: Place | undefined): number {
+    const ahead = this.#ahead;
+    if (ahead === undefined || after === undefined) {
+      return 0;
+    }
+    const continues = after.dueAtMs >= ahead.fromMs && after.dueAtMs <= ahead.toMs;
+    const most = Math.floor(this.#parts.waiting.size * AHEAD_SHARE);
+    return continues ? Math.min(2 * ahead.previews.size, most) : 0;
+  }
+}

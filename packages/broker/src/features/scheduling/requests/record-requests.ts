@@ -1,0 +1,211 @@
+// Finds, cancels and reschedules single records in one partition of the schedule.
+
+import { mirroredTopics } from "@millrace/controller/internal";
+import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
+import { copyOriginOf, idTokenOf } from "@millrace/protocol/internal";
+import { canTakeCuts } from "../../../cuts/cut.js";
+import { type Authorize, demandWritable } from "./change-checks.js";
+import type { SchedulerContext } from "../context.js";
+import { enableLabels } from "../log/enable-labels.js";
+import {
+  type Entry,
+  type EntryHead,
+  enclose,
+  isDeliverable,
+  moved,
+  type NewRecord,
+  nameOf,
+  newKey,
+  openEnvelope,
+} from "../log/entry.js";
+import type { LabelledEntries } from "../labels/labelled-entries.js";
+import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
+import { tombstoneOf } from "../log/schedule-log.js";
+
+interface BrokerId {
+  readonly offset: Offset;
+  /** null: the client knows only places. */
+  readonly token: string | null;
+}
+
+interface RecordName {
+  readonly topicId: TopicId;
+  readonly recordId: string;
+}
+
+interface NewTime {
+  readonly dueAtMs: number;
+  /** Present if the caller gave the time as a delay. */
+  readonly delayMs: number | undefined;
+}
+
+export class RecordRequests {
+  readonly #context: SchedulerContext;
+  readonly #labelled: LabelledEntries;
+  readonly #copies: ScheduleCopies;
+  /** Whether a record may have left the place in its id. */
+  mayHaveMoved = false;
+
+  constructor(context: SchedulerContext, labelled: LabelledEntries, copies: ScheduleCopies) {
+    this.#context = context;
+    this.#labelled = labelled;
+    this.#copies = copies;
+  }
+
+  /** Resolves to the record that waits under a record id. */
+  get(name: RecordName): Promise<Entry | undefined> {
+    return this.#labelled.rounds.read(() => this.#locate(name));
+  }
+
+  /** Resolves to the record or the receipt that has each record id. */
+  async holdersOf(records: readonly RecordName[]): Promise<(EntryHead | undefined)[]> {
+    const { checks, names, rounds } = this.#labelled;
+    const wanted = records.map(({ recordId, topicId }) => nameOf.record(topicId, recordId));
+    for (;;) {
+      const verdicts = await rounds.read(async () => {
+        const found = await names.findAll(wanted);
+        return wanted.map((name) => names.judge(found.get(name) ?? []));
+      });
+      const doubts = verdicts.flatMap(({ doubt }) => doubt ?? []);
+      if (doubts.length === 0) {
+        return verdicts.map(({ holder }) => holder);
+      }
+      await checks.ask(doubts);
+    }
+  }
+
+  /** Resolves to the key of each of these entries that is a waiting record. */
+  async keysOf(entries: readonly EntryHead[]): Promise<Map<Offset, Uint8Array | null>> {
+    const offsets = entries.filter(isDeliverable).map(({ offset }) => offset);
+    return await this.#context.log.read(offsets, (record) => openEnvelope(record).key);
+  }
+
+  /** Resolves to true when the record will never be delivered, and to false if no such record waits. */
+  async cancel(id: BrokerId | RecordName, authorize: Authorize): Promise<boolean> {
+    const cancel = (entry: Entry): Promise<boolean> => {
+      authorize(entry);
+      this.#demandOwn(entry);
+      return this.#cancel(entry);
+    };
+    if ("recordId" in id) {
+      return await this.#change(id, cancel);
+    }
+    // A record without a label needs no round, which later open transactions would delay.
+    const entry = await this.#atPlace(id);
+    if (entry !== undefined && entry.label === undefined && (await cancel(entry))) {
+      return true;
+    }
+    return (entry?.label !== undefined || this.mayHaveMoved) && (await this.#change(id, cancel));
+  }
+
+  /** Finishes the entry at an offset, whatever it is. */
+  async cancelAt(offset: Offset): Promise<void> {
+    const entry = await this.#read(offset);
+    if (entry !== undefined) {
+      await this.#cancel(entry);
+    }
+  }
+
+  /** Resolves to false if no such record waits, or if its delivery has begun. */
+  reschedule(
+    id: BrokerId | RecordName,
+    { delayMs, dueAtMs }: NewTime,
+    authorize: Authorize,
+  ): Promise<boolean> {
+    const { log, services } = this.#context;
+    this.mayHaveMoved = true;
+    return this.#change(id, async (entry) => {
+      authorize(entry);
+      await enableLabels(services);
+      demandWritable(services.controller.image, entry.topicId);
+      const successor = enclose(moved(entry, dueAtMs), newKey(services.runtime.random), delayMs);
+      if (!log.fits([tombstoneOf(entry), successor])) {
+        const message =
+          "the delayed record is too large to reschedule: cancel it, and send it again";
+        throw new MillraceError("MESSAGE_TOO_LARGE", message);
+      }
+      return await this.#replace(entry, [successor]);
+    });
+  }
+
+  /** @throws MillraceError `POLICY_VIOLATION` if another cluster may deliver the record anyway */
+  #demandOwn({ envelopeKey, offset, topicId }: Entry): void {
+    const { sectionAt, services } = this.#context;
+    const { image } = services.controller;
+    if (copyOriginOf(envelopeKey) !== undefined && sectionAt(offset)?.isDormant === true) {
+      const message =
+        "the delayed record's topic is a read-only copy: cancel the record at the source";
+      throw new MillraceError("POLICY_VIOLATION", message);
+    }
+    // The mirror may have taken its last cut already.
+    if (mirroredTopics(image).get(topicId)?.phase === "blocked" && canTakeCuts(image)) {
+      const message =
+        "a mirror has taken the delayed record's topic over: cancel the record there, or reverse the mirror first";
+      throw new MillraceError("POLICY_VIOLATION", message);
+    }
+  }
+
+  #change(id: BrokerId | RecordName, change: (entry: Entry) => Promise<boolean>): Promise<boolean> {
+    return this.#labelled.rounds.change(async () => {
+      const entry = await this.#locate(id);
+      const carryOut = (): Promise<boolean> | false => {
+        // Another cluster may have the record by now, and deliver it whatever happens here.
+        if ("recordId" in id) {
+          demandWritable(this.#context.services.controller.image, id.topicId);
+        }
+        return entry !== undefined && change(entry);
+      };
+      return { subject: entry?.offset, carryOut };
+    });
+  }
+
+  async #cancel(entry: Entry): Promise<boolean> {
+    const isCancelled = await this.#replace(entry, this.#labelled.names.cancelled.notesOn(entry));
+    if (isCancelled && isDeliverable(entry)) {
+      this.#context.count(entry.topicId, "cancelled");
+    }
+    return isCancelled;
+  }
+
+  async #replace(entry: Entry, successors: readonly NewRecord[]): Promise<boolean> {
+    const section = this.#context.sectionAt(entry.offset);
+    if (section === undefined || !section.reserve(entry.offset)) {
+      return false;
+    }
+    await this.#context.log.write([tombstoneOf(entry), ...successors]);
+    section.remove(entry.offset);
+    return true;
+  }
+
+  async #locate(id: BrokerId | RecordName): Promise<Entry | undefined> {
+    const { names } = this.#labelled;
+    if ("recordId" in id) {
+      const { holder } = names.judge(await names.find(nameOf.record(id.topicId, id.recordId)));
+      return holder && isDeliverable(holder) ? await this.#read(holder.offset) : undefined;
+    }
+    const movedOnes = await names.find(id.token ? nameOf.token(id.token) : nameOf.place(id.offset));
+    const newest = movedOnes.at(-1);
+    const entry = newest === undefined ? undefined : await this.#read(newest.offset);
+    return entry ?? (await this.#atPlace(id));
+  }
+
+  async #atPlace({ offset: place, token }: BrokerId): Promise<Entry | undefined> {
+    const { log, readEnd } = this.#context;
+    const offset = this.#copies.offsetOf(token ?? "") ?? place;
+    const { highWatermark, lastStableOffset } = log.partition;
+    if (offset >= Math.min(lastStableOffset, readEnd()) && offset < highWatermark) {
+      throw new MillraceError("OFFSET_NOT_AVAILABLE", "an open transaction precedes the record");
+    }
+    const entry = await this.#read(offset);
+    return entry && isDeliverable(entry) && isNamedBy(entry.envelopeKey, token) ? entry : undefined;
+  }
+
+  async #read(offset: Offset): Promise<Entry | undefined> {
+    const { log, waiting } = this.#context;
+    return waiting.get(offset) && (await log.read([offset], openEnvelope)).get(offset);
+  }
+}
+
+/** A client that knows no tokens means the record that was sent to this cluster. */
+const isNamedBy = (key: Uint8Array, token: string | null): boolean =>
+  token === null ? copyOriginOf(key) === undefined : token === idTokenOf(key);

@@ -1,0 +1,203 @@
+// Schedules the topic's delayed records again, in one partition of the schedule. They wait until
+// the topic is visible, so a repetition finds all that an earlier attempt has written. The choice
+// needs only the entries' heads, and a second pass copies their records.
+
+import {
+  type DecodedRecord,
+  murmur2,
+  type Offset,
+  partitionForKey,
+  RecordBatchBuilder,
+  type TopicId,
+  uuidToBytes,
+} from "@millrace/protocol";
+import { copyKey, decodeEnvelope, sentKey, tokenOf } from "@millrace/protocol/internal";
+import { inParallel } from "../../../partitions/in-parallel.js";
+import { demandFeature } from "../../../util/missing-feature.js";
+import type { TopicPart } from "../../feature-state.js";
+import { enableLabels } from "../log/enable-labels.js";
+import {
+  copiedHeaders,
+  type Entry,
+  type EntryHead,
+  enclose,
+  type NewRecord,
+  nameOf,
+  originOf,
+  ownNameOf,
+} from "../log/entry.js";
+import type { Scheduler } from "../scheduler.js";
+import type { SchedulingShares } from "../schedulers.js";
+import { readSchedule, readWaiting } from "./stored-delays.js";
+
+/** The content that is in memory at once: from the backup, and from the running schedule. */
+const COPIED_BYTES = 400 * 1024;
+const COPIED_RECORDS = 64;
+const POLL_MS = 100;
+
+/** The key derives from the original's. With `keepsId`, the original's id cancels the copy. */
+function keyOfCopy(original: Uint8Array, topicId: TopicId, keepsId: boolean): Uint8Array {
+  const id = uuidToBytes(topicId);
+  return keepsId
+    ? copyKey(tokenOf(original), { generation: 0, cutNumber: murmur2(id) })
+    : sentKey(id.map((byte, at) => byte ^ (original[at] ?? 0)));
+}
+
+/** Returns a copy of an entry for the new topic. */
+function readdressed(entry: EntryHead, topicId: TopicId, keepsId: boolean): EntryHead {
+  const envelopeKey = keyOfCopy(entry.envelopeKey, topicId, keepsId);
+  const { label } = entry;
+  if (!label?.origin) {
+    return { ...entry, topicId, envelopeKey };
+  }
+  const firstKey = copyKey(label.origin.token, { generation: 0, cutNumber: 0 });
+  const token = tokenOf(keyOfCopy(firstKey, topicId, keepsId));
+  const origin = { ...label.origin, token, isIdPlace: false };
+  return { ...entry, topicId, envelopeKey, label: { ...label, origin } };
+}
+
+/** An entry that is newer than the backup may name a partition that the restored topic lacks. */
+function placed(entry: Entry, partitionCount: number): Entry {
+  const { key, partition } = entry;
+  if (partition < partitionCount) {
+    return entry;
+  }
+  const place = key === null ? partition % partitionCount : partitionForKey(key, partitionCount);
+  return { ...entry, partition: place };
+}
+
+/** Returns what an entry shares with its later versions. */
+const identityOf = (entry: EntryHead): string =>
+  entry.label?.kind === "schedule" ? nameOf.schedule(entry.label.name) : originOf(entry).token;
+
+/** Returns the backup's entries that the running schedule has no later version of, and those. */
+function merged(stored: readonly EntryHead[], orphans: readonly EntryHead[]): EntryHead[] {
+  // The restored topic lacks the deliveries after the backup, so their receipts do not count.
+  const later = orphans.filter(({ label }) => label?.kind !== "receipt");
+  const records = later.filter(({ label }) => label?.kind === "record");
+  const replaced = new Set([
+    ...later.map(identityOf),
+    ...records.flatMap((it) => ownNameOf(it) ?? []),
+  ]);
+  const kept = stored.filter(
+    (it) => !replaced.has(identityOf(it)) && !replaced.has(ownNameOf(it) ?? ""),
+  );
+  // A cancellation concerns the sends before it.
+  const all = [...kept, ...later.sort((a, b) => a.offset - b.offset)];
+  return [...new Map(all.map((entry) => [identityOf(entry), entry])).values()];
+}
+
+/** A schedule's id is unique, so a schedule returns only to its topic's name, and if its id is free. */
+async function withoutTakenSchedules(
+  { broker, restore }: TopicPart,
+  scheduler: Scheduler,
+  entries: readonly EntryHead[],
+): Promise<readonly EntryHead[]> {
+  if (!entries.some(({ label }) => label?.kind === "schedule")) {
+    return entries;
+  }
+  const running = await scheduler.labelled.schedules.list();
+  const { topicsById } = broker.controller.image;
+  const taken = new Set(running.filter((it) => topicsById.has(it.topicId)).map(({ id }) => id));
+  const isRenamed = restore.name !== restore.source.name;
+  return entries.filter(
+    ({ label }) => label?.kind !== "schedule" || !(isRenamed || taken.has(label.name)),
+  );
+}
+
+/** Returns the new envelope of a chosen entry. */
+function copyOfEnvelope(
+  { broker, restoreId }: TopicPart,
+  record: DecodedRecord,
+  head: EntryHead,
+): NewRecord {
+  const partitionCount = broker.controller.image.topicsById.get(restoreId)?.partitions.length ?? 1;
+  const { key, value } = decodeEnvelope(record.value as Uint8Array);
+  // The head of a receipt replaces the record too.
+  const entry = placed({ key, value, headers: copiedHeaders(record), ...head }, partitionCount);
+  return enclose(entry, entry.envelopeKey);
+}
+
+const byOffset = (entries: readonly EntryHead[]): Map<Offset, EntryHead> =>
+  new Map(entries.map((entry) => [entry.offset, entry]));
+
+async function copyStored(
+  part: TopicPart,
+  scheduler: Scheduler,
+  entries: readonly EntryHead[],
+): Promise<void> {
+  const chosen = byOffset(entries);
+  let page: NewRecord[] = [];
+  let pageBytes = 0;
+  const flush = async (): Promise<void> => {
+    part.assertCurrent();
+    await scheduler.log.writeAll(page);
+    [page, pageBytes] = [[], 0];
+  };
+  await readSchedule(part, async (_, records) => {
+    for (const record of await records()) {
+      const head = chosen.get(record.offset);
+      if (head !== undefined) {
+        page.push(copyOfEnvelope(part, record, head));
+        pageBytes += RecordBatchBuilder.estimateBytes(record);
+      }
+      if (pageBytes >= COPIED_BYTES) {
+        await flush();
+      }
+    }
+  });
+  await flush();
+}
+
+async function copyOrphans(
+  part: TopicPart,
+  { log }: Scheduler,
+  entries: readonly EntryHead[],
+): Promise<void> {
+  const chosen = byOffset(entries);
+  const offsets = [...chosen.keys()].sort((one, other) => one - other);
+  for (let from = 0; from < offsets.length; from += COPIED_RECORDS) {
+    const page = await log.read(offsets.slice(from, from + COPIED_RECORDS), (record) =>
+      copyOfEnvelope(part, record, chosen.get(record.offset) as EntryHead),
+    );
+    part.assertCurrent();
+    await log.writeAll([...page.values()]);
+  }
+}
+
+export async function loadDelayed(
+  part: TopicPart & { readonly broker: SchedulingShares },
+): Promise<void> {
+  const { assertCurrent, broker, partition, restore, restoreId } = part;
+  const sourceId = restore.source.topicId;
+  const isDeleted = !broker.controller.image.topicsById.has(sourceId);
+  const keepsId = isDeleted && restore.name === restore.source.name;
+  const copyOf = (entry: EntryHead): EntryHead => readdressed(entry, restoreId, keepsId);
+  const stored = new Set((await readWaiting(part)).map(copyOf));
+  // An open transaction hides the later records, among them those of an earlier attempt.
+  for (const { logEndOffset } = partition.log; partition.lastStableOffset < logEndOffset; ) {
+    assertCurrent();
+    await broker.runtime.clock.sleep(POLL_MS);
+  }
+  const schedulers = demandFeature(broker.schedulers, "delayed records");
+  const scheduler = await schedulers.of(partition.partition);
+  // The records that still wait for a deleted topic move, including those that the backup lacks.
+  const orphans = isDeleted ? (await scheduler.headsFor(sourceId)).map(copyOf) : [];
+  const present = new Set((await scheduler.headsFor(restoreId)).map(identityOf));
+  const absent = merged([...stored], orphans).filter((entry) => !present.has(identityOf(entry)));
+  const missing = await withoutTakenSchedules(part, scheduler, absent);
+  if (missing.some(({ label }) => label !== undefined)) {
+    await enableLabels(broker);
+  }
+  const fromBackup = missing.filter((entry) => stored.has(entry));
+  if (fromBackup.length > 0) {
+    await copyStored(part, scheduler, fromBackup);
+  }
+  await copyOrphans(
+    part,
+    scheduler,
+    missing.filter((entry) => !stored.has(entry)),
+  );
+  // The deleted topic's records have moved.
+  await inParallel(orphans, ({ offset }) => scheduler.records.cancelAt(offset));
+}

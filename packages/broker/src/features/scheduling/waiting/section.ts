@@ -1,0 +1,87 @@
+// A section is a part of a scheduler's index: a topic's schedules, a topic's notes (receipts and
+// cancellations), or the records for one of its partitions. The last kind is a lane, which delivers.
+//
+// An entry leaves in two steps: it is reserved while its tombstone is written, and then removed. Only
+// one caller can reserve it, so an entry has one outcome.
+
+import type { MetadataImage } from "@millrace/controller";
+import { mirroredTopics } from "@millrace/controller/internal";
+import type { Offset, TopicId } from "@millrace/protocol";
+import type { EnvelopeLabel } from "@millrace/protocol/internal";
+import { assertInvariant } from "@millrace/storage/internal";
+import { isDeliverable } from "../log/entry.js";
+import type { Target } from "../log/schedule-log.js";
+import type { WaitingRecords } from "./waiting-records.js";
+
+export type SectionContent = "records" | "schedules" | "notes";
+
+/** Names a section among those of its topic: a lane by its partition. */
+export type SectionKey = number | Exclude<SectionContent, "records">;
+
+export function sectionKeyOf({ partition }: Target, label: EnvelopeLabel | undefined): SectionKey {
+  if (isDeliverable({ label })) {
+    return partition;
+  }
+  return label?.kind === "schedule" ? "schedules" : "notes";
+}
+
+export interface SectionContext {
+  readonly services: { readonly controller: { readonly image: MetadataImage } };
+  readonly waiting: WaitingRecords;
+  /** A labelled entry has left the index. */
+  onRemoved(offset: Offset): void;
+}
+
+export class Section {
+  readonly topicId: TopicId;
+  readonly content: SectionContent;
+  /** The number of its entries in the index. */
+  waitingCount = 0;
+  readonly #context: SectionContext;
+  readonly #reserved = new Set<Offset>();
+
+  constructor(topicId: TopicId, content: SectionContent, context: SectionContext) {
+    this.topicId = topicId;
+    this.content = content;
+    this.#context = context;
+  }
+
+  /** Whether its topic is a mirror's copy, whose source delivers the records until a promotion. */
+  get isDormant(): boolean {
+    const { image } = this.#context.services.controller;
+    const phase = mirroredTopics(image).get(this.topicId)?.phase ?? "writable";
+    return phase !== "writable" && phase !== "blocked" && image.topicsById.has(this.topicId);
+  }
+
+  isReserved(offset: Offset): boolean {
+    return this.#reserved.has(offset);
+  }
+
+  /** Whether the entry may have reached its topic already. */
+  isDelivering(_offset: Offset): boolean {
+    return false;
+  }
+
+  /** Reserves an entry for its removal. Returns false if it is too late for that. */
+  reserve(offset: Offset): boolean {
+    if (this.#reserved.has(offset) || this.isDelivering(offset)) {
+      return false;
+    }
+    this.#reserved.add(offset);
+    return true;
+  }
+
+  /** Takes an entry out of the index. */
+  remove(offset: Offset): void {
+    this.#reserved.delete(offset);
+    const entry = this.#context.waiting.remove(offset);
+    if (entry === undefined) {
+      return;
+    }
+    assertInvariant(this.waitingCount > 0, "a section counts each of its entries", { offset });
+    this.waitingCount -= 1;
+    if (entry.isLabelled) {
+      this.#context.onRemoved(offset);
+    }
+  }
+}
