@@ -96,7 +96,7 @@ async function refuseRound(log: LogState, error: unknown): Promise<never> {
   if (!isFull && !isFileError(error, "TOO_MANY_OPEN_FILES")) {
     throw error;
   }
-  await cutBack(log);
+  await truncateFailedWrite(log);
   throw new RoundRefused(isFull ? "STORAGE_FULL" : "KAFKA_STORAGE_ERROR", error);
 }
 
@@ -358,7 +358,7 @@ function write(log: LogState, chunks: readonly Uint8Array[]): Promise<void> | un
  * Takes back what a failed write left behind its last good batch, durably, before anybody is told
  * that it failed: otherwise recovery could find a whole batch there that was refused.
  */
-async function cutBack(log: LogState): Promise<void> {
+async function truncateFailedWrite(log: LogState): Promise<void> {
   const segment = log.segments.active;
   const file = await segment.file();
   await file.truncate(segment.sizeBytes);

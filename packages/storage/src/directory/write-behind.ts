@@ -47,10 +47,10 @@ export class WriteBehind implements DeferredWriter {
   #dueTimer: Timer | undefined;
   /** The disk space that all deferred bytes may need. */
   #neededBytes = 0;
-  /** True from a tick that found much free space until the next tick. */
+  /** True from a check that found much free space until the next check. */
   #hasMuchRoom = false;
   #wasAsked = false;
-  #timer: Timer | undefined;
+  #roomTimer: Timer | undefined;
 
   constructor(options: WriteBehindOptions) {
     this.#options = options;
@@ -63,7 +63,7 @@ export class WriteBehind implements DeferredWriter {
       return false;
     }
     this.#wasAsked = true;
-    this.#timer ??= this.#tickAfter(0);
+    this.#roomTimer ??= this.#checkRoomAfter(0);
     const limit = Math.min(bytesMax, reserve.heldBytes / 2);
     return this.#hasMuchRoom && this.#neededBytes + sizeBytes + BLOCK_BYTES <= limit;
   }
@@ -100,8 +100,8 @@ export class WriteBehind implements DeferredWriter {
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#roomTimer?.cancel();
+    this.#roomTimer = undefined;
     this.#dueTimer?.cancel();
     this.#dueTimer = undefined;
     this.#hasMuchRoom = false;
@@ -139,26 +139,26 @@ export class WriteBehind implements DeferredWriter {
     }
   }
 
-  #tickAfter(delayMs: number): Timer {
-    return this.#options.runtime.clock.setTimer(delayMs, () => this.#tick());
+  #checkRoomAfter(delayMs: number): Timer {
+    return this.#options.runtime.clock.setTimer(delayMs, () => this.#checkRoom());
   }
 
-  #tick(): void {
+  #checkRoom(): void {
     const { bytesMax, path, runtime } = this.#options;
     if (!this.#wasAsked) {
       this.#hasMuchRoom = false;
-      this.#timer = undefined;
+      this.#roomTimer = undefined;
       return;
     }
     this.#wasAsked = false;
-    const timer = this.#tickAfter(ROOM_CHECK_MS);
-    this.#timer = timer;
+    const timer = this.#checkRoomAfter(ROOM_CHECK_MS);
+    this.#roomTimer = timer;
     void runtime.fileSystem
       .availableBytes(path)
       // Then every round writes its file itself, and reports what is wrong with the disk.
       .catch(() => 0)
       .then((freeBytes) => {
-        this.#hasMuchRoom = this.#timer === timer && freeBytes >= bytesMax * FREE_TIMES;
+        this.#hasMuchRoom = this.#roomTimer === timer && freeBytes >= bytesMax * FREE_TIMES;
       });
   }
 }
