@@ -1,6 +1,7 @@
 // Partitions the records of one POST, and brings each partition's batch to its leader.
 
 import type { DecodedRecord } from "@millrace/client-core/internal";
+import { retry } from "@millrace/runtime/internal";
 import type { TopicImage } from "@millrace/controller";
 import {
   errorName,
@@ -177,8 +178,8 @@ export class RecordSender {
 
   async #deliver(first: TopicImage, batches: readonly Batch[], call: Call): Promise<void> {
     const { controller, runtime } = this.#broker;
-    const deadlineMs = runtime.clock.monotonicMs() + RETRY_FOR_MS;
-    for (let left = batches; ; await runtime.clock.sleep(RETRY_MS)) {
+    let left = batches;
+const attempt = async (): Promise<void> => {
       const topic = controller.image.topicsById.get(first.topicId) ?? first;
       await Promise.all(
         Array.from(byLeader(topic, left), ([leader, led]) =>
@@ -186,10 +187,17 @@ export class RecordSender {
         ),
       );
       left = left.filter(({ outcome }) => isWorthRepeating(outcome));
-      if (left.length === 0 || !call.caller.isOpen || runtime.clock.monotonicMs() >= deadlineMs) {
-        return;
-      }
-    }
+      if (left.length > 0 && call.caller.isOpen) {
+  throw left[0]?.outcome;
+}
+};
+const pacing = { clock: runtime.clock, pause: RETRY_MS, limitMs: RETRY_FOR_MS };
+await retry({ ...pacing, isRetriable: isWorthRepeating }, attempt).catch((error: unknown) => {
+  // After the time limit each batch keeps its last refusal.
+  if (!isWorthRepeating(error)) {
+    throw error;
+  }
+});
   }
 
   async #attempt(
@@ -242,7 +250,7 @@ const outcomeOf = (produced: Produced): Stored | MillraceError =>
 
 const noOutcome = (): MillraceError => new MillraceError("PROTOCOL_VIOLATION");
 
-const isWorthRepeating = (outcome: Batch["outcome"]): boolean =>
+const isWorthRepeating = (outcome: unknown): boolean =>
   isMillraceError(outcome) &&
   outcome.retriable &&
   outcome.code !== "THROTTLING_QUOTA_EXCEEDED" &&

@@ -215,7 +215,8 @@ async function timestampFrom(
   let offset = start;
   for (let gaps = 0; gaps < GAPS_MAX && offset < partition.readableEnd(COMMITTED); gaps++) {
     const batch = await cursor.get(offset, COMMITTED);
-    const record = batch.record(batch.offsets[batch.indexOf(offset)] ?? -1);
+    const present = batch.offsets[batch.indexOf(offset)];
+const record = present === undefined ? undefined : batch.record(present);
     if (record !== undefined) {
       return record.timestamp;
     }

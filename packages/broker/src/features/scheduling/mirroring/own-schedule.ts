@@ -12,6 +12,19 @@ type Request = RequestOf<"followSchedule">;
 type Response = ResponseOf<"followSchedule">;
 type Services = Pick<Switch, "broker" | "own"> & { readonly broker: SchedulingShares };
 
+type StepWith<Name extends Request["step"], Field extends keyof Request> = Pick<Request, Field> & {
+  readonly step: Name;
+};
+
+type Step =
+  | StepWith<"add", "cutNumber" | "records" | "tokens">
+  | StepWith<"remove", "cutNumber" | "tokens">
+  | StepWith<"listDue", "runs" | "untilMs">
+  | StepWith<"handOver", "end">;
+
+/** On the wire one map has the fields of all steps. */
+const wireDefaults = { cutNumber: null, records: [], tokens: [], untilMs: 0, runs: [], end: null };
+
 export class OwnSchedule {
   readonly #services: Services;
   readonly #topicIds: readonly string[];
@@ -48,7 +61,7 @@ export class OwnSchedule {
     for (const partition of this.partitions) {
       const tokens = schedule[partition]?.finished ?? [];
       if (tokens.length > 0) {
-        await this.#ask(partition, { step: "remove", tokens });
+        await this.#ask(partition, { step: "remove", tokens, cutNumber: null });
       }
     }
   }
@@ -76,15 +89,11 @@ export class OwnSchedule {
     }
   }
 
-  async #ask(
-    partition: number,
-    fields: Partial<Request> & Pick<Request, "step">,
-  ): Promise<Response> {
+  async #ask(partition: number, step: Step): Promise<Response> {
     const { broker, own } = this.#services;
     const { image } = broker.controller;
     const leader = image.topicsByName.get(SCHEDULED_TOPIC)?.partitions[partition]?.leader ?? -1;
-    const unused = { cutNumber: null, records: [], tokens: [], untilMs: 0, runs: [], end: null };
-    const request = { ...unused, partition, topicIds: this.#topicIds, ...fields };
+    const request = { ...wireDefaults, ...step, partition, topicIds: this.#topicIds };
     return (await own.request(leader, "followSchedule", request)).body;
   }
 }
