@@ -1,7 +1,8 @@
 import {
   allBrokersSupport,
-  areQueuesAndStreamsEnabled,
-  isParkingEnabled,
+  hasMark,
+  parkedJobsMark,
+  queuesMark,
 } from "@millrace/controller/internal";
 import type { Needs } from "../broker-services.js";
 
@@ -9,14 +10,17 @@ type Services = Needs<"controller">;
 
 /** Raises `metadata.version` before the first record of a share group or a stream application. */
 export async function enableQueuesAndStreams({ controller }: Services): Promise<void> {
-  if (!areQueuesAndStreamsEnabled(controller.image)) {
+  if (!hasMark(controller.image, queuesMark)) {
     await controller.submit("enableQueuesAndStreams", {});
   }
 }
 
 /** Raises `metadata.version` before the first parked job, unless a broker runs an older release. */
 export async function enableParking({ controller }: Services): Promise<void> {
-  if (!isParkingEnabled(controller.image) && allBrokersSupport(controller.image, "parkedJobs")) {
+  if (
+    !hasMark(controller.image, parkedJobsMark) &&
+    allBrokersSupport(controller.image, "parkedJobs")
+  ) {
     await controller.submit("enableParkedJobs", {});
   }
 }

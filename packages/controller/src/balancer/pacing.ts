@@ -70,8 +70,8 @@ function nextReplicas(
   const chosen = new Map(lagging.length > 0 ? lagging : pairs.slice(0, 1));
   // A leader that leaves with the last step hands over to the planned one directly.
   const [preferred] = from;
-const replacesLeader = preferred !== undefined && chosen.has(preferred);
-const isLast = chosen.size === pairs.length && (pairs.length === 0 || replacesLeader);
+  const replacesLeader = preferred !== undefined && chosen.has(preferred);
+  const isLast = chosen.size === pairs.length && (pairs.length === 0 || replacesLeader);
   return isLast ? to : from.map((nodeId) => chosen.get(nodeId) ?? nodeId);
 }
 

@@ -104,3 +104,9 @@ export const success: ItemResult = { error: "NONE", message: null };
 export function failure(error: WireErrorName, message: string): ItemResult {
   return { error, message };
 }
+
+export const unknownBroker = (nodeId: NodeId): ReturnType<typeof refusal> =>
+  refusal(
+    "BROKER_ID_NOT_REGISTERED",
+    `the cluster has no broker ${nodeId}; \`millrace brokers list\` shows their numbers`,
+  );

@@ -3,7 +3,7 @@
 import { isTopicConfigKey, type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import { canonicalTopicConfigValue, listItems } from "@millrace/storage/internal";
 import { type MetadataImage, minInsyncOf, type PartitionImage } from "../image/metadata-image.js";
-import type { MetadataRecord } from "../image/metadata-record.js";
+import { type MetadataRecord, topicConfigRecord } from "../image/metadata-record.js";
 import {
   allowsUnclean,
   changedPartition,
@@ -122,10 +122,7 @@ export function* configChanges(
   for (const key of new Set([...before.keys(), ...after.keys()])) {
     const value = after.get(key) ?? null;
     if (value !== (before.get(key) ?? null)) {
-      yield {
-        kind: "config",
-        body: { resourceType: "topic", resourceName: name, key, value },
-      };
+      yield topicConfigRecord(name, key, value);
     }
   }
 }

@@ -58,11 +58,8 @@ export function createPartitions(
     }
     const { topicId, partitions } = topic;
     if (seen.has(name)) {
-      return {
-        ...failure("INVALID_REQUEST", "the request names this topic more than once"),
-        name,
-        topicId,
-      };
+      const problem = failure("INVALID_REQUEST", "the request names this topic more than once");
+      return { ...problem, name, topicId };
     }
     seen.add(name);
     const readOnly = request.isMirror === true ? undefined : readOnlyReason(image, topicId);
@@ -80,7 +77,7 @@ export function createPartitions(
             "INVALID_PARTITIONS",
             `topic ${name} has ${partitions.length} partitions; their number can only grow, not become ${totalCount}`,
           )
-        : (totalProblem(totalCount, partitionCount - partitions.length, context) ??
+        : (partitionCountProblem(totalCount, partitionCount - partitions.length, context.policy) ??
           replicasProblem(image, { added, replicas, factor }) ??
           servingProblem(image, { replicas, replicationFactor }, needs));
     if (problem !== undefined) {
@@ -116,12 +113,4 @@ function replicasProblem(
         `${added} partitions are new, and ${replicas.length} have replicas`,
       )
     : chosenProblem(image, replicas, factor);
-}
-
-function totalProblem(
-  totalCount: number,
-  others: number,
-  context: CommandContext,
-): ItemResult | undefined {
-  return partitionCountProblem(totalCount, others, context.policy);
 }

@@ -12,7 +12,7 @@ import {
 import { parseLogConfig } from "@millrace/storage";
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { type MetadataImage, metricName } from "../image/metadata-image.js";
-import type { MetadataRecord } from "../image/metadata-record.js";
+import { type MetadataRecord, topicConfigRecord } from "../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC } from "../image/metadata-topic.js";
 import { capabilityProblem, needsOf, type TopicNeeds } from "../partitions/capabilities.js";
 import { takesRecords } from "../partitions/partition-state.js";
@@ -317,16 +317,8 @@ function topicRecords(
   placement.beginTopic([], needsOfNew(topic));
   return [
     { kind: "topic", body: { name, topicId, isInternal } },
-    ...Object.entries(config).map(
-      ([key, value]): MetadataRecord => ({
-        kind: "config",
-        body: {
-          resourceType: "topic",
-          resourceName: name,
-          key,
-          value: canonicalTopicConfigValue(key, value),
-        },
-      }),
+    ...Object.entries(config).map(([key, value]) =>
+      topicConfigRecord(name, key, canonicalTopicConfigValue(key, value)),
     ),
     ...partitionRecords(image, placement, {
       topicId,

@@ -7,10 +7,11 @@ import type { MetadataRecord } from "../image/metadata-record.js";
 import { isDeletingKey } from "../keys/catalogue.js";
 import { capabilityProblem, needsOf } from "../partitions/capabilities.js";
 import { undecidedKeys } from "../partitions/configuration-problems.js";
+import { counted } from "../partitions/health-text.js";
 import { goalOf } from "../partitions/partition-state.js";
 import { placeableBrokers } from "../partitions/placement.js";
 import { brokerChange } from "./broker-session.js";
-import { type CommandOutcome, refusal } from "./command.js";
+import { type CommandOutcome, refusal, unknownBroker } from "./command.js";
 import { Reassignment, type WithDisks } from "./reassign-partitions.js";
 
 export interface DrainBrokerRequest extends WithDisks {
@@ -39,10 +40,7 @@ export function drainBroker(
 ): CommandOutcome<DrainBrokerResponse> {
   const broker = image.brokers.get(nodeId);
   if (broker === undefined) {
-    return refusal(
-      "BROKER_ID_NOT_REGISTERED",
-      `the cluster has no broker ${nodeId}; \`millrace brokers list\` shows their numbers`,
-    );
+    return unknownBroker(nodeId);
   }
   if (image.brokers.size === 1) {
     return refusal("POLICY_VIOLATION", `broker ${nodeId} is the only one: add another first`);
@@ -111,7 +109,7 @@ function tooFewBrokers(
 ): CommandOutcome<never> {
   const others = placeableBrokers(image).filter((other) => other.nodeId !== nodeId);
   const isTiered = [...stuck].some((name) => needsOf(topicConfig(image, name)).isTiered);
-  const topics = `${stuck.size} topic${stuck.size === 1 ? "" : "s"} (${namesOf([...stuck])})`;
+  const topics = `${counted(stuck.size, "topic")} (${namesOf([...stuck])})`;
   return refusal(
     "INVALID_REPLICATION_FACTOR",
     capabilityProblem(image, others, { isTiered }) ??

@@ -2,7 +2,7 @@
 
 import { topicConfigKeys } from "@millrace/storage";
 import { type MetadataImage, topicConfig } from "../image/metadata-image.js";
-import type { MetadataRecord } from "../image/metadata-record.js";
+import { type MetadataRecord, topicConfigRecord } from "../image/metadata-record.js";
 import { plainText, storedTable } from "../image/stored-table.js";
 import { mirroredTopics } from "../mirrors/mirror-entries.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
@@ -27,15 +27,13 @@ export function enableRecordIds(
   { topicId }: { readonly topicId: string },
   { nowMs }: CommandContext,
 ): CommandOutcome<Record<string, never>> {
-  const { name: resourceName, partitions = [] } = image.topicsById.get(topicId) ?? {};
-  if (resourceName === undefined) {
+  const { name, partitions = [] } = image.topicsById.get(topicId) ?? {};
+  if (name === undefined) {
     return refusal("UNKNOWN_TOPIC_ID", "the topic was deleted");
   }
   const key = DEDUPLICATION_KEY;
   const value = topicConfigKeys[key].default;
-  const records: MetadataRecord[] = topicConfig(image, resourceName).has(key)
-    ? []
-    : [{ kind: "config", body: { resourceType: "topic", resourceName, key, value } }];
+  const records = topicConfig(image, name).has(key) ? [] : [topicConfigRecord(name, key, value)];
   // A mirror can be promoted with the source's ids and without its window.
   if (records.length > 0 && partitions.length > 1 && mirroredTopics(image).has(topicId)) {
     records.push(notePartitionsAdded(topicId, nowMs));

@@ -1,7 +1,7 @@
 // The defaults of a topic's replication factor and `min.insync.replicas`.
 
-import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
-import type { MetadataRecord } from "../image/metadata-record.js";
+import { type MetadataImage, topicConfig } from "../image/metadata-image.js";
+import { type MetadataRecord, topicConfigRecord } from "../image/metadata-record.js";
 import { replicasMax } from "../partitions/placement.js";
 import type { TopicPolicy } from "./command.js";
 import { type EffectivePolicy, policyFor } from "./effective-policy.js";
@@ -45,13 +45,6 @@ export function minInsyncRecords(
 ): readonly MetadataRecord[] {
   const effective = policyFor(image, policy, image.topicsByName.get(topic));
   const value = minInsyncDefault(replicationFactor, effective);
-  const isSet = image.configs.get(configResourceKey("topic", topic))?.has(MIN_INSYNC_KEY) === true;
-  return value === undefined || isSet
-    ? []
-    : [
-        {
-          kind: "config",
-          body: { resourceType: "topic", resourceName: topic, key: MIN_INSYNC_KEY, value },
-        },
-      ];
+  const isSet = topicConfig(image, topic).has(MIN_INSYNC_KEY);
+  return value === undefined || isSet ? [] : [topicConfigRecord(topic, MIN_INSYNC_KEY, value)];
 }

@@ -1,4 +1,4 @@
-// The metadata of share groups: their configurations, and the version that their records need.
+// The configurations of share groups.
 
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import {
@@ -6,39 +6,15 @@ import {
   groupConfig,
   groupConfigKeys,
   groupConfigs,
-  parkedJobsMark,
-  queuesMark,
 } from "../image/group-config.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { type CommandOutcome, refusal } from "./command.js";
 
-type Done = CommandOutcome<Record<string, never>>;
-
 /** Every node keeps all configurations in memory. */
 const RESOURCES_MAX = 200_000;
 
 const keys: ReadonlyMap<string, GroupConfigKey> = new Map(Object.entries(groupConfigKeys));
-
-function enable(image: MetadataImage, marks: readonly (typeof queuesMark)[]): Done {
-  const records = marks
-    .filter((mark) => !mark.has(image, "enabled"))
-    .map((mark) => mark.record("enabled", "true"));
-  return { ok: true, records, response: {} };
-}
-
-/** Raises `metadata.version` before the first record that a release without them would misread. */
-export function enableQueuesAndStreams(
-  image: MetadataImage,
-  _request: Record<string, never>,
-): Done {
-  return enable(image, [queuesMark]);
-}
-
-/** Raises `metadata.version` before the first page of parked jobs. */
-export function enableParkedJobs(image: MetadataImage, _request: Record<string, never>): Done {
-  return enable(image, [queuesMark, parkedJobsMark]);
-}
 
 export interface AlterGroupConfigRequest {
   readonly groupId: string;
@@ -51,7 +27,7 @@ export interface AlterGroupConfigRequest {
 export function alterGroupConfig(
   image: MetadataImage,
   { changes, groupId, validateOnly }: AlterGroupConfigRequest,
-): Done {
+): CommandOutcome<Record<string, never>> {
   if (groupId === "" || groupId.length > GROUP_ID_LENGTH_MAX) {
     return refusal("INVALID_REQUEST", `a group id has 1 to ${GROUP_ID_LENGTH_MAX} characters`);
   }

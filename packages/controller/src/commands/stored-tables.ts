@@ -4,7 +4,13 @@
 import { backupCopies, backupRoundsTable } from "../backups/backup-entries.js";
 import { restoreParts, restores } from "../backups/restore-entries.js";
 import { clusterSettings } from "../image/cluster-settings.js";
-import { groupConfigs, parkedJobsMark, queuesMark } from "../image/group-config.js";
+import {
+  parkedJobsMark,
+  queuesMark,
+  replacementsMark,
+  schedulesMark,
+} from "../image/feature-marks.js";
+import { groupConfigs } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { DeclaredTable } from "../image/stored-table.js";
@@ -19,7 +25,6 @@ import { quotas } from "../security/quotas.js";
 import { tokenTables } from "../security/tokens.js";
 import { users } from "../security/users.js";
 import { partitionsAdded } from "./record-ids.js";
-import { replacementsMark, schedulesMark } from "./schedules.js";
 
 const tables: readonly DeclaredTable[] = [
   aclEnforcement,

@@ -6,7 +6,7 @@ import { type MetadataImage, storedSettings } from "../image/metadata-image.js";
 import { reportedValues } from "../image/start-up-values.js";
 import { tightDisks } from "../partitions/disk-room.js";
 import { removedBrokers, strandedReplicas } from "../partitions/former-disks.js";
-import { type CommandOutcome, refusal } from "./command.js";
+import { type CommandOutcome, refusal, unknownBroker } from "./command.js";
 
 export interface UnregisterBrokerRequest {
   readonly nodeId: NodeId;
@@ -18,10 +18,7 @@ export function unregisterBroker(
 ): CommandOutcome<null> {
   const broker = image.brokers.get(nodeId);
   if (broker === undefined) {
-    return refusal(
-      "BROKER_ID_NOT_REGISTERED",
-      `the cluster has no broker ${nodeId}; \`millrace brokers list\` shows their numbers`,
-    );
+    return unknownBroker(nodeId);
   }
   const partitions = [...image.topicsById.values()].flatMap((topic) =>
     topic.partitions.filter(({ replicas }) => replicas.includes(nodeId)),

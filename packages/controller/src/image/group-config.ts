@@ -2,39 +2,21 @@
 // exist independently of their groups, as in Kafka.
 
 import { RATE_PERIOD_MS_MIN } from "@millrace/protocol/internal";
+import { queuesRequirement } from "./feature-marks.js";
 import type { MetadataImage } from "./metadata-image.js";
-import { plainText, storedTable, storedTables } from "./stored-table.js";
-
-const queues = {
-  rows: plainText,
-  needs: "queues",
-  subject: "a queue (share group), a delayed record or a stream application",
-  isRestored: true,
-} as const;
+import { plainText, storedTables } from "./stored-table.js";
 
 /** By group id. */
 export const groupConfigs = storedTables({
-  ...queues,
+  ...queuesRequirement,
   prefix: "group:",
+  rows: plainText,
+  isRestored: true,
   needsMore: (key) =>
     key === PAUSED_KEY || key === RATE_LIMIT_KEY
       ? { needs: "queueControl", subject: "the pause or rate limit of a queue" }
       : undefined,
 });
-
-/** Its only row records that the cluster has had a queue or a stream application. */
-export const queuesMark = storedTable({ ...queues, resource: "queues" });
-
-/** An older release would deliver the finished jobs between the parked ones again. */
-export const parkedJobsMark = storedTable({
-  ...queues,
-  resource: "parked-jobs",
-  needs: "parkedJobs",
-  subject: "a queue with more than 3,500 delayed jobs in a partition",
-});
-
-export const isParkingEnabled = (image: MetadataImage): boolean =>
-  parkedJobsMark.has(image, "enabled");
 
 export interface GroupConfigKey {
   /** The accepted values, for an error message. */
@@ -129,6 +111,3 @@ export const groupConfig = (
 
 /** Returns the ids of the groups that have entries. */
 export const configuredGroups = groupConfigs.ids;
-
-export const areQueuesAndStreamsEnabled = (image: MetadataImage): boolean =>
-  queuesMark.has(image, "enabled");

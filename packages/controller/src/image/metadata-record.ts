@@ -196,6 +196,16 @@ export type MetadataRecord = {
   [K in MetadataRecordKind]: { readonly kind: K; readonly body: MetadataRecordBody<K> };
 }[MetadataRecordKind];
 
+/** A `value` of null removes the topic's own entry. */
+export const topicConfigRecord = (
+  topic: string,
+  key: string,
+  value: string | null,
+): MetadataRecord => ({
+  kind: "config",
+  body: { resourceType: "topic", resourceName: topic, key, value },
+});
+
 const kindsByType = new Map<number, MetadataRecordKind>(
   Object.entries(recordKinds).map(([name, entry]) => [entry.type, name as MetadataRecordKind]),
 );

@@ -34,7 +34,6 @@ export type { StartMovesRequest } from "../commands/balancing.js";
 export { commands } from "../commands/index.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
-export { areReplacementsEnabled, areSchedulesEnabled } from "../commands/schedules.js";
 export { applyRecord } from "../image/apply.js";
 export {
   clusterSetting,
@@ -47,12 +46,17 @@ export {
   withDepartures,
 } from "../image/cluster-settings.js";
 export {
-  areQueuesAndStreamsEnabled,
+  hasMark,
+  parkedJobsMark,
+  queuesMark,
+  replacementsMark,
+  schedulesMark,
+} from "../image/feature-marks.js";
+export {
   configuredGroups,
   type GroupConfigKeyName,
   groupConfig,
   groupConfigKeys,
-  isParkingEnabled,
   PAUSED_KEY,
   parseRateLimit,
   RATE_LIMIT_KEY,

@@ -11,7 +11,7 @@ import { brokersDown } from "./brokers-down.js";
 import { configurationProblems } from "./configuration-problems.js";
 import { strandedOn } from "./former-disks.js";
 import { allPartitions, brokerNames, counted, examples, type Found } from "./health-text.js";
-import { goalOf, takesRecords } from "./partition-state.js";
+import { goalOf, isMoving, takesRecords } from "./partition-state.js";
 import { replicasMax } from "./placement.js";
 import type { ClusterProblem, Problem } from "./problem.js";
 import { stoppedDrain } from "./stop-obstacles.js";
@@ -256,9 +256,7 @@ function* stoppedDrains(image: MetadataImage, partitions: readonly Found[]): Ite
 }
 
 function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<Problem> {
-  const found = partitions.filter(
-    ({ partition }) => partition.addingReplicas.length + partition.removingReplicas.length > 0,
-  );
+  const found = partitions.filter(({ partition }) => isMoving(partition));
   if (found.length > 0) {
     const isHeldUp = hasStalls || found.some(({ partition }) => partition.leader === -1);
     const advice = isHeldUp ? "the failures above may hold them up" : "nothing to do";

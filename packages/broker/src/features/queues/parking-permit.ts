@@ -1,7 +1,7 @@
 // Decides whether this node's queues may park jobs. The first queue that needs it raises
 // `metadata.version`.
 
-import { allBrokersSupport, isParkingEnabled } from "@millrace/controller/internal";
+import { allBrokersSupport, hasMark, parkedJobsMark } from "@millrace/controller/internal";
 import type { Needs } from "../../broker-services.js";
 import { enableParking } from "../../nodes/enable-queues-and-streams.js";
 
@@ -18,7 +18,7 @@ export class ParkingPermit {
   }
 
   get isGiven(): boolean {
-    return isParkingEnabled(this.#services.controller.image);
+    return hasMark(this.#services.controller.image, parkedJobsMark);
   }
 
   /** Asks the controller, unless a broker runs an older release. */

@@ -1,7 +1,7 @@
 // Keeps each mirror's stored cut in `__millrace_cuts`. A cut changes every few seconds and holds
 // the groups' positions, which is too much for the metadata.
 
-import { isParkingEnabled, MIRROR_CUTS_TOPIC } from "@millrace/controller/internal";
+import { hasMark, MIRROR_CUTS_TOPIC, parkedJobsMark } from "@millrace/controller/internal";
 import type { Coordinator } from "@millrace/coordinator";
 import { encodeCbor, MillraceError } from "@millrace/protocol";
 import type { ShardHost } from "../../../coordinators/shard-host.js";
@@ -107,7 +107,7 @@ export class CutStore {
       throw new MillraceError("MESSAGE_TOO_LARGE", message);
     }
     await enableParking(this.#broker);
-    if (!isParkingEnabled(this.#broker.controller.image)) {
+    if (!hasMark(this.#broker.controller.image, parkedJobsMark)) {
       const message =
         "the source's cut is too large for an older release: upgrade all brokers of this cluster";
       throw new MillraceError("MESSAGE_TOO_LARGE", message);

@@ -1,7 +1,8 @@
 import {
-  areReplacementsEnabled,
-  areSchedulesEnabled,
   brokerWithout,
+  hasMark,
+  replacementsMark,
+  schedulesMark,
 } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { SchedulerServices } from "../delivery/lane.js";
@@ -13,7 +14,7 @@ import type { SchedulerServices } from "../delivery/lane.js";
 export async function enableLabels({
   controller,
 }: Pick<SchedulerServices, "controller">): Promise<void> {
-  if (!areSchedulesEnabled(controller.image)) {
+  if (!hasMark(controller.image, schedulesMark)) {
     await controller.submit("enableSchedules", {});
   }
 }
@@ -31,7 +32,7 @@ export async function enableReplacements({
     const message = `replace needs broker ${older.nodeId} to run a newer release: upgrade all brokers first`;
     throw new MillraceError("POLICY_VIOLATION", message);
   }
-  if (!areReplacementsEnabled(controller.image)) {
+  if (!hasMark(controller.image, replacementsMark)) {
     await controller.submit("enableSchedules", { replaces: true });
   }
 }

@@ -1,0 +1,29 @@
+// The commands that set the marks of features.
+
+import {
+  type FeatureMark,
+  hasMark,
+  MARK_KEY,
+  parkedJobsMark,
+  queuesMark,
+  replacementsMark,
+  schedulesMark,
+} from "../image/feature-marks.js";
+import type { MetadataImage } from "../image/metadata-image.js";
+import type { CommandOutcome } from "./command.js";
+
+type Empty = Record<string, never>;
+
+function enable(image: MetadataImage, marks: readonly FeatureMark[]): CommandOutcome<Empty> {
+  const missing = marks.filter((mark) => !hasMark(image, mark));
+  return { ok: true, records: missing.map((mark) => mark.record(MARK_KEY, "true")), response: {} };
+}
+
+export const enableQueuesAndStreams = (image: MetadataImage, _request: Empty) =>
+  enable(image, [queuesMark]);
+
+export const enableParkedJobs = (image: MetadataImage, _request: Empty) =>
+  enable(image, [queuesMark, parkedJobsMark]);
+
+export const enableSchedules = (image: MetadataImage, request: { readonly replaces?: boolean }) =>
+  enable(image, request.replaces === true ? [schedulesMark, replacementsMark] : [schedulesMark]);
