@@ -13,17 +13,14 @@ const bucketsMs: readonly number[] = [
 type Labels = Readonly<Record<string, string | number>>;
 
 export class MetricsText {
-  readonly #lines: string[] = [];
-  readonly #names = new Set<MetricName>();
+  /** The format needs the samples of one name together, in whatever order they are added. */
+  readonly #linesByName = new Map<MetricName, string[]>();
 
-  /** Samples of one name stand together: call it for all of a name before the next. */
   add(name: MetricName, value: number, labels: Labels = {}): void {
-    this.#begin(name);
-    this.#lines.push(`${name}${labelsText(labels)} ${value}`);
+    this.#linesOf(name).push(`${name}${labelsText(labels)} ${value}`);
   }
 
   addDurations(name: MetricName, histogram: DurationHistogram, labels: Labels = {}): void {
-    this.#begin(name);
     let sum = 0;
     let next = 0;
     for (const boundMs of bucketsMs) {
@@ -31,7 +28,9 @@ export class MetricsText {
         sum += histogram.counts[next] as number;
         next += 1;
       }
-      this.#lines.push(`${name}_bucket${labelsText({ ...labels, le: boundMs / 1000 })} ${sum}`);
+      this.#linesOf(name).push(
+        `${name}_bucket${labelsText({ ...labels, le: boundMs / 1000 })} ${sum}`,
+      );
     }
     this.addSummary(name, { count: histogram.count, seconds: histogram.sumMs / 1000 }, labels);
   }
@@ -42,8 +41,7 @@ export class MetricsText {
     { count, seconds }: { readonly count: number; readonly seconds: number },
     labels: Labels = {},
   ): void {
-    this.#begin(name);
-    this.#lines.push(
+    this.#linesOf(name).push(
       `${name}_bucket${labelsText({ ...labels, le: "+Inf" })} ${count}`,
       `${name}_sum${labelsText(labels)} ${seconds}`,
       `${name}_count${labelsText(labels)} ${count}`,
@@ -51,15 +49,17 @@ export class MetricsText {
   }
 
   toString(): string {
-    return `${this.#lines.join("\n")}\n`;
+    return `${[...this.#linesByName.values()].flat().join("\n")}\n`;
   }
 
-  #begin(name: MetricName): void {
-    if (!this.#names.has(name)) {
-      this.#names.add(name);
+  #linesOf(name: MetricName): string[] {
+    let lines = this.#linesByName.get(name);
+    if (lines === undefined) {
       const { help, type } = metricsCatalogue[name];
-      this.#lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`);
+      lines = [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`];
+      this.#linesByName.set(name, lines);
     }
+    return lines;
   }
 }
 

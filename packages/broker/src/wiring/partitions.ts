@@ -1,14 +1,12 @@
 // Topics and their replicas: retries for logs that could not be created, and their metrics.
 
-import { minInsyncReplicas, type PartitionImage, type TopicImage } from "@millrace/controller";
+import { minInsyncReplicas, type TopicImage } from "@millrace/controller";
 import { logFaultReporter } from "../monitoring/log-faults.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
-import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import type { Part, PartContext } from "./part.js";
 
 const RETRY_INTERVAL_MS = 2_000;
-const partitionStates = ["online", "quarantined", "offline"] as const;
 
 export const partitionsPart = (broker: PartContext): Part => ({
   timers: [
@@ -41,29 +39,16 @@ function addTopics(text: MetricsText, { config, controller, partitions }: PartCo
   if (!areShown) {
     return;
   }
-  const rows = topics.map(({ name, partitions: images, topicId }) => {
+  for (const { name, partitions: images, topicId } of topics) {
+    const labels = { topic: name };
     const hosted = images.flatMap(({ partition }) => partitions.hosted(topicId, partition) ?? []);
-    return {
-      labels: { topic: name },
-      count: images.length,
-      traffic: hosted[0]?.traffic,
-      sizeBytes: hosted.reduce((sum, { log }) => sum + log.sizeBytes, 0),
-    };
-  });
-  for (const { labels, traffic } of rows) {
+    const traffic = hosted[0]?.traffic;
+    const sizeBytes = hosted.reduce((sum, { log }) => sum + log.sizeBytes, 0);
     text.add("millrace_topic_appended_records_total", traffic?.appendedRecords ?? 0, labels);
-  }
-  for (const { labels, traffic } of rows) {
     text.add("millrace_topic_appended_bytes_total", traffic?.appendedBytes ?? 0, labels);
-  }
-  for (const { labels, traffic } of rows) {
     text.add("millrace_topic_fetched_bytes_total", traffic?.fetchedBytes ?? 0, labels);
-  }
-  for (const { labels, sizeBytes } of rows) {
     text.add("millrace_topic_size_bytes", sizeBytes, labels);
-  }
-  for (const { count, labels } of rows) {
-    text.add("millrace_topic_partitions", count, labels);
+    text.add("millrace_topic_partitions", images.length, labels);
   }
 }
 
@@ -93,13 +78,10 @@ function addReplicas(text: MetricsText, { controller, partitions }: PartContext)
   for (const { log } of partitions) {
     states[log.state] += 1;
   }
-  for (const state of partitionStates) {
-    text.add("millrace_partitions", states[state], { state });
+  for (const [state, count] of Object.entries(states)) {
+    text.add("millrace_partitions", count, { state });
   }
-  const images: PartitionImage[] = [];
-  for (const topic of controller.image.topicsById.values()) {
-    images.push(...topic.partitions);
-  }
+  const images = [...controller.image.topicsById.values()].flatMap((topic) => topic.partitions);
   const led = images.filter(({ leader }) => leader === controller.nodeId);
   const underReplicated = led.filter(({ isr, replicas }) => isr.length < replicas.length);
   const underMinimum = led.filter(
@@ -129,18 +111,12 @@ function addFollowers(text: MetricsText, { controller, partitions }: PartContext
   }
 }
 
-const partitionMarks = [
-  ["millrace_partition_start_offset", (partition: Partition) => partition.logStartOffset],
-  ["millrace_partition_end_offset", ({ log }: Partition) => log.logEndOffset],
-  ["millrace_partition_flushed_offset", ({ log }: Partition) => log.syncedOffset],
-  ["millrace_partition_high_watermark", (partition: Partition) => partition.highWatermark],
-] as const;
-
 function addPartitions(text: MetricsText, partitions: PartitionSet): void {
-  for (const [name, read] of partitionMarks) {
-    for (const partition of partitions) {
-      const labels = { topic: partition.topic, partition: partition.partition };
-      text.add(name, read(partition), labels);
-    }
+  for (const { highWatermark, log, logStartOffset, partition, topic } of partitions) {
+    const labels = { topic, partition };
+    text.add("millrace_partition_start_offset", logStartOffset, labels);
+    text.add("millrace_partition_end_offset", log.logEndOffset, labels);
+    text.add("millrace_partition_flushed_offset", log.syncedOffset, labels);
+    text.add("millrace_partition_high_watermark", highWatermark, labels);
   }
 }

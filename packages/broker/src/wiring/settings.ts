@@ -15,14 +15,10 @@ export function settingsPart(broker: PartContext): Part {
   });
   return {
     metrics(text) {
-      const directions = ["sent", "received"] as const;
-      for (const direction of directions) {
-        const bytes = partitions.moves?.[direction].totalBytes ?? 0;
-        text.add("millrace_replica_move_bytes_total", bytes, { direction });
-      }
-      for (const direction of directions) {
-        const count = partitions.moves?.[direction].waitingCount ?? 0;
-        text.add("millrace_replica_moves_throttled", count, { direction });
+      for (const direction of ["sent", "received"] as const) {
+        const { totalBytes = 0, waitingCount = 0 } = partitions.moves?.[direction] ?? {};
+        text.add("millrace_replica_move_bytes_total", totalBytes, { direction });
+        text.add("millrace_replica_moves_throttled", waitingCount, { direction });
       }
     },
     close: async () => unsubscribe(),

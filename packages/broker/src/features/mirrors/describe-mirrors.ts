@@ -70,16 +70,12 @@ export function describeMirror(
 }
 
 export function addMirrorMetrics(text: MetricsText, reports: readonly MirrorProgress[]): void {
-  for (const { name: mirror, problems } of reports) {
+  for (const { name: mirror, partitions, problems } of reports) {
     for (const cause of causes) {
       const count = problems.filter((problem) => problem.cause === cause).length;
       text.add("millrace_mirror_problems", count, { mirror, cause });
     }
-  }
-  for (const { name: mirror, partitions } of reports) {
     text.add("millrace_mirror_lag_records", totalRecords(partitions), { mirror });
-  }
-  for (const { name: mirror, partitions } of reports) {
     text.add("millrace_mirror_lag_seconds", longestMs(partitions) / 1000, { mirror });
   }
 }

@@ -2,6 +2,7 @@
 
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { inParallel } from "../../partitions/in-parallel.js";
+import { groupBy } from "../../util/group-by.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import { RateLimits } from "./control/rate-limits.js";
@@ -61,12 +62,9 @@ const coordinatedQueues = ({ groups }: QueueBroker): string[] =>
     .map(({ groupId }) => groupId);
 
 function addSettings(text: MetricsText, broker: QueueBroker): void {
-  const groups = coordinatedQueues(broker);
-  for (const group of groups) {
-    text.add("millrace_queue_paused", Number(new QueueSettings(group, broker).isPaused), { group });
-  }
-  for (const group of groups) {
-    const limit = new QueueSettings(group, broker).rateLimit;
+  for (const group of coordinatedQueues(broker)) {
+    const { isPaused, rateLimit: limit } = new QueueSettings(group, broker);
+    text.add("millrace_queue_paused", Number(isPaused), { group });
     if (limit !== null) {
       text.add("millrace_queue_rate_limit", (limit.max * 1000) / limit.perMs, { group });
     }
@@ -94,9 +92,9 @@ async function figuresOf(broker: QueueBroker): Promise<TopicFigures[]> {
 async function groupFigures(broker: QueueBroker, group: string): Promise<TopicFigures[]> {
   const described = within(broker.runtime.clock, SCRAPE_MS, describeGroupQueues(broker, group));
   const all = (await described.catch(() => [])).filter(({ errorCode }) => errorCode === 0);
-  return [...new Set(all.map(({ topic }) => topic))].map((topic) => ({
+  return groupBy(all, ({ topic }) => topic).map(([topic, partitions]) => ({
     labels: { group, topic },
-    partitions: all.filter((each) => each.topic === topic),
+    partitions,
   }));
 }
 
@@ -106,16 +104,9 @@ function addQueues(text: MetricsText, topics: readonly TopicFigures[], nowMs: nu
       const count = partitions.reduce((sum, each) => sum + each[state], 0);
       text.add("millrace_queue_records", count, { ...labels, state });
     }
-  }
-  for (const { labels, partitions } of topics) {
     const times = partitions.map(({ oldestTimestamp }) => oldestTimestamp).filter((at) => at >= 0);
     text.add("millrace_queue_oldest_seconds", (nowMs - Math.min(nowMs, ...times)) / 1000, labels);
-  }
-  for (const { labels, partitions } of topics) {
-    text.add(
-      "millrace_queue_full_partitions",
-      partitions.filter((each) => each.isFull).length,
-      labels,
-    );
+    const fullCount = partitions.filter(({ isFull }) => isFull).length;
+    text.add("millrace_queue_full_partitions", fullCount, labels);
   }
 }
