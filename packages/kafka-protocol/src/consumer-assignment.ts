@@ -1,6 +1,7 @@
 // The assignment that the leader of a classic group writes for each member (Kafka's
 // `ConsumerProtocolAssignment`). To brokers these are mere bytes; tools read them.
 
+import { joined } from "@millrace/protocol/internal";
 import { Reader } from "./reader.js";
 import { struct } from "./struct.js";
 import { array, bytes, int16, int32, string } from "./types.js";
@@ -21,14 +22,7 @@ export interface AssignedTopic {
 export function encodeConsumerAssignment(assignedPartitions: readonly AssignedTopic[]): Uint8Array {
   const writer = new Writer();
   assignment.write(writer, { version: 0, assignedPartitions, userData: null });
-  const { chunks, sizeBytes } = writer.end();
-  const joined = new Uint8Array(sizeBytes);
-  let at = 0;
-  for (const chunk of chunks) {
-    joined.set(chunk, at);
-    at += chunk.length;
-  }
-  return joined;
+  return joined(writer.end().chunks);
 }
 
 /**

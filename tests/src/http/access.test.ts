@@ -79,8 +79,8 @@ describe("the HTTP API", () => {
       await statusOf(link.replace(/\.(\d+)\./, ".9$1.")),
     ]).toEqual([200, 401, 401, 401, 401]);
     await expect.poll(() => statusOf(brief)).toBe(401);
-// Any expired login gets this status, but only the link's own check names the remedy.
-expect(JSON.stringify((await call(server, brief)).body)).toContain("create a new link");
+    // Any expired login gets this status, but only the link's own check names the remedy.
+    expect(JSON.stringify((await call(server, brief)).body)).toContain("create a new link");
 
     const url = `${originOf(server)}/v1/topics`;
     const streams = [

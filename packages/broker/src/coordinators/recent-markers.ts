@@ -2,14 +2,9 @@
 // was sent twice may be late, and would end the producer's next transaction: no epoch tells them
 // apart. So who wrote one remembers which it was.
 
-import type { TopicId } from "@millrace/protocol";
 import type { Marker } from "@millrace/transactions";
+import type { PartitionName } from "../util/partition-map.js";
 import { setNewest } from "../util/set-newest.js";
-
-export interface Place {
-  readonly topicId: TopicId;
-  readonly partition: number;
-}
 
 /** `coordinatorEpoch`: the leader epoch under which the coordinator sends it. */
 export type CoordinatorMarker = Marker & { readonly coordinatorEpoch: number };
@@ -22,7 +17,10 @@ export class RecentMarkers {
   readonly #newest = new Map<string, CoordinatorMarker>();
 
   /** Whether this marker, or a later one of its producer, was written there. */
-  has(place: Place, { coordinatorEpoch, decidedAt, ...marker }: CoordinatorMarker): boolean {
+  has(
+    place: PartitionName,
+    { coordinatorEpoch, decidedAt, ...marker }: CoordinatorMarker,
+  ): boolean {
     const newest = this.#newest.get(keyOf(place, marker));
     return (
       newest !== undefined &&
@@ -31,7 +29,7 @@ export class RecentMarkers {
     );
   }
 
-  add(place: Place, marker: CoordinatorMarker): void {
+  add(place: PartitionName, marker: CoordinatorMarker): void {
     if (marker.keepsEpoch) {
       const key = keyOf(place, marker);
       setNewest(this.#newest, { key, value: marker, max: REMEMBERED_MAX });
@@ -39,5 +37,7 @@ export class RecentMarkers {
   }
 }
 
-const keyOf = ({ partition, topicId }: Place, { producerId }: Pick<Marker, "producerId">): string =>
-  `${producerId}/${topicId}/${partition}`;
+const keyOf = (
+  { partition, topicId }: PartitionName,
+  { producerId }: Pick<Marker, "producerId">,
+): string => `${producerId}/${topicId}/${partition}`;

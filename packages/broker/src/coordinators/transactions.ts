@@ -8,7 +8,8 @@ import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { AnswerOf, CommandOf } from "@millrace/transactions";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { writeMarker } from "../partitions/transaction-records.js";
-import { type CoordinatorMarker, type Place, RecentMarkers } from "./recent-markers.js";
+import type { PartitionName } from "../util/partition-map.js";
+import { type CoordinatorMarker, RecentMarkers } from "./recent-markers.js";
 import type { OffsetsHost, SubmittedKind, TransactionRequest } from "./transaction-commands.js";
 
 export class Transactions {
@@ -35,7 +36,7 @@ export class Transactions {
    * Resolves when the partition has the marker, or has been deleted. @throws MillraceError why not;
    * try again
    */
-  async mark(place: Place, marker: CoordinatorMarker): Promise<void> {
+  async mark(place: PartitionName, marker: CoordinatorMarker): Promise<void> {
     const { controller, runtime } = this.#options;
     const topic = controller.image.topicsById.get(place.topicId)?.name ?? place.topicId;
     const work = {
@@ -51,7 +52,10 @@ export class Transactions {
     }
   }
 
-  async #markAtLeader({ partition, topicId }: Place, marker: CoordinatorMarker): Promise<void> {
+  async #markAtLeader(
+    { partition, topicId }: PartitionName,
+    marker: CoordinatorMarker,
+  ): Promise<void> {
     const { controller, nodes } = this.#options;
     if (!controller.image.topicsById.has(topicId)) {
       await readBarrier(controller);
@@ -70,14 +74,14 @@ export class Transactions {
   }
 
   /** As `mark`, when this node leads the partition. */
-  async markHere(place: Place, marker: CoordinatorMarker): Promise<void> {
+  async markHere(place: PartitionName, marker: CoordinatorMarker): Promise<void> {
     if (!this.#marked.has(place, marker)) {
       await this.#write(place, marker);
       this.#marked.add(place, marker);
     }
   }
 
-  async #write({ partition, topicId }: Place, marker: CoordinatorMarker): Promise<void> {
+  async #write({ partition, topicId }: PartitionName, marker: CoordinatorMarker): Promise<void> {
     const name = this.#options.controller.image.topicsById.get(topicId)?.name;
     if (name === CONSUMER_OFFSETS_TOPIC) {
       await this.#host.local(() => partition).groups.transactionEnded(marker);

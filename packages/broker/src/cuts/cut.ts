@@ -7,14 +7,10 @@ import { allBrokersSupport, readBarrier, withTopics } from "@millrace/controller
 import type { NodeId, RequestOf, TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import type { Needs } from "../broker-services.js";
+import { type PartitionName, partitionKey } from "../util/partition-map.js";
 import { type Mark, PAUSE_MS_MAX } from "./local-cut.js";
 
 export type CutServices = Needs<"controller" | "cuts" | "nodeId" | "nodes" | "runtime">;
-
-export interface Place {
-  readonly topicId: TopicId;
-  readonly partition: number;
-}
 
 export interface CutOptions {
   /** null: all topics, for a backup. */
@@ -27,8 +23,6 @@ const RESPONSE_MS = 2_000;
 
 export const canTakeCuts = (image: MetadataImage): boolean =>
   image.brokers.size === 1 || allBrokersSupport(image, "cuts");
-
-export const keyOf = ({ partition, topicId }: Place): string => `${topicId}/${partition}`;
 
 export class Cut {
   readonly id: string;
@@ -62,16 +56,16 @@ export class Cut {
 
   /** Whether every partition has its mark. After `release`: whether all have kept their records. */
   get isWhole(): boolean {
-    return this.#places().every((place) => this.#marks.has(keyOf(place)));
+    return this.#places().every((place) => this.#marks.has(partitionKey(place)));
   }
 
-  markOf(place: Place): Mark | undefined {
-    return this.#marks.get(keyOf(place));
+  markOf(place: PartitionName): Mark | undefined {
+    return this.#marks.get(partitionKey(place));
   }
 
   /** Ends the holds. Only the marks of the logs that have kept the cut's records remain. */
   async release(): Promise<void> {
-    const kept = new Set([...(await this.#ask("release")).values()].flat().map(keyOf));
+    const kept = new Set([...(await this.#ask("release")).values()].flat().map(partitionKey));
     this.#marks = new Map([...this.#marks].filter(([key]) => kept.has(key)));
   }
 
@@ -93,12 +87,12 @@ export class Cut {
     )) {
       const current = topicsById.get(mark.topicId)?.partitions[mark.partition];
       if (current?.leaderEpoch === mark.leaderEpoch) {
-        this.#marks.set(keyOf(mark), mark);
+        this.#marks.set(partitionKey(mark), mark);
       }
     }
   }
 
-  #places(): readonly (Place & { readonly leader: NodeId })[] {
+  #places(): readonly (PartitionName & { readonly leader: NodeId })[] {
     const { topicsById } = this.image;
     const topicIds = this.#topicIds ?? [...topicsById.keys()];
     return topicIds.flatMap((topicId) => topicsById.get(topicId)?.partitions ?? []);

@@ -17,6 +17,7 @@ import type { Needs } from "../broker-services.js";
 import { enableQueuesAndStreams } from "../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import type { Isolation } from "../partitions/partition.js";
+import { fetchRequest } from "../util/fetch-request.js";
 
 const TIMEOUT_MS = 5_000;
 const READ_BYTES = 1024 * 1024;
@@ -86,21 +87,12 @@ export class ClusterRequests {
   ): Promise<{ readonly records: Uint8Array; readonly nextOffset: number }> {
     const { name, partitions, topicId } = topic;
     const leader = partitions[partition]?.leader ?? -1;
-    const place = { topicId, partition, currentLeaderEpoch: -1 };
     const fetchOffset = Math.max(offset, await this.startOffset(topic, partition));
-    const unused = { lastFetchedEpoch: -1, flushedOffset: -1, logStartOffset: -1 };
-    const { body, records } = await this.request(leader, "fetch", {
-      replicaId: -1,
-      sessionId: 0,
-      sessionEpoch: -1,
-      forgotten: [],
-      rack: null,
-      maxWaitMs: 0,
-      minBytes: 0,
-      maxBytes: READ_BYTES,
-      isolationLevel,
-      partitions: [{ ...place, ...unused, fetchOffset, maxBytes: READ_BYTES }],
-    });
+    const request = fetchRequest(
+      { maxWaitMs: 0, minBytes: 0, maxBytes: READ_BYTES, isolationLevel },
+      [{ topicId, partition, fetchOffset }],
+    );
+    const { body, records } = await this.request(leader, "fetch", request);
     demandSuccess(body.partitions);
     const lastOffset = [...batchHeaders(records)].at(-1)?.header.lastOffset ?? fetchOffset - 1;
     if (lastOffset < offset) {

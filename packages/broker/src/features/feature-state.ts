@@ -9,10 +9,10 @@ import type { ServerRuntime } from "@millrace/runtime";
 import type { Log, LogConfig } from "@millrace/storage";
 import type { Needs } from "../broker-services.js";
 import type { CoordinatorState, IsCommitted, Position } from "../cuts/coordinator-state.js";
-import type { Place } from "../cuts/cut.js";
 import type { StoredCut } from "../cuts/stored-cut.js";
 import type { Partition } from "../partitions/partition.js";
 import type { Caller } from "../requests/caller.js";
+import type { PartitionName } from "../util/partition-map.js";
 import type { ClusterRequests } from "./cluster-requests.js";
 
 export interface FeatureState {
@@ -49,7 +49,7 @@ export interface RestoredCluster {
   /** The figures that the operator gets. */
   readonly report: { loweredOffsets: number };
   partitionsOf(internalTopic: string): readonly RestoredLog[];
-  logAt(place: Place): RestoredLog | undefined;
+  logAt(place: PartitionName): RestoredLog | undefined;
   append(target: RestoredLog, records: readonly Omit<RecordInput, "timestamp">[]): Promise<void>;
 }
 

@@ -1,6 +1,7 @@
 import { encodeRequest } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
 import { describe, expect, it } from "vitest";
-import { Door, joined } from "../testing/door.js";
+import { Door } from "../testing/door.js";
 import { createTopic, fetchRequest, World, wanted, withWork } from "../testing/simulated-broker.js";
 
 const PARTITIONS = 20_000;

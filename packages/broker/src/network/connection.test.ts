@@ -1,6 +1,7 @@
 import { encodeCbor, encodeRequest, PRE_HELLO_FRAME_BYTES_MAX } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
 import { describe, expect, it } from "vitest";
-import { Door, joined } from "../testing/door.js";
+import { Door } from "../testing/door.js";
 import {
   BROKER_URL,
   batchOf,

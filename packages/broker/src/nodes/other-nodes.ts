@@ -22,6 +22,7 @@ import {
 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";
+import { fetchRequest } from "../util/fetch-request.js";
 import { decodePlain } from "./command-codec.js";
 import type { FoundController, FoundLog } from "./find-controller.js";
 import type { NodeRequests } from "./node-requests.js";
@@ -99,29 +100,11 @@ class RemoteNode implements Omit<ControllerLink, "controllerId" | "receive"> {
   }
 
   async fetchMetadata(fromOffset: Offset, signal: AbortSignalLike): Promise<MetadataBatches> {
-    const request = {
-      replicaId: this.#options.nodeId,
-      maxWaitMs: FETCH_WAIT_MS,
-      minBytes: 1,
-      maxBytes: FETCH_BYTES_MAX,
-      isolationLevel: 0,
-      sessionId: 0,
-      sessionEpoch: -1,
-      partitions: [
-        {
-          topicId: METADATA_TOPIC_ID,
-          partition: 0,
-          fetchOffset: fromOffset,
-          maxBytes: FETCH_BYTES_MAX,
-          currentLeaderEpoch: -1,
-          lastFetchedEpoch: -1,
-          flushedOffset: -1,
-          logStartOffset: -1,
-        },
-      ],
-      forgotten: [],
-      rack: null,
-    };
+    const { nodeId: replicaId } = this.#options;
+    const request = fetchRequest(
+      { replicaId, maxWaitMs: FETCH_WAIT_MS, maxBytes: FETCH_BYTES_MAX, isolationLevel: 0 },
+      [{ topicId: METADATA_TOPIC_ID, partition: 0, fetchOffset: fromOffset }],
+    );
     const { body, records } = await this.#options.requests.request(this.#nodeId, "fetch", request, {
       channel: "control",
       timeoutMs: FETCH_TIMEOUT_MS,

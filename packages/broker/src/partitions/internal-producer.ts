@@ -1,13 +1,8 @@
 // The broker's own writes. Each counts when all in-sync replicas have it.
 
-import {
-  errorName,
-  type LeaderEpoch,
-  MillraceError,
-  type Offset,
-  type TopicId,
-} from "@millrace/protocol";
+import { errorName, type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
 import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
+import type { PartitionName } from "../util/partition-map.js";
 import {
   createInternalTopic,
   type InternalTopic,
@@ -89,10 +84,7 @@ export class InternalProducer {
   }
 
   /** Like `send`, for a partition of any existing topic. */
-  async sendTo(
-    { partition, topicId }: { readonly topicId: TopicId; readonly partition: number },
-    batch: Uint8Array,
-  ): Promise<void> {
+  async sendTo({ partition, topicId }: PartitionName, batch: Uint8Array): Promise<void> {
     const { controller, nodes } = this.#services;
     const leader = controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1;
     const request = {

@@ -2,20 +2,25 @@
 // and its leader state, and takes away what was deleted. Creating and deleting logs is slow, so
 // each topic has a chain of such work, and `whenReady` resolves when a topic's is done.
 
-import type {
-  ClusterMetadata,
-  MetadataRecord,
-  PartitionImage,
-  TopicImage,
+import {
+  type ClusterMetadata,
+  type MetadataRecord,
+  type PartitionImage,
+  type TopicImage,
+  topicConfig,
 } from "@millrace/controller";
-import { topicConfig } from "@millrace/controller";
 import {
   clusterTopicDefaults,
   copiedPartition,
   isTopicDefaultRecord,
   readOnlyReason,
 } from "@millrace/controller/internal";
-import type { LeaderEpoch, NodeId, WireErrorName } from "@millrace/protocol";
+import {
+  type LeaderEpoch,
+  MillraceError,
+  type NodeId,
+  type WireErrorName,
+} from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import {
   type Log,
@@ -195,6 +200,21 @@ export class PartitionSet {
       return { ok: true, partition: hosted, isInternal: image.isInternal };
     }
     return missing(topic?.problem?.error ?? "LEADER_NOT_AVAILABLE");
+  }
+
+  /** As `find`. @throws MillraceError why this node does not serve the partition */
+  led(topicId: string, partition: number): Partition {
+    const lookup = this.find(topicId, partition);
+    if (!lookup.ok) {
+      throw new MillraceError(lookup.error);
+    }
+    return lookup.partition;
+  }
+
+  /** Returns those partitions of a topic that `find` finds. */
+  ledOf({ partitions, topicId }: TopicImage): Partition[] {
+    const lookups = partitions.map(({ partition }) => this.find(topicId, partition));
+    return lookups.flatMap((lookup) => (lookup.ok ? [lookup.partition] : []));
   }
 
   /**

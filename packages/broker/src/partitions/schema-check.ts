@@ -6,6 +6,7 @@ import { ProtocolError } from "@millrace/protocol";
 import type { VisitedRecord } from "@millrace/protocol/internal";
 import type { LogConfig } from "@millrace/storage";
 import { demandFeature } from "../util/missing-feature.js";
+import { sameBytes } from "../util/same-bytes.js";
 import { idHeaders, idOf, type SchemaId } from "./schema-ids.js";
 
 type Part = keyof typeof idHeaders;
@@ -19,9 +20,6 @@ export interface SubjectLookup {
 const IDS_MAX = 1_000;
 
 const headerNames = { key: textBytes(idHeaders.key), value: textBytes(idHeaders.value) };
-
-const isEqual = (left: Uint8Array, right: Uint8Array): boolean =>
-  left.length === right.length && left.every((byte, index) => byte === right[index]);
 
 export const checksSchemas = ({ checksKeySchema, checksValueSchema }: LogConfig): boolean =>
   checksKeySchema === true || checksValueSchema === true;
@@ -49,7 +47,7 @@ export class SchemaCheck {
     // As in the readers, the last header wins.
     for (const header of record.headers) {
       for (const part of this.#ids.keys()) {
-        if (isEqual(header.key, headerNames[part])) {
+        if (sameBytes(header.key, headerNames[part])) {
           places[part] = header.value ?? record[part];
         }
       }

@@ -23,17 +23,13 @@ export function topicConfigValues(
   return Object.entries(topicConfigKeys).map(([name, definition]) => {
     const key = name as TopicConfigKeyName;
     const { documentation } = definition;
-    const ownValue = own.get(key);
-    if (ownValue !== undefined) {
-      return { key, value: ownValue, source: "topic", documentation };
-    }
-    const clusterValue = cluster[key];
-    if (clusterValue !== undefined) {
-      return { key, value: clusterValue, source: "cluster", documentation };
-    }
-    const brokerValue = defaults[key];
-    return brokerValue === undefined
-      ? { key, value: definition.default, source: "default", documentation }
-      : { key, value: brokerValue, source: "broker", documentation };
+    const levels = [
+      ["topic", own.get(key)],
+      ["cluster", cluster[key]],
+      ["broker", defaults[key]],
+    ] as const;
+    const [source = "default", value = definition.default] =
+      levels.find(([, given]) => given !== undefined) ?? [];
+    return { key, value, source, documentation };
   });
 }

@@ -48,8 +48,3 @@ export class Door {
     return client;
   }
 }
-
-/** A message, as one piece. */
-export function joined(chunks: readonly Uint8Array[]): Uint8Array {
-  return new Uint8Array(Buffer.concat(chunks));
-}

@@ -1,11 +1,14 @@
-// A map from partitions to values, for the paths that every batch takes. A joined text key would
-// cost more than the rest of a visit.
+// Partitions as the keys of maps.
 
 export interface PartitionName {
   readonly topicId: string;
   readonly partition: number;
 }
 
+export const partitionKey = ({ partition, topicId }: PartitionName): string =>
+  `${topicId}/${partition}`;
+
+/** For the paths that every batch takes, where a text key would cost more than the rest of a visit. */
 export class PartitionMap<Value> {
   readonly #byTopic = new Map<string, Map<number, Value>>();
 

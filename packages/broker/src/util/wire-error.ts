@@ -2,6 +2,7 @@
 
 import {
   type ErrorName,
+  errorCode,
   isMillraceError,
   reasonOf,
   type WireErrorName,
@@ -14,6 +15,12 @@ export function wireErrorOf(error: unknown): { error: WireErrorName; message: st
     return { error: "UNKNOWN_SERVER_ERROR", message: wireErrors.UNKNOWN_SERVER_ERROR.summary };
   }
   return { error: wireName(error.code), message: reasonOf(error) };
+}
+
+/** The same, as the fields of one item in a response. */
+export function itemError(error: unknown): { errorCode: number; errorMessage: string } {
+  const { error: name, message } = wireErrorOf(error);
+  return { errorCode: errorCode(name), errorMessage: message };
 }
 
 function wireName(code: ErrorName): WireErrorName {

@@ -1,6 +1,7 @@
 // The test harness of this package: batches, opening a directory, reading a log from end to end.
 
 import { batchHeaders, decodeRecords, isBatchCrcValid, RecordBatchBuilder } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
 import { crc32c, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { type Log, LogManager, type LogManagerOptions, parseLogConfig } from "../index.js";
 import type { LogSlice } from "../log-types.js";
@@ -74,13 +75,7 @@ export async function readAll(log: Log, maxBytes = 10_000): Promise<Uint8Array> 
     chunks.push(...slice.chunks);
     offset = slice.nextOffset;
   }
-  const whole = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    whole.set(chunk, at);
-    at += chunk.length;
-  }
-  return whole;
+  return joined(chunks);
 }
 
 /** The values of all records, by offset. */

@@ -4,6 +4,7 @@ import type { Balancer } from "@millrace/controller/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
+import { groupBy } from "../../util/group-by.js";
 import { within } from "../../util/within.js";
 import type { FeatureContext } from "../feature.js";
 import { measureDisk } from "./own-disk.js";
@@ -60,15 +61,11 @@ export const describeDisk: NativeOperation<"describeDisk", Services> = {
   audit: "none",
   quota: "exempt",
   async handle(broker) {
-    const byTopic = new Map<string, { partition: number; bytes: number }[]>();
-    for (const { log, partition, topicId } of broker.partitions) {
-      if (log.sizeBytes > 0) {
-        const sizes = byTopic.get(topicId) ?? [];
-        sizes.push({ partition, bytes: log.sizeBytes });
-        byTopic.set(topicId, sizes);
-      }
-    }
-    const topics = Array.from(byTopic, ([topicId, sizes]) => ({ topicId, logs: sizes }));
+    const used = [...broker.partitions].filter(({ log }) => log.sizeBytes > 0);
+    const topics = groupBy(used, ({ topicId }) => topicId).map(([topicId, own]) => ({
+      topicId,
+      logs: own.map(({ log, partition }) => ({ partition, bytes: log.sizeBytes })),
+    }));
     return { body: { ...(await measureDisk(broker)), topics } };
   },
 };

@@ -6,11 +6,11 @@ import {
   isMillraceError,
   MillraceError,
   type NodeId,
-  type RequestOf,
   type TopicId,
 } from "@millrace/protocol";
 import type { FetchedPartition } from "../../fetching/fetch-session.js";
 import { COMMITTED } from "../../partitions/partition.js";
+import { fetchRequest } from "../../util/fetch-request.js";
 import type { Position } from "./cursor.js";
 import type { HttpApiBroker } from "./services.js";
 
@@ -42,24 +42,9 @@ export async function fetchAt(
     topicId,
     partition,
     fetchOffset: offset,
-    maxBytes,
-    currentLeaderEpoch: -1,
     lastFetchedEpoch: epoch,
-    flushedOffset: -1,
-    logStartOffset: -1,
   }));
-  const request: RequestOf<"fetch"> = {
-    minBytes: 1,
-    maxBytes,
-    maxWaitMs,
-    replicaId: -1,
-    isolationLevel: COMMITTED,
-    sessionId: 0,
-    sessionEpoch: -1,
-    partitions: wanted,
-    forgotten: [],
-    rack: null,
-  };
+  const request = fetchRequest({ maxBytes, maxWaitMs, isolationLevel: COMMITTED }, wanted);
   const { body, records } = await broker.nodes.request(leader, "fetch", request, {
     channel: maxWaitMs === 0 ? "clients" : "client-waits",
     timeoutMs: maxWaitMs + TRAVEL_MS,

@@ -1,7 +1,6 @@
 // Partitions the records of one POST, and brings each partition's batch to its leader.
 
 import type { DecodedRecord } from "@millrace/client-core/internal";
-import { retry } from "@millrace/runtime/internal";
 import type { TopicImage } from "@millrace/controller";
 import {
   errorName,
@@ -12,6 +11,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { type Duplicates, decodeDuplicates, provesNotAppended } from "@millrace/protocol/internal";
+import { retry } from "@millrace/runtime/internal";
 import { produceAt } from "../../handlers/records/forward-produce.js";
 import type { Call } from "../../requests/operation.js";
 import type { JsonEncoding } from "../registry/shared.js";
@@ -179,7 +179,7 @@ export class RecordSender {
   async #deliver(first: TopicImage, batches: readonly Batch[], call: Call): Promise<void> {
     const { controller, runtime } = this.#broker;
     let left = batches;
-const attempt = async (): Promise<void> => {
+    const attempt = async (): Promise<void> => {
       const topic = controller.image.topicsById.get(first.topicId) ?? first;
       await Promise.all(
         Array.from(byLeader(topic, left), ([leader, led]) =>
@@ -188,16 +188,16 @@ const attempt = async (): Promise<void> => {
       );
       left = left.filter(({ outcome }) => isWorthRepeating(outcome));
       if (left.length > 0 && call.caller.isOpen) {
-  throw left[0]?.outcome;
-}
-};
-const pacing = { clock: runtime.clock, pause: RETRY_MS, limitMs: RETRY_FOR_MS };
-await retry({ ...pacing, isRetriable: isWorthRepeating }, attempt).catch((error: unknown) => {
-  // After the time limit each batch keeps its last refusal.
-  if (!isWorthRepeating(error)) {
-    throw error;
-  }
-});
+        throw left[0]?.outcome;
+      }
+    };
+    const pacing = { clock: runtime.clock, pause: RETRY_MS, limitMs: RETRY_FOR_MS };
+    await retry({ ...pacing, isRetriable: isWorthRepeating }, attempt).catch((error: unknown) => {
+      // After the time limit each batch keeps its last refusal.
+      if (!isWorthRepeating(error)) {
+        throw error;
+      }
+    });
   }
 
   async #attempt(

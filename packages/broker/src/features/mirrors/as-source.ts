@@ -17,7 +17,6 @@ import type { MirrorBroker } from "./services.js";
 import {
   blankMirror,
   copiedConfig,
-  ledPartitions,
   matchingTopics,
   ownWindow,
   schemaScope,
@@ -34,7 +33,7 @@ export function describeSource(
 ): Description {
   const { image } = broker.controller;
   const schemas = image.topicsByName.get(SCHEMAS_TOPIC);
-  const [schemasLog] = schemas === undefined ? [] : ledPartitions(broker, schemas);
+  const [schemasLog] = schemas === undefined ? [] : broker.partitions.ledOf(schemas);
   const delayed = new Map<string, number>();
   const schedulers = broker.schedulers?.all() ?? [];
   const sections = schedulers
@@ -96,7 +95,7 @@ function describeTopic(
           schemas: schemaScope(mirror),
         }
       : null,
-    partitions: ledPartitions(broker, topic).map((partition) => ({
+    partitions: broker.partitions.ledOf(topic).map((partition) => ({
       partition: partition.partition,
       leaderEpoch: partition.leaderEpoch,
       startOffset: partition.logStartOffset,

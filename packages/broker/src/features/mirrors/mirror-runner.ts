@@ -20,7 +20,7 @@ import { SchemaFollower } from "./schemas/schema-follower.js";
 import { KafkaCluster } from "./sources/kafka-cluster.js";
 import { openSource } from "./sources/open-source.js";
 import { missingKey } from "./sources/settings.js";
-import { ledPartitions, matchingTopics, schemaScope, topicsOf } from "./topics.js";
+import { matchingTopics, schemaScope, topicsOf } from "./topics.js";
 import type { MirrorServices, Worker, WorkerContext } from "./worker.js";
 
 const STEP_INTERVAL_MS = 200;
@@ -90,7 +90,7 @@ export class MirrorRunner {
       ? matchingTopics(image, mirror.pattern)
       : topicsOf(image, mirror).map(({ topic }) => topic);
     const partitions = topics
-      .flatMap((topic) => ledPartitions(broker, topic))
+      .flatMap((topic) => broker.partitions.ledOf(topic))
       .map((partition) => this.#progressOf(partition, mirror));
     const { name, revision } = mirror;
     return { name, revision, partitions, problems: this.#problems(mirror) };

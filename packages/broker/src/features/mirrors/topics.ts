@@ -9,7 +9,6 @@ import {
   mirroredTopics,
 } from "@millrace/controller/internal";
 import { matchesTopicPattern } from "@millrace/groups/internal";
-import type { Partition } from "../../partitions/partition.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import type { SwitchedTopic } from "../feature-state.js";
 import { fault } from "./problems.js";
@@ -106,13 +105,6 @@ export const withSchemaScope = (mirror: Mirror, scope: SchemaScope | undefined):
 
 export const isReversing = (image: MetadataImage, mirror: Mirror): boolean =>
   topicsOf(image, mirror, "saving", "cutting").length > 0;
-
-/** Returns the topic's partitions that this broker leads. */
-export const ledPartitions = ({ partitions }: MirrorBroker, topic: TopicImage): Partition[] =>
-  topic.partitions.flatMap(({ partition }) => {
-    const lookup = partitions.find(topic.topicId, partition);
-    return lookup.ok ? [lookup.partition] : [];
-  });
 
 export const partitionName = ({ partition, topic }: { topic: string; partition: number }): string =>
   `${topic}-${partition}`;

@@ -3,7 +3,7 @@
 
 import { allBrokersSupport, isHidden } from "@millrace/controller/internal";
 import { mirroredDefaults } from "@millrace/groups/internal";
-import { EARLIEST_TIMESTAMP, errorCode, type RequestOf } from "@millrace/protocol";
+import { EARLIEST_TIMESTAMP, type RequestOf } from "@millrace/protocol";
 import { queueActions, queueStateSteps } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
@@ -13,7 +13,7 @@ import { memberAuthorization } from "../../handlers/groups/groups.js";
 import { enableParking } from "../../nodes/enable-queues-and-streams.js";
 import { groupResource, ofGroup } from "../../requests/authorization.js";
 import type { Call } from "../../requests/operation.js";
-import { wireErrorOf } from "../../util/wire-error.js";
+import { itemError } from "../../util/wire-error.js";
 import { shareHeartbeat, whenStored } from "./member-requests.js";
 import { PartitionRanks } from "./partition-ranks.js";
 import { describeGroupQueues, describeLedQueues } from "./queue-figures.js";
@@ -46,13 +46,8 @@ export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> 
   },
 };
 
-function resultOf(error: unknown): { errorCode: number; errorMessage: string | null } {
-  if (error === undefined) {
-    return { errorCode: 0, errorMessage: null };
-  }
-  const { error: name, message } = wireErrorOf(error);
-  return { errorCode: errorCode(name), errorMessage: message };
-}
+const resultOf = (error: unknown): { errorCode: number; errorMessage: string | null } =>
+  error === undefined ? { errorCode: 0, errorMessage: null } : itemError(error);
 
 export const queueFetch: ConnectionOperation<"queueFetch", QueueBroker> = {
   authorize: { group: "read", topic: "read", whole: ofGroup },

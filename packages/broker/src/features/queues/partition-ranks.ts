@@ -1,22 +1,20 @@
 // The priority that a fetch gives to its partitions. The lowest rank is served first.
 
 import { MillraceError } from "@millrace/protocol";
+import { type PartitionName, partitionKey } from "../../util/partition-map.js";
 import type { QueueHolder } from "./queue-holder.js";
 import type { QueuePartition } from "./queue-partition.js";
-import type { QueuePlace } from "./queues.js";
-
-const keyOf = ({ partition, topicId }: QueuePlace): string => `${topicId}/${partition}`;
 
 export class PartitionRanks {
   readonly #ranks: ReadonlyMap<string, number | undefined>;
   #sorted: readonly QueuePartition[] = [];
 
   /** @throws MillraceError `INVALID_REQUEST` */
-  constructor(places: readonly QueuePlace[], ranks: readonly number[]) {
+  constructor(places: readonly PartitionName[], ranks: readonly number[]) {
     if (ranks.length !== places.length) {
       throw new MillraceError("INVALID_REQUEST", "ranks: expected one for each partition");
     }
-    this.#ranks = new Map(places.map((place, index) => [keyOf(place), ranks[index]]));
+    this.#ranks = new Map(places.map((place, index) => [partitionKey(place), ranks[index]]));
   }
 
   /** Returns the queues by rank. Those of one rank keep their order. */
@@ -32,6 +30,6 @@ export class PartitionRanks {
   }
 
   #of({ partition }: QueuePartition): number {
-    return this.#ranks.get(keyOf(partition)) ?? 0;
+    return this.#ranks.get(partitionKey(partition)) ?? 0;
   }
 }

@@ -1,10 +1,10 @@
 // Fits the positions of groups and queues to topics that a promotion or a reversal has truncated.
 
 import { isMillraceError } from "@millrace/protocol";
-import { keyOf, type Place } from "../../cuts/cut.js";
 import { type StoredCut, topicsAtCut } from "../../cuts/stored-cut.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { groupBy } from "../../util/group-by.js";
+import { type PartitionName, partitionKey } from "../../util/partition-map.js";
 import type { Switch, SwitchedTopic } from "../feature-state.js";
 import { truncateProgress } from "./truncate-progress.js";
 
@@ -28,13 +28,13 @@ export async function restoreGroups(pass: Switch, cut: StoredCut | undefined): P
   const restore = async (groupId: string): Promise<void> => {
     const wanted = positions.get(groupId) ?? [];
     const current = here.has(groupId) ? await own.offsets(groupId) : [];
-    const named = new Set(wanted.map(keyOf));
-    const later = current.filter((it) => rewound.has(it.topicId) && !named.has(keyOf(it)));
+    const named = new Set(wanted.map(partitionKey));
+    const later = current.filter((it) => rewound.has(it.topicId) && !named.has(partitionKey(it)));
     if (wanted.length === 0 && later.length > 0 && later.length === current.length) {
       // The group began after the cut, so its next start is its first.
       return await own.deleteGroup(groupId);
     }
-    const startOf = ({ partition, topicId }: Place): number =>
+    const startOf = ({ partition, topicId }: PartitionName): number =>
       atCut.get(topicId)?.partitions[partition]?.startOffset ?? 0;
     const offsets = [
       ...wanted,

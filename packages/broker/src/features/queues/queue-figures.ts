@@ -1,28 +1,22 @@
 // The waiting, running and delayed records of a share group. The group's coordinator knows its
 // partitions, and each partition's leader counts them.
 
-import {
-  errorCode,
-  MillraceError,
-  NO_TIMESTAMP,
-  type NodeId,
-  type ResponseOf,
-} from "@millrace/protocol";
+import { errorCode, MillraceError, NO_TIMESTAMP, type ResponseOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
 import { openRecords } from "../../coordinators/group-lags.js";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
-import { wireErrorOf } from "../../util/wire-error.js";
+import { groupBy } from "../../util/group-by.js";
+import type { PartitionName } from "../../util/partition-map.js";
+import { itemError } from "../../util/wire-error.js";
 import { within } from "../../util/within.js";
 import { FigureReads } from "./figure-reads.js";
 import type { QueueHolder } from "./queue-holder.js";
 import { windowOf } from "./queue-progress.js";
-import type { QueueDefaults } from "./queue-settings.js";
-import { QueueSettings } from "./queue-settings.js";
+import { type QueueDefaults, QueueSettings } from "./queue-settings.js";
 import { QueueStore } from "./queue-store.js";
 import { lengthOf, type QueueWindow } from "./queue-window.js";
-import type { QueuePlace } from "./queues.js";
 import type { QueueBroker } from "./services.js";
 
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
@@ -52,13 +46,12 @@ const nothing = {
   isFull: false,
 };
 
-function nameOf({ controller }: QueueBroker, { partition, topicId }: QueuePlace) {
+function nameOf({ controller }: QueueBroker, { partition, topicId }: PartitionName) {
   return { topic: controller.image.topicsById.get(topicId)?.name ?? "", topicId, partition };
 }
 
-function failed(broker: QueueBroker, place: QueuePlace, cause: unknown): QueueFigures {
-  const { error, message: errorMessage } = wireErrorOf(cause);
-  return { ...nameOf(broker, place), ...nothing, errorCode: errorCode(error), errorMessage };
+function failed(broker: QueueBroker, place: PartitionName, cause: unknown): QueueFigures {
+  return { ...nameOf(broker, place), ...nothing, ...itemError(cause) };
 }
 
 /**
@@ -70,14 +63,11 @@ export async function describeGroupQueues(
   groupId: string,
 ): Promise<QueueFigures[]> {
   const partitions = await broker.groups.of(groupId).queuePartitions(groupId);
-  const byLeader = new Map<NodeId, QueuePlace[]>();
-  for (const { partition, topicId } of partitions) {
-    const leaderId = broker.partitions.currentLeader(topicId, partition)?.leaderId ?? broker.nodeId;
-    const places = byLeader.get(leaderId) ?? [];
-    byLeader.set(leaderId, places);
-    places.push({ topicId, partition });
-  }
-  const lists = [...byLeader].map(async ([leaderId, places]) => {
+  const byLeader = groupBy(
+    partitions.map(({ partition, topicId }) => ({ topicId, partition })),
+    (it) => broker.partitions.currentLeader(it.topicId, it.partition)?.leaderId ?? broker.nodeId,
+  );
+  const lists = byLeader.map(async ([leaderId, places]) => {
     const options = { channel: "control", timeoutMs: LEADER_TIMEOUT_MS } as const;
     return await broker.nodes
       .request(leaderId, "describeQueue", { groupId, partitions: places }, options)
@@ -96,7 +86,7 @@ export async function describeGroupQueues(
 export function describeLedQueues(
   broker: QueueBroker,
   groupId: string,
-  places: readonly QueuePlace[],
+  places: readonly PartitionName[],
 ): Promise<QueueFigures[]> {
   return Promise.all(
     places.map(async (place) => {
@@ -114,7 +104,7 @@ export function describeLedQueues(
 async function describe(
   broker: QueueBroker,
   groupId: string,
-  place: QueuePlace,
+  place: PartitionName,
   partition: Partition,
 ): Promise<QueueFigures> {
   const { defaults, window } = await currentState(broker, groupId, partition);
@@ -216,7 +206,7 @@ async function timestampFrom(
   for (let gaps = 0; gaps < GAPS_MAX && offset < partition.readableEnd(COMMITTED); gaps++) {
     const batch = await cursor.get(offset, COMMITTED);
     const present = batch.offsets[batch.indexOf(offset)];
-const record = present === undefined ? undefined : batch.record(present);
+    const record = present === undefined ? undefined : batch.record(present);
     if (record !== undefined) {
       return record.timestamp;
     }

@@ -120,11 +120,7 @@ export async function listJobs(
   const { groupId, limit, state } = request;
   const { compute } = broker.runtime;
   const clock = jobClock(broker.runtime.clock);
-  const lookup = broker.partitions.find(request.topicId, request.partition);
-  if (!lookup.ok) {
-    throw new MillraceError(lookup.error);
-  }
-  const { partition } = lookup;
+  const partition = broker.partitions.led(request.topicId, request.partition);
   if (partition.leader?.isCaughtUp === false) {
     throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
   }

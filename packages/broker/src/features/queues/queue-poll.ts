@@ -2,24 +2,24 @@
 // and waits while there are none.
 
 import type { Call } from "../../requests/operation.js";
+import type { PartitionName } from "../../util/partition-map.js";
 import type { PartitionRanks } from "./partition-ranks.js";
 import type { TakeLimits } from "./queue-delivery.js";
 import type { QueueHolder } from "./queue-holder.js";
 import type { QueuePartition } from "./queue-partition.js";
 import { lengthOf } from "./queue-window.js";
-import type { QueuePlace } from "./queues.js";
 import type { QueueBroker } from "./services.js";
 import type { AcquiredRange } from "./taken-records.js";
 
 export interface QueuePoll extends TakeLimits {
   readonly holder: QueueHolder;
-  readonly places: readonly QueuePlace[];
+  readonly places: readonly PartitionName[];
   readonly maxWaitMs: number;
   readonly ranks?: PartitionRanks | undefined;
 }
 
 /** A partition with records or with an error. */
-export interface PolledPartition extends QueuePlace {
+export interface PolledPartition extends PartitionName {
   readonly error?: unknown;
   readonly acquired: readonly AcquiredRange[];
   readonly batches: readonly Uint8Array[];
@@ -32,7 +32,7 @@ const PLACE_BYTES = 128;
 export function attachQueue(
   broker: QueueBroker,
   holder: QueueHolder,
-  place: QueuePlace,
+  place: PartitionName,
   { access }: Call,
 ): QueuePartition | Promise<QueuePartition> {
   const forbidden = access.topicProblem(place.topicId);
@@ -100,7 +100,7 @@ function inTurn(queues: readonly QueuePartition[], fetchCount: number): QueuePar
   return [...queues.slice(turn), ...queues.slice(0, turn)];
 }
 
-const refusal = ({ partition, topicId }: QueuePlace, error: unknown): PolledPartition => ({
+const refusal = ({ partition, topicId }: PartitionName, error: unknown): PolledPartition => ({
   topicId,
   partition,
   error,

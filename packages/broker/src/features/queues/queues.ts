@@ -1,9 +1,10 @@
 // The queues of the partitions that this node leads, and the members that hold their locks.
 
-import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { BrokerConfig } from "../../config/broker-config.js";
 import type { WorkLimits } from "../../config/work-limits.js";
 import type { Partition } from "../../partitions/partition.js";
+import type { PartitionName } from "../../util/partition-map.js";
 import { QueueGate } from "./control/queue-gate.js";
 import type { QueueCounts } from "./open-queue.js";
 import { ParkingPermit } from "./parking-permit.js";
@@ -16,11 +17,6 @@ import { UNFINISHED_MAX } from "./queue-window.js";
 export interface QueueServices extends QueueStoreServices {
   readonly config: BrokerConfig;
   readonly limits: WorkLimits;
-}
-
-export interface QueuePlace {
-  readonly topicId: TopicId;
-  readonly partition: number;
 }
 
 export interface MemberName {
@@ -120,7 +116,7 @@ export class Queues {
    * Returns the queue, ready for the holder; a promise only if the coordinator must be asked.
    * @throws MillraceError (also as a rejection) why the queue cannot be used here at the moment
    */
-  attach(holder: QueueHolder, place: QueuePlace): QueuePartition | Promise<QueuePartition> {
+  attach(holder: QueueHolder, place: PartitionName): QueuePartition | Promise<QueuePartition> {
     const attached = this.#attach(holder, place);
     return attached instanceof Promise
       ? attached.catch((error: unknown) => {
@@ -149,16 +145,13 @@ export class Queues {
     return [...this.#open.values()].flatMap((queues) => [...queues.values()]);
   }
 
-  #attach(holder: QueueHolder, place: QueuePlace): QueuePartition | Promise<QueuePartition> {
+  #attach(holder: QueueHolder, place: PartitionName): QueuePartition | Promise<QueuePartition> {
     if (holder.isClosed) {
       throw new MillraceError("NETWORK_EXCEPTION", "the member has left");
     }
-    const lookup = this.#services.partitions.find(place.topicId, place.partition);
-    if (!lookup.ok) {
-      throw new MillraceError(lookup.error);
-    }
+    const partition = this.#services.partitions.led(place.topicId, place.partition);
     const { groupId } = holder;
-    const queue = this.find(groupId, lookup.partition) ?? this.#create(groupId, lookup.partition);
+    const queue = this.find(groupId, partition) ?? this.#create(groupId, partition);
     return queue.attach(holder)?.then(() => queue) ?? queue;
   }
 

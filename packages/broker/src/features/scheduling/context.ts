@@ -1,8 +1,8 @@
 // The parts of a scheduler that its helpers share.
 
 import type { Offset, TopicId } from "@millrace/protocol";
-import type { Loser } from "./labels/conflicts.js";
 import type { Lane, ScheduleCounts, SchedulerServices } from "./delivery/lane.js";
+import type { Loser } from "./labels/conflicts.js";
 import type { ScheduleLog } from "./log/schedule-log.js";
 import type { Section } from "./waiting/section.js";
 import type { WaitingRecords } from "./waiting/waiting-records.js";

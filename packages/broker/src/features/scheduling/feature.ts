@@ -6,9 +6,9 @@
 //   mirroring/  a mirror's copies                restore/    the state in a backup
 
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
-import { checkEnvelopes } from "./requests/envelope-check.js";
 import { writeMetrics } from "./metrics.js";
 import * as operations from "./operations.js";
+import { checkEnvelopes } from "./requests/envelope-check.js";
 import { Schedulers, type SchedulingShares } from "./schedulers.js";
 
 export function scheduling(core: FeatureContext): RunningFeature<keyof typeof operations> {

@@ -5,13 +5,13 @@ import { MillraceError } from "@millrace/protocol";
 import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
-import { asWriter, mayUseKey } from "./requests/change-checks.js";
+import type { Lane } from "./delivery/lane.js";
 import { enableLabels, enableReplacements } from "./log/enable-labels.js";
 import { originOf } from "./log/entry.js";
-import { checkDueTime, targetTopic } from "./requests/envelope-check.js";
-import type { Lane } from "./delivery/lane.js";
-import { previewOf } from "./requests/preview.js";
 import { readChanges } from "./mirroring/schedule-changes.js";
+import { asWriter, mayUseKey } from "./requests/change-checks.js";
+import { checkDueTime, targetTopic } from "./requests/envelope-check.js";
+import { previewOf } from "./requests/preview.js";
 import { inTime, type SchedulingBroker } from "./services.js";
 
 export { deleteSchedule, listSchedules, upsertSchedule } from "./requests/schedule-operations.js";

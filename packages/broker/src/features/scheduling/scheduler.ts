@@ -10,17 +10,22 @@ import { tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
-import { type Checkpoint, checkpointOf, finishedBy } from "./log/checkpoint.js";
-import { ClockCheck } from "./recurring/clock-check.js";
 import type { SchedulerContext } from "./context.js";
-import { type EntryHead, headOf, openEnvelope } from "./log/entry.js";
+import {
+  Lane,
+  type LaneContext,
+  type ScheduleCounts,
+  type SchedulerServices,
+} from "./delivery/lane.js";
 import { LabelledEntries } from "./labels/labelled-entries.js";
-import { Lane, type LaneContext, type ScheduleCounts, type SchedulerServices } from "./delivery/lane.js";
+import { type Checkpoint, checkpointOf, finishedBy } from "./log/checkpoint.js";
+import { type EntryHead, headOf, openEnvelope } from "./log/entry.js";
+import { type ScheduleListener, ScheduleLog } from "./log/schedule-log.js";
+import { ScheduleCopies } from "./mirroring/schedule-copies.js";
+import { ClockCheck } from "./recurring/clock-check.js";
 import { Listing, type PageQuery } from "./requests/listing.js";
 import { type Preview, previewOf } from "./requests/preview.js";
 import { RecordRequests } from "./requests/record-requests.js";
-import { ScheduleCopies } from "./mirroring/schedule-copies.js";
-import { type ScheduleListener, ScheduleLog } from "./log/schedule-log.js";
 import { Section, type SectionKey, sectionKeyOf } from "./waiting/section.js";
 import { WaitingRecords } from "./waiting/waiting-records.js";
 

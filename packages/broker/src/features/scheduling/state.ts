@@ -1,8 +1,8 @@
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { FeatureState, Switch, SwitchedTopic } from "../feature-state.js";
 import { withLateDeliveries } from "./mirroring/late-deliveries.js";
-import { loadDelayed } from "./restore/load-delayed.js";
 import { OwnSchedule } from "./mirroring/own-schedule.js";
+import { loadDelayed } from "./restore/load-delayed.js";
 import { finishArrived } from "./restore/restored-schedule.js";
 
 const scheduleOf = (

@@ -43,14 +43,9 @@ async function ready(
   const { name, topicId } = topic;
   const isExtended = topic.error === "NONE" && topicId !== null;
   const problem = isExtended ? await logsReady(broker, topicId, patience) : undefined;
-  return problem === undefined
-    ? { name, topicId, ...wireResult(topic) }
-    : {
-        name,
-        topicId,
-        ...wireResult({
-          error: "KAFKA_STORAGE_ERROR",
-          message: `the partitions are added, but their logs are not there yet: ${problem.error}: ${problem.message}`,
-        }),
-      };
+  if (problem === undefined) {
+    return { name, topicId, ...wireResult(topic) };
+  }
+  const message = `the partitions are added, but their logs are not there yet: ${problem.error}: ${problem.message}`;
+  return { name, topicId, ...wireResult({ error: "KAFKA_STORAGE_ERROR", message }) };
 }

@@ -39,18 +39,14 @@ async function remove(
   const deleted = await broker.controller.submit("deleteTopics", wanted);
   return Promise.all(
     deleted.map(async (topic) => {
-      if (topic.error === "NONE" && topic.topicId !== null) {
-        const problem = await broker.partitions.whenRemoved(topic.topicId);
-        if (problem !== undefined) {
-          const message = `the topic is deleted, its files are not yet: ${problem.message}`;
-          return {
-            name: topic.name,
-            topicId: topic.topicId,
-            ...wireResult({ ...problem, message }),
-          };
-        }
+      const { name, topicId } = topic;
+      const isDeleted = topic.error === "NONE" && topicId !== null;
+      const problem = isDeleted ? await broker.partitions.whenRemoved(topicId) : undefined;
+      if (problem === undefined) {
+        return { name, topicId, ...wireResult(topic) };
       }
-      return { name: topic.name, topicId: topic.topicId, ...wireResult(topic) };
+      const message = `the topic is deleted, its files are not yet: ${problem.message}`;
+      return { name, topicId, ...wireResult({ ...problem, message }) };
     }),
   );
 }

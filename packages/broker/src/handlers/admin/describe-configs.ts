@@ -57,16 +57,8 @@ function describe(broker: Services, resource: Resource): Described {
   }
 }
 
-function topicEntries(broker: Services, name: string): Entry[] {
-  return topicConfigValues(broker, name).map(({ key, value, source, documentation }) => ({
-    key,
-    value,
-    source,
-    isReadOnly: false,
-    isSensitive: false,
-    documentation,
-  }));
-}
+const topicEntries = (broker: Services, name: string): Entry[] =>
+  topicConfigValues(broker, name).map((it) => ({ ...it, isReadOnly: false, isSensitive: false }));
 
 const settingEntries = (broker: Services, nodeId?: number): Entry[] =>
   settingNames.map((key) => ({

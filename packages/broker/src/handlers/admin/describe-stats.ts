@@ -53,7 +53,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
     const visible = topics.filter(({ name }) => call.access.shows("topic", name));
     const undelivered = visible.flatMap((topic) => describeUndelivered(broker, topic));
     for (const topic of visible) {
-      const led = ledPartitions(broker, topic);
+      const led = broker.partitions.ledOf(topic);
       let records = 0;
       for (const partition of led) {
         const count = await countRecords(partition, budget);
@@ -130,12 +130,6 @@ function countBudget({ runtime: { clock } }: Services): CountBudget {
   const endMs = clock.monotonicMs() + COUNTING_MS_MAX;
   return { bytes: COUNTED_BYTES_MAX, isOverdue: () => clock.monotonicMs() > endMs };
 }
-
-const ledPartitions = (broker: Services, { partitions, topicId }: TopicImage): Partition[] =>
-  partitions.flatMap(({ partition }) => {
-    const found = broker.partitions.find(topicId, partition);
-    return found.ok ? [found.partition] : [];
-  });
 
 function describeTopic(
   topic: TopicImage,

@@ -2,6 +2,7 @@
 // between.
 
 import type { Caller } from "../../requests/caller.js";
+import { groupBy } from "../../util/group-by.js";
 
 const PART_LENGTH = 100;
 
@@ -18,16 +19,10 @@ export async function inParts<Item, Result>(
   if (items.length <= PART_LENGTH) {
     return work(items);
   }
-  const places = new Map<string | number, number[]>();
-  for (const [place, item] of items.entries()) {
-    const name = nameOf?.(item) ?? place;
-    const same = places.get(name) ?? [];
-    same.push(place);
-    places.set(name, same);
-  }
+  const byName = groupBy(items.keys(), (place) => nameOf?.(items[place] as Item) ?? place);
   const steps = caller.steps();
   const results: Result[] = [];
-  const named = [...places.values()];
+  const named = byName.map(([, places]) => places);
   for (let from = 0; from < named.length; from += PART_LENGTH) {
     const part = named.slice(from, from + PART_LENGTH).flat();
     const done = await work(part.map((place) => items[place] as Item));

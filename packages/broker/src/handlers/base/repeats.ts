@@ -2,14 +2,10 @@
 // again: another look into the log, another watch for new records.
 
 import { MillraceError } from "@millrace/protocol";
-
-interface Named {
-  readonly topicId: string;
-  readonly partition: number;
-}
+import type { PartitionName } from "../../util/partition-map.js";
 
 /** @throws MillraceError `INVALID_REQUEST` naming the partition that stands twice in the list */
-export function refuseRepeats(entries: readonly Named[]): void {
+export function refuseRepeats(entries: readonly PartitionName[]): void {
   if (entries.length < 2) {
     return;
   }

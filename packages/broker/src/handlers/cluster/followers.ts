@@ -22,15 +22,12 @@ export const describeLocalStart: ConnectionOperation<"describeLocalStart", Servi
   audit: "none",
   quota: "exempt",
   handle({ partitions, runtime }, { currentLeaderEpoch, partition, topicId }) {
-    const lookup = partitions.find(topicId, partition);
-    if (!lookup.ok) {
-      throw new MillraceError(lookup.error);
-    }
-    const problem = lookup.partition.epochProblem(currentLeaderEpoch);
+    const led = partitions.led(topicId, partition);
+    const problem = led.epochProblem(currentLeaderEpoch);
     if (problem !== undefined) {
       throw new MillraceError(problem);
     }
-    const { logStartOffset: offset, producers } = lookup.partition.log;
+    const { logStartOffset: offset, producers } = led.log;
     const snapshot = { offset, producers: producers.before(offset).slice(-SENT_PRODUCERS_MAX) };
     return { body: { offset, producers: encodeProducerSnapshot(snapshot, runtime.compute) } };
   },

@@ -15,7 +15,7 @@ import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Needs } from "../../broker-services.js";
 import type { Call } from "../../requests/operation.js";
 import type { Access } from "../../security/access.js";
-import { wireErrorOf } from "../../util/wire-error.js";
+import { itemError } from "../../util/wire-error.js";
 import type { Answer, NativeOperation } from "../base/handler.js";
 
 type Services = Needs<
@@ -197,8 +197,7 @@ function found(broker: Needs<"partitions">, topic: TopicImage): TopicAnswer {
 const nothing = { isInternal: false, maxMessageBytes: 0, partitions: [] } as const;
 
 function refused(name: string, error: MillraceError): TopicAnswer {
-  const { error: code, message } = wireErrorOf(error);
-  return { ...nothing, name, topicId: null, errorCode: errorCode(code), errorMessage: message };
+  return { ...nothing, name, topicId: null, ...itemError(error) };
 }
 
 function unknownName(name: string, { topicsByName }: MetadataImage): TopicAnswer {

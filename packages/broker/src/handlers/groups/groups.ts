@@ -16,7 +16,8 @@ import {
 import type { Call } from "../../requests/operation.js";
 import type { Access, Resource } from "../../security/access.js";
 import { groupBy } from "../../util/group-by.js";
-import { wireErrorOf } from "../../util/wire-error.js";
+import type { PartitionName } from "../../util/partition-map.js";
+import { itemError } from "../../util/wire-error.js";
 import type {
   Answer,
   ConnectionCall,
@@ -147,15 +148,10 @@ async function commitHidden(
   };
 }
 
-interface Place {
-  readonly topicId: TopicId;
-  readonly partition: number;
-}
-
 /** Splits a list into the entries that the caller may access, and the responses for the rest. */
-function byAccess<Entry extends Place>(entries: readonly Entry[], { access }: Call) {
+function byAccess<Entry extends PartitionName>(entries: readonly Entry[], { access }: Call) {
   const allowed: Entry[] = [];
-  const refused: (Place & ReturnType<typeof itemError>)[] = [];
+  const refused: (PartitionName & ReturnType<typeof itemError>)[] = [];
   for (const entry of entries) {
     const problem = access.topicProblem(entry.topicId);
     if (problem === undefined) {
@@ -294,9 +290,4 @@ export function connectionOf({ caller }: ConnectionCall): GroupConnection {
       }
     },
   };
-}
-
-function itemError(error: unknown): { errorCode: number; errorMessage: string } {
-  const { error: name, message } = wireErrorOf(error);
-  return { errorCode: errorCode(name), errorMessage: message };
 }

@@ -49,13 +49,10 @@ function checkAll(broker: Services, { positions, topicId }: Request): Response {
   return {
     formerTopicIds: historyOf(cluster, topicId).topicIds,
     positions: positions.map(({ leaderEpoch, offset, partition, stamp }) => {
-      const lookup = broker.partitions.find(topicId, partition);
-      if (!lookup.ok) {
-        throw new MillraceError(lookup.error);
-      }
-      const { topic, wholeLog } = lookup.partition;
+      const led = broker.partitions.led(topicId, partition);
+      const { topic, wholeLog } = led;
       const kept = { offset, leaderEpoch, stamp: stamp ? parseStamp(stamp) : undefined };
-      const common = stamp === null ? offset : commonEnd(kept, historyIn(lookup.partition));
+      const common = stamp === null ? offset : commonEnd(kept, historyIn(led));
       if (stamp !== null && isCopying && common > wholeLog.logEndOffset) {
         const message = `the mirror has not copied ${topic}-${partition} up to offset ${common} yet`;
         throw new MillraceError("OFFSET_NOT_AVAILABLE", message);

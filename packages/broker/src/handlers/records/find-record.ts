@@ -9,13 +9,8 @@ import type { NativeOperation } from "../base/handler.js";
 
 type Services = Needs<"controller" | "partitions">;
 
-function idsOf({ partitions }: Services, topicId: string, partition: number): PartitionIds {
-  const lookup = partitions.find(topicId, partition);
-  if (!lookup.ok) {
-    throw new MillraceError(lookup.error);
-  }
-  return lookup.partition.appender.recordIds;
-}
+const idsOf = ({ partitions }: Services, topicId: string, partition: number): PartitionIds =>
+  partitions.led(topicId, partition).appender.recordIds;
 
 export const findRecord: NativeOperation<"findRecord", Services> = {
   // Writers may ask too, because a send tells them the same.

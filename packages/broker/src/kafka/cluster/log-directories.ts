@@ -2,6 +2,7 @@
 
 import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";
+import { groupBy } from "../../util/group-by.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
 
@@ -19,14 +20,9 @@ export const describeLogDirs: KafkaOperation<"describeLogDirs", Services> = {
   handle(broker, { topics }) {
     const wanted =
       topics && new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
-    const found = new Map<string, { partitionIndex: number; partitionSize: number }[]>();
-    for (const { log, partition, topic } of broker.partitions) {
-      if (wanted === null || wanted.get(topic)?.has(partition)) {
-        const sizes = found.get(topic) ?? [];
-        sizes.push({ partitionIndex: partition, partitionSize: log.sizeBytes });
-        found.set(topic, sizes);
-      }
-    }
+    const found = [...broker.partitions].filter(
+      ({ partition, topic }) => wanted === null || wanted.get(topic)?.has(partition),
+    );
     const { diskCapacityBytes, diskFreeBytes } = broker.figures.platform;
     return {
       results: [
@@ -35,9 +31,14 @@ export const describeLogDirs: KafkaOperation<"describeLogDirs", Services> = {
           logDir: LOG_DIRECTORY,
           totalBytes: diskCapacityBytes,
           usableBytes: diskFreeBytes,
-          topics: [...found].map(([name, partitions]) => ({
+          topics: groupBy(found, ({ topic }) => topic).map(([name, own]) => ({
             name,
-            partitions: partitions.map((size) => ({ ...size, offsetLag: 0, isFutureKey: false })),
+            partitions: own.map(({ log, partition }) => ({
+              partitionIndex: partition,
+              partitionSize: log.sizeBytes,
+              offsetLag: 0,
+              isFutureKey: false,
+            })),
           })),
         },
       ],

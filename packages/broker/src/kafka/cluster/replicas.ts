@@ -17,15 +17,6 @@ type Services = Needs<"nodes" | "controller" | "partitions" | "runtime">;
 const UNCLEAN = 1;
 const noProblem = { errorCode: errorCode("NONE"), errorMessage: null };
 
-/** As Kafka lists them: by topic. */
-function byTopic<Entry extends { readonly name: string }, Result>(
-  entries: readonly Entry[],
-  result: (entry: Entry) => Result,
-): readonly { readonly name: string; readonly partitions: readonly Result[] }[] {
-  const topics = groupBy(entries, ({ name }) => name);
-  return topics.map(([name, own]) => ({ name, partitions: own.map((entry) => result(entry)) }));
-}
-
 type Elected = NativeResponseOf<"electLeaders">["partitions"][number];
 
 export const electLeaders: KafkaOperation<"electLeaders", Services> = {
@@ -48,9 +39,9 @@ export const electLeaders: KafkaOperation<"electLeaders", Services> = {
       errorMessage: elected.errorMessage,
     });
     return {
-      replicaElectionResults: byTopic(partitions, result).map(({ name, partitions: results }) => ({
-        topic: name,
-        partitionResult: results,
+      replicaElectionResults: groupBy(partitions, ({ name }) => name).map(([topic, own]) => ({
+        topic,
+        partitionResult: own.map(result),
       })),
     };
   },
@@ -161,11 +152,9 @@ export const listPartitionReassignments: KafkaOperation<"listPartitionReassignme
     );
     return {
       ...noProblem,
-      topics: byTopic(moving, ({ partition, ...one }) => ({
-        partitionIndex: partition,
-        replicas: one.replicas,
-        addingReplicas: one.addingReplicas,
-        removingReplicas: one.removingReplicas,
+      topics: groupBy(moving, ({ name }) => name).map(([name, own]) => ({
+        name,
+        partitions: own.map((one) => ({ ...one, partitionIndex: one.partition })),
       })),
     };
   },

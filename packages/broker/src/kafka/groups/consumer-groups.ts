@@ -7,6 +7,7 @@ import { randomUuid } from "@millrace/runtime";
 import type { Needs } from "../../broker-services.js";
 import { connectionOf } from "../../handlers/groups/groups.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
+import { groupBy } from "../../util/group-by.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { subscriptionAfter } from "./subscriptions.js";
 
@@ -44,13 +45,11 @@ interface Partitions {
 }
 
 /** One entry a topic, whatever epochs its partitions have. */
-function byTopic(entries: readonly Partitions[]): Partitions[] {
-  const topics = new Map<TopicId, number[]>();
-  for (const { topicId, partitions } of entries) {
-    topics.set(topicId, [...(topics.get(topicId) ?? []), ...partitions]);
-  }
-  return [...topics].map(([topicId, partitions]) => ({ topicId, partitions }));
-}
+const byTopic = (entries: readonly Partitions[]): Partitions[] =>
+  groupBy(entries, ({ topicId }) => topicId).map(([topicId, own]) => ({
+    topicId,
+    partitions: own.flatMap(({ partitions }) => partitions),
+  }));
 
 const countOf = (entries: readonly Partitions[]): number =>
   entries.reduce((sum, { partitions }) => sum + partitions.length, 0);

@@ -10,7 +10,7 @@ import { groupResource, namedTopic } from "../../requests/authorization.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import { GROUP_SUBSCRIBED_TO_TOPIC, kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
-import { translated, UNKNOWN_TOPIC } from "../translation/topics.js";
+import { forAllPartitions, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
 import {
   type Described,
   type DescribedMember,
@@ -290,15 +290,8 @@ export const offsetDelete: KafkaOperation<"offsetDelete", Services> = {
         },
       );
       if (isDone) {
-        const refused = topics
-          .filter(({ name }) => inUse.has(name))
-          .map(({ name, partitions }) => ({
-            name,
-            partitions: partitions.map(({ partitionIndex }) => ({
-              partitionIndex,
-              errorCode: GROUP_SUBSCRIBED_TO_TOPIC,
-            })),
-          }));
+        const subscribed = topics.filter(({ name }) => inUse.has(name));
+        const refused = forAllPartitions(subscribed, { errorCode: GROUP_SUBSCRIBED_TO_TOPIC });
         return { errorCode: 0, topics: [...deleted, ...refused] };
       }
     }

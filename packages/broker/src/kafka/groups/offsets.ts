@@ -11,7 +11,7 @@ import { kafkaCode, problemOf } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation, Problem } from "../translation/handler.js";
 import { ask, validate } from "../translation/native.js";
 import { identifierProblem } from "../translation/text-limits.js";
-import { topicOf, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
+import { forAllPartitions, topicOf, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
 
 type Services = Needs<
   "advertisedUrl" | "controller" | "groups" | "nodeId" | "nodes" | "partitions"
@@ -110,13 +110,9 @@ export const refusedOffsets = (
   { topics }: { readonly topics: readonly Committed[] },
   problem: Problem,
 ) => ({
-  topics: topics.map(({ name, partitions }) => ({
-    name,
-    partitions: partitions.map(({ partitionIndex }) => ({
-      partitionIndex,
-      errorCode: problem.errorCode === HAS_MEMBERS ? UNKNOWN_MEMBER_ID : problem.errorCode,
-    })),
-  })),
+  topics: forAllPartitions(topics, {
+    errorCode: problem.errorCode === HAS_MEMBERS ? UNKNOWN_MEMBER_ID : problem.errorCode,
+  }),
 });
 
 export const offsetCommit: KafkaOperation<"offsetCommit", Services> = {

@@ -8,6 +8,7 @@ import type { ReadRange } from "../../fetching/fetch-reader.js";
 import { readStoredBatches, type StoredSlice } from "../../fetching/stored-batches.js";
 import { longPoll, releaseAll } from "../../handlers/records/fetch.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
+import { partitionKey } from "../../util/partition-map.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
@@ -44,9 +45,6 @@ const EMPTY_TAIL_FROM = 11;
 const IDS_FROM = 13;
 const UNKNOWN_TOPIC_ID = errorCode("UNKNOWN_TOPIC_ID");
 const FORBIDDEN = errorCode("TOPIC_AUTHORIZATION_FAILED");
-
-const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): string =>
-  `${topicId}:${partition}`;
 
 /**
  * Returns the response for one partition. The new leader is omitted: Kafka sends it from version 16
@@ -113,7 +111,7 @@ async function read(
     let hasNews = false;
     let hasPassed = false;
     for (const fetched of all) {
-      const key = keyOf(fetched);
+      const key = partitionKey(fetched);
       let slice = slices.get(fetched);
       if (slice?.isEmptyTail) {
         hasPassed = true;
@@ -173,7 +171,7 @@ export const fetch: KafkaOperation<"fetch", Services> = {
       const topicId = isForbidden || isHidden ? undefined : topic?.topicId;
       for (const one of topicId === undefined ? [] : partitions) {
         const entry = wantedPartition(topicId as string, one);
-        wanted.set(keyOf(entry), entry);
+        wanted.set(partitionKey(entry), entry);
       }
       const unknownCode = isForbidden ? FORBIDDEN : hasIds ? UNKNOWN_TOPIC_ID : UNKNOWN_TOPIC;
       const asked = partitions.map(({ partition }) => partition);
@@ -193,7 +191,7 @@ export const fetch: KafkaOperation<"fetch", Services> = {
       responses: topics.map(({ named, topicId, unknownCode, partitions }) => ({
         partitions: partitions.map(
           (partition) =>
-            (topicId && answers.get(keyOf({ topicId, partition }))) ??
+            (topicId && answers.get(partitionKey({ topicId, partition }))) ??
             unknown(partition, unknownCode),
         ),
         ...named,

@@ -10,7 +10,13 @@ import { topicText } from "../../requests/audit-texts.js";
 import { namedTopic, topicResource } from "../../requests/authorization.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
-import { logReady, topicOf, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
+import {
+  forAllPartitions,
+  logReady,
+  topicOf,
+  translated,
+  UNKNOWN_TOPIC,
+} from "../translation/topics.js";
 
 type Services = Needs<"controller" | "partitions" | "runtime">;
 
@@ -58,15 +64,7 @@ export const listOffsets: KafkaOperation<"listOffsets", Services> = {
       unknown: ({ partitionIndex }) => ({ partitionIndex, errorCode: UNKNOWN_TOPIC }),
     }),
   }),
-  refuse: ({ topics }, problem) => ({
-    topics: topics.map(({ name, partitions }) => ({
-      name,
-      partitions: partitions.map(({ partitionIndex }) => ({
-        partitionIndex,
-        errorCode: problem.errorCode,
-      })),
-    })),
-  }),
+  refuse: ({ topics }, { errorCode }) => ({ topics: forAllPartitions(topics, { errorCode }) }),
 };
 
 type EpochQuestion = RequestOf<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
@@ -175,14 +173,7 @@ export const deleteRecords: KafkaOperation<"deleteRecords", Services> = {
       }),
     }),
   }),
-  refuse: ({ topics }, problem) => ({
-    topics: topics.map(({ name, partitions }) => ({
-      name,
-      partitions: partitions.map(({ partitionIndex }) => ({
-        partitionIndex,
-        errorCode: problem.errorCode,
-        lowWatermark: -1,
-      })),
-    })),
+  refuse: ({ topics }, { errorCode }) => ({
+    topics: forAllPartitions(topics, { errorCode, lowWatermark: -1 }),
   }),
 };

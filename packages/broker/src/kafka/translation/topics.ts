@@ -4,6 +4,7 @@ import type { TopicImage } from "@millrace/controller";
 import { visibleTopic } from "@millrace/controller/internal";
 import { errorCode, type TopicId } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { type PartitionName, partitionKey } from "../../util/partition-map.js";
 
 type Services = Needs<"controller" | "partitions">;
 
@@ -12,11 +13,6 @@ export const UNKNOWN_TOPIC = errorCode("UNKNOWN_TOPIC_OR_PARTITION");
 export const topicOf = (broker: Services, name: string): TopicImage | undefined =>
   visibleTopic(broker.controller.image, name);
 
-interface Entry {
-  readonly topicId: TopicId;
-  readonly partition: number;
-}
-
 /**
  * A topic is known a moment before the broker that leads its partition has the log. Resolves when
  * it is there, or will not be; undefined: there is nothing to wait for. Clients that are refused
@@ -24,7 +20,7 @@ interface Entry {
  */
 export function logReady(
   { partitions }: Services,
-  { partition, topicId }: Entry,
+  { partition, topicId }: PartitionName,
 ): Promise<unknown> | undefined {
   const lookup = partitions.find(topicId, partition);
   return !lookup.ok && lookup.error === "LEADER_NOT_AVAILABLE"
@@ -41,7 +37,12 @@ interface Named<P> {
  * Sends all partitions whose topic exists through a native request, and sorts its responses back
  * into the order and shape of the question. `unknown` answers for the rest.
  */
-export async function translated<P, Request extends Entry, Answer extends Entry, Response>(
+export async function translated<
+  P,
+  Request extends PartitionName,
+  Answer extends PartitionName,
+  Response,
+>(
   broker: Services,
   topics: readonly Named<P>[],
   way: {
@@ -62,15 +63,23 @@ export async function translated<P, Request extends Entry, Answer extends Entry,
   const requests = asked.flatMap(({ entries }) => entries.flatMap(({ entry }) => entry ?? []));
   const answers = new Map<string, Answer>();
   for (const answer of requests.length === 0 ? [] : await way.request(requests)) {
-    answers.set(keyOf(answer), answer);
+    answers.set(partitionKey(answer), answer);
   }
   return asked.map(({ name, entries }) => ({
     name,
     partitions: entries.map(({ partition, entry }) => {
-      const answer = entry === undefined ? undefined : answers.get(keyOf(entry));
+      const answer = entry === undefined ? undefined : answers.get(partitionKey(entry));
       return answer === undefined ? way.unknown(partition) : way.answer(answer);
     }),
   }));
 }
 
-const keyOf = ({ topicId, partition }: Entry): string => `${topicId}:${partition}`;
+/** Returns the response that gives every partition of a request the same fields. */
+export const forAllPartitions = <Fields>(
+  topics: readonly Named<{ readonly partitionIndex: number }>[],
+  fields: Fields,
+): { name: string; partitions: (Fields & { partitionIndex: number })[] }[] =>
+  topics.map(({ name, partitions }) => ({
+    name,
+    partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...fields })),
+  }));

@@ -7,6 +7,7 @@ import {
   readIdMark,
   readRecordId,
 } from "@millrace/protocol/internal";
+import { sameBytes } from "../../util/same-bytes.js";
 
 /** The record whose id is looked for. */
 export interface IdQuery {
@@ -58,8 +59,7 @@ export class IdRecord implements IdQuery {
 
   /** Whether the query's record repeats this one. Another HTTP request's record does not. */
   isRepeatedBy(query: IdQuery): boolean {
-    const { id } = this;
-    if (id.length !== query.id.length || !id.every((byte, at) => byte === query.id[at])) {
+    if (!sameBytes(this.id, query.id)) {
       return false;
     }
     const wanted = query.digest;

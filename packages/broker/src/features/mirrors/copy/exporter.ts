@@ -8,11 +8,12 @@ import { joined } from "@millrace/protocol/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 import { groupBy } from "../../../util/group-by.js";
+import { partitionKey } from "../../../util/partition-map.js";
 import { demandSuccess } from "../../cluster-requests.js";
 import { fault, Problems } from "../problems.js";
 import type { KafkaCluster, KafkaTopic } from "../sources/kafka-cluster.js";
 import { TRANSFER_TIMEOUT_MS } from "../sources/source.js";
-import { checkNoLoop, ledPartitions, matchingTopics, partitionName } from "../topics.js";
+import { checkNoLoop, matchingTopics, partitionName } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
 import { LagMeter } from "./lag.js";
 import { type Repacked, repack } from "./repack.js";
@@ -86,7 +87,7 @@ export class Exporter implements Worker {
     for (const topic of topics) {
       await this.problems.attempt(topic.name, () => {
         checkNoLoop(broker, topic, mirror.remoteClusterId);
-        ledPartitions(broker, topic).forEach((partition) => void led.add(partition));
+        broker.partitions.ledOf(topic).forEach((partition) => void led.add(partition));
       });
     }
     for (const [partition, { leaderEpoch }] of this.#cursors) {
@@ -101,12 +102,10 @@ export class Exporter implements Worker {
     }
     const unknown = [...this.#cursors.values()].filter(({ position }) => position === undefined);
     const offsets = unknown.length === 0 ? [] : await own.offsets(exportGroup(mirror));
-    const stored = new Map(
-      offsets.map((each) => [`${each.topicId} ${each.partition}`, each.offset]),
-    );
+    const stored = new Map(offsets.map((each) => [partitionKey(each), each.offset]));
     for (const cursor of unknown) {
-      const { logStartOffset, partition, topicId } = cursor.partition;
-      cursor.position = stored.get(`${topicId} ${partition}`) ?? logStartOffset;
+      cursor.position =
+        stored.get(partitionKey(cursor.partition)) ?? cursor.partition.logStartOffset;
     }
   }
 

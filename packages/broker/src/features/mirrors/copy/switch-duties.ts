@@ -8,7 +8,7 @@ import { appendCopies } from "../../../partitions/append-copies.js";
 import { type Partition, STORED } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
 import { Problems } from "../problems.js";
-import { ledPartitions, partitionName, topicsOf } from "../topics.js";
+import { partitionName, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
 import { assertSaved } from "./end-rules.js";
 import { endTransactions } from "./end-transactions.js";
@@ -39,7 +39,7 @@ export class SwitchDuties implements Worker {
       "cutting",
       ...(isEndingCopy(mirror) ? ["copying" as const] : []),
     );
-    for (const partition of topics.flatMap(({ topic }) => ledPartitions(broker, topic))) {
+    for (const partition of topics.flatMap(({ topic }) => broker.partitions.ledOf(topic))) {
       await this.problems.attempt(partitionName(partition), () => this.#serve(partition, mirror));
     }
     this.problems.endPass();

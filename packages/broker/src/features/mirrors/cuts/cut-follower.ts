@@ -7,6 +7,7 @@ import { Mutex } from "@millrace/runtime/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
 import { type StoredCut, storedCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { hasSlept } from "../../../util/has-slept.js";
+import { sameBytes } from "../../../util/same-bytes.js";
 import { OwnSchedule } from "../../scheduling/shared.js";
 import { isCopying } from "../phases.js";
 import { Pass } from "../plan/pass.js";
@@ -278,6 +279,3 @@ export class CutFollower implements Worker {
     return await cuts.write(settings.name, { ...entry, cut: { ...cut, hold: "none" } });
   }
 }
-
-const sameBytes = (one: Uint8Array, other: Uint8Array): boolean =>
-  one.length === other.length && one.every((byte, at) => byte === other[at]);

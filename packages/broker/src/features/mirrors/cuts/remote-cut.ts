@@ -3,7 +3,7 @@
 import type { ClusterClient } from "@millrace/client-core";
 import type { NodeId, RequestOf, ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { keyOf } from "../../../cuts/cut.js";
+import { partitionKey } from "../../../util/partition-map.js";
 import type { ScheduleChanges, ScheduleEnd } from "../../scheduling/shared.js";
 
 type Taken = ResponseOf<"takeMirrorCut">;
@@ -63,11 +63,11 @@ export class RemoteCut {
       .filter((it) => committing.has(it.producerId));
     const positions = new Map(
       [...readings.flatMap((it) => it.positions), ...pending.map((it) => it.position)].map(
-        (position) => [`${keyOf(position)} ${position.groupId}`, position],
+        (position) => [`${partitionKey(position)} ${position.groupId}`, position],
       ),
     );
     const nameOf = (it: Reading["delivered"][number]): string =>
-      `${keyOf(it)} ${it.producerId} ${it.baseSequence}`;
+      `${partitionKey(it)} ${it.producerId} ${it.baseSequence}`;
     const delivered = new Set(readings.flatMap((it) => it.delivered).map(nameOf));
     return {
       committing: [...committing],

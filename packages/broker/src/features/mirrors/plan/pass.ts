@@ -3,6 +3,7 @@
 
 import type { MetadataImage, TopicImage } from "@millrace/controller";
 import type { AlterMirrorRequest, Mirror, MirroredTopic } from "@millrace/controller/internal";
+import { partitionKey } from "../../../util/partition-map.js";
 import type { Switch } from "../../feature-state.js";
 import type { CutStore } from "../cuts/cut-store.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
@@ -73,16 +74,13 @@ export class Pass implements Switch {
       (report) => report.name === name && report.revision >= revision,
     );
     this.reported = reports.flatMap(({ problems }) => problems);
-    this.#progress = new Map(
-      reports
-        .flatMap(({ partitions }) => partitions)
-        .map((each) => [`${each.topicId} ${each.partition}`, each]),
-    );
+    const partitions = reports.flatMap((report) => report.partitions);
+    this.#progress = new Map(partitions.map((each) => [partitionKey(each), each]));
   }
 
   /** Returns a partition as of the last `readProgress`; undefined if no leader reported it. */
   progressOf(topicId: string, partition: number): PartitionProgress | undefined {
-    return this.#progress.get(`${topicId} ${partition}`);
+    return this.#progress.get(partitionKey({ topicId, partition }));
   }
 
   /**

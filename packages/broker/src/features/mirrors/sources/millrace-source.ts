@@ -10,6 +10,8 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { STORED } from "../../../partitions/partition.js";
+import { fetchRequest } from "../../../util/fetch-request.js";
+import { partitionKey } from "../../../util/partition-map.js";
 import { demandSuccess } from "../../cluster-requests.js";
 import type { ScheduleEnd } from "../../scheduling/shared.js";
 import { RemoteCut } from "../cuts/remote-cut.js";
@@ -87,37 +89,20 @@ export class MillraceSource implements Source {
       topicId,
       partition,
       fetchOffset: offset,
-      maxBytes,
       currentLeaderEpoch: leaderEpoch,
-      lastFetchedEpoch: -1,
-      flushedOffset: -1,
-      logStartOffset: -1,
     }));
-    const { body, records } = await this.#client.request(
-      { nodeId },
-      "fetch",
-      {
-        replicaId: -1,
-        sessionId: 0,
-        sessionEpoch: -1,
-        forgotten: [],
-        rack: null,
-        maxWaitMs: FETCH_WAIT_MS,
-        minBytes: 1,
-        maxBytes,
-        isolationLevel: STORED,
-        partitions,
-      },
-      { channel: "fetch", timeoutMs: TRANSFER_TIMEOUT_MS },
-    );
+    const limits = { maxBytes, maxWaitMs: FETCH_WAIT_MS, isolationLevel: STORED };
+    const request = fetchRequest(limits, partitions);
+    const options = { channel: "fetch", timeoutMs: TRANSFER_TIMEOUT_MS } as const;
+    const { body, records } = await this.#client.request({ nodeId }, "fetch", request, options);
     const results = new Map<string, FetchedPartition>();
     let at = 0;
     for (const result of body.partitions) {
       const own = records.subarray(at, at + result.recordsLength);
-      results.set(`${result.topicId} ${result.partition}`, { ...result, records: own });
+      results.set(partitionKey(result), { ...result, records: own });
       at += result.recordsLength;
     }
-    return wanted.map(({ partition, topicId }) => results.get(`${topicId} ${partition}`));
+    return wanted.map((each) => results.get(partitionKey(each)));
   }
 
   async groups(): Promise<SourceGroup[]> {

@@ -13,7 +13,7 @@ import {
 import type { ServerRuntime } from "@millrace/runtime";
 import type { AppendOutcome, Log } from "@millrace/storage";
 import { CoordinatorState, type IsCommitted, isAmong } from "../../../cuts/coordinator-state.js";
-import { keyOf } from "../../../cuts/cut.js";
+import { partitionKey } from "../../../util/partition-map.js";
 import type { RestoredCluster, RestoredLog } from "../../feature-state.js";
 import { stepsOf } from "../../states.js";
 
@@ -40,7 +40,7 @@ export async function repairState(
   restored: readonly RestoredLog[],
   runtime: Runtime,
 ): Promise<Repairs> {
-  const logs = new Map(restored.map((it) => [keyOf(it.log), it]));
+  const logs = new Map(restored.map((it) => [partitionKey(it.log), it]));
   const partitionsOf = (topic: string): RestoredLog[] =>
     restored.filter(({ isInternal, log }) => isInternal && log.topic === topic);
   const shards = await Promise.all(partitionsOf(CONSUMER_OFFSETS_TOPIC).map(readShard));
@@ -57,7 +57,7 @@ export async function repairState(
     isCommitted,
     report: { loweredOffsets: 0 },
     partitionsOf,
-    logAt: (place) => logs.get(keyOf(place)),
+    logAt: (place) => logs.get(partitionKey(place)),
     append: (target, records) => append(target, records, runtime),
   };
   for (const steps of stepsOf("onRestore")) {

@@ -5,21 +5,21 @@ import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
 import type { KafkaCall } from "../../../kafka/translation/handler.js";
+import type { PartitionName } from "../../../util/partition-map.js";
 import { whenStored } from "../member-requests.js";
 import type { QueueHolder } from "../queue-holder.js";
 import { attachQueue } from "../queue-poll.js";
 import type { QueueWindow, Span } from "../queue-window.js";
-import type { QueuePlace } from "../queues.js";
 import type { QueueBroker } from "../services.js";
 
 type Topics = RequestOf<"shareAcknowledge">["topics"];
 type Batch = Topics[number]["partitions"][number]["acknowledgementBatches"][number];
 
-export interface PartitionAcknowledgements extends QueuePlace {
+export interface PartitionAcknowledgements extends PartitionName {
   readonly batches: readonly Batch[];
 }
 
-export interface Acknowledged extends QueuePlace {
+export interface Acknowledged extends PartitionName {
   /** Resolves when they are durable, or with why they are not. */
   readonly error: Promise<unknown>;
 }

@@ -7,9 +7,9 @@ import { brokerAddresses } from "../../../kafka/translation/addresses.js";
 import { problemOf } from "../../../kafka/translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../../../kafka/translation/handler.js";
 import { type Authorization, groupResource } from "../../../requests/authorization.js";
+import { type PartitionName, partitionKey } from "../../../util/partition-map.js";
 import { type PolledPartition, pollQueues } from "../queue-poll.js";
 import { QueueSettings } from "../queue-settings.js";
-import type { QueuePlace } from "../queues.js";
 import type { QueueBroker } from "../services.js";
 import { acknowledgeAll, partitionsOf } from "./share-acknowledgements.js";
 import {
@@ -18,7 +18,6 @@ import {
   continueSession,
   OPENS,
   openSession,
-  placeKey,
   SESSION_PARTITIONS_MAX,
   type ShareSession,
 } from "./share-sessions.js";
@@ -61,7 +60,7 @@ function resultOf(error: unknown): { errorCode: number; errorMessage: string | n
 }
 
 /** Returns the partition's leader if that is another broker (KIP-951). */
-function leaderOf({ nodeId, partitions }: QueueBroker, { partition, topicId }: QueuePlace) {
+function leaderOf({ nodeId, partitions }: QueueBroker, { partition, topicId }: PartitionName) {
   const leader = partitions.currentLeader(topicId, partition);
   return leader === null || leader.leaderId === nodeId ? noLeader : leader;
 }
@@ -69,7 +68,7 @@ function leaderOf({ nodeId, partitions }: QueueBroker, { partition, topicId }: Q
 /** Returns the fields that both responses share, with the partitions grouped by topic. */
 function responseOf<Fields>(
   broker: QueueBroker,
-  { groupId, entries }: { groupId: string; entries: Iterable<readonly [QueuePlace, Fields]> },
+  { groupId, entries }: { groupId: string; entries: Iterable<readonly [PartitionName, Fields]> },
   call: KafkaCall,
 ) {
   const topics = new Map<
@@ -131,11 +130,11 @@ function sessionOf(broker: QueueBroker, request: Fetch, call: KafkaCall): ShareS
   }
   const session = (isNew ? openSession : continueSession)(broker, request, call);
   for (const { partition, topicId } of named) {
-    session.places.set(placeKey({ topicId, partition }), { topicId, partition });
+    session.places.set(partitionKey({ topicId, partition }), { topicId, partition });
   }
   for (const { partitions, topicId } of request.forgottenTopicsData) {
     for (const partition of partitions) {
-      session.places.delete(placeKey({ topicId, partition }));
+      session.places.delete(partitionKey({ topicId, partition }));
     }
   }
   if (session.places.size > SESSION_PARTITIONS_MAX) {
@@ -188,9 +187,12 @@ export const shareFetch: KafkaOperation<"shareFetch", QueueBroker> = {
     if (epoch === CLOSES) {
       closeSession(broker, session, call);
     }
-    const entries = new Map<string, readonly [QueuePlace, object]>();
-    const add = (place: QueuePlace, fields: object): void => {
-      entries.set(placeKey(place), [place, { ...entries.get(placeKey(place))?.[1], ...fields }]);
+    const entries = new Map<string, readonly [PartitionName, object]>();
+    const add = (place: PartitionName, fields: object): void => {
+      entries.set(partitionKey(place), [
+        place,
+        { ...entries.get(partitionKey(place))?.[1], ...fields },
+      ]);
     };
     for (const place of epoch === OPENS ? named : []) {
       add(place, {});

@@ -6,8 +6,9 @@
 import { MillraceError } from "@millrace/protocol";
 import { KafkaRefusal } from "../../../kafka/translation/errors.js";
 import type { KafkaCall } from "../../../kafka/translation/handler.js";
+import type { PartitionName } from "../../../util/partition-map.js";
 import type { QueueHolder } from "../queue-holder.js";
-import type { MemberConnection, MemberName, QueuePlace, Queues } from "../queues.js";
+import type { MemberConnection, MemberName, Queues } from "../queues.js";
 import type { QueueBroker } from "../services.js";
 
 export const OPENS = 0;
@@ -23,8 +24,8 @@ export interface ShareSession {
   readonly holder: QueueHolder;
   /** The connection that opened it. */
   readonly connection: MemberConnection;
-  /** By `placeKey`. */
-  readonly places: Map<string, QueuePlace>;
+  /** By `partitionKey`. */
+  readonly places: Map<string, PartitionName>;
   nextEpoch: number;
   /** Removes it from the broker's sessions. */
   forget(): void;
@@ -38,8 +39,6 @@ interface SessionRequest {
 
 /** Each broker's sessions, by `keyOf`. */
 const sessions = new WeakMap<Queues, Map<string, ShareSession>>();
-
-export const placeKey = ({ partition, topicId }: QueuePlace): string => `${topicId}:${partition}`;
 
 function nameOf({ groupId, memberId }: SessionRequest): MemberName {
   if (!groupId || !memberId) {

@@ -17,14 +17,22 @@ import { Admission } from "../../../partitions/admission.js";
 import { InternalProducer } from "../../../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
 import type { ProducerIds } from "../../../partitions/producer-ids.js";
+import type { PartitionName } from "../../../util/partition-map.js";
 import { within } from "../../../util/within.js";
+import {
+  type Entry,
+  enclose,
+  type NewRecord,
+  newKey,
+  openEnvelope,
+  receiptOf,
+} from "../log/entry.js";
+import { type Delivery, type ScheduleLog, tombstoneOf } from "../log/schedule-log.js";
+import { Section, type SectionContext } from "../waiting/section.js";
 import { deliveredAt, ownHeaders } from "./delivered-form.js";
 import { DueRecords } from "./due-records.js";
-import { type Entry, enclose, type NewRecord, newKey, openEnvelope, receiptOf } from "../log/entry.js";
 import { placeAgain } from "./place-again.js";
 import { RefusedRecords } from "./refused-records.js";
-import { type Delivery, type ScheduleLog, type Target, tombstoneOf } from "../log/schedule-log.js";
-import { Section, type SectionContext } from "../waiting/section.js";
 
 export interface SchedulerServices extends InternalTopicServices {
   readonly producerIds: ProducerIds;
@@ -70,7 +78,7 @@ interface Attempt {
   readonly isRepeated: boolean;
 }
 
-export class Lane extends Section implements Target {
+export class Lane extends Section implements PartitionName {
   readonly partition: number;
   /** The newest announced batch. It is unfinished while its records are in the index. */
   last: Delivery | undefined;
@@ -82,7 +90,7 @@ export class Lane extends Section implements Target {
   readonly #isWaiting = (offset: Offset): boolean =>
     this.#context.waiting.get(offset) !== undefined;
 
-  constructor({ partition, topicId }: Target, context: LaneContext) {
+  constructor({ partition, topicId }: PartitionName, context: LaneContext) {
     super(topicId, "records", context);
     this.partition = partition;
     this.refused = new RefusedRecords(context.services.runtime, context.wake);

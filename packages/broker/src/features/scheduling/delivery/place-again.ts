@@ -4,10 +4,11 @@ import { partitionsAddedAtMs } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
-import { partitionAmong } from "./delivered-form.js";
+import type { PartitionName } from "../../../util/partition-map.js";
 import { type Entry, enclose, moved, type NewRecord, newKey, openEnvelope } from "../log/entry.js";
-import { type ScheduleLog, type Target, tombstoneOf } from "../log/schedule-log.js";
+import { type ScheduleLog, tombstoneOf } from "../log/schedule-log.js";
 import type { WaitingRecords } from "../waiting/waiting-records.js";
+import { partitionAmong } from "./delivered-form.js";
 
 interface Parts {
   readonly log: ScheduleLog;
@@ -15,7 +16,7 @@ interface Parts {
   readonly waiting: WaitingRecords;
 }
 
-interface DueLane extends Target {
+interface DueLane extends PartitionName {
   reserve(offset: Offset): boolean;
   remove(offset: Offset): void;
 }

@@ -3,15 +3,15 @@
 
 import type { Offset, TopicId } from "@millrace/protocol";
 import { inParallel } from "../../../partitions/in-parallel.js";
-import { Backlog } from "../waiting/backlog.js";
 import type { SchedulerContext } from "../context.js";
 import { headOf } from "../log/entry.js";
+import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
+import { Schedules } from "../recurring/schedules.js";
+import { Backlog } from "../waiting/backlog.js";
+import type { SectionContent } from "../waiting/section.js";
 import { Names } from "./names.js";
 import { ReceiptChecks } from "./receipt-checks.js";
 import { Rounds, type Upkeep } from "./rounds.js";
-import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
-import { Schedules } from "../recurring/schedules.js";
-import type { SectionContent } from "../waiting/section.js";
 
 const ROUND_ENTRIES = 10_000;
 const PARALLEL_RUNS = 64;

@@ -3,15 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import { murmur2, type Offset } from "@millrace/protocol";
-import { CancelledIds } from "./cancelled-ids.js";
-import {
-  type Circumstances,
-  type Doubt,
-  judgeRecords,
-  judgeSchedules,
-  type Loser,
-  type Verdict,
-} from "./conflicts.js";
+import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import {
   type EntryHead,
@@ -23,9 +15,18 @@ import {
   openEnvelope,
   ownNameOf,
 } from "../log/entry.js";
+import { tombstoneOf } from "../log/schedule-log.js";
+import { CancelledIds } from "./cancelled-ids.js";
+import {
+  type Circumstances,
+  type Doubt,
+  judgeRecords,
+  judgeSchedules,
+  type Loser,
+  type Verdict,
+} from "./conflicts.js";
 import { NameIndex } from "./name-index.js";
 import type { ReceiptChecks } from "./receipt-checks.js";
-import { tombstoneOf } from "../log/schedule-log.js";
 
 const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
 
@@ -164,4 +165,4 @@ export class Names {
 }
 
 const isTwin = ({ entry }: Loser, holder: EntryHead | undefined): boolean =>
-  holder?.envelopeKey.every((byte, at) => byte === entry.envelopeKey[at]) === true;
+  holder !== undefined && sameBytes(holder.envelopeKey, entry.envelopeKey);

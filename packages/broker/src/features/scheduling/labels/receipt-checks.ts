@@ -7,8 +7,8 @@ import type { Offset, TopicId } from "@millrace/protocol";
 import { decodeDuplicates } from "@millrace/protocol/internal";
 import { retry, stallReport } from "@millrace/runtime/internal";
 import { groupBy } from "../../../util/group-by.js";
-import type { Doubt } from "./conflicts.js";
 import type { SchedulerContext } from "../context.js";
+import type { Doubt } from "./conflicts.js";
 
 const IDS_PER_REQUEST = 1_000;
 const TIMEOUT_MS = 5_000;

@@ -1,7 +1,7 @@
 import { encodeRecordValue, MAX_MESSAGE_BYTES_DEFAULT, openRecordValue } from "@millrace/protocol";
 import { expect, it } from "vitest";
-import { CHECKPOINT_OFFSETS_MAX, checkpointKind, checkpointOf, finishedBy } from "./checkpoint.js";
 import { WaitingRecords } from "../waiting/waiting-records.js";
+import { CHECKPOINT_OFFSETS_MAX, checkpointKind, checkpointOf, finishedBy } from "./checkpoint.js";
 
 it("stores the longest checkpoint in one batch, and declares no waiting record finished", () => {
   const first = 2 ** 40;

@@ -24,7 +24,6 @@ import {
   RecordWalker,
   readBatch,
   readRecordHeaders,
-  type TopicId,
   tuple,
   uuid,
 } from "@millrace/protocol";
@@ -40,13 +39,9 @@ import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
 import { InternalProducer } from "../../../partitions/internal-producer.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
+import type { PartitionName } from "../../../util/partition-map.js";
 import { type Checkpoint, checkpointKind } from "./checkpoint.js";
 import type { EntryHead, NewRecord } from "./entry.js";
-
-export interface Target {
-  readonly topicId: TopicId;
-  readonly partition: number;
-}
 
 /** A batch for a target. Repeating it under the same producer id and sequence stores it once. */
 const deliveryKind = {
@@ -72,11 +67,11 @@ export interface ScheduledEnvelope {
 }
 
 export interface ScheduleListener {
-  scheduled(target: Target, record: ScheduledEnvelope): void;
+  scheduled?(target: PartitionName, record: ScheduledEnvelope): void;
   /** `key` is a view of the batch. */
-  finished(offset: Offset, key: Uint8Array): void;
-  delivering(target: Target, delivery: Delivery): void;
-  checkpointed(checkpoint: Checkpoint): void;
+  finished?(offset: Offset, key: Uint8Array): void;
+  delivering?(target: PartitionName, delivery: Delivery): void;
+  checkpointed?(checkpoint: Checkpoint): void;
 }
 
 const OFFSET_HEADER = "offset";
@@ -151,7 +146,7 @@ export class ScheduleLog {
   }
 
   /** Stores a target's next delivery; null forgets the target. */
-  announce({ partition, topicId }: Target, delivery: Delivery | null): Promise<void> {
+  announce({ partition, topicId }: PartitionName, delivery: Delivery | null): Promise<void> {
     const key = encodeCbor({ topicId, partition }, deliveryKey);
     return this.write([{ key, value: delivery && encodeRecordValue(deliveryKind, delivery) }]);
   }
@@ -260,11 +255,11 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
     }
   } else if (value === null) {
     const headers = readRecordHeaders({ bytes, start: valueStart, end, offset });
-    listener.finished(finishedOffsetOf({ headers }), key);
+    listener.finished?.(finishedOffsetOf({ headers }), key);
   } else {
     const envelope = decodeEnvelope(value);
     const dueAtMs = dueTimeOf(envelope, record.timestamp);
-    listener.scheduled(envelope, {
+    listener.scheduled?.(envelope, {
       offset,
       key,
       appendedAtMs: record.timestamp,
@@ -280,9 +275,9 @@ function replayOwnRecord(key: Uint8Array, value: Uint8Array, listener: ScheduleL
   const { body, type, version } = openRecordValue(value);
   if (type === deliveryKind.type && version <= deliveryKind.version) {
     const target = checkedItem(key).as(deliveryKey, "target");
-    listener.delivering(target, body.as(deliveryKind.body, "delivery"));
+    listener.delivering?.(target, body.as(deliveryKind.body, "delivery"));
   } else if (type === checkpointKind.type && version <= checkpointKind.version) {
-    listener.checkpointed(body.as(checkpointKind.body, "checkpoint"));
+    listener.checkpointed?.(body.as(checkpointKind.body, "checkpoint"));
   } else {
     throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the schedule");
   }

@@ -22,6 +22,8 @@ import { inParallel } from "../../../partitions/in-parallel.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
 import type { SchedulerContext } from "../context.js";
 import { lastingHeaders, partitionAmong } from "../delivery/delivered-form.js";
+import type { Lane } from "../delivery/lane.js";
+import type { Names } from "../labels/names.js";
 import { enableLabels } from "../log/enable-labels.js";
 import {
   type EntryHead,
@@ -31,11 +33,9 @@ import {
   openEnvelope,
   ownNameOf,
 } from "../log/entry.js";
-import type { Lane } from "../delivery/lane.js";
-import type { Names } from "../labels/names.js";
+import { tombstone, tombstoneOf } from "../log/schedule-log.js";
 import { nextRunOf } from "../recurring/recurrence.js";
 import { type ScheduleEnd, visitAtCut, type WaitingCopy } from "./schedule-changes.js";
-import { tombstone, tombstoneOf } from "../log/schedule-log.js";
 
 type Request = RequestOf<"followSchedule">;
 type Response = ResponseOf<"followSchedule">;

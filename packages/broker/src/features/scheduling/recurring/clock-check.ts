@@ -8,9 +8,9 @@ import type { DecodedRecord, Offset } from "@millrace/protocol";
 import { decodeEnvelope } from "@millrace/protocol/internal";
 import { jobClock, retry, stallReport } from "@millrace/runtime/internal";
 import type { SchedulerContext } from "../context.js";
+import { type WaitingRecord, WaitingRecords } from "../waiting/waiting-records.js";
 import { CLOCK_SLACK_MS } from "./run-times.js";
 import type { Schedules } from "./schedules.js";
-import { type WaitingRecord, WaitingRecords } from "../waiting/waiting-records.js";
 
 const READ_ENTRIES = 10_000;
 

@@ -18,15 +18,23 @@ import {
   SCHEDULE_ID_HEADER,
   SCHEDULE_TIME_HEADER,
 } from "@millrace/protocol/internal";
-import { isReadOnly } from "../waiting/backlog.js";
-import { type Authorize, demandWritable } from "../requests/change-checks.js";
+import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
-import { type Entry, type EntryContent, enclose, nameOf, newKey, openEnvelope } from "../log/entry.js";
 import type { Names } from "../labels/names.js";
-import { firstRunOf, refuseMisread } from "./recurrence.js";
 import type { Plan, Rounds } from "../labels/rounds.js";
-import { afterRun, firstTimes, isAhead, type RunTimes, rewound } from "./run-times.js";
+import {
+  type Entry,
+  type EntryContent,
+  enclose,
+  nameOf,
+  newKey,
+  openEnvelope,
+} from "../log/entry.js";
 import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
+import { type Authorize, demandWritable } from "../requests/change-checks.js";
+import { isReadOnly } from "../waiting/backlog.js";
+import { firstRunOf, refuseMisread } from "./recurrence.js";
+import { afterRun, firstTimes, isAhead, type RunTimes, rewound } from "./run-times.js";
 
 export type Definition = RequestOf<"upsertSchedule">;
 
@@ -290,6 +298,5 @@ const isSameRecurrence = (one: Recurrence, other: Recurrence | null | undefined)
 function isSameRecord(entry: Entry, definition: Entry | Definition): boolean {
   const bytesOf = ({ headers, key, topicId, value }: Entry | Definition): Uint8Array =>
     encodeCbor([topicId, key, value, headers.map((it) => [it.key, it.value])]);
-  const [one, other] = [bytesOf(entry), bytesOf(definition)];
-  return one.length === other.length && one.every((byte, at) => byte === other[at]);
+  return sameBytes(bytesOf(entry), bytesOf(definition));
 }

@@ -22,11 +22,11 @@ import {
 } from "@millrace/protocol/internal";
 import { Admission } from "../../../partitions/admission.js";
 import type { Access } from "../../../security/access.js";
-import { demandKey, demandWritable } from "./change-checks.js";
 import { ownHeaders } from "../delivery/delivered-form.js";
 import { enableLabels } from "../log/enable-labels.js";
 import { isDeliverable, MOVE_BYTES, marksReplacement } from "../log/entry.js";
 import type { SchedulingBroker } from "../services.js";
+import { demandKey, demandWritable } from "./change-checks.js";
 
 /** A client checks the limit by its own clock, which may be this far ahead. */
 const SKEW_MS = 86_400_000;

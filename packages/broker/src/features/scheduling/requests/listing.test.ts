@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { Listing } from "./listing.js";
 import { WaitingRecords } from "../waiting/waiting-records.js";
+import { Listing } from "./listing.js";
 
 function listingOf(count) {
   const waiting = new WaitingRecords();

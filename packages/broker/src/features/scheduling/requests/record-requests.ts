@@ -4,8 +4,8 @@ import { mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { copyOriginOf, idTokenOf } from "@millrace/protocol/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
-import { type Authorize, demandWritable } from "./change-checks.js";
 import type { SchedulerContext } from "../context.js";
+import type { LabelledEntries } from "../labels/labelled-entries.js";
 import { enableLabels } from "../log/enable-labels.js";
 import {
   type Entry,
@@ -18,9 +18,9 @@ import {
   newKey,
   openEnvelope,
 } from "../log/entry.js";
-import type { LabelledEntries } from "../labels/labelled-entries.js";
-import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
 import { tombstoneOf } from "../log/schedule-log.js";
+import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
+import { type Authorize, demandWritable } from "./change-checks.js";
 
 interface BrokerId {
   readonly offset: Offset;

@@ -10,12 +10,12 @@ import {
 } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import type { Access } from "../../../security/access.js";
-import { asWriter, demandKey } from "./change-checks.js";
 import { enableLabels } from "../log/enable-labels.js";
-import { checkName, targetTopic } from "./envelope-check.js";
 import { firstRunOf } from "../recurring/recurrence.js";
 import { type Definition, runHeaders } from "../recurring/schedules.js";
 import { inTime, type SchedulingBroker } from "../services.js";
+import { asWriter, demandKey } from "./change-checks.js";
+import { checkName, targetTopic } from "./envelope-check.js";
 
 /** One batch holds a schedule's record twice: in the run and in the successor. */
 const RECORD_BYTES_MAX = 256 * 1024;

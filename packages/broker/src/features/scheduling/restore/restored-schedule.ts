@@ -5,20 +5,20 @@ import type { Offset, RecordInput } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
+import type { PartitionName } from "../../../util/partition-map.js";
 import type { RestoredCluster } from "../../feature-state.js";
 import { type EntryHead, enclose, newKey, receiptOf } from "../log/entry.js";
 import {
   type Delivery,
   replayBatches,
   type ScheduleListener,
-  type Target,
   tombstoneOf,
 } from "../log/schedule-log.js";
 
 const READ_BYTES = 1024 * 1024;
 
 export async function finishArrived(cluster: RestoredCluster): Promise<void> {
-  const logOf = (target: Target): Log | undefined => cluster.logAt(target)?.log;
+  const logOf = (target: PartitionName): Log | undefined => cluster.logAt(target)?.log;
   for (const schedule of cluster.partitionsOf(SCHEDULED_TOPIC)) {
     await cluster.append(schedule, await deliveredTombstones(schedule.log, logOf, cluster.runtime));
   }
@@ -32,7 +32,7 @@ const hasArrived = (target: Log | undefined, { baseSequence, producerId }: Deliv
 /** Returns the tombstones and receipts of the records that wait although their target has them. */
 async function deliveredTombstones(
   schedule: Log,
-  logOf: (target: Target) => Log | undefined,
+  logOf: (target: PartitionName) => Log | undefined,
   runtime: Pick<ServerRuntime, "compute" | "random">,
 ): Promise<Omit<RecordInput, "timestamp">[]> {
   const arrived = new Map<Log | undefined, readonly Offset[]>();
@@ -68,19 +68,12 @@ async function deliveredTombstones(
 async function replay(
   log: Log,
   { compute }: Pick<ServerRuntime, "compute">,
-  wanted: Partial<ScheduleListener>,
+  listener: ScheduleListener,
 ): Promise<void> {
-  const ignore = (): void => {};
-  const listener = {
-    scheduled: ignore,
-    finished: ignore,
-    delivering: ignore,
-    checkpointed: ignore,
-  };
   const range = { endOffset: log.logEndOffset, maxBytes: READ_BYTES, minOneBatch: true };
   for (let offset = log.logStartOffset; offset < range.endOffset; ) {
     const slice = await log.read({ ...range, offset, view: "committed" });
-    await replayBatches(slice.chunks, { ...listener, ...wanted }, compute);
+    await replayBatches(slice.chunks, listener, compute);
     slice.release?.();
     offset = slice.nextOffset;
   }

@@ -9,8 +9,8 @@ import { mirroredTopics } from "@millrace/controller/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { EnvelopeLabel } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/storage/internal";
+import type { PartitionName } from "../../../util/partition-map.js";
 import { isDeliverable } from "../log/entry.js";
-import type { Target } from "../log/schedule-log.js";
 import type { WaitingRecords } from "./waiting-records.js";
 
 export type SectionContent = "records" | "schedules" | "notes";
@@ -18,7 +18,10 @@ export type SectionContent = "records" | "schedules" | "notes";
 /** Names a section among those of its topic: a lane by its partition. */
 export type SectionKey = number | Exclude<SectionContent, "records">;
 
-export function sectionKeyOf({ partition }: Target, label: EnvelopeLabel | undefined): SectionKey {
+export function sectionKeyOf(
+  { partition }: PartitionName,
+  label: EnvelopeLabel | undefined,
+): SectionKey {
   if (isDeliverable({ label })) {
     return partition;
   }
