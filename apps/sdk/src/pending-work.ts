@@ -1,6 +1,7 @@
 // Work that must end before producers close: schema look-ups, behind which records wait.
 
 import type { Duration } from "@millrace/client-core";
+import { settlesWithin } from "@millrace/client-core/internal";
 import type { CloseOptions } from "@millrace/client-producer";
 import type { Clock } from "@millrace/runtime";
 import { closeBudget } from "./children.js";
@@ -31,13 +32,7 @@ export class PendingWork {
   /** Waits within the time limit of a `close`, and returns the options with the remaining time. */
   async beforeClose(options: CloseOptions<Duration>): Promise<CloseOptions<Duration>> {
     const remaining = closeBudget(this.#clock, options);
-    await new Promise<void>((resolve) => {
-      const timer = this.#clock.setTimer(remaining().timeoutMs, resolve);
-      void this.ended().then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await settlesWithin(this.ended(), this.#clock, remaining().timeoutMs);
     return remaining();
   }
 }

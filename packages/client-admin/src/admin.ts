@@ -1,21 +1,20 @@
 // The public admin client. Every method repeats what may be repeated until `timeoutMs`; one about
 // several things returns a result for each.
 
-import type { Duration } from "@millrace/client-core";
-import { readArgument, readOptionsAndClient } from "@millrace/client-core";
+import {
+  type Duration,
+  type OptionHints,
+  readArgument,
+  readOptionsAndClient,
+} from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { type AdminConstructorOptions, adminOptions } from "./admin-options.js";
 import * as takes from "./arguments.js";
-import { readCallOptions, warnIn } from "./calls/call-options.js";
-import {
-  type AdminContext,
-  type CallOptions,
-  type ItemResult,
-  requireValue,
-  resultOf,
-} from "./calls/item-outcomes.js";
+import { type AdminContext, askAny, type CallOptions } from "./calls/call.js";
+import { type CallConfig, type CallTable, readCallOptions, warnIn } from "./calls/call-options.js";
+import { type ItemResult, requireValue, resultOf } from "./calls/item-outcomes.js";
 import * as balance from "./cluster/balance.js";
-import { type ClusterDescription, describeCluster } from "./cluster/cluster.js";
+import type { ClusterDescription } from "./cluster/cluster.js";
 import { Quorum } from "./cluster/quorum.js";
 import { describeStats, type NodeStats, type NodeStatsOptions } from "./cluster/stats.js";
 import { checkBrokers, type StopSafety } from "./cluster/stop-safety.js";
@@ -85,7 +84,7 @@ export class Admin implements AsyncDisposable {
   ): Promise<topicCalls.CreatedTopic> {
     // A `NewTopic` serves as the options, too.
     const table = { ...takes.createTopicOptions, name: () => undefined };
-    const given = readCallOptions(this.#context, options, table, takes.topicHabits);
+    const given = this.#read(options, table, takes.topicHabits);
     const { config, partitions, replicationFactor } = given;
     const checked = readArgument(name, "name", takes.topicName);
     const topic: topicCalls.NewTopic = { name: checked, partitions, replicationFactor, config };
@@ -98,7 +97,7 @@ export class Admin implements AsyncDisposable {
     topics: readonly topicCalls.NewTopic[],
     options: topicCalls.CreateTopicsOptions<Duration> = {},
   ): Promise<readonly ItemResult<topicCalls.CreatedTopic>[]> {
-    const given = readCallOptions(this.#context, options, takes.createTopicsOptions);
+    const given = this.#read(options, takes.createTopicsOptions);
     const checked = readArgument(topics, "topics", takes.newTopics, warnIn(this.#context));
     const outcomes = await topicCalls.createTopics(this.#open, checked, given);
     return checked.map((topic) => resultOf(topic.name, outcomes.get(topic)));
@@ -113,7 +112,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<topicCalls.DeletedTopic> {
     const topic = readArgument(name, "name", takes.topicName);
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     return requireValue((await topicCalls.deleteTopics(this.#open, [topic], given)).get(topic));
   }
 
@@ -129,7 +128,7 @@ export class Admin implements AsyncDisposable {
     options: RestoreTopicOptions<Duration> = {},
   ): Promise<RestoredTopic> {
     const topic = readArgument(name, "name", takes.topicName);
-    const given = readCallOptions(this.#context, options, restoreOptions);
+    const given = this.#read(options, restoreOptions);
     return await restoreTopic(this.#open, topic, given);
   }
 
@@ -139,7 +138,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<readonly ItemResult<topicCalls.DeletedTopic>[]> {
     const topics = readArgument(names, "names", takes.topicNames);
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     const outcomes = await topicCalls.deleteTopics(this.#open, topics, given);
     return topics.map((name) => resultOf(name, outcomes.get(name)));
   }
@@ -148,10 +147,7 @@ export class Admin implements AsyncDisposable {
   async listTopics(
     options: CallOptions<Duration> & { readonly includeInternal?: boolean | undefined } = {},
   ): Promise<readonly topicCalls.TopicListing[]> {
-    return topicCalls.listTopics(
-      this.#open,
-      readCallOptions(this.#context, options, takes.listTopicsOptions),
-    );
+    return topicCalls.listTopics(this.#open, this.#read(options, takes.listTopicsOptions));
   }
 
   /**
@@ -163,7 +159,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<topicCalls.TopicDescription> {
     const topic = readArgument(name, "name", takes.topicName);
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     return requireValue((await describeTopics(this.#open, [topic], given)).get(topic));
   }
 
@@ -173,7 +169,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<readonly ItemResult<topicCalls.TopicDescription>[]> {
     const topics = names && readArgument(names, "names", takes.topicNames);
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     const outcomes = await describeTopics(this.#open, topics ?? null, given);
     return (topics ?? [...outcomes.keys()]).map((name) => resultOf(name, outcomes.get(name)));
   }
@@ -188,7 +184,7 @@ export class Admin implements AsyncDisposable {
     totalCount: number,
     options: CallOptions<Duration> & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<void> {
-    const given = readCallOptions(this.#context, options, takes.validateOptions);
+    const given = this.#read(options, takes.validateOptions);
     const request = {
       name: readArgument(name, "name", takes.topicName),
       totalCount: readArgument(totalCount, "totalCount", takes.totalCount),
@@ -206,7 +202,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> & { readonly keys?: readonly string[] | undefined } = {},
   ): Promise<configs.ConfigDescription> {
     const one = readArgument(resource, "resource", takes.configResource);
-    const given = readCallOptions(this.#context, options, takes.describeConfigOptions);
+    const given = this.#read(options, takes.describeConfigOptions);
     const request = { resources: [one], keys: given.keys };
     return requireValue((await configs.describeConfigs(this.#open, request, given)).get(one));
   }
@@ -217,7 +213,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> & { readonly keys?: readonly string[] | undefined } = {},
   ): Promise<readonly ItemResult<configs.ConfigDescription>[]> {
     const all = readArgument(resources, "resources", takes.configResources);
-    const given = readCallOptions(this.#context, options, takes.describeConfigOptions);
+    const given = this.#read(options, takes.describeConfigOptions);
     const request = { resources: all, keys: given.keys };
     const outcomes = await configs.describeConfigs(this.#open, request, given);
     return all.map((resource) => resultOf(configs.nameOf(resource), outcomes.get(resource)));
@@ -236,7 +232,7 @@ export class Admin implements AsyncDisposable {
       resource: readArgument(resource, "resource", takes.configResource),
       change: readArgument(change, "change", takes.configChange, warnIn(this.#context)),
     };
-    const given = readCallOptions(this.#context, options, takes.validateOptions);
+    const given = this.#read(options, takes.validateOptions);
     const request = { changes: [one], validateOnly: given.validateOnly ?? false };
     requireValue((await configs.alterConfigs(this.#open, request, given)).get(one.resource));
   }
@@ -247,7 +243,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<readonly ItemResult<{ readonly name: string }>[]> {
     const all = readArgument(changes, "changes", takes.resourceChanges, warnIn(this.#context));
-    const given = readCallOptions(this.#context, options, takes.validateOptions);
+    const given = this.#read(options, takes.validateOptions);
     const request = { changes: all, validateOnly: given.validateOnly ?? false };
     const outcomes = await configs.alterConfigs(this.#open, request, given);
     return all.map(({ resource }) => resultOf(configs.nameOf(resource), outcomes.get(resource)));
@@ -263,7 +259,7 @@ export class Admin implements AsyncDisposable {
     at: partitionOffsets.OffsetSpec<Duration>,
     options: CallOptions<Duration> & { readonly partitions?: readonly number[] | undefined } = {},
   ): Promise<readonly partitionOffsets.PartitionOffset[]> {
-    const given = readCallOptions(this.#context, options, takes.listOffsetsOptions);
+    const given = this.#read(options, takes.listOffsetsOptions);
     const request = {
       topic: readArgument(topic, "topic", takes.topicName),
       at: readArgument(at, "at", takes.offsetSpec, warnIn(this.#context)),
@@ -282,7 +278,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<FoundRecord | undefined> {
     const wanted = readArgument(record, "record", takes.recordById);
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     return await findRecord(this.#open, wanted, given);
   }
 
@@ -302,16 +298,13 @@ export class Admin implements AsyncDisposable {
     return partitionOffsets.deleteRecords(
       this.#open,
       request,
-      readCallOptions(this.#context, options, takes.callOptions),
+      this.#read(options, takes.callOptions),
     );
   }
 
   /** Lists all consumer groups, sorted by name. */
   async listGroups(options: CallOptions<Duration> = {}): Promise<readonly groups.GroupListing[]> {
-    return groups.listGroups(
-      this.#open,
-      readCallOptions(this.#context, options, takes.callOptions),
-    );
+    return groups.listGroups(this.#open, this.#read(options, takes.callOptions));
   }
 
   /**
@@ -323,11 +316,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<groups.GroupDescription> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    return groups.describeGroup(
-      this.#open,
-      id,
-      readCallOptions(this.#context, options, takes.callOptions),
-    );
+    return groups.describeGroup(this.#open, id, this.#read(options, takes.callOptions));
   }
 
   /**
@@ -339,11 +328,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<readonly QueuePartition[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    return describeQueue(
-      this.#open,
-      id,
-      readCallOptions(this.#context, options, takes.callOptions),
-    );
+    return describeQueue(this.#open, id, this.#read(options, takes.callOptions));
   }
 
   /**
@@ -352,11 +337,7 @@ export class Admin implements AsyncDisposable {
    */
   async deleteGroup(groupId: string, options: CallOptions<Duration> = {}): Promise<void> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    await groups.deleteGroup(
-      this.#open,
-      id,
-      readCallOptions(this.#context, options, takes.callOptions),
-    );
+    await groups.deleteGroup(this.#open, id, this.#read(options, takes.callOptions));
   }
 
   /** Returns a group's committed offsets, sorted by topic and partition. */
@@ -365,11 +346,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<readonly groups.GroupOffset[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    return groups.listGroupOffsets(
-      this.#open,
-      id,
-      readCallOptions(this.#context, options, takes.callOptions),
-    );
+    return groups.listGroupOffsets(this.#open, id, this.#read(options, takes.callOptions));
   }
 
   /**
@@ -381,11 +358,7 @@ export class Admin implements AsyncDisposable {
     options: progress.GroupLagOptions<Duration> = {},
   ): Promise<readonly progress.GroupLag[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    return progress.groupLag(
-      this.#open,
-      id,
-      readCallOptions(this.#context, options, takes.groupLagOptions),
-    );
+    return progress.groupLag(this.#open, id, this.#read(options, takes.groupLagOptions));
   }
 
   /**
@@ -401,11 +374,7 @@ export class Admin implements AsyncDisposable {
       groupId: readArgument(groupId, "groupId", takes.groupId),
       to: readArgument(to, "to", takes.groupTarget, warnIn(this.#context)),
     };
-    return progress.planGroupMove(
-      this.#open,
-      request,
-      readCallOptions(this.#context, options, takes.groupMoveOptions),
-    );
+    return progress.planGroupMove(this.#open, request, this.#read(options, takes.groupMoveOptions));
   }
 
   /**
@@ -421,11 +390,7 @@ export class Admin implements AsyncDisposable {
       groupId: readArgument(groupId, "groupId", takes.groupId),
       offsets: readArgument(offsets, "offsets", takes.groupOffsets),
     };
-    await groups.alterGroupOffsets(
-      this.#open,
-      request,
-      readCallOptions(this.#context, options, takes.callOptions),
-    );
+    await groups.alterGroupOffsets(this.#open, request, this.#read(options, takes.callOptions));
   }
 
   /**
@@ -441,16 +406,12 @@ export class Admin implements AsyncDisposable {
       groupId: readArgument(groupId, "groupId", takes.groupId),
       members: readArgument(members, "members", takes.groupMembers),
     };
-    await groups.removeGroupMembers(
-      this.#open,
-      request,
-      readCallOptions(this.#context, options, takes.callOptions),
-    );
+    await groups.removeGroupMembers(this.#open, request, this.#read(options, takes.callOptions));
   }
 
   /** Returns the cluster's id, its brokers and its controller. */
   async describeCluster(options: CallOptions<Duration> = {}): Promise<ClusterDescription> {
-    return describeCluster(this.#open, readCallOptions(this.#context, options, takes.callOptions));
+    return askAny(this.#open, "describeCluster", {}, this.#read(options, takes.callOptions));
   }
 
   /**
@@ -467,7 +428,7 @@ export class Admin implements AsyncDisposable {
       topic: readArgument(name, "name", takes.topicName),
       replicationFactor: readArgument(factor, "replicationFactor", takes.replicationFactor),
     };
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     await replicas.alterReplicationFactor(this.#open, request, given);
   }
 
@@ -484,7 +445,7 @@ export class Admin implements AsyncDisposable {
       topic: readArgument(topic, "topic", takes.topicName),
       partitions: readArgument(partitions, "partitions", takes.reassignments),
     };
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     return replicas.alterPartitionReassignments(this.#open, request, given);
   }
 
@@ -498,16 +459,12 @@ export class Admin implements AsyncDisposable {
     options: replicas.ElectLeadersOptions<Duration> = {},
   ): Promise<readonly ItemResult<replicas.ElectedLeader>[]> {
     const type = readArgument(electionType, "electionType", takes.electionType);
-    return replicas.electLeaders(
-      this.#open,
-      type,
-      readCallOptions(this.#context, options, takes.electLeadersOptions),
-    );
+    return replicas.electLeaders(this.#open, type, this.#read(options, takes.electLeadersOptions));
   }
 
   /** Returns each broker's load, the running moves and the balancer's plan. */
   async describeBalance(options: CallOptions<Duration> = {}): Promise<balance.BalanceDescription> {
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     return balance.describeBalance(this.#open, given);
   }
 
@@ -518,7 +475,7 @@ export class Admin implements AsyncDisposable {
   async rebalance(
     options: balance.RebalanceOptions<Duration> = {},
   ): Promise<balance.BalanceDescription> {
-    const given = readCallOptions(this.#context, options, takes.rebalanceOptions);
+    const given = this.#read(options, takes.rebalanceOptions);
     return balance.rebalance(this.#open, given);
   }
 
@@ -528,7 +485,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<readonly number[]> {
     const name = readArgument(topic, "topic", takes.topicName);
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     return balance.spreadTopic(this.#open, name, given);
   }
 
@@ -538,7 +495,7 @@ export class Admin implements AsyncDisposable {
     options: balance.UnpinOptions<Duration> = {},
   ): Promise<readonly number[]> {
     const name = readArgument(topic, "topic", takes.topicName);
-    const given = readCallOptions(this.#context, options, takes.unpinOptions);
+    const given = this.#read(options, takes.unpinOptions);
     return balance.unpinPartitions(this.#open, name, given);
   }
 
@@ -552,11 +509,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> & { readonly isDraining?: boolean | undefined } = {},
   ): Promise<number> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
-    const { isDraining = true, ...given } = readCallOptions(
-      this.#context,
-      options,
-      takes.drainOptions,
-    );
+    const { isDraining = true, ...given } = this.#read(options, takes.drainOptions);
     return replicas.drainBroker(this.#open, { nodeId: node, isDraining }, given);
   }
 
@@ -570,7 +523,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<StopSafety> {
     const nodes = readArgument(nodeIds, "nodeIds", takes.nodeIds);
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     return checkBrokers(this.#open, { nodeIds: nodes, goal: "stop" }, given);
   }
 
@@ -583,7 +536,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions<Duration> = {},
   ): Promise<StopSafety> {
     const nodes = readArgument(nodeIds, "nodeIds", takes.nodeIds);
-    const given = readCallOptions(this.#context, options, takes.callOptions);
+    const given = this.#read(options, takes.callOptions);
     return checkBrokers(this.#open, { nodeIds: nodes, goal: "remove" }, given);
   }
 
@@ -593,11 +546,7 @@ export class Admin implements AsyncDisposable {
    */
   async unregisterBroker(nodeId: number, options: CallOptions<Duration> = {}): Promise<void> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
-    await replicas.unregisterBroker(
-      this.#open,
-      node,
-      readCallOptions(this.#context, options, takes.callOptions),
-    );
+    await replicas.unregisterBroker(this.#open, node, this.#read(options, takes.callOptions));
   }
 
   /**
@@ -610,10 +559,7 @@ export class Admin implements AsyncDisposable {
 
   /** Returns one node's current and past traffic, and on request its clients, groups and topics. */
   async describeStats(options: NodeStatsOptions<Duration> = {}): Promise<NodeStats> {
-    return describeStats(
-      this.#open,
-      readCallOptions(this.#context, options, takes.nodeStatsOptions),
-    );
+    return describeStats(this.#open, this.#read(options, takes.nodeStatsOptions));
   }
 
   /** Closes the admin client, and the cluster client if it owns one. Idempotent. */
@@ -624,6 +570,14 @@ export class Admin implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #read<Table extends CallTable>(
+    options: object,
+    table: Table,
+    habits?: OptionHints,
+  ): CallConfig<Table> {
+    return readCallOptions(this.#context, options, table, habits);
   }
 
   get #open(): AdminContext {

@@ -21,7 +21,7 @@ import {
 } from "@millrace/client-core";
 import { duration, plainSetting, searchedMoment } from "@millrace/client-core/internal";
 import { aclOperations, reasonOf, type TokenRight } from "@millrace/protocol";
-import type { CallOptions } from "./calls/item-outcomes.js";
+import type { CallOptions } from "./calls/call.js";
 import type { NodeStatsOptions } from "./cluster/stats.js";
 import type { GroupTarget } from "./groups/group-progress.js";
 import type { GroupMemberName, GroupOffsetChange } from "./groups/groups.js";

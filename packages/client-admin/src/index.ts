@@ -6,7 +6,8 @@
 export { Admin } from "./admin.js";
 export type { AdminConstructorOptions, AdminOptions } from "./admin-options.js";
 // Calls
-export type { CallOptions, ItemResult } from "./calls/item-outcomes.js";
+export type { CallOptions } from "./calls/call.js";
+export type { ItemResult } from "./calls/item-outcomes.js";
 // The balancer
 export type {
   BalanceDescription,

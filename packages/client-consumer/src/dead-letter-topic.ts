@@ -171,9 +171,8 @@ export class DeadLetterTopic {
   #spansOf(letters: readonly FailedRecord[]): Spans {
     const spans = new Map<number, Span[]>();
     for (const story of letters.map(storyOf)) {
-      for (const { partition, span } of this.#repeats.get(story) ??
-        this.#byStory.get(story) ??
-        []) {
+      const places = this.#repeats.get(story) ?? this.#byStory.get(story) ?? [];
+      for (const { partition, span } of places) {
         append(spans, partition, span);
       }
     }

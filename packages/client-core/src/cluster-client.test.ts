@@ -339,6 +339,17 @@ describe("ClusterClient", () => {
       expect(source.listenerCount).toBe(0);
     }));
 
+  it("ignores the timeout in a request's options that are passed to a metadata look-up", () =>
+    inWorld(async (world) => {
+      await world.broker("broker");
+      const client = world.client();
+      const options = { timeoutMs: 0 };
+      await client.metadata.refresh([], options);
+      expect(await codeOf(client.metadata.topic("orders", options))).toBe(
+        "UNKNOWN_TOPIC_OR_PARTITION",
+      );
+    }));
+
   it("leaves no listener on a signal after thousands of requests", () =>
     inWorld(async (world) => {
       await world.broker("broker");

@@ -30,8 +30,9 @@ import { shuffled } from "./connection/node-search.js";
 import { openRequest } from "./connection/open-request.js";
 import type { PendingRequest } from "./connection/pending-request.js";
 import type { Duration } from "./internal/duration-rule.js";
+import { settlesWithin } from "./internal/settles-within.js";
 import { MetadataCache } from "./metadata/metadata-cache.js";
-import type { Answer, RequestOptions, Target, WaitOptions } from "./request.js";
+import type { Answer, RequestOptions, Target } from "./request.js";
 import { isWorthRetrying, type RetryOptions } from "./retry.js";
 import { logRetry } from "./retry-log.js";
 
@@ -164,7 +165,7 @@ export class ClusterClient {
         logRetry(this.runtime, work, { error, forMs: clock.monotonicMs() - startMs });
         await this.#pause(delayMs, options.signal);
         const timeoutMs = Math.max(0, deadlineMs - clock.monotonicMs());
-        await this.#refreshAfter(error, { signal: options.signal, timeoutMs });
+        await this.#refreshAfter(error, options.signal, timeoutMs);
         if (clock.monotonicMs() >= deadlineMs) {
           throw error;
         }
@@ -265,7 +266,9 @@ export class ClusterClient {
     if (this.#urlOf(nodeId) === undefined) {
       await this.metadata.refresh([]);
     } else if (this.#suspects.has(nodeId)) {
-      await this.#refreshBriefly();
+      // The wait is bounded, because the refresh may itself wait for the connection that asks.
+      const { clock } = this.runtime;
+      await settlesWithin(this.metadata.refresh([]), clock, ADDRESS_WAIT_MS, { keepsAlive: true });
     }
     const url = this.#urlOf(nodeId);
     if (url === undefined) {
@@ -282,19 +285,6 @@ export class ClusterClient {
         { cause: error, details: { nodeId } },
       );
     }
-  }
-
-  /** The wait is bounded, because the refresh may itself wait for the connection that asks. */
-  #refreshBriefly(): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      const timer = this.runtime.clock.setTimer(ADDRESS_WAIT_MS, () => resolve(undefined), {
-        keepsAlive: true,
-      });
-      this.metadata
-        .refresh([])
-        .finally(() => timer.cancel())
-        .then(resolve, reject);
-    });
   }
 
   #urlOf(nodeId: NodeId): string | undefined {
@@ -350,13 +340,21 @@ export class ClusterClient {
     }
   }
 
-  async #refreshAfter(error: unknown, limits: WaitOptions): Promise<void> {
+  async #refreshAfter(
+    error: unknown,
+    signal: AbortSignalLike | undefined,
+    timeoutMs: number,
+  ): Promise<void> {
     if (!isMillraceError(error) || !(error.refreshMetadata || error.code === "CONNECTION_FAILED")) {
       return;
     }
     this.metadata.invalidate(error.code);
     try {
-      await this.metadata.refresh(undefined, limits);
+      await settlesWithin(
+        this.metadata.refresh(undefined, { signal }),
+        this.runtime.clock,
+        timeoutMs,
+      );
     } catch {
       // The next attempt meets the same trouble and reports it.
     }

@@ -47,7 +47,5 @@ export interface Answer<Name extends ApiName> {
 }
 
 export interface WaitOptions {
-  /** Ends the wait with `REQUEST_TIMED_OUT`. Default: the timeouts of its requests. */
-  readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }

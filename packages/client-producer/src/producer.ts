@@ -14,7 +14,7 @@ import {
   type TopicMetadata,
   withDefault,
 } from "@millrace/client-core";
-import { duration, type Warn, warnerOf } from "@millrace/client-core/internal";
+import { duration, settlesWithin, type Warn, warnerOf } from "@millrace/client-core/internal";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, DiagnosticsChannel } from "@millrace/runtime";
 import { Accumulator } from "./batches/accumulator.js";
@@ -231,14 +231,7 @@ export class Producer implements AsyncDisposable {
   }
 
   async #close(timeoutMs: number): Promise<void> {
-    const { clock } = this.#client.runtime;
-    let stopWaiting = (): void => {};
-    const timeout = new Promise<void>((resolve) => {
-      stopWaiting = resolve;
-    });
-    const timer = clock.setTimer(timeoutMs, stopWaiting);
-    await Promise.race([this.flush(), timeout]);
-    timer.cancel();
+    await settlesWithin(this.flush(), this.#client.runtime.clock, timeoutMs);
     this.#delayed?.close((topic) => closedError(topic));
     this.#closed.abort("the producer is closed");
     this.#intake.close((topic) => closedError(topic));

@@ -2,7 +2,7 @@
 
 import { type ConfigOf, type OptionHints, readOptions, refusal } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
-import type { AdminContext, CallOptions, StepOptions } from "./item-outcomes.js";
+import type { AdminContext, CallOptions, StepOptions } from "./call.js";
 
 export const warnIn = ({ client }: AdminContext): Warn => warnerOf(client.runtime.logger);
 
@@ -11,16 +11,19 @@ export const refuseUnknown: Warn = (message) => {
   throw refusal(message);
 };
 
+export type CallTable = Parameters<typeof readOptions>[1];
+export type CallConfig<Table extends CallTable> = ConfigOf<Table> & Pick<StepOptions, "deadlineMs">;
+
 /**
  * Checks the options, and starts the call's `timeoutMs`.
  * @throws MillraceError `INVALID_CONFIG_VALUE`
  */
-export function readCallOptions<Table extends Parameters<typeof readOptions>[1]>(
+export function readCallOptions<Table extends CallTable>(
   context: AdminContext,
   options: object,
   table: Table,
   habits?: OptionHints,
-): ConfigOf<Table> & Pick<StepOptions, "deadlineMs"> {
+): CallConfig<Table> {
   const given: ConfigOf<Table> = readOptions(options, table, habits, warnIn(context));
   const { timeoutMs } = given as CallOptions;
   const { clock } = context.client.runtime;

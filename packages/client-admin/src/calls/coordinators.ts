@@ -1,7 +1,7 @@
 // Requests that every coordinator of groups and transactions must answer.
 
 import { MillraceError, type NodeId } from "@millrace/protocol";
-import type { AdminContext, Attempt } from "./item-outcomes.js";
+import type { AdminContext, Attempt } from "./call.js";
 
 /** The leaders of this topic's partitions are the coordinators. */
 const COORDINATOR_TOPIC = "__consumer_offsets";

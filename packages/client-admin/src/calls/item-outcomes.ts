@@ -3,23 +3,8 @@
 // peace.
 
 import { type Duration, errorFromItem, unknownTopicError } from "@millrace/client-core";
-import { millisecondsOf } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, NAMES_MAX } from "@millrace/protocol";
-import type { AbortSignalLike } from "@millrace/runtime";
-import type { ClusterPort } from "../cluster-port.js";
-
-/** The options of every call. */
-export interface CallOptions<Time = number> {
-  /** For the call with all its steps and retries. Default: the admin's `timeoutMs` for each step. */
-  readonly timeoutMs?: Time | undefined;
-  readonly signal?: AbortSignalLike | undefined;
-}
-
-/** The options of one step of a call. */
-export interface StepOptions extends CallOptions<Duration> {
-  /** The end of the call's `timeoutMs` by the monotonic clock, which all its steps share. */
-  readonly deadlineMs?: number | undefined;
-}
+import { type AdminContext, type Attempt, type CallOptions, call } from "./call.js";
 
 export type Outcome<Value> =
   | { readonly ok: true; readonly value: Value }
@@ -29,80 +14,6 @@ export type Outcome<Value> =
 export type ItemResult<Value> =
   | ({ readonly ok: true } & Value)
   | { readonly ok: false; readonly name: string; readonly error: MillraceError };
-
-export interface AdminContext {
-  readonly client: ClusterPort;
-  readonly timeoutMs: number;
-}
-
-/** One attempt's share of the call's time. */
-export interface Attempt {
-  readonly number: number;
-  /** The time for the attempt's next request. */
-  readonly timeoutMs: number;
-  readonly signal: AbortSignalLike | undefined;
-  /** An earlier attempt may have taken effect although its response never came. */
-  readonly isRepeated: boolean;
-}
-
-/** Calls `operation` until it succeeds or fails permanently. */
-export function call<T>(
-  context: AdminContext,
-  options: StepOptions,
-  operation: (attempt: Attempt) => Promise<T>,
-): Promise<T> {
-  const { client } = context;
-  const { signal } = options;
-  const { clock } = client.runtime;
-  const timeoutMs = millisecondsOf(options.timeoutMs ?? context.timeoutMs, "timeoutMs");
-  const deadlineMs = Math.min(
-    clock.monotonicMs() + timeoutMs,
-    options.deadlineMs ?? Number.POSITIVE_INFINITY,
-  );
-  const remainingMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
-  if (remainingMs() === 0) {
-    const message = `the call did not finish within ${timeoutMs} ms`;
-    return Promise.reject(new MillraceError("REQUEST_TIMED_OUT", message));
-  }
-  let isRepeated = false;
-  let unreachable: MillraceError | undefined;
-  return client.retry(
-    async (number) => {
-      try {
-        return await operation({
-          number,
-          get timeoutMs() {
-            return Math.min(client.requestTimeoutMs, remainingMs());
-          },
-          signal,
-          isRepeated,
-        });
-      } catch (error) {
-        // A look-up that still waited for its connection would hide why there is none.
-        if (unreachable !== undefined && isLookUpTimeout(error)) {
-          throw unreachable;
-        }
-        unreachable =
-          isMillraceError(error) && error.code === "CONNECTION_FAILED" ? error : undefined;
-        isRepeated ||= isOutcomeUnknown(error);
-        throw error;
-      }
-    },
-    { timeoutMs: remainingMs(), signal, operation: "an admin call" },
-  );
-}
-
-const isLookUpTimeout = (error: unknown): boolean =>
-  isMillraceError(error) &&
-  error.code === "REQUEST_TIMED_OUT" &&
-  error.details["api"] === "metadata";
-
-function isOutcomeUnknown(error: unknown): boolean {
-  return (
-    isMillraceError(error) &&
-    (error.code === "NETWORK_EXCEPTION" || error.code === "REQUEST_TIMED_OUT")
-  );
-}
 
 /**
  * Calls `send` with the items that have no final outcome yet. Items still failing when the time is

@@ -2,7 +2,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { type AdminContext, askController, type CallOptions, call } from "../calls/call.js";
 
 /** The load of one broker. */
 export interface BrokerLoad {
@@ -74,30 +74,23 @@ export function describeBalance(
   });
 }
 
-export function rebalance(
+export async function rebalance(
   context: AdminContext,
   options: RebalanceOptions<Duration>,
 ): Promise<BalanceDescription> {
   if (options.dryRun === true) {
     return describeBalance(context, options);
   }
-  return call(context, options, async (attempt) => {
-    const request = { isWanted: options.cancel !== true, timeoutMs: Math.ceil(attempt.timeoutMs) };
-    const { body } = await context.client.request("controller", "rebalance", request, attempt);
-    return body.balance;
-  });
+  const request = { isWanted: options.cancel !== true };
+  return (await askController(context, "rebalance", request, options)).balance;
 }
 
-export function spreadTopic(
+export async function spreadTopic(
   context: AdminContext,
   topic: string,
   options: CallOptions<Duration>,
 ): Promise<readonly number[]> {
-  return call(context, options, async (attempt) => {
-    const request = { topic, timeoutMs: Math.ceil(attempt.timeoutMs) };
-    const { body } = await context.client.request("controller", "spreadTopic", request, attempt);
-    return body.partitions;
-  });
+  return (await askController(context, "spreadTopic", { topic }, options)).partitions;
 }
 
 /** The options of `Admin.unpinPartitions`. */
@@ -106,15 +99,11 @@ export interface UnpinOptions<Time = number> extends CallOptions<Time> {
   readonly partitions?: readonly number[] | undefined;
 }
 
-export function unpinPartitions(
+export async function unpinPartitions(
   context: AdminContext,
   topic: string,
   options: UnpinOptions<Duration>,
 ): Promise<readonly number[]> {
-  const { partitions = null } = options;
-  return call(context, options, async (attempt) => {
-    const request = { topic, partitions, timeoutMs: Math.ceil(attempt.timeoutMs) };
-    const answer = await context.client.request("controller", "unpinPartitions", request, attempt);
-    return answer.body.partitions;
-  });
+  const request = { topic, partitions: options.partitions ?? null };
+  return (await askController(context, "unpinPartitions", request, options)).partitions;
 }

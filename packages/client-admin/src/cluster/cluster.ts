@@ -1,8 +1,6 @@
-// The cluster as a whole.
+// The cluster as a whole. Types only.
 
-import type { Duration } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** One broker, as the cluster knows it. */
 export interface BrokerDescription {
@@ -51,14 +49,4 @@ export interface ClusterDescription {
   readonly problems: readonly ClusterProblem[];
   /** The members of the controller quorum. */
   readonly voters: readonly { readonly nodeId: NodeId; readonly url: string | null }[];
-}
-
-export function describeCluster(
-  context: AdminContext,
-  options: CallOptions<Duration>,
-): Promise<ClusterDescription> {
-  return call(context, options, async (attempt) => {
-    const answer = await context.client.request("any", "describeCluster", {}, attempt);
-    return answer.body;
-  });
 }

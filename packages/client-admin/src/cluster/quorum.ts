@@ -4,8 +4,8 @@ import type { Duration } from "@millrace/client-core";
 import { type RequestOptions, readArgument } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import * as takes from "../arguments.js";
+import { type AdminContext, askController, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 const CONTROLLER_TIMEOUT_MS = 2_000;
 
@@ -87,10 +87,7 @@ export class Quorum {
   ): Promise<void> {
     const voters = readArgument(nodeIds, "nodeIds", takes.nodeIds);
     const given = readCallOptions(this.#context, options, takes.callOptions);
-    await call(this.#context, given, async (attempt) => {
-      const body = { voters, timeoutMs: Math.ceil(attempt.timeoutMs) };
-      await this.#context.client.request("controller", "alterVoters", body, attempt);
-    });
+    await askController(this.#context, "alterVoters", { voters }, given);
   }
 
   /**

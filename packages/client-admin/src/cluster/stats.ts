@@ -2,7 +2,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { type AdminContext, type CallOptions, call } from "../calls/call.js";
 
 type Answer = ResponseOf<"describeStats">;
 

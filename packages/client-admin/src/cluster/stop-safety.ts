@@ -2,7 +2,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { type AdminContext, type CallOptions, call } from "../calls/call.js";
 import { unevenRetention } from "./uneven-retention.js";
 
 /** The cluster's answer to `Admin.safeToStop` or `Admin.safeToRemove`. */

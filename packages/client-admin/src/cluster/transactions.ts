@@ -12,9 +12,9 @@ import {
 } from "@millrace/client-core";
 import type { ProducerEpoch, ProducerId, TimestampMs } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
+import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions } from "../calls/call-options.js";
 import { askCoordinators } from "../calls/coordinators.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 import { named, type TopicPartitions, topicNames } from "../topics/topic-names.js";
 
 /** The unique name of a transaction. */
@@ -101,8 +101,7 @@ export class TransactionAdmin {
     const { producerEpoch, producerId } = transaction ?? {};
     const request = readArgument({ producerEpoch, producerId }, "transaction", transactionName);
     const context = this.#context();
-    await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      await context.client.request("any", "abortTransaction", request, attempt);
-    });
+    const given = readCallOptions(context, options, callOptions);
+    await askAny(context, "abortTransaction", request, given);
   }
 }

@@ -3,7 +3,7 @@
 // so it can delete records everywhere. The client compares the values, because those releases cannot.
 
 import { isMillraceError, type NodeId } from "@millrace/protocol";
-import type { AdminContext, Attempt } from "../calls/item-outcomes.js";
+import type { AdminContext, Attempt } from "../calls/call.js";
 import { describeConfigs } from "../topics/configs.js";
 
 /** A broker that stays silent this long takes over no partition. */

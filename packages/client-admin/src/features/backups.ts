@@ -4,8 +4,8 @@ import type { Duration } from "@millrace/client-core";
 import { optional, trueOrFalse } from "@millrace/client-core";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
+import { type AdminContext, askAny, type CallOptions, forEachStep } from "../calls/call.js";
 import { readCallOptions } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** The state of a cluster's backups. */
 export interface BackupStatus {
@@ -33,11 +33,6 @@ const statusOf = ({ completeMs, problem, url }: ResponseOf<"describeBackups">): 
   problem,
 });
 
-const describe = (context: AdminContext, options: CallOptions<Duration>) =>
-  call(context, options, async (attempt) => {
-    return (await context.client.request("any", "describeBackups", {}, attempt)).body;
-  });
-
 /** Manages the backups of a cluster whose brokers have `remote.storage.url`. */
 export class BackupAdmin {
   readonly #context: () => AdminContext;
@@ -49,7 +44,8 @@ export class BackupAdmin {
   /** Returns the state of the backups. */
   async status(options: CallOptions<Duration> = {}): Promise<BackupStatus> {
     const context = this.#context();
-    return statusOf(await describe(context, readCallOptions(context, options, callOptions)));
+    const given = readCallOptions(context, options, callOptions);
+    return statusOf(await askAny(context, "describeBackups", {}, given));
   }
 
   /**
@@ -59,20 +55,19 @@ export class BackupAdmin {
    */
   async create(options: CreateBackupOptions<Duration> = {}): Promise<BackupStatus> {
     const context = this.#context();
-    const {
-      full: isFull = false,
-      signal,
-      timeoutMs,
-    } = readCallOptions(context, options, createOptions);
-    const rest = { signal, timeoutMs };
-    const { body } = await call(context, rest, (attempt) =>
-      context.client.request("any", "startBackup", { isFull }, attempt),
+    const given = readCallOptions(context, options, createOptions);
+    const limits = forEachStep(given);
+    const { request } = await askAny(
+      context,
+      "startBackup",
+      { isFull: given.full ?? false },
+      limits,
     );
-    let state = await describe(context, rest);
-    while (state.served < body.request) {
+    let state = await askAny(context, "describeBackups", {}, limits);
+    while (state.served < request) {
       // The next request reports an aborted signal.
       await context.client.runtime.clock.sleep(POLL_MS);
-      state = await describe(context, rest);
+      state = await askAny(context, "describeBackups", {}, limits);
     }
     if (state.problem !== null) {
       throw new MillraceError("KAFKA_STORAGE_ERROR", `the backup failed: ${state.problem}`);

@@ -1,6 +1,6 @@
 // The options and the results of the calls on mirrors. Types only.
 
-import type { CallOptions } from "../calls/item-outcomes.js";
+import type { CallOptions } from "../calls/call.js";
 
 /** The settings of a mirror's connection. */
 export interface AlterMirrorOptions<Time = number> extends CallOptions<Time> {

@@ -21,13 +21,14 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
-import { readCallOptions } from "../calls/call-options.js";
 import {
   type AdminContext,
+  askAny,
   type CallOptions,
   call,
   type StepOptions,
-} from "../calls/item-outcomes.js";
+} from "../calls/call.js";
+import { readCallOptions } from "../calls/call-options.js";
 import type {
   AlterMirrorOptions,
   ChangeMirrorOptions,
@@ -159,14 +160,12 @@ function scopeOf(
   return schemas === true ? ofTrue : schemas;
 }
 
-function listMirrors(
+async function listMirrors(
   context: AdminContext,
   options: CallOptions<Duration>,
 ): Promise<readonly MirrorDescription[]> {
-  return call(context, options, async (attempt) => {
-    const { body } = await context.client.request("any", "describeMirrors", {}, attempt);
-    return body.mirrors as readonly MirrorDescription[];
-  });
+  const { mirrors } = await askAny(context, "describeMirrors", {}, options);
+  return mirrors as readonly MirrorDescription[];
 }
 
 /** Manages mirrors. Changes need the permission `alter` on the cluster. */

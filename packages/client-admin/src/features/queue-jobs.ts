@@ -9,7 +9,13 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { jobStates, LISTED_JOBS_MAX } from "@millrace/protocol/internal";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import {
+  type AdminContext,
+  type CallOptions,
+  call,
+  currentTopic,
+  knownTopic,
+} from "../calls/call.js";
 import { describeQueue, type QueuePartition } from "../groups/queues.js";
 import { type FoundRecord, findRecord } from "../topics/find-record.js";
 import type { JobName, JobPosition, JobStatus, ListJobsOptions, QueueJob } from "./queue-types.js";
@@ -40,9 +46,7 @@ function askLeader(
   const { client } = context;
   const { topic, ...request } = query;
   return call(context, options, async (attempt) => {
-    // The topic may have been widened or created again since it was cached.
-    await client.metadata.refresh([topic], attempt);
-    const { partitions, topicId } = await client.metadata.topic(topic, attempt);
+    const { partitions, topicId } = await currentTopic(context, topic, attempt);
     const nodeId = partitions[query.partition]?.leaderId;
     if (nodeId === undefined) {
       const message = `topic ${topic} has no partition ${query.partition}`;
@@ -122,7 +126,7 @@ async function searchJob(
   try {
     // A replay without a key goes to any partition.
     const { partitions } = await call(context, options, (attempt) =>
-      context.client.metadata.topic(topic, attempt),
+      knownTopic(context, topic, attempt),
     );
     const found = await Promise.all(partitions.map(({ partition }) => searchIn(partition)));
     return found.flatMap((job) => job ?? []).sort((a, b) => b.timestamp - a.timestamp)[0];

@@ -1,7 +1,7 @@
 // The arguments and results of `admin.queues`.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
-import type { CallOptions } from "../calls/item-outcomes.js";
+import type { CallOptions } from "../calls/call.js";
 
 /** The most jobs that all workers of a queue together start in any period. */
 export interface RateLimit<Time = number> {

@@ -16,8 +16,8 @@ import { duration } from "@millrace/client-core/internal";
 import type { RequestOf } from "@millrace/protocol";
 import { LISTED_JOBS_MAX, RATE_PERIOD_MS_MIN } from "@millrace/protocol/internal";
 import { callOptions, groupId as groupName, topicName } from "../arguments.js";
+import { type AdminContext, askAny, type CallOptions } from "../calls/call.js";
 import { readCallOptions, refuseUnknown } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 import { atCoordinator } from "../groups/groups.js";
 import { findJob, listJobs } from "./queue-jobs.js";
 import type {
@@ -106,12 +106,8 @@ export class QueueAdmin {
   async settings(group: string, options: CallOptions<Duration> = {}): Promise<QueueSettings> {
     const request = { groupId: readArgument(group, "group", groupName), catchesUp: false };
     const context = this.#context();
-    const { body } = await call(
-      context,
-      readCallOptions(context, options, callOptions),
-      (attempt) => context.client.request("any", "describeQueueSettings", request, attempt),
-    );
-    return body;
+    const given = readCallOptions(context, options, callOptions);
+    return await askAny(context, "describeQueueSettings", request, given);
   }
 
   /**

@@ -5,7 +5,7 @@ import { integerFrom, type OptionTable, optional, rule } from "@millrace/client-
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import { callOptions, topicName } from "../arguments.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { type AdminContext, askAny, type CallOptions, forEachStep } from "../calls/call.js";
 
 /** The state of a running restore. */
 export interface RestoreProgress {
@@ -51,14 +51,12 @@ export const restoreOptions = {
 export async function restoreTopic(
   context: AdminContext,
   topic: string,
-  { as: name = topic, atMs, onProgress, signal, timeoutMs }: RestoreTopicOptions<Duration>,
+  { as: name = topic, atMs, onProgress, ...given }: RestoreTopicOptions<Duration>,
 ): Promise<RestoredTopic> {
   const { client } = context;
-  const options = { signal, timeoutMs };
+  const options = forEachStep(given);
   const request = { requestId: randomUuid(client.runtime.random), topic, name, atMs: atMs ?? null };
-  const { body: begun } = await call(context, options, (attempt) =>
-    client.request("any", "restoreTopic", request, attempt),
-  ).catch((error: unknown) => {
+  const begun = await askAny(context, "restoreTopic", request, options).catch((error: unknown) => {
     const message =
       "cannot restore a topic while a broker runs an older release: upgrade all brokers first";
     throw isMillraceError(error) && error.code === "UNSUPPORTED_VERSION"
@@ -67,10 +65,8 @@ export async function restoreTopic(
   });
   const { timeMs, topicId, warnings } = begun;
   for (;;) {
-    const { body } = await call(context, options, (attempt) =>
-      client.request("any", "describeRestore", { topicId }, attempt),
-    );
-    const { doneBytes, problem, state, totalBytes } = body;
+    const progress = await askAny(context, "describeRestore", { topicId }, options);
+    const { doneBytes, problem, state, totalBytes } = progress;
     if (state === "done") {
       return { name, topicId, timeMs, sizeBytes: totalBytes, warnings };
     }

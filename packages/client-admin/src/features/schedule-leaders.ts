@@ -1,9 +1,9 @@
 // Reaches the leaders of `__millrace_scheduled`, which keep delayed records and schedules.
 
 import { errorFromItem, type Rule, refusal, textBytes, textOf } from "@millrace/client-core";
-import { MillraceError, type NodeId, partitionForKey, type TopicId } from "@millrace/protocol";
+import { MillraceError, type NodeId, partitionForKey } from "@millrace/protocol";
 import { recordIdProblem, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import type { AdminContext, Attempt } from "../calls/item-outcomes.js";
+import type { AdminContext, Attempt } from "../calls/call.js";
 
 /** A record id, or the id of a schedule. */
 export const ownId: Rule<string> = (value, name) => {
@@ -34,16 +34,6 @@ export async function leaderOf(
     typeof place === "number" ? place : partitionForKey(textBytes(place), leaders.length || 1);
   const nodeId = leaders[partition];
   return nodeId === undefined ? undefined : { ...leading(nodeId), partition };
-}
-
-export async function currentTopicId(
-  { client }: AdminContext,
-  topic: string,
-  attempt: Attempt,
-): Promise<TopicId> {
-  // The topic may have been created again since its id was cached.
-  await client.metadata.refresh([topic], attempt);
-  return (await client.metadata.topic(topic, attempt)).topicId;
 }
 
 /** Returns the leader of each partition of the schedule; none before the first delayed record. */

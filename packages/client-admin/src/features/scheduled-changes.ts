@@ -14,9 +14,15 @@ import {
 import { deliveryMoment, duration } from "@millrace/client-core/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import { DELAY_MS_MAX, parseScheduleId, type ScheduleId } from "@millrace/protocol/internal";
+import {
+  type AdminContext,
+  type Attempt,
+  type CallOptions,
+  call,
+  currentTopic,
+} from "../calls/call.js";
 import { refuseUnknown } from "../calls/call-options.js";
-import { type AdminContext, type Attempt, type CallOptions, call } from "../calls/item-outcomes.js";
-import { currentTopicId, leaderOf, ownId } from "./schedule-leaders.js";
+import { leaderOf, ownId } from "./schedule-leaders.js";
 
 /** A delayed record by the id that its sender gave it. */
 export interface ScheduledName {
@@ -110,7 +116,10 @@ async function prepare(
   const { client } = context;
   const isNamed = "recordId" in record;
   const name = isNamed
-    ? { topicId: await currentTopicId(context, record.topic, attempt), recordId: record.recordId }
+    ? {
+        topicId: (await currentTopic(context, record.topic, attempt)).topicId,
+        recordId: record.recordId,
+      }
     : null;
   const leader = await leaderOf(context, isNamed ? record.recordId : record.partition, attempt);
   if (leader === undefined) {

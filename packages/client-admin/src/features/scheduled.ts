@@ -13,9 +13,9 @@ import {
 import type { NodeId, ResponseOf, TimestampMs } from "@millrace/protocol";
 import { LISTED_SCHEDULED_MAX, parseScheduleId, scheduleIdOf } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
+import { type AdminContext, type CallOptions, call, currentTopic } from "../calls/call.js";
 import { readCallOptions } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
-import { currentTopicId, leaderOf, leading, scheduleLeaders } from "./schedule-leaders.js";
+import { leaderOf, leading, scheduleLeaders } from "./schedule-leaders.js";
 import {
   changeRecord,
   type DeliveryTime,
@@ -132,7 +132,8 @@ export function findScheduled(
   options: CallOptions<Duration>,
 ): Promise<ScheduledRecord | undefined> {
   return call(context, options, async (attempt) => {
-    const request = { topicId: await currentTopicId(context, topic, attempt), recordId };
+    const { topicId } = await currentTopic(context, topic, attempt);
+    const request = { topicId, recordId };
     const leader = await leaderOf(context, recordId, attempt);
     if (leader === undefined) {
       return undefined;
@@ -160,7 +161,8 @@ export class ScheduledAdmin {
     const { client } = context;
     const { after, limit, topic, ...rest } = readCallOptions(context, options, listOptions);
     const pages = await call(context, rest, async (attempt) => {
-      const topicId = topic === undefined ? null : await currentTopicId(context, topic, attempt);
+      const topicId =
+        topic === undefined ? null : (await currentTopic(context, topic, attempt)).topicId;
       const leaders = await scheduleLeaders(context, attempt);
       return await firstOfEach(leaders, limit, async (nodeId, partition, most) => {
         const request = { partition, topicId, after: cursorIn(partition, after), limit: most };

@@ -30,9 +30,9 @@ import {
   TTL_HEADER,
 } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
+import { type AdminContext, type CallOptions, call, currentTopic } from "../calls/call.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
-import { currentTopicId, leaderOf, leading, ownId, scheduleLeaders } from "./schedule-leaders.js";
+import { leaderOf, leading, ownId, scheduleLeaders } from "./schedule-leaders.js";
 
 /** The argument of `schedules.upsert()`. It has either `cron` or `everyMs`. */
 export interface NewSchedule<Time = number> {
@@ -156,7 +156,7 @@ export class ScheduleAdmin {
     const context = this.#context();
     const { client } = context;
     return await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      const topicId = await currentTopicId(context, topic, attempt);
+      const { topicId } = await currentTopic(context, topic, attempt);
       await client.request("any", "prepareSchedule", { topicId, hasLabels: false }, attempt);
       const leader = await leaderOf(context, definition.id, attempt);
       if (leader === undefined) {

@@ -3,7 +3,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { type AdminContext, type CallOptions, call } from "../calls/call.js";
 import { leading, scheduleLeaders } from "./schedule-leaders.js";
 
 async function countStranded(

@@ -7,8 +7,9 @@ import {
   type AdminContext,
   type CallOptions,
   call,
+  currentTopic,
   type StepOptions,
-} from "../calls/item-outcomes.js";
+} from "../calls/call.js";
 import { listOffsets, type OffsetSpec } from "../topics/partition-offsets.js";
 import { describeGroup, type GroupOffset, listGroupOffsets } from "./groups.js";
 import { describeQueue, type QueuePartition } from "./queues.js";
@@ -184,10 +185,8 @@ function rangesWithOffline(
   { offsets, topic }: RangeQuery,
   options: StepOptions,
 ): Promise<readonly PartitionRange[]> {
-  const { metadata } = context.client;
   return call(context, options, async (attempt) => {
-    await metadata.refresh([topic], attempt);
-    const { partitions: all } = await metadata.topic(topic, attempt);
+    const { partitions: all } = await currentTopic(context, topic, attempt);
     const partitions = all.filter(({ leaderId }) => leaderId >= 0).map((led) => led.partition);
     const timeoutMs = Math.min(attempt.timeoutMs, FIRST_ATTEMPT_MS * 2 ** attempt.number);
     const limit = { signal: options.signal, timeoutMs, deadlineMs: options.deadlineMs };

@@ -4,8 +4,14 @@
 import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
 import type { NodeId, Offset, TimestampMs } from "@millrace/protocol";
+import {
+  type AdminContext,
+  type Attempt,
+  type CallOptions,
+  call,
+  knownTopic,
+} from "../calls/call.js";
 import { askCoordinators } from "../calls/coordinators.js";
-import { type AdminContext, type Attempt, type CallOptions, call } from "../calls/item-outcomes.js";
 import { named, type TopicPartitions, topicNames } from "../topics/topic-names.js";
 
 /** One of the cluster's groups. */
@@ -164,10 +170,8 @@ export async function alterGroupOffsets(
   await atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const names = [...new Set(offsets.map(({ topic }) => topic))];
     // A topic may have been created again since its id was cached.
-    await context.client.metadata.refresh(names, attempt);
-    const topics = await Promise.all(
-      names.map((name) => context.client.metadata.topic(name, attempt)),
-    );
+    await attempt.lookUp(context.client.metadata.refresh(names, attempt));
+    const topics = await Promise.all(names.map((name) => knownTopic(context, name, attempt)));
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]));
     const partitions = offsets.map(({ metadata = null, offset, partition, topic }) => ({
       topicId: ids.get(topic) ?? "",

@@ -3,7 +3,7 @@
 import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
 import type { Offset, TimestampMs } from "@millrace/protocol";
-import type { AdminContext, CallOptions } from "../calls/item-outcomes.js";
+import type { AdminContext, CallOptions } from "../calls/call.js";
 import { atCoordinator } from "./groups.js";
 
 /** The unfinished records of a queue in one partition. */

@@ -12,8 +12,8 @@ import {
 } from "@millrace/client-core";
 import type { AclOperation, AclResourceType, AclRule, RequestOf } from "@millrace/protocol";
 import { callOptions, right } from "../arguments.js";
+import { type AdminContext, askAny, type CallOptions } from "../calls/call.js";
 import { readCallOptions } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** The ACLs of a cluster. */
 export interface AclListing {
@@ -63,10 +63,7 @@ export class AclAdmin {
   /** Lists all ACLs, sorted by user. */
   async list(options: CallOptions<Duration> = {}): Promise<AclListing> {
     const context = this.#context();
-    return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      const { body } = await context.client.request("any", "describeAcls", {}, attempt);
-      return body;
-    });
+    return askAny(context, "describeAcls", {}, readCallOptions(context, options, callOptions));
   }
 
   /**
@@ -101,16 +98,11 @@ export class AclAdmin {
   async check(asked: AccessQuestion, options: CallOptions<Duration> = {}): Promise<AccessVerdict> {
     const context = this.#context();
     const request = readArgument(asked, "question", question);
-    return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      const { body } = await context.client.request("any", "checkAccess", request, attempt);
-      return body;
-    });
+    return askAny(context, "checkAccess", request, readCallOptions(context, options, callOptions));
   }
 
   async #alter(request: RequestOf<"alterAcls">, options: CallOptions<Duration>): Promise<void> {
     const context = this.#context();
-    await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      await context.client.request("any", "alterAcls", request, attempt);
-    });
+    await askAny(context, "alterAcls", request, readCallOptions(context, options, callOptions));
   }
 }

@@ -12,8 +12,8 @@ import {
 } from "@millrace/client-core";
 import { type QuotaKey, quotaKeys } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
+import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /**
  * The entity of a quota: a user, a client id, or a user's clients with that id. `"*"`: each that
@@ -71,13 +71,12 @@ export class QuotaAdmin {
   /** Lists all quotas. */
   async list(options: CallOptions<Duration> = {}): Promise<readonly QuotaDescription[]> {
     const context = this.#context();
-    return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
-      const { body } = await context.client.request("any", "describeClientQuotas", {}, attempt);
-      return body.quotas.map(({ limits, ...entity }) => ({
-        ...entity,
-        limits: Object.fromEntries(limits.map(({ key, value }) => [key, value])),
-      }));
-    });
+    const given = readCallOptions(context, options, callOptions);
+    const { quotas } = await askAny(context, "describeClientQuotas", {}, given);
+    return quotas.map(({ limits, ...entity }) => ({
+      ...entity,
+      limits: Object.fromEntries(limits.map(({ key, value }) => [key, value])),
+    }));
   }
 
   /**

@@ -17,8 +17,8 @@ import {
 import { duration } from "@millrace/client-core/internal";
 import { isMillraceError, TOKEN_BYTES, type TokenRight, tokenFrom } from "@millrace/protocol";
 import { callOptions, tokenRight } from "../arguments.js";
+import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** A token is random: more rounds (RFC 7677, section 4) would make it no harder to guess. */
 const ITERATIONS = 4_096;
@@ -86,8 +86,7 @@ export class TokenAdmin {
     // A token without `rights` may do everything, so an unknown name must not pass for them.
     const warn = options?.rights === undefined ? refuseUnknown : warnIn(context);
     const given = readOptions(options, tokenOptions, {}, warn);
-    const { client } = context;
-    const { compute, random } = client.runtime;
+    const { compute, random } = context.client.runtime;
     const { secret, token, tokenId } = tokenFrom(random.fill(new Uint8Array(TOKEN_BYTES)));
     const salting = { salt: random.fill(new Uint8Array(SALT_BYTES)), iterations: ITERATIONS };
     const { serverKey, storedKey } = await scramKeys(compute, secret, salting);
@@ -98,20 +97,14 @@ export class TokenAdmin {
       verifier: { ...salting, serverKey, storedKey },
       rights: given.rights?.map((right) => ({ keyPrefix: null, ...right })) ?? null,
     };
-    const { body } = await call(context, given, (attempt) =>
-      client.request("any", "createToken", request, attempt),
-    );
-    return { token, tokenId, ...body };
+    return { token, tokenId, ...(await askAny(context, "createToken", request, given)) };
   }
 
   /** Lists the unexpired tokens, oldest first. */
   async list(options: CallOptions<Duration> = {}): Promise<readonly TokenListing[]> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
-    const { body } = await call(context, given, (attempt) =>
-      context.client.request("any", "describeTokens", {}, attempt),
-    );
-    return body.tokens;
+    return (await askAny(context, "describeTokens", {}, given)).tokens;
   }
 
   /**

@@ -13,8 +13,8 @@ import {
 import { passwordKeys } from "@millrace/client-core/internal";
 import { isMillraceError, type RequestOf } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
+import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions } from "../calls/call-options.js";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** One of the cluster's users. */
 export interface UserListing {
@@ -60,10 +60,7 @@ export class UserAdmin {
   async list(options: CallOptions<Duration> = {}): Promise<readonly UserListing[]> {
     const context = this.#context();
     const given = readCallOptions(this.#context(), options, callOptions);
-    return call(context, given, async (attempt) => {
-      const { body } = await context.client.request("any", "describeUsers", {}, attempt);
-      return body.users;
-    });
+    return (await askAny(context, "describeUsers", {}, given)).users;
   }
 
   /**

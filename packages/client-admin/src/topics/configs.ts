@@ -2,15 +2,8 @@
 
 import type { Duration, Target } from "@millrace/client-core";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
-import {
-  type AdminContext,
-  type Attempt,
-  type CallOptions,
-  callForEach,
-  type Outcome,
-  outcomeOf,
-  unanswered,
-} from "../calls/item-outcomes.js";
+import type { AdminContext, Attempt, CallOptions } from "../calls/call.js";
+import { callForEach, type Outcome, outcomeOf, unanswered } from "../calls/item-outcomes.js";
 
 /** Travels as text: `604_800_000`, `"604800000"` and `"7d"` are the same. Sizes take `"1GiB"`. */
 export type ConfigValue = string | number | boolean;

@@ -2,7 +2,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import type { TopicId } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { type AdminContext, type CallOptions, call, knownTopic } from "../calls/call.js";
 import { type ConfigValue, describeConfigs } from "./configs.js";
 
 interface WantedTopic {
@@ -18,9 +18,7 @@ export async function existingTopic(
   options: CallOptions<Duration>,
 ): Promise<{ name: string; topicId: TopicId; partitions: number; replicationFactor: number }> {
   const { name } = wanted;
-  const found = await call(context, options, (attempt) =>
-    context.client.metadata.topic(name, attempt),
-  );
+  const found = await call(context, options, (attempt) => knownTopic(context, name, attempt));
   const partitions = found.partitions.length;
   const replicationFactor = found.partitions[0]?.replicas.length ?? 0;
   const differences = [

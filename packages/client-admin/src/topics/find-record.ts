@@ -3,7 +3,7 @@
 import type { Duration } from "@millrace/client-core";
 import { MillraceError, type Offset, type TimestampMs } from "@millrace/protocol";
 import { recordIdProblem } from "@millrace/protocol/internal";
-import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { type AdminContext, type CallOptions, call, currentTopic } from "../calls/call.js";
 
 /** The place of the record that has an id. */
 export interface FoundRecord {
@@ -23,9 +23,7 @@ export async function findRecord(
     throw new MillraceError("INVALID_ARGUMENT", `recordId: ${problem}`);
   }
   return await call(context, options, async (attempt) => {
-    // The cached metadata may lack partitions that another client added.
-    await client.metadata.refresh([topic], attempt);
-    const { partitions, topicId } = await client.metadata.topic(topic, attempt);
+    const { partitions, topicId } = await currentTopic(context, topic, attempt);
     const searches = partitions.map(async ({ leaderId: nodeId, partition }) => {
       if (nodeId < 0) {
         throw new MillraceError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);

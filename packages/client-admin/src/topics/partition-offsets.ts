@@ -19,6 +19,10 @@ import {
   type Attempt,
   type CallOptions,
   call,
+  currentTopic,
+  knownTopic,
+} from "../calls/call.js";
+import {
   callForEach,
   type Outcome,
   outcomeOf,
@@ -79,9 +83,8 @@ export async function listOffsets(
   const timestamp = wireTimestamp(request.at);
   return atLeaders<number, PartitionOffset>(context, {
     topic: request.topic,
-    items: request.partitions ?? "all",
+    items: request.partitions ?? (await allPartitions(context, request.topic, options)),
     partitionOf: (partition) => partition,
-    fromPartition: (partition) => partition,
     options,
     send: async (nodeId, topic, partitions, attempt) => {
       const outcomes = new Map<number, Outcome<PartitionOffset>>();
@@ -127,7 +130,6 @@ export async function deleteRecords(
     topic: request.topic,
     items: request.deletions,
     partitionOf: ({ partition }) => partition,
-    fromPartition: (partition) => ({ partition, beforeOffset: "highWatermark" }),
     options,
     send: async (nodeId, topic, deletions, attempt) => {
       const body = {
@@ -168,10 +170,9 @@ function wireTimestamp(at: OffsetSpec): number {
 
 interface LeaderRequest<Item, Value> {
   readonly topic: string;
-  readonly items: readonly Item[] | "all";
+  readonly items: readonly Item[];
   readonly options: CallOptions<Duration>;
   partitionOf(item: Item): number;
-  fromPartition(partition: number): Item;
   /** One request to one leader; outcomes by partition number. */
   send(
     nodeId: number,
@@ -186,23 +187,15 @@ async function atLeaders<Item, Value>(
   context: AdminContext,
   request: LeaderRequest<Item, Value>,
 ): Promise<readonly Value[]> {
-  const { metadata } = context.client;
-  const { options } = request;
-  const items =
-    request.items === "all"
-      ? await allPartitions(context, request.topic, options).then((all) =>
-          all.map((partition) => request.fromPartition(partition)),
-        )
-      : request.items;
+  const { items, options } = request;
   const outcomes = await callForEach<Item, Value>(context, {
     items,
     options,
     send: async (open, attempt) => {
-      let topic = await metadata.topic(request.topic, attempt);
+      let topic = await knownTopic(context, request.topic, attempt);
       if (open.some((item) => request.partitionOf(item) >= topic.partitions.length)) {
         // The partition may be newer than the cached metadata.
-        await metadata.refresh([request.topic], attempt);
-        topic = await metadata.topic(request.topic, attempt);
+        topic = await currentTopic(context, request.topic, attempt);
       }
       const [known, groups] = groupByLeader(request, topic, open);
       const answers = await Promise.all(
@@ -226,12 +219,7 @@ async function allPartitions(
   name: string,
   options: CallOptions<Duration>,
 ): Promise<readonly number[]> {
-  const { client } = context;
-  const topic = await call(context, options, async (attempt) => {
-    // The cached metadata may lack partitions that another client added.
-    await client.metadata.refresh([name], attempt);
-    return client.metadata.topic(name, attempt);
-  });
+  const topic = await call(context, options, (attempt) => currentTopic(context, name, attempt));
   return topic.partitions.map(({ partition }) => partition);
 }
 

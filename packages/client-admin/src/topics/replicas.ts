@@ -3,14 +3,8 @@
 import type { Duration } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import { isMillraceError } from "@millrace/protocol";
-import {
-  type AdminContext,
-  type CallOptions,
-  call,
-  type ItemResult,
-  outcomeOf,
-  resultOf,
-} from "../calls/item-outcomes.js";
+import { type AdminContext, askController, type CallOptions, call } from "../calls/call.js";
+import { type ItemResult, outcomeOf, resultOf } from "../calls/item-outcomes.js";
 
 /** A partition that an election or a reassignment is about. */
 export interface PartitionName {
@@ -39,45 +33,36 @@ export interface PartitionReassignment {
 }
 
 /** @param electionType "unclean" loses records that the new leader lacks */
-export function electLeaders(
+export async function electLeaders(
   context: AdminContext,
   electionType: "preferred" | "unclean",
   options: ElectLeadersOptions<Duration>,
 ): Promise<readonly ItemResult<ElectedLeader>[]> {
   const { topics = null, partitions = null } = options;
-  return call(context, options, async (attempt) => {
-    const body = {
-      electionType,
-      topics: topics?.map((name) => ({ name, partitions })) ?? null,
-      timeoutMs: Math.ceil(attempt.timeoutMs),
-    };
-    const answer = await context.client.request("controller", "electLeaders", body, attempt);
-    context.client.metadata.invalidate("leaders were elected");
-    return answer.body.partitions.map((item) => {
-      const { name: topic, partition, leaderId } = item;
-      const details = { topic, partition };
-      return resultOf(
-        `${topic}-${partition}`,
-        outcomeOf(item, details, () => ({ ...details, leaderId })),
-      );
-    });
+  const request = { electionType, topics: topics?.map((name) => ({ name, partitions })) ?? null };
+  const response = await askController(context, "electLeaders", request, options);
+  context.client.metadata.invalidate("leaders were elected");
+  return response.partitions.map((item) => {
+    const { name: topic, partition, leaderId } = item;
+    const details = { topic, partition };
+    return resultOf(
+      `${topic}-${partition}`,
+      outcomeOf(item, details, () => ({ ...details, leaderId })),
+    );
   });
 }
 
 /** Resolves when the reassignment has started. @throws MillraceError the topic's error */
-export function alterReplicationFactor(
+export async function alterReplicationFactor(
   context: AdminContext,
   request: { readonly topic: string; readonly replicationFactor: number },
   options: CallOptions<Duration>,
 ): Promise<void> {
   const { topic: name, replicationFactor } = request;
-  return reassign(context, { name, replicationFactor, partitions: [] }, options).then(
-    ([result]) => {
-      if (result?.ok === false) {
-        throw result.error;
-      }
-    },
-  );
+  const [result] = await reassign(context, { name, replicationFactor, partitions: [] }, options);
+  if (result?.ok === false) {
+    throw result.error;
+  }
 }
 
 /** Returns one result per partition, in order, once the reassignment has started. */
@@ -90,7 +75,7 @@ export function alterPartitionReassignments(
   return reassign(context, { name, replicationFactor: -1, partitions }, options);
 }
 
-function reassign(
+async function reassign(
   context: AdminContext,
   topic: {
     readonly name: string;
@@ -99,36 +84,25 @@ function reassign(
   },
   options: CallOptions<Duration>,
 ): Promise<readonly ItemResult<PartitionName>[]> {
-  return call(context, options, async (attempt) => {
-    const body = { topics: [topic], timeoutMs: Math.ceil(attempt.timeoutMs) };
-    const answer = await context.client.request(
-      "controller",
-      "alterPartitionReassignments",
-      body,
-      attempt,
+  const request = { topics: [topic] };
+  const response = await askController(context, "alterPartitionReassignments", request, options);
+  return response.partitions.map((item) => {
+    const details = { topic: item.name, partition: item.partition };
+    const name = item.partition < 0 ? item.name : `${item.name}-${item.partition}`;
+    return resultOf(
+      name,
+      outcomeOf(item, details, () => details),
     );
-    return answer.body.partitions.map((item) => {
-      const details = { topic: item.name, partition: item.partition };
-      const name = item.partition < 0 ? item.name : `${item.name}-${item.partition}`;
-      return resultOf(
-        name,
-        outcomeOf(item, details, () => details),
-      );
-    });
   });
 }
 
 /** Returns how many partitions are moving away. */
-export function drainBroker(
+export async function drainBroker(
   context: AdminContext,
   request: { readonly nodeId: NodeId; readonly isDraining: boolean },
   options: CallOptions<Duration>,
 ): Promise<number> {
-  return call(context, options, async (attempt) => {
-    const body = { ...request, timeoutMs: Math.ceil(attempt.timeoutMs) };
-    const answer = await context.client.request("controller", "drainBroker", body, attempt);
-    return answer.body.partitionCount;
-  });
+  return (await askController(context, "drainBroker", request, options)).partitionCount;
 }
 
 export function unregisterBroker(

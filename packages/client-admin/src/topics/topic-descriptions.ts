@@ -2,15 +2,8 @@
 
 import type { Duration } from "@millrace/client-core";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
-import {
-  type AdminContext,
-  type Attempt,
-  type CallOptions,
-  call,
-  type Outcome,
-  outcomeOf,
-  unanswered,
-} from "../calls/item-outcomes.js";
+import { type AdminContext, type Attempt, type CallOptions, call } from "../calls/call.js";
+import { type Outcome, outcomeOf, unanswered } from "../calls/item-outcomes.js";
 import type { TopicDescription } from "./topics.js";
 
 type Topic = ResponseOf<"describeTopics">["topics"][number];

@@ -1,7 +1,7 @@
 // Answers name topics by id; people know them by name.
 
 import type { TopicId } from "@millrace/protocol";
-import type { AdminContext, Attempt } from "../calls/item-outcomes.js";
+import type { AdminContext, Attempt } from "../calls/call.js";
 
 /** Partitions of one topic. */
 export interface TopicPartitions {

@@ -2,6 +2,7 @@
 // read.
 
 import type { Duration } from "@millrace/client-core";
+import { settlesWithin } from "@millrace/client-core/internal";
 import type {
   NodeId,
   Offset,
@@ -17,14 +18,12 @@ import { printable } from "@millrace/runtime";
 import {
   type AdminContext,
   type Attempt,
+  askAny,
   type CallOptions,
-  call,
-  callForEach,
-  type Outcome,
-  outcomeOf,
   type StepOptions,
-  unanswered,
-} from "../calls/item-outcomes.js";
+  startStep,
+} from "../calls/call.js";
+import { callForEach, type Outcome, outcomeOf, unanswered } from "../calls/item-outcomes.js";
 import type { ConfigValue } from "./configs.js";
 import { existingTopic } from "./existing-topic.js";
 
@@ -311,16 +310,13 @@ export async function createPartitions(
 async function refreshMetadata(
   context: AdminContext,
   names: readonly string[],
-  { deadlineMs, signal }: StepOptions,
+  options: StepOptions,
 ): Promise<void> {
   const { metadata, runtime } = context.client;
-  const timeoutMs =
-    deadlineMs === undefined
-      ? context.timeoutMs
-      : Math.max(0, deadlineMs - runtime.clock.monotonicMs());
+  const remainingMs = startStep(context, options);
   metadata.invalidate("topics changed");
   try {
-    await metadata.refresh(names, { signal, timeoutMs });
+    await settlesWithin(metadata.refresh(names, options), runtime.clock, remainingMs());
   } catch {
     // The change itself is done; the next caller that needs the topics requests them again.
   }
@@ -344,28 +340,25 @@ function topicOutcomes<Value>(
   );
 }
 
-export function listTopics(
+export async function listTopics(
   context: AdminContext,
   options: CallOptions<Duration> & { readonly includeInternal?: boolean | undefined },
 ): Promise<readonly TopicListing[]> {
-  return call(context, options, async (attempt) => {
-    const body = { topics: null, topicIds: [] };
-    const answer = await context.client.request("any", "metadata", body, attempt);
-    const listings: TopicListing[] = [];
-    for (const { name, topicId, partitions, isInternal } of answer.body.topics) {
-      if (name !== null && topicId !== null && (!isInternal || options.includeInternal === true)) {
-        const replicationFactor = partitions[0]?.replicas.length ?? 0;
-        listings.push({
-          name,
-          topicId,
-          partitions: partitions.length,
-          replicationFactor,
-          isInternal,
-        });
-      }
+  const { topics } = await askAny(context, "metadata", { topics: null, topicIds: [] }, options);
+  const listings: TopicListing[] = [];
+  for (const { name, topicId, partitions, isInternal } of topics) {
+    if (name !== null && topicId !== null && (!isInternal || options.includeInternal === true)) {
+      const replicationFactor = partitions[0]?.replicas.length ?? 0;
+      listings.push({
+        name,
+        topicId,
+        partitions: partitions.length,
+        replicationFactor,
+        isInternal,
+      });
     }
-    return listings.sort((a, b) => (a.name < b.name ? -1 : 1));
-  });
+  }
+  return listings.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** @throws MillraceError `INVALID_TOPIC_EXCEPTION` */

@@ -1,5 +1,6 @@
 // The waits of a consumer that closes: for the handlers of its run, and for its last requests.
 
+import { settlesWithin } from "@millrace/client-core/internal";
 import type { ClientRuntime } from "@millrace/runtime";
 
 /** Handlers that take longer to finish are told in the log. */
@@ -8,21 +9,14 @@ const STILL_WAITING =
   "close() waits for handlers that have not returned; a handler must not await it, and close({ timeoutMs }) waits no longer than that";
 
 /** Resolves when the run has ended, however it did, or after `timeoutMs`. */
-export function settled(
+export async function settled(
   run: Promise<void> | undefined,
   { clock, logger }: Pick<ClientRuntime, "clock" | "logger">,
   timeoutMs: number | undefined,
 ): Promise<void> {
-  return new Promise((resolve) => {
-    const patience = clock.setTimer(PATIENCE_MS, () => logger.warn({}, STILL_WAITING));
-    const timer = timeoutMs === undefined ? undefined : clock.setTimer(timeoutMs, () => end());
-    const end = (): void => {
-      patience.cancel();
-      timer?.cancel();
-      resolve();
-    };
-    (run ?? Promise.resolve()).then(end, end);
-  });
+  const patience = clock.setTimer(PATIENCE_MS, () => logger.warn({}, STILL_WAITING));
+  await settlesWithin(Promise.allSettled([run]), clock, timeoutMs);
+  patience.cancel();
 }
 
 /** A consumer's last requests get this long, also when its handlers have used up the timeout. */
@@ -39,20 +33,16 @@ export function deadlineOf(
 }
 
 /** Waits for the last commit and for leaving the group, but not for a broker that is silent. */
-export function lastRequests(
+export async function lastRequests(
   requests: Promise<unknown>,
   { clock, logger }: Pick<ClientRuntime, "clock" | "logger">,
   deadlineMs: number | undefined,
-): Promise<unknown> {
-  if (deadlineMs === undefined) {
-    return requests;
+): Promise<void> {
+  const waitMs =
+    deadlineMs === undefined
+      ? undefined
+      : Math.max(deadlineMs - clock.monotonicMs(), LAST_REQUESTS_MS);
+  if (!(await settlesWithin(requests, clock, waitMs))) {
+    logger.warn({}, NOT_ANSWERED);
   }
-  return new Promise((resolve, reject) => {
-    const waitMs = Math.max(deadlineMs - clock.monotonicMs(), LAST_REQUESTS_MS);
-    const timer = clock.setTimer(waitMs, () => {
-      logger.warn({}, NOT_ANSWERED);
-      resolve(undefined);
-    });
-    requests.finally(() => timer.cancel()).then(resolve, reject);
-  });
 }

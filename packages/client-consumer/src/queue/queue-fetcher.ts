@@ -3,6 +3,7 @@
 // poll without a reservation, and what it then brings in excess is returned at once.
 
 import { type Answer, errorFromItem } from "@millrace/client-core";
+import { settlesWithin } from "@millrace/client-core/internal";
 import {
   batchHeaders,
   isBatchCrcValid,
@@ -413,12 +414,5 @@ export class QueueFetcher {
 }
 
 /** Waits for work, but not for a leader that does not respond: its locks end by themselves. */
-function settledWithin({ client }: QueueLink, work: Promise<unknown>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = client.runtime.clock.setTimer(2 * MAX_WAIT_MS, resolve, { keepsAlive: true });
-    void work.then(() => {
-      timer.cancel();
-      resolve();
-    });
-  });
-}
+const settledWithin = ({ client }: QueueLink, work: Promise<unknown>): Promise<boolean> =>
+  settlesWithin(work, client.runtime.clock, 2 * MAX_WAIT_MS, { keepsAlive: true });

@@ -193,9 +193,7 @@ export class QueueLocks {
       }
     }
     if (again.length > 0) {
-      await new Promise<void>((resolve) =>
-        link.client.runtime.clock.setTimer(link.backoff.delayMs(0), resolve, { keepsAlive: true }),
-      );
+      await link.client.runtime.clock.sleep(link.backoff.delayMs(0));
       await link.refresh(again.map(({ job }) => job.place));
       this.#unsent = [...again, ...this.#unsent];
     }

@@ -45,7 +45,7 @@ export interface PendingRequestOptions {
 }
 
 /** Longer timers fire at once in Node and in browsers. */
-export const TIMER_MS_MAX = 0x7fffffff;
+const TIMER_MS_MAX = 0x7fffffff;
 
 export class PendingRequest implements Costed {
   readonly api: ApiName;

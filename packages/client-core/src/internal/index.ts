@@ -39,6 +39,7 @@ export {
   parseRecordLine,
   type StoredRecord,
 } from "./record-json.js";
+export { settlesWithin } from "./settles-within.js";
 export {
   momentAssumption,
   parseMoment,

@@ -12,7 +12,6 @@ import {
 } from "@millrace/protocol";
 import { type Clock, type Logger, printable, type Timer } from "@millrace/runtime";
 import { throwIfAborted, underSignal } from "../abort.js";
-import { TIMER_MS_MAX } from "../connection/pending-request.js";
 import type { WaitOptions } from "../request.js";
 import { TopicDirectory, unknownTopicError } from "./topic-directory.js";
 import type { BrokerMetadata, CurrentLeader, TopicMetadata } from "./topic-metadata.js";
@@ -81,7 +80,7 @@ export class MetadataCache {
         { details: { topic: name } },
       );
     }
-    const errors = await this.#waitFor([name], options);
+    const errors = await underSignal(this.#ask([name]), options.signal);
     const error = errors.get(name);
     if (error !== undefined) {
       throw error;
@@ -122,7 +121,7 @@ export class MetadataCache {
   async refresh(names?: readonly string[], options: WaitOptions = {}): Promise<void> {
     throwIfAborted(options.signal);
     const wanted = names ?? this.#directory.namesInUse(this.#options.clock.monotonicMs());
-    await this.#waitFor(wanted, options);
+    await underSignal(this.#ask(wanted), options.signal);
   }
 
   /** Stops asking by itself. */
@@ -146,21 +145,6 @@ export class MetadataCache {
           this.#watchAge();
         });
       }
-    });
-  }
-
-  /** Callers share a round, so a caller's limits end only its own wait. */
-  #waitFor(names: readonly string[], { signal, timeoutMs }: WaitOptions): Promise<TopicErrors> {
-    const errors = underSignal(this.#ask(names), signal);
-    if (timeoutMs === undefined || timeoutMs > TIMER_MS_MAX) {
-      return errors;
-    }
-    return new Promise((resolve, reject) => {
-      const timer = this.#options.clock.setTimer(timeoutMs, () => {
-        const message = `no response to metadata within ${Math.round(timeoutMs)} ms`;
-        reject(new MillraceError("REQUEST_TIMED_OUT", message, { details: { api: "metadata" } }));
-      });
-      errors.finally(() => timer.cancel()).then(resolve, reject);
     });
   }
 

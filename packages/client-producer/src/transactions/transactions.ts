@@ -11,7 +11,7 @@ import {
   readOptions,
   withDefault,
 } from "@millrace/client-core";
-import { duration, millisecondsOf, warnerOf } from "@millrace/client-core/internal";
+import { duration, millisecondsOf, settlesWithin, warnerOf } from "@millrace/client-core/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
@@ -135,16 +135,12 @@ export class Transactions {
   }
 
   /** Waits until those that run are over, for at most `timeoutMs`. */
-  close({ timeoutMs = 30_000 }: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#client.runtime.clock.setTimer(
-        millisecondsOf(timeoutMs, "timeoutMs"),
-        resolve,
-      );
-      void Promise.allSettled(this.#running).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+  async close({
+    timeoutMs = 30_000,
+  }: {
+    readonly timeoutMs?: Duration | undefined;
+  } = {}): Promise<void> {
+    const waitMs = millisecondsOf(timeoutMs, "timeoutMs");
+    await settlesWithin(Promise.allSettled(this.#running), this.#client.runtime.clock, waitMs);
   }
 }

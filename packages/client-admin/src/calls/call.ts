@@ -1,0 +1,159 @@
+// One step of an admin call: its time, its retries, and the requests and look-ups of an attempt.
+
+import type { Duration, TopicMetadata } from "@millrace/client-core";
+import { millisecondsOf, settlesWithin } from "@millrace/client-core/internal";
+import {
+  type ApiName,
+  isMillraceError,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { ClusterPort } from "../cluster-port.js";
+
+/** The options of every call. */
+export interface CallOptions<Time = number> {
+  /** For the call with all its steps and retries. Default: the admin's `timeoutMs` for each step. */
+  readonly timeoutMs?: Time | undefined;
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+/** The options of one step of a call. */
+export interface StepOptions extends CallOptions<Duration> {
+  /** The end of the call's `timeoutMs` by the monotonic clock, which all its steps share. */
+  readonly deadlineMs?: number | undefined;
+}
+
+export interface AdminContext {
+  readonly client: ClusterPort;
+  readonly timeoutMs: number;
+}
+
+/** One attempt's share of the call's time. */
+export interface Attempt {
+  readonly number: number;
+  /** The time for the attempt's next request. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignalLike | undefined;
+  /** An earlier attempt may have taken effect although its response never came. */
+  readonly isRepeated: boolean;
+  /** Waits at most `timeoutMs` for a metadata look-up, whose request other callers share. */
+  lookUp<T>(metadata: Promise<T>): Promise<T>;
+}
+
+const timeoutOf = (context: AdminContext, options: StepOptions): number =>
+  millisecondsOf(options.timeoutMs ?? context.timeoutMs, "timeoutMs");
+
+/** Starts a step's timeout, within the call's. Returns a function that gives the remaining time. */
+export function startStep(context: AdminContext, options: StepOptions): () => number {
+  const { clock } = context.client.runtime;
+  const { deadlineMs = Number.POSITIVE_INFINITY } = options;
+  const endMs = Math.min(clock.monotonicMs() + timeoutOf(context, options), deadlineMs);
+  return () => Math.max(0, endMs - clock.monotonicMs());
+}
+
+/**
+ * Returns options that give each step the whole `timeoutMs`. They are for work that lasts as long as
+ * its data needs, such as a backup: only the signal ends the wait for it.
+ */
+export const forEachStep = ({ signal, timeoutMs }: StepOptions): StepOptions => ({
+  signal,
+  timeoutMs,
+});
+
+/** Calls `operation` until it succeeds or fails permanently. */
+export function call<T>(
+  context: AdminContext,
+  options: StepOptions,
+  operation: (attempt: Attempt) => Promise<T>,
+): Promise<T> {
+  const { client } = context;
+  const { signal } = options;
+  const { clock } = client.runtime;
+  const remainingMs = startStep(context, options);
+  if (remainingMs() === 0) {
+    const message = `the call did not finish within ${timeoutOf(context, options)} ms`;
+    return Promise.reject(new MillraceError("REQUEST_TIMED_OUT", message));
+  }
+  const requestMs = (): number => Math.min(client.requestTimeoutMs, remainingMs());
+  let isRepeated = false;
+  let unreachable: MillraceError | undefined;
+  const lookUp = async <Value>(metadata: Promise<Value>): Promise<Value> => {
+    if (await settlesWithin(metadata, clock, requestMs())) {
+      return await metadata;
+    }
+    // A look-up that still waits for its connection must not hide why there is none.
+    throw unreachable ?? new MillraceError("REQUEST_TIMED_OUT", "no response to metadata in time");
+  };
+  return client.retry(
+    async (number) => {
+      try {
+        return await operation({
+          number,
+          get timeoutMs() {
+            return requestMs();
+          },
+          signal,
+          isRepeated,
+          lookUp,
+        });
+      } catch (error) {
+        unreachable =
+          isMillraceError(error) && error.code === "CONNECTION_FAILED" ? error : undefined;
+        isRepeated ||= isOutcomeUnknown(error);
+        throw error;
+      }
+    },
+    { timeoutMs: remainingMs(), signal, operation: "an admin call" },
+  );
+}
+
+function isOutcomeUnknown(error: unknown): boolean {
+  return (
+    isMillraceError(error) &&
+    (error.code === "NETWORK_EXCEPTION" || error.code === "REQUEST_TIMED_OUT")
+  );
+}
+
+/** Makes a call of one request that any broker answers. Returns the response. */
+export function askAny<Name extends ApiName>(
+  context: AdminContext,
+  api: Name,
+  request: RequestOf<Name>,
+  options: StepOptions,
+): Promise<ResponseOf<Name>> {
+  return call(context, options, async (attempt) => {
+    return (await context.client.request("any", api, request, attempt)).body;
+  });
+}
+
+/** Makes a call of one request that tells the controller the attempt's time. Returns the response. */
+export function askController<Name extends ApiName>(
+  context: AdminContext,
+  api: Name,
+  request: Omit<RequestOf<Name>, "timeoutMs">,
+  options: StepOptions,
+): Promise<ResponseOf<Name>> {
+  return call(context, options, async (attempt) => {
+    const timed = { ...request, timeoutMs: Math.ceil(attempt.timeoutMs) } as RequestOf<Name>;
+    return (await context.client.request("controller", api, timed, attempt)).body;
+  });
+}
+
+/** Returns a topic's metadata, from the cache while that is fresh. */
+export const knownTopic = (
+  { client }: AdminContext,
+  name: string,
+  attempt: Attempt,
+): Promise<TopicMetadata> => attempt.lookUp(client.metadata.topic(name, attempt));
+
+/** Asks for a topic's metadata, because another client may have widened or recreated the topic. */
+export async function currentTopic(
+  context: AdminContext,
+  name: string,
+  attempt: Attempt,
+): Promise<TopicMetadata> {
+  await attempt.lookUp(context.client.metadata.refresh([name], attempt));
+  return await knownTopic(context, name, attempt);
+}
