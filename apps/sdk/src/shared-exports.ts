@@ -222,7 +222,7 @@ export type { MillraceOptions, TlsOptions } from "./client.js";
 export type { ConsoleLike, LineLogger } from "./logger-option.js";
 // Queues with one definition
 export type { Job, JobHandler, JobOf, JobWorker, WorkOptions } from "./queue/job-worker.js";
-export type { AddOptions, JobCounts, JobSchedule, Queue } from "./queue/queue.js";
+export type { AddOptions, JobCounts, JobSchedule, Queue, QueueCallOptions } from "./queue/queue.js";
 export { defineQueue, type QueueDefinition, type QueueOptions } from "./queue/queue-definition.js";
 // Topics with types
 export type { TableChange } from "./table/rows.js";

@@ -166,6 +166,8 @@ const clientCalls = {
       .consumer({ group: `q${++names}`, topics: "mail", mode: "queue", from: "earliest" })
       .run(() => {}, options),
   add: (client, options) => client.queue(defineQueue(`a${++names}`)).add({}, options),
+  counts: (client, options) => client.queue(defineQueue(`c${++names}`)).counts(options),
+  job: (client, options) => client.queue(defineQueue(`j${++names}`)).job("id", options),
   work: (client, options) => client.queue(defineQueue(`w${++names}`)).work(() => {}, options),
   table: (client, options) => client.table("wide").ready(options),
   deadLetters: (client, options) => client.deadLetters("mail", options),

@@ -41,6 +41,12 @@ export interface AddOptions
 /** The times of a schedule: `cron` or `everyMs`. */
 export type JobSchedule = Omit<NewSchedule<Duration>, "id" | "key" | "topic" | "value">;
 
+/** The options of a queue's other calls. */
+export interface QueueCallOptions {
+  /** Ends the call with `ABORTED`. */
+  readonly signal?: AbortSignalLike | undefined;
+}
+
 /** The unfinished jobs of a queue, by state. */
 export type JobCounts = Readonly<Record<"delayed" | "retrying" | "running" | "waiting", number>>;
 
@@ -64,6 +70,7 @@ const addOptions = {
   transaction: passed,
   ttlMs: passed,
 };
+const callOptions = { signal: optional(abortSignal) };
 const addHabits = {
   attempts: "that is for defineQueue(name, { retry })",
   deduplication: "write id; for a debounce, add delayMs and replace: true",
@@ -157,17 +164,23 @@ export class Queue<In, Out = In> {
    * every instance of a program may call this at its start.
    * @throws MillraceError `INVALID_RECORD`, `INVALID_SCHEDULE`
    */
-  async schedule(id: string, times: JobSchedule, data: In): Promise<ScheduleListing> {
+  async schedule(
+    id: string,
+    times: JobSchedule,
+    data: In,
+    options: QueueCallOptions = {},
+  ): Promise<ScheduleListing> {
     const { value } = this.#topic.record({ value: data });
     const given = readArgument(times, "times", copyOptions) as JobSchedule;
     readOptions(given, scheduleOptions, scheduleHabits, refuseUnknown);
     const schedule = { ...given, id: this.#scheduleId(id), topic: this.name, value };
-    return await this.#use(() => this.#admin.schedules.upsert(schedule));
+    return await this.#call(options, (limit) => this.#admin.schedules.upsert(schedule, limit));
   }
 
   /** Deletes a schedule. Resolves to false if the queue has none of that id. */
-  async unschedule(id: string): Promise<boolean> {
-    return await this.#admin.schedules.delete(this.#scheduleId(id));
+  async unschedule(id: string, options: QueueCallOptions = {}): Promise<boolean> {
+    const given = readOptions(options, callOptions, {}, refuseUnknown);
+    return await this.#admin.schedules.delete(this.#scheduleId(id), given);
   }
 
   /**
@@ -196,23 +209,23 @@ export class Queue<In, Out = In> {
   }
 
   /** Returns the state of the job with this id. */
-  async job(id: string): Promise<JobStatus> {
-    const recordId = readArgument(id, "id", jobId);
-    return await this.#use(() => this.#admin.queues.job(this.name, { topic: this.name, recordId }));
+  async job(id: string, options: QueueCallOptions = {}): Promise<JobStatus> {
+    const job = { topic: this.name, recordId: readArgument(id, "id", jobId) };
+    return await this.#call(options, (given) => this.#admin.queues.job(this.name, job, given));
   }
 
   /** Cancels a delayed job. Resolves to false if no job with this id is delayed. */
-  async cancel(id: string): Promise<boolean> {
-    const recordId = readArgument(id, "id", jobId);
-    return await this.#use(() => this.#admin.scheduled.cancel({ topic: this.name, recordId }));
+  async cancel(id: string, options: QueueCallOptions = {}): Promise<boolean> {
+    const job = { topic: this.name, recordId: readArgument(id, "id", jobId) };
+    return await this.#call(options, (given) => this.#admin.scheduled.cancel(job, given));
   }
 
   /** Counts the unfinished jobs. */
-  async counts(): Promise<JobCounts> {
-    const [partitions, { counts }] = await this.#use(() =>
+  async counts(options: QueueCallOptions = {}): Promise<JobCounts> {
+    const [partitions, { counts }] = await this.#call(options, (given) =>
       Promise.all([
-        this.#admin.describeQueue(this.name),
-        this.#admin.scheduled.list({ topic: this.name, limit: 0 }),
+        this.#admin.describeQueue(this.name, given),
+        this.#admin.scheduled.list({ topic: this.name, limit: 0, ...given }),
       ]),
     );
     const sum = (field: "delayed" | "running" | "waiting"): number =>
@@ -226,18 +239,23 @@ export class Queue<In, Out = In> {
   }
 
   /** Stops the delivery of jobs to all workers. Running jobs finish. */
-  async pause(): Promise<void> {
-    await this.#use(() => this.#admin.queues.pause(this.name));
+  async pause(options: QueueCallOptions = {}): Promise<void> {
+    await this.#call(options, (given) => this.#admin.queues.pause(this.name, given));
   }
 
   /** Ends a pause. */
-  async resume(): Promise<void> {
-    await this.#use(() => this.#admin.queues.resume(this.name));
+  async resume(options: QueueCallOptions = {}): Promise<void> {
+    await this.#call(options, (given) => this.#admin.queues.resume(this.name, given));
   }
 
   /** Schedules have one namespace in the cluster. */
   #scheduleId(id: string): string {
     return `${this.name}:${readArgument(id, "id", scheduleId)}`;
+  }
+
+  #call<T>(options: QueueCallOptions, call: (given: QueueCallOptions) => Promise<T>): Promise<T> {
+    const given = readOptions(options, callOptions, {}, refuseUnknown);
+    return this.#use(() => call(given), given.signal);
   }
 
   /** Runs a call on the created queue. If the queue has been deleted, the next call creates it. */
