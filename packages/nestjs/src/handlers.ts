@@ -1,11 +1,13 @@
 // Runs the decorated methods of one client, within the application's lifetime.
 
 import type { OnApplicationBootstrap, OnApplicationShutdown } from "@nestjs/common";
-import type { ModulesContainer } from "@nestjs/core";
+import { type ModulesContainer, NestApplicationContext } from "@nestjs/core";
 import type { Millrace } from "millrace";
+import { logger } from "./create-client.js";
 import { type FoundHandler, findHandlers } from "./discovery.js";
-import { lifetimeOf, type Member } from "./lifetime.js";
+import { type Application, lifetimeOf, type Member } from "./lifetime.js";
 import { RunningHandler } from "./running-handler.js";
+import { wrapMethod } from "./wrap-method.js";
 
 export class Handlers implements Member, OnApplicationBootstrap, OnApplicationShutdown {
   readonly running: RunningHandler[] = [];
@@ -39,3 +41,17 @@ export class Handlers implements Member, OnApplicationBootstrap, OnApplicationSh
     return this.#client.close();
   }
 }
+
+// An application without `MillraceModule` has no `Handlers` that could report a missing client.
+// Tests build such applications on purpose, so the start goes on.
+wrapMethod<Application, Promise<void>>(NestApplicationContext, "callBootstrapHook", (app, call) => {
+  const modules = app.container.getModules();
+  if (![...modules.values()].some(({ providers }) => providers.has(Handlers))) {
+    try {
+      findHandlers(modules);
+    } catch (error) {
+      logger.warn(`no handler runs, because ${(error as Error).message}`);
+    }
+  }
+  return call();
+});

@@ -2,7 +2,7 @@
 // hook. NestJS has no hook for either moment, and tells a transport of neither, so this file wraps
 // the methods that start and close an application.
 
-import { NestApplication, NestApplicationContext } from "@nestjs/core";
+import { type ModulesContainer, NestApplication, NestApplicationContext } from "@nestjs/core";
 import { logger } from "./create-client.js";
 import { type Class, wrapMethod } from "./wrap-method.js";
 
@@ -17,9 +17,9 @@ export interface Member {
 }
 
 /** An application of any kind. A hybrid one shares its modules with its microservices. */
-interface Application {
+export interface Application {
   readonly constructor: Class;
-  readonly container: { getModules(): object };
+  readonly container: { getModules(): ModulesContainer };
   /** The strategy of a microservice. */
   readonly serverInstance?: object;
 }

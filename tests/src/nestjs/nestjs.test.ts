@@ -154,6 +154,13 @@ describe("MillraceModule", () => {
     await expect(start([handler])).rejects.toThrow('forClient("eu"');
   });
 
+  it("warns of a handler in an application without the module", async () => {
+    const warn = vi.spyOn(Logger.prototype, "warn");
+    await start([classWith([GroupHandler(billing)])], moduleWith({}));
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("import MillraceModule.forRoot"));
+    warn.mockRestore();
+  });
+
   it("starts handlers after the last start-up hook, and never after a failed one", async () => {
     const consumer = vi.spyOn(Millrace.prototype, "consumer");
     const handler = classWith([GroupHandler(billing)]);
