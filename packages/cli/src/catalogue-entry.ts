@@ -1,7 +1,6 @@
 // One command as the catalogue lists it.
 
-import type { Command } from "commander";
-import type { CommandContext } from "./context.js";
+import type { Definition } from "./command.js";
 
 export interface CatalogueEntry {
   /** One word, or group and word. */
@@ -9,5 +8,5 @@ export interface CatalogueEntry {
   readonly summary: string;
   /** In no list: for programs. */
   readonly isHidden?: boolean;
-  load(): Promise<(context: CommandContext) => Command>;
+  load(): Promise<Definition>;
 }

@@ -7,6 +7,7 @@ import { DialError } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import { CliError } from "./cli-error.js";
 import { clientAccess } from "./client-access.js";
+import type { ClientOptions } from "./command.js";
 import type { CommandContext } from "./context.js";
 import { exitCodes } from "./exit-codes.js";
 import { RequestWatch } from "./request-watch.js";
@@ -18,31 +19,26 @@ const CONNECT_TIMEOUT_MS = 5_000;
 const STARTING_MS_MAX = 30_000;
 const STARTING_RETRY_MS = 100;
 
-export interface Connection {
-  readonly bootstrap: string;
-  readonly json?: boolean | undefined;
-}
-
 /**
  * Connects, runs `use`, and closes the client, whatever happens. `waiting` reports why a request is
  * repeated.
  */
 export async function withClient<Result>(
   context: CommandContext,
-  { bootstrap, json }: Connection,
+  options: ClientOptions,
   use: (client: ClusterClient, waiting: Waiting) => Promise<Result>,
 ): Promise<Result> {
   const { signal, terminal } = context;
   const client = new ClusterClient({
     ...clientAccess(context),
-    bootstrap,
+    bootstrap: options.bootstrap,
     clientId: "millrace-cli",
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
   });
   let isConnected = false;
   const requests = new RequestWatch();
   const lookout = () => requests.obstacle();
-  const waiting = new Waiting(terminal, { asJson: json === true, lookout, signal });
+  const waiting = new Waiting(terminal, { asJson: options.json === true, lookout, signal });
   try {
     await firstAnswer(client, signal);
     isConnected = true;
@@ -56,7 +52,7 @@ export async function withClient<Result>(
     requests.stop();
     await client.close();
   }
-  return withClient(withTrimmedPassword(context), { bootstrap, json }, use);
+  return withClient(withTrimmedPassword(context), options, use);
 }
 
 /**

@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { noteAssumptions } from "./assumptions.js";
 import { catalogue, findEntry, groups } from "./catalogue.js";
 import type { CatalogueEntry } from "./catalogue-entry.js";
+import { CliCommand } from "./command.js";
 import type { CommandContext } from "./context.js";
 import { escapeKeepingLayout } from "./terminal/text.js";
 
@@ -57,11 +58,6 @@ const rootHelp = [
   "            130 interrupted.",
 ].join("\n");
 
-/** Listed in help, never run: the command line names another. */
-function stub(name: string, { summary }: CatalogueEntry): Command {
-  return new Command(name).description(summary);
-}
-
 function groupOf(program: Command, name: string): Command {
   const existing = program.commands.find((command) => command.name() === name);
   return existing ?? program.command(name).description(groups[name] ?? "");
@@ -97,8 +93,11 @@ export async function createProgram(
   const wanted = argv === undefined ? new Set(catalogue) : wantedEntries(argv);
   for (const entry of catalogue) {
     const [first, second] = entry.path;
-    const name = second ?? first;
-    const command = wanted.has(entry) ? (await entry.load())(context) : stub(name, entry);
+    const command = new CliCommand(second ?? first, context).description(entry.summary);
+    if (wanted.has(entry)) {
+      const define = await entry.load();
+      define(command);
+    }
     const parent = second === undefined ? program : groupOf(program, first);
     parent.addCommand(command, { hidden: entry.isHidden === true });
   }

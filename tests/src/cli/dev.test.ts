@@ -65,6 +65,26 @@ it("uses the Millrace that has the port, and the next port when something else h
   expect(moved.stderr).toContain(`Port ${taken} is taken`);
 });
 
+it("ends with the exit code of a program that ends at once", async () => {
+  const data = join(directory, "short");
+  const { code } = await millraceProcess(["dev", "--port", "0", "--data-dir", data, "--", "true"]);
+  expect(code).toBe(0);
+});
+
+it("reports a program that does not exist, without a stack trace", async () => {
+  const missing = join(directory, "missing-program");
+  const { code, stderr } = await millraceProcess([
+    "dev",
+    "--port",
+    new URL(broker.url).port,
+    "--",
+    missing,
+  ]);
+  expect(code).toBe(66);
+  expect(stderr).toContain(missing);
+  expect(stderr).not.toContain("node:internal");
+});
+
 it("millrace top prints one picture where nobody looks", async () => {
   const env = { MILLRACE_BOOTSTRAP: broker.url };
   await millrace(["topics", "create", "watched"], { env });

@@ -45,3 +45,17 @@ export async function confirm(context: CommandContext, question: string): Promis
     prompt.close();
   }
 }
+
+/** Returns true with `--yes`, and otherwise asks. A no gets a note, which ends with `verb`. */
+export async function isConfirmed(
+  context: CommandContext,
+  { yes }: { readonly yes?: boolean },
+  question: string,
+  verb: "changed" | "deleted" | "dropped" | "sent",
+): Promise<boolean> {
+  if (yes === true || (await confirm(context, question))) {
+    return true;
+  }
+  context.terminal.note(`Nothing was ${verb}.`);
+  return false;
+}

@@ -1,61 +1,42 @@
 // `millrace acls ...`: who may do what.
 
-import { Admin } from "@millrace/client-admin";
 import { type AclRule, resourceText } from "@millrace/protocol";
-import { Argument, Command } from "commander";
 import { usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { renderTable } from "../../terminal/table.js";
+import { printList, printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { parseRight } from "./wording.js";
 
-type Options = ClientOptions & OutputOptions;
-type RuleOptions = Options & { readonly deny?: boolean };
+type RuleOptions = ClientOptions & { readonly deny?: boolean };
 
 const user = "the user; * for all, ANONYMOUS for clients that have not logged in";
 const right = "the operations and their resource: read,write topic:orders";
 
-const withAcls = <T>(
-  context: CommandContext,
-  options: Options,
-  work: (acls: Admin["acls"]) => Promise<T>,
-): Promise<T> => withClient(context, options, (client) => work(new Admin({ client }).acls));
-
 const rulesOf = (principal: string, words: readonly string[], deny?: boolean): AclRule[] =>
   parseRight(words).map((each) => ({ principal, effect: deny ? "deny" : "allow", ...each }));
 
-function ruleTable({ terminal }: CommandContext, rules: readonly AclRule[]): string {
-  const { colors, columns: width } = terminal;
-  const columns = [
-    { title: "User", value: (rule: AclRule) => escapeControls(rule.principal) },
-    { title: "Effect", value: (rule: AclRule) => rule.effect },
-    { title: "Operation", value: (rule: AclRule) => rule.operation },
-    {
-      title: "Resource",
-      value: (rule: AclRule) => escapeControls(resourceText(rule)),
-      isFlexible: true,
-    },
-  ];
-  return renderTable(rules, columns, { colors, width });
-}
+const columns: readonly Column<AclRule>[] = [
+  { title: "User", value: (rule) => escapeControls(rule.principal) },
+  { title: "Effect", value: (rule) => rule.effect },
+  { title: "Operation", value: (rule) => rule.operation },
+  { title: "Resource", value: (rule) => escapeControls(resourceText(rule)), isFlexible: true },
+];
 
 async function listAcls(
   context: CommandContext,
   principal: string | undefined,
-  options: Options,
+  options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { isEnforced, rules } = await withAcls(context, options, (acls) => acls.list({ signal }));
+  const { isEnforced, rules } = await withAdmin(context, options, ({ acls }) =>
+    acls.list({ signal }),
+  );
   const shown = rules.filter((rule) => principal === undefined || rule.principal === principal);
   if (options.json) {
     terminal.out(jsonText({ isEnforced, rules: shown }));
@@ -69,24 +50,28 @@ async function listAcls(
   if (shown.length === 0) {
     terminal.note("There are no ACLs. `millrace acls add USER read topic:NAME` creates one.");
   } else {
-    terminal.out(ruleTable(context, shown));
+    printTable(terminal, shown, columns);
   }
 }
 
 async function addAcls(
   context: CommandContext,
-  { principal, words }: { readonly principal: string; readonly words: readonly string[] },
+  principal: string,
+  words: readonly string[],
   options: RuleOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
   const rules = rulesOf(principal, words, options.deny);
-  const isKnown = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const isKnown = await withAdmin(context, options, async (admin) => {
     await admin.acls.add(rules, { signal });
     const users = isForAll(principal) ? [] : await admin.users.list({ signal });
     return isForAll(principal) || users.some(({ name }) => name === principal);
   });
-  terminal.out(options.json ? jsonText(rules) : ruleTable(context, rules));
+  if (options.json) {
+    terminal.out(jsonText(rules));
+  } else {
+    printTable(terminal, rules, columns);
+  }
   if (!isKnown) {
     const name = escapeControls(principal);
     terminal.note(
@@ -99,21 +84,18 @@ const isForAll = (principal: string): boolean => principal === "*" || principal 
 
 async function removeAcls(
   context: CommandContext,
-  { principal, words }: { readonly principal: string; readonly words: readonly string[] },
+  principal: string,
+  words: readonly string[],
   options: RuleOptions & { readonly yes?: boolean },
 ): Promise<void> {
   const { signal, terminal } = context;
   const named = words.length === 0 ? undefined : rulesOf(principal, words, options.deny);
   const isAll = named === undefined;
-  if (
-    isAll &&
-    options.yes !== true &&
-    !(await confirm(context, `Delete all ACLs of ${principal}?`))
-  ) {
-    terminal.note("Nothing was deleted.");
+  const question = `Delete all ACLs of ${principal}?`;
+  if (isAll && !(await isConfirmed(context, options, question, "deleted"))) {
     return;
   }
-  const removed = await withAcls(context, options, async (acls) => {
+  const removed = await withAdmin(context, options, async ({ acls }) => {
     const { rules } = await acls.list({ signal });
     const found = rules.filter(
       (rule) =>
@@ -123,23 +105,17 @@ async function removeAcls(
     await acls.remove(found, { signal });
     return found;
   });
-  if (options.json) {
-    terminal.out(jsonText(removed));
-  } else if (removed.length === 0) {
-    terminal.note(
-      `There is no such ACL. \`millrace acls list ${principal}\` lists the existing ones.`,
-    );
-  } else {
-    terminal.out(ruleTable(context, removed));
-  }
+  const whenEmpty = `There is no such ACL. \`millrace acls list ${principal}\` lists the existing ones.`;
+  printList(terminal, options, removed, columns, whenEmpty);
 }
 
 const textOf = (rule: AclRule): string => `${rule.effect} ${rule.operation} ${resourceText(rule)}`;
 
 async function checkAccess(
   context: CommandContext,
-  { principal, words }: { readonly principal: string; readonly words: readonly string[] },
-  options: Options,
+  principal: string,
+  words: readonly string[],
+  options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
   const [asked, ...more] = parseRight(words);
@@ -148,7 +124,7 @@ async function checkAccess(
   }
   const { name, operation, resourceType } = asked;
   const question = { principal, operation, resourceType, name };
-  const verdict = await withAcls(context, options, (acls) => acls.check(question, { signal }));
+  const verdict = await withAdmin(context, options, ({ acls }) => acls.check(question, { signal }));
   const { colors } = terminal;
   const word = verdict.isAllowed ? colors.green("yes") : colors.red("no");
   terminal.out(options.json ? jsonText(verdict) : `${word}: ${verdict.reason}`);
@@ -159,81 +135,63 @@ async function checkAccess(
 
 async function enforceAcls(
   context: CommandContext,
-  options: Options & { readonly off?: boolean },
+  options: ClientOptions & { readonly off?: boolean },
 ): Promise<void> {
   const { signal, terminal } = context;
   const isEnforced = options.off !== true;
-  await withAcls(context, options, (acls) => acls.enforce(isEnforced, { signal }));
+  await withAdmin(context, options, ({ acls }) => acls.enforce(isEnforced, { signal }));
   const text = isEnforced
     ? "From now on users may only do what ACLs allow."
     : "From now on every client may do everything.";
   terminal.out(options.json ? jsonText({ isEnforced }) : text);
 }
 
-export function aclsListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list ACLs, and whether they are enforced")
-    .addArgument(new Argument("[user]", "only those of this user"))
-    .action((principal: string | undefined, options: Options) =>
-      listAcls(context, principal, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace acls list", "millrace acls list billing"]);
-}
+export const aclsListCommand: Definition = (command) =>
+  command
+    .argument("[user]", "only those of this user")
+    .clientOptions()
+    .examples(["millrace acls list", "millrace acls list billing"])
+    .runs(listAcls);
 
-export function aclsAddCommand(context: CommandContext): Command {
-  const command = new Command("add")
-    .description("let a user do something, or deny it")
-    .addArgument(new Argument("<user>", user))
-    .addArgument(new Argument("<right...>", right))
+export const aclsAddCommand: Definition = (command) =>
+  command
+    .argument("<user>", user)
+    .argument("<right...>", right)
     .option("--deny", "deny the operations; a deny overrides every allow")
-    .action((principal: string, words: readonly string[], options: RuleOptions) =>
-      addAcls(context, { principal, words }, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace acls add billing read 'topic:orders-*'",
-    "millrace acls add billing read group:billing",
-    "millrace acls add shop write,create topic:orders",
-    "millrace acls add prometheus describe cluster",
-    "millrace acls add alice everything",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace acls add billing read 'topic:orders-*'",
+      "millrace acls add billing read group:billing",
+      "millrace acls add shop write,create topic:orders",
+      "millrace acls add prometheus describe cluster",
+      "millrace acls add alice everything",
+    ])
+    .runs(addAcls);
 
-export function aclsRemoveCommand(context: CommandContext): Command {
-  const command = new Command("remove")
-    .description("delete ACLs")
-    .addArgument(new Argument("<user>", user))
-    .addArgument(new Argument("[right...]", `${right}; without it all`))
+export const aclsRemoveCommand: Definition = (command) =>
+  command
+    .argument("<user>", user)
+    .argument("[right...]", `${right}; without it all`)
     .option("--deny", "those that deny")
     .option("-y, --yes", "do not ask")
-    .action((principal: string, words: readonly string[], options: RuleOptions) =>
-      removeAcls(context, { principal, words }, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace acls remove billing read 'topic:orders-*'",
-    "millrace acls remove billing --yes",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace acls remove billing read 'topic:orders-*'",
+      "millrace acls remove billing --yes",
+    ])
+    .runs(removeAcls);
 
-export function aclsCheckCommand(context: CommandContext): Command {
-  const command = new Command("check")
-    .description("whether a user may do something, and why")
-    .addArgument(new Argument("<user>", user))
-    .addArgument(new Argument("<right...>", "one operation and one resource"))
-    .action((principal: string, words: readonly string[], options: Options) =>
-      checkAccess(context, { principal, words }, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace acls check billing read topic:orders-paid"]);
-}
+export const aclsCheckCommand: Definition = (command) =>
+  command
+    .argument("<user>", user)
+    .argument("<right...>", "one operation and one resource")
+    .clientOptions()
+    .examples(["millrace acls check billing read topic:orders-paid"])
+    .runs(checkAccess);
 
-export function aclsEnforceCommand(context: CommandContext): Command {
-  const command = new Command("enforce")
-    .description("turn ACL enforcement on or off")
+export const aclsEnforceCommand: Definition = (command) =>
+  command
     .option("--off", "every client may do everything again")
-    .action((options: Options) => enforceAcls(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace acls enforce"]);
-}
+    .clientOptions()
+    .examples(["millrace acls enforce"])
+    .runs(enforceAcls);

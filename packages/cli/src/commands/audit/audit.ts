@@ -2,22 +2,17 @@
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import { AUDIT_TOPIC, type AuditEvent, isMillraceError } from "@millrace/protocol";
-import { Command, Option } from "commander";
+import { Option } from "commander";
 import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseFrom, type StartPosition } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { readRecords } from "../consume/read-records.js";
 
-interface AuditOptions extends ClientOptions, OutputOptions {
+interface AuditOptions extends ClientOptions {
   readonly from: StartPosition;
   readonly user?: string;
   readonly follow?: boolean;
@@ -130,9 +125,8 @@ async function showAudit(context: CommandContext, options: AuditOptions): Promis
   }
 }
 
-export function auditCommand(context: CommandContext): Command {
-  const command = new Command("audit")
-    .description("show the audit log: changes, logins and refusals")
+export const auditCommand: Definition = (command) =>
+  command
     .addOption(
       new Option("--from <position>", "earliest, last:N, 10m (back from now), a date")
         .argParser(parseFrom)
@@ -140,11 +134,10 @@ export function auditCommand(context: CommandContext): Command {
     )
     .option("--user <name>", "only what this user did")
     .option("-f, --follow", "keep printing new entries")
-    .action((options: AuditOptions) => showAudit(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace audit",
-    "millrace audit --from 7d --user billing",
-    "millrace audit --follow --json | jq .changes",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace audit",
+      "millrace audit --from 7d --user billing",
+      "millrace audit --follow --json | jq .changes",
+    ])
+    .runs(showAudit);

@@ -1,17 +1,11 @@
 // `millrace backup list [URL]`: the newest backups in an object store.
 
 import { loadBackups } from "@millrace/broker/internal";
-import { Command } from "commander";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { jsonText } from "../../terminal/json.js";
 import { counted, formatBytes } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printList } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import {
   clusterOption,
   ownStore,
@@ -22,7 +16,7 @@ import {
   withSource,
 } from "./backup-source.js";
 
-interface Options extends ClientOptions, OutputOptions, SourceOptions {
+interface Options extends ClientOptions, SourceOptions {
   readonly all?: boolean;
 }
 
@@ -84,25 +78,18 @@ async function list(context: CommandContext, given: string | undefined, options:
   const { omitted, rows } = await withSource(context, given ?? own?.url ?? "", (source) =>
     readRows(source, options.cluster ?? own?.cluster, options.all === true),
   );
-  if (options.json) {
-    terminal.out(jsonText(rows));
-  } else if (rows.length === 0) {
-    terminal.note("The store has no backups. `millrace backup now` makes one.");
-  } else {
-    terminal.out(renderTable(rows, columns, { colors: terminal.colors, width: terminal.columns }));
-  }
+  const whenEmpty = "The store has no backups. `millrace backup now` makes one.";
+  printList(terminal, options, rows, columns, whenEmpty);
   if (omitted > 0) {
     terminal.note(`--all also lists ${counted(omitted, "older backup")}.`);
   }
 }
 
-export function backupListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list the backups in an object store")
+export const backupListCommand: Definition = (command) =>
+  command
     .addArgument(urlArgument())
     .addOption(clusterOption())
     .option("--all", `list all backups, not the newest ${ROWS_DEFAULT}`)
-    .action((url: string | undefined, options: Options) => list(context, url, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace backup list", "millrace backup list s3://bucket/prod"]);
-}
+    .clientOptions()
+    .examples(["millrace backup list", "millrace backup list s3://bucket/prod"])
+    .runs(list);

@@ -4,7 +4,6 @@ import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Shortfall } from "@millrace/broker/internal";
-import { Admin } from "@millrace/client-admin";
 import {
   type ObjectStore,
   ObjectStoreError,
@@ -15,12 +14,12 @@ import {
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { Argument, Option } from "commander";
 import { CliError, systemErrorCode, usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import type { ClientOptions } from "../../options.js";
 import { parsePastMoment } from "../../parse.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { PatientStore } from "./patient-store.js";
 
 export interface Source {
@@ -46,8 +45,7 @@ export const atOption = (): Option =>
 
 /** Asks the running cluster where its backups are. */
 export function ownStore(context: CommandContext, options: ClientOptions) {
-  return withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  return withAdmin(context, options, async (admin) => {
     const { url } = await admin.backups.status({ signal: context.signal });
     if (url === null) {
       const hint = "Start it with --set remote.storage.url=URL, or name a store.";

@@ -1,15 +1,9 @@
 // `millrace backup verify [URL]`: downloads a backup, and checks every object.
 
 import { loadBackups } from "@millrace/broker/internal";
-import { Command } from "commander";
 import { CliError } from "../../cli-error.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted, formatBytes } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
@@ -24,7 +18,7 @@ import {
   withSource,
 } from "./backup-source.js";
 
-type Options = ClientOptions & OutputOptions & SourceOptions;
+type Options = ClientOptions & SourceOptions;
 
 async function verify(context: CommandContext, given: string | undefined, options: Options) {
   const { signal, terminal } = context;
@@ -59,16 +53,11 @@ async function verify(context: CommandContext, given: string | undefined, option
   }
 }
 
-export function backupVerifyCommand(context: CommandContext): Command {
-  const command = new Command("verify")
-    .description("download a backup, and check every object")
+export const backupVerifyCommand: Definition = (command) =>
+  command
     .addArgument(urlArgument())
     .addOption(atOption())
     .addOption(clusterOption())
-    .action((url: string | undefined, options: Options) => verify(context, url, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace backup verify",
-    "millrace backup verify s3://bucket/prod",
-  ]);
-}
+    .clientOptions()
+    .examples(["millrace backup verify", "millrace backup verify s3://bucket/prod"])
+    .runs(verify);

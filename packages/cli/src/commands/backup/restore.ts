@@ -3,10 +3,10 @@
 import { loadBackups, type RestoreReport } from "@millrace/broker/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { rememberOwner } from "@millrace/server/internal";
-import { Argument, Command, InvalidArgumentError } from "commander";
+import { InvalidArgumentError } from "commander";
 import { CliError } from "../../cli-error.js";
+import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted, formatBytes } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
@@ -107,10 +107,9 @@ async function restore(context: CommandContext, url: string, options: Options): 
   }
 }
 
-export function restoreCommand(context: CommandContext): Command {
-  const command = new Command("restore")
-    .description("write a new data directory from a backup")
-    .addArgument(new Argument("<url>", "s3://BUCKET/PREFIX or a directory"))
+export const restoreCommand: Definition = (command) =>
+  command
+    .argument("<url>", "s3://BUCKET/PREFIX or a directory")
     .requiredOption(
       "--data-dir <dir>",
       "a new or empty directory, or that of an unfinished restore",
@@ -120,11 +119,10 @@ export function restoreCommand(context: CommandContext): Command {
     .addOption(atOption())
     .addOption(clusterOption())
     .option("--allow-damage", "restore despite damaged or missing objects, and list the losses")
-    .action((url: string, options: Options) => restore(context, url, options));
-  addJsonOption(command, context);
-  return addExamples(command, [
-    "millrace restore s3://bucket/prod --data-dir new",
-    "millrace restore s3://bucket/prod --data-dir new --topic orders",
-    "millrace restore /mnt/backups --data-dir new --at 2026-12-20T10:00Z",
-  ]);
-}
+    .jsonOption()
+    .examples([
+      "millrace restore s3://bucket/prod --data-dir new",
+      "millrace restore s3://bucket/prod --data-dir new --topic orders",
+      "millrace restore /mnt/backups --data-dir new --at 2026-12-20T10:00Z",
+    ])
+    .runs(restore);

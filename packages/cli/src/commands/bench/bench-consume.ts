@@ -2,23 +2,16 @@
 
 import { Consumer } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
-import { Command } from "commander";
 import { usageError } from "../../cli-error.js";
 import { clientAccess } from "../../client-access.js";
+import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples } from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
-import { formatCount, roundTo } from "../../terminal/numbers.js";
+import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
-import {
-  addBenchOptions,
-  type BenchOptions,
-  clientCpuSeconds,
-  printResult,
-} from "./bench-options.js";
+import { addBenchOptions, type BenchOptions, CpuMeter, printResult } from "./bench-options.js";
 import { type BenchResult, rates } from "./bench-result.js";
-import { type BenchTarget, withBenchTarget } from "./bench-target.js";
-import { type BenchTopic, withBenchTopic } from "./bench-topic.js";
+import { type Stage, withStage } from "./bench-topic.js";
 import { IntervalReport } from "./interval-report.js";
 import { LatencyRecorder } from "./latency-recorder.js";
 import { ProduceLoad } from "./load.js";
@@ -29,15 +22,10 @@ interface ConsumeBenchOptions extends BenchOptions {
   readonly consumers: number;
 }
 
-interface Stage {
-  readonly context: CommandContext;
-  readonly options: ConsumeBenchOptions;
-  readonly target: BenchTarget;
-  readonly topic: BenchTopic;
-}
+type ConsumeStage = Stage<ConsumeBenchOptions>;
 
 /** Writes the records that will be read; not part of the measurement. */
-async function fill({ context, options, target, topic }: Stage): Promise<void> {
+async function fill({ context, options, target, topic }: ConsumeStage): Promise<void> {
   const { terminal, signal } = context;
   const total = options.records;
   const progress = new Progress({ terminal, label: "writing", total, format: formatCount });
@@ -80,7 +68,7 @@ type Share = readonly {
 
 /** Reads one consumer's partitions up to the ends given. */
 async function readShare(
-  stage: Stage,
+  stage: ConsumeStage,
   share: Share,
   ends: readonly number[],
   onBatch: (records: number, bytes: number) => void,
@@ -120,7 +108,7 @@ async function readShare(
   }
 }
 
-async function read(stage: Stage): Promise<ReadFigures> {
+async function read(stage: ConsumeStage): Promise<ReadFigures> {
   const { context, options, topic } = stage;
   const ends = await topic.endOffsets();
   const starts = await topic.startOffsets();
@@ -177,15 +165,15 @@ async function read(stage: Stage): Promise<ReadFigures> {
   return { records, bytes, seconds, samples: samples.samples };
 }
 
-async function measure(stage: Stage): Promise<{ result: BenchResult; samples: readonly number[] }> {
+async function measure(
+  stage: ConsumeStage,
+): Promise<{ result: BenchResult; samples: readonly number[] }> {
   const { options, target, topic } = stage;
   if (options.topic === undefined) {
     await fill(stage);
   }
-  const clientBefore = clientCpuSeconds();
-  const brokerBefore = await target.cpuSeconds();
-  const { records, bytes, seconds, samples } = await read(stage);
-  const brokerAfter = await target.cpuSeconds();
+  const cpu = new CpuMeter(target);
+  const { records, bytes, seconds, samples } = await cpu.during(() => read(stage));
   const recordBytes = Math.round(bytes / records);
   const result: BenchResult = {
     bench: "consume",
@@ -196,30 +184,19 @@ async function measure(stage: Stage): Promise<{ result: BenchResult; samples: re
     endToEndMs: null,
     diskRatio: null,
     disk: null,
-    cpuSeconds: {
-      broker:
-        brokerBefore === undefined || brokerAfter === undefined
-          ? null
-          : roundTo(brokerAfter - brokerBefore),
-      client: roundTo(clientCpuSeconds() - clientBefore),
-    },
+    cpuSeconds: cpu.seconds,
     settings: { consumers: options.consumers, partitions: topic.partitionCount },
   };
   return { result, samples };
 }
 
 async function benchConsume(context: CommandContext, options: ConsumeBenchOptions): Promise<void> {
-  const { result, samples } = await withBenchTarget(context, options, (target) =>
-    withBenchTopic(context, target, options, (topic) =>
-      measure({ context, options, target, topic }),
-    ),
-  );
+  const { result, samples } = await withStage(context, options, measure);
   printResult(context, options, result, { samples, buckets: [], bucketsOf: "" });
 }
 
-export function benchConsumeCommand(context: CommandContext): Command {
-  const command = new Command("consume")
-    .description("read a topic from its beginning at full speed")
+export const benchConsumeCommand: Definition = (command) =>
+  command
     .option(
       "-n, --records <n>",
       "the number of records to write first (without --topic)",
@@ -227,10 +204,9 @@ export function benchConsumeCommand(context: CommandContext): Command {
       1_000_000,
     )
     .option("-C, --consumers <n>", "consumers, which share the partitions", parsePositiveCount, 1)
-    .action((options: ConsumeBenchOptions) => benchConsume(context, options));
-  addBenchOptions(command, context);
-  return addExamples(command, [
-    "millrace bench consume --records 1000000 --size 100",
-    "millrace bench consume -b ws://127.0.0.1:9092 --topic orders --consumers 3",
-  ]);
-}
+    .with(addBenchOptions)
+    .examples([
+      "millrace bench consume --records 1000000 --size 100",
+      "millrace bench consume -b ws://127.0.0.1:9092 --topic orders --consumers 3",
+    ])
+    .runs(benchConsume);

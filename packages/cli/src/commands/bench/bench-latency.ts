@@ -3,23 +3,16 @@
 
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
-import { Command } from "commander";
 import { usageError } from "../../cli-error.js";
 import { clientAccess } from "../../client-access.js";
+import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples } from "../../options.js";
 import { parseMilliseconds, parsePositiveCount, parseSeconds } from "../../parse.js";
-import { formatCount, roundTo } from "../../terminal/numbers.js";
+import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
-import {
-  addBenchOptions,
-  type BenchOptions,
-  clientCpuSeconds,
-  printResult,
-} from "./bench-options.js";
+import { addBenchOptions, type BenchOptions, CpuMeter, printResult } from "./bench-options.js";
 import { type BenchResult, rates } from "./bench-result.js";
-import { type BenchTarget, withBenchTarget } from "./bench-target.js";
-import { type BenchTopic, withBenchTopic } from "./bench-topic.js";
+import { type Stage, withStage } from "./bench-topic.js";
 import { DiskBaseline } from "./disk-baseline.js";
 import { EndToEnd } from "./end-to-end.js";
 import { IntervalReport } from "./interval-report.js";
@@ -34,12 +27,7 @@ interface LatencyBenchOptions extends BenchOptions {
   readonly sliceMs: number;
 }
 
-interface Stage {
-  readonly context: CommandContext;
-  readonly options: LatencyBenchOptions;
-  readonly target: BenchTarget;
-  readonly topic: BenchTopic;
-}
+type LatencyStage = Stage<LatencyBenchOptions>;
 
 /** Load and bare syncs take turns in this many parts. */
 const LOAD_PARTS = 5;
@@ -55,15 +43,14 @@ interface Measured {
 interface Instruments {
   readonly load: PacedLoad;
   readonly endToEnd: EndToEnd;
-  readonly acknowledgements: LatencyRecorder;
   readonly syncs: LatencyRecorder;
 }
 
 /** @returns records sent, and the CPU seconds of the load's parts */
 async function runParts(
-  stage: Stage,
+  stage: LatencyStage,
   { load, endToEnd, syncs }: Instruments,
-): Promise<{ records: number; brokerCpu: number | null; clientCpu: number }> {
+): Promise<Pick<BenchResult, "cpuSeconds" | "records">> {
   const { context, options, target } = stage;
   const total = Math.round(options.rate * options.seconds);
   const progress = new Progress({
@@ -84,26 +71,19 @@ async function runParts(
   endToEnd.recorder.also = options.interval === undefined ? undefined : report.latencies;
   const baseline = target.directory === undefined ? undefined : DiskBaseline.open(target.directory);
   let records = 0;
-  let brokerCpu: number | null = 0;
-  let clientCpu = 0;
+  const cpu = new CpuMeter(target);
   const already = endToEnd.received;
   const drawing = setInterval(() => progress.update(endToEnd.received - already), 100);
   try {
     for (let part = 0; part < LOAD_PARTS; part += 1) {
       await baseline?.syncSlice(options.sliceMs, SYNC_BYTES, syncs);
-      const clientBefore = clientCpuSeconds();
-      const brokerBefore = await target.cpuSeconds();
-      records += await report.during(() => load.run(options.seconds / LOAD_PARTS));
-      await endToEnd.caughtUp(already + records);
-      const brokerAfter = await target.cpuSeconds();
-      clientCpu += clientCpuSeconds() - clientBefore;
-      brokerCpu =
-        brokerCpu === null || brokerBefore === undefined || brokerAfter === undefined
-          ? null
-          : brokerCpu + brokerAfter - brokerBefore;
+      await cpu.during(async () => {
+        records += await report.during(() => load.run(options.seconds / LOAD_PARTS));
+        await endToEnd.caughtUp(already + records);
+      });
     }
     await baseline?.syncSlice(options.sliceMs, SYNC_BYTES, syncs);
-    return { records, brokerCpu, clientCpu };
+    return { records, cpuSeconds: cpu.seconds };
   } finally {
     clearInterval(drawing);
     progress.stop();
@@ -111,7 +91,7 @@ async function runParts(
   }
 }
 
-async function measure(stage: Stage): Promise<Measured> {
+async function measure(stage: LatencyStage): Promise<Measured> {
   const { context, options, target, topic } = stage;
   const { auth, runtime } = clientAccess(context);
   const sendTimes: number[] = [];
@@ -145,7 +125,7 @@ async function measure(stage: Stage): Promise<Measured> {
     acknowledgements.reset();
     endToEnd.recorder.reset();
     const syncs = new LatencyRecorder();
-    const figures = await runParts(stage, { load, endToEnd, acknowledgements, syncs });
+    const figures = await runParts(stage, { load, endToEnd, syncs });
     const result: BenchResult = {
       bench: "latency",
       records: figures.records,
@@ -157,10 +137,7 @@ async function measure(stage: Stage): Promise<Measured> {
       disk: null,
       fdatasyncMs: syncs.summary(),
       fdatasyncBytes: SYNC_BYTES,
-      cpuSeconds: {
-        broker: figures.brokerCpu === null ? null : roundTo(figures.brokerCpu),
-        client: roundTo(figures.clientCpu),
-      },
+      cpuSeconds: figures.cpuSeconds,
       settings: {
         rate: options.rate,
         acks: "all",
@@ -182,11 +159,7 @@ async function benchLatency(context: CommandContext, options: LatencyBenchOption
   if (options.size < MARK_BYTES) {
     throw usageError(`Records need ${MARK_BYTES} bytes or more to carry their number.`);
   }
-  const { result, endToEnd } = await withBenchTarget(context, options, (target) =>
-    withBenchTopic(context, target, options, (topic) =>
-      measure({ context, options, target, topic }),
-    ),
-  );
+  const { result, endToEnd } = await withStage(context, options, measure);
   printResult(context, options, result, {
     samples: [],
     buckets: endToEnd.buckets(),
@@ -194,17 +167,15 @@ async function benchLatency(context: CommandContext, options: LatencyBenchOption
   });
 }
 
-export function benchLatencyCommand(context: CommandContext): Command {
-  const command = new Command("latency")
-    .description("measure produce-to-consume latency at a steady rate, open loop")
+export const benchLatencyCommand: Definition = (command) =>
+  command
     .option("-r, --rate <n>", "records per second", parsePositiveCount, 10_000)
     .option("--seconds <n>", "how long", parseSeconds, 10)
     .option("--linger <ms>", "the linger time of a batch", parseMilliseconds, 0)
     .option("--slice-ms <ms>", "length of a slice of bare fdatasyncs", parseMilliseconds, 1_000)
-    .action((options: LatencyBenchOptions) => benchLatency(context, options));
-  addBenchOptions(command, context);
-  return addExamples(command, [
-    "millrace bench latency --rate 10000",
-    "millrace bench latency --rate 1000 --seconds 30 --interval 1s --json",
-  ]);
-}
+    .with(addBenchOptions)
+    .examples([
+      "millrace bench latency --rate 10000",
+      "millrace bench latency --rate 1000 --seconds 30 --interval 1s --json",
+    ])
+    .runs(benchLatency);

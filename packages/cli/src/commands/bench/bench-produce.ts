@@ -1,22 +1,15 @@
 // `millrace bench produce`: how many records a second a broker takes, and how near that is to what
 // its disk can do.
 
-import { Command } from "commander";
 import { clientAccess } from "../../client-access.js";
+import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples } from "../../options.js";
 import { parseCount, parseMilliseconds, parsePositiveCount } from "../../parse.js";
-import { formatCount, roundTo } from "../../terminal/numbers.js";
+import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
-import {
-  addBenchOptions,
-  type BenchOptions,
-  clientCpuSeconds,
-  printResult,
-} from "./bench-options.js";
+import { addBenchOptions, type BenchOptions, CpuMeter, printResult } from "./bench-options.js";
 import { type BenchResult, type DiskPart, diskResult, rates } from "./bench-result.js";
-import { type BenchTarget, withBenchTarget } from "./bench-target.js";
-import { type BenchTopic, withBenchTopic } from "./bench-topic.js";
+import { type Stage, withStage } from "./bench-topic.js";
 import { DiskBaseline } from "./disk-baseline.js";
 import { EndToEnd } from "./end-to-end.js";
 import { IntervalReport } from "./interval-report.js";
@@ -44,41 +37,34 @@ interface Measured {
   readonly acknowledgements: LatencyRecorder;
 }
 
-interface Stage {
-  readonly context: CommandContext;
-  readonly options: ProduceBenchOptions;
-  readonly target: BenchTarget;
-  readonly topic: BenchTopic;
-}
+type ProduceStage = Stage<ProduceBenchOptions>;
 
 interface LoadFigures {
   readonly seconds: number;
   /** Empty when the broker's disk is not known. */
   readonly diskParts: readonly DiskPart[];
-  readonly brokerCpu: number | null;
-  readonly clientCpu: number;
+  readonly cpuSeconds: BenchResult["cpuSeconds"];
 }
 
 /** @returns seconds it took */
 type RunLoad = (records: number) => Promise<number>;
 
 /** Parts of load between slices of disk. Nothing else happens while either runs. */
-async function runParts(stage: Stage, run: RunLoad): Promise<LoadFigures> {
+async function runParts(stage: ProduceStage, run: RunLoad): Promise<LoadFigures> {
   const { options, target, topic } = stage;
   const baseline = target.directory === undefined ? undefined : DiskBaseline.open(target.directory);
   const diskParts: DiskPart[] = [];
   const parts = Math.max(1, Math.min(LOAD_PARTS, Math.floor(options.records / PART_RECORDS_MIN)));
-  const total = { seconds: 0, brokerCpu: 0 as number | null, clientCpu: 0 };
+  const cpu = new CpuMeter(target);
+  let totalSeconds = 0;
   try {
     let stored = await topic.storedBytes();
     let baselineBefore = await baseline?.throughputSlice(options.sliceMs);
     for (let part = 0; part < parts; part += 1) {
       const from = Math.floor((part * options.records) / parts);
       const to = Math.floor(((part + 1) * options.records) / parts);
-      const { seconds, brokerCpu, clientCpu } = await runPart(target, run, to - from);
-      total.seconds += seconds;
-      total.clientCpu += clientCpu;
-      total.brokerCpu = brokerCpu === null ? null : (total.brokerCpu ?? 0) + brokerCpu;
+      const seconds = await cpu.during(() => run(to - from));
+      totalSeconds += seconds;
       const storedBefore = stored;
       stored = await topic.storedBytes();
       const baselineAfter = await baseline?.throughputSlice(options.sliceMs);
@@ -88,31 +74,13 @@ async function runParts(stage: Stage, run: RunLoad): Promise<LoadFigures> {
       }
       baselineBefore = baselineAfter;
     }
-    return { ...total, diskParts };
+    return { seconds: totalSeconds, cpuSeconds: cpu.seconds, diskParts };
   } finally {
     baseline?.close();
   }
 }
 
-/** @returns the seconds it took, and CPU seconds */
-async function runPart(
-  target: BenchTarget,
-  run: RunLoad,
-  records: number,
-): Promise<{ seconds: number; brokerCpu: number | null; clientCpu: number }> {
-  const clientBefore = clientCpuSeconds();
-  const brokerBefore = await target.cpuSeconds();
-  const seconds = await run(records);
-  const brokerAfter = await target.cpuSeconds();
-  const isKnown = brokerBefore !== undefined && brokerAfter !== undefined;
-  return {
-    seconds,
-    brokerCpu: isKnown ? brokerAfter - brokerBefore : null,
-    clientCpu: clientCpuSeconds() - clientBefore,
-  };
-}
-
-async function measure(stage: Stage): Promise<Measured> {
+async function measure(stage: ProduceStage): Promise<Measured> {
   const { context, options, target, topic } = stage;
   const { signal, terminal } = context;
   const acknowledgements = new LatencyRecorder();
@@ -188,7 +156,7 @@ async function measure(stage: Stage): Promise<Measured> {
 }
 
 function toResult(
-  stage: Stage,
+  stage: ProduceStage,
   figures: LoadFigures,
   measured: {
     readonly acknowledgements: LatencyRecorder;
@@ -197,7 +165,7 @@ function toResult(
   },
 ): BenchResult {
   const { options, topic } = stage;
-  const { seconds, diskParts, brokerCpu, clientCpu } = figures;
+  const { seconds, diskParts, cpuSeconds } = figures;
   const recordBytes = options.size;
   return {
     bench: "produce",
@@ -207,10 +175,7 @@ function toResult(
     ackMs: measured.acknowledgements.summary(),
     endToEndMs: measured.endToEnd?.summary() ?? null,
     ...diskResult(diskParts),
-    cpuSeconds: {
-      broker: brokerCpu === null ? null : roundTo(brokerCpu),
-      client: roundTo(clientCpu),
-    },
+    cpuSeconds,
     settings: {
       acks: options.acks,
       producers: options.producers,
@@ -226,11 +191,7 @@ function toResult(
 }
 
 async function benchProduce(context: CommandContext, options: ProduceBenchOptions): Promise<void> {
-  const measured = await withBenchTarget(context, options, (target) =>
-    withBenchTopic(context, target, options, (topic) =>
-      measure({ context, options, target, topic }),
-    ),
-  );
+  const measured = await withStage(context, options, measure);
   printResult(context, options, measured.result, {
     samples: measured.samples,
     buckets: measured.acknowledgements.buckets(),
@@ -238,9 +199,8 @@ async function benchProduce(context: CommandContext, options: ProduceBenchOption
   });
 }
 
-export function benchProduceCommand(context: CommandContext): Command {
-  const command = new Command("produce")
-    .description("produce as fast as the broker takes it, beside what its disk can do")
+export const benchProduceCommand: Definition = (command) =>
+  command
     .option("-n, --records <n>", "the number of records", parsePositiveCount, 1_000_000)
     .option(
       "--warmup <n>",
@@ -249,12 +209,11 @@ export function benchProduceCommand(context: CommandContext): Command {
     )
     .option("--consumers <n>", "consumers that read along, for end-to-end latency", parseCount, 0)
     .option("--slice-ms <ms>", "length of a disk slice", parseMilliseconds, 1_000)
-    .action((options: ProduceBenchOptions) => benchProduce(context, options));
-  addProducerOptions(command);
-  addBenchOptions(command, context);
-  return addExamples(command, [
-    "millrace bench produce --records 1000000 --size 100",
-    "millrace bench produce --size 1024 --json --data-dir /mnt/disk",
-    "millrace bench produce --producers 4 --partitions 4 --interval 1s",
-  ]);
-}
+    .with(addProducerOptions)
+    .with(addBenchOptions)
+    .examples([
+      "millrace bench produce --records 1000000 --size 100",
+      "millrace bench produce --size 1024 --json --data-dir /mnt/disk",
+      "millrace bench produce --producers 4 --partitions 4 --interval 1s",
+    ])
+    .runs(benchProduce);

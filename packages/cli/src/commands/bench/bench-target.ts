@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BrokerProcess } from "../../broker-process.js";
 import { CliError, usageError } from "../../cli-error.js";
+import { DEFAULT_BOOTSTRAP } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import { DEFAULT_BOOTSTRAP } from "../../options.js";
 
 const START_TIMEOUT_MS = 30_000;
 /** The lines of the broker's log that are kept to explain a failed start. */

@@ -2,10 +2,11 @@
 // keeps.
 
 import { randomUUID } from "node:crypto";
-import { Admin } from "@millrace/client-admin";
-import { withClient } from "../../client.js";
+import type { Admin } from "@millrace/client-admin";
 import type { CommandContext } from "../../context.js";
-import type { BenchTarget } from "./bench-target.js";
+import { withAdmin } from "../../with-admin.js";
+import type { BenchOptions } from "./bench-options.js";
+import { type BenchTarget, withBenchTarget } from "./bench-target.js";
 
 export interface BenchTopic {
   readonly name: string;
@@ -18,10 +19,12 @@ export interface BenchTopic {
   startOffsets(): Promise<readonly number[]>;
 }
 
-export interface BenchTopicOptions {
-  /** Undefined: a new one, removed afterwards. */
-  readonly topic?: string | undefined;
-  readonly partitions: number;
+/** What a measurement runs on. */
+export interface Stage<Options extends BenchOptions> {
+  readonly context: CommandContext;
+  readonly options: Options;
+  readonly target: BenchTarget;
+  readonly topic: BenchTopic;
 }
 
 function benchTopic(admin: Admin, name: string, partitionCount: number): BenchTopic {
@@ -36,25 +39,27 @@ function benchTopic(admin: Admin, name: string, partitionCount: number): BenchTo
   };
 }
 
-/** Runs `measure` with the topic; one that was made here is removed, whatever happens. */
-export async function withBenchTopic<Result>(
+/** Runs `measure` on its broker and topic. A topic that was made here is removed, whatever happens. */
+export function withStage<Options extends BenchOptions, Result>(
   context: CommandContext,
-  target: BenchTarget,
-  options: BenchTopicOptions,
-  measure: (topic: BenchTopic) => Promise<Result>,
+  options: Options,
+  measure: (stage: Stage<Options>) => Promise<Result>,
 ): Promise<Result> {
-  return withClient(context, target, async (client) => {
-    const admin = new Admin({ client });
-    if (options.topic !== undefined) {
-      const { partitions } = await client.metadata.topic(options.topic);
-      return measure(benchTopic(admin, options.topic, partitions.length));
-    }
-    const name = `bench-${randomUUID()}`;
-    await admin.createTopic(name, { partitions: options.partitions });
-    try {
-      return await measure(benchTopic(admin, name, options.partitions));
-    } finally {
-      await admin.deleteTopic(name);
-    }
-  });
+  return withBenchTarget(context, options, (target) =>
+    withAdmin(context, target, async (admin, client) => {
+      const measureOn = (name: string, partitionCount: number): Promise<Result> =>
+        measure({ context, options, target, topic: benchTopic(admin, name, partitionCount) });
+      if (options.topic !== undefined) {
+        const { partitions } = await client.metadata.topic(options.topic);
+        return measureOn(options.topic, partitions.length);
+      }
+      const name = `bench-${randomUUID()}`;
+      await admin.createTopic(name, { partitions: options.partitions });
+      try {
+        return await measureOn(name, options.partitions);
+      } finally {
+        await admin.deleteTopic(name);
+      }
+    }),
+  );
 }

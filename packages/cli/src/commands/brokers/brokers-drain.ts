@@ -1,23 +1,17 @@
 // `millrace brokers drain NODE`: moves everything away from a broker, so that it can be taken out.
 
-import { Admin, type StopSafety } from "@millrace/client-admin";
+import type { Admin, StopSafety } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { waitUntilSafe } from "./wait-until-safe.js";
 
-interface DrainOptions extends ClientOptions, OutputOptions {
+interface DrainOptions extends ClientOptions {
   readonly cancel?: boolean;
   readonly wait?: boolean;
 }
@@ -28,8 +22,7 @@ async function drainBroker(
   options: DrainOptions,
 ): Promise<void> {
   const { terminal, signal } = context;
-  await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  await withAdmin(context, options, async (admin, client) => {
     const isDraining = options.cancel !== true;
     const partitions = await admin.drainBroker(nodeId, { isDraining, signal });
     if (!isDraining) {
@@ -78,16 +71,11 @@ async function drainState(admin: Admin, nodeId: number, signal: AbortSignal): Pr
   return { isSafe: obstacles.length === 0, obstacles };
 }
 
-export function brokersDrainCommand(context: CommandContext): Command {
-  const command = new Command("drain")
-    .description("move all replicas of a broker to others, so that it can be removed")
-    .addArgument(new Argument("<node>", "the broker's number").argParser(parseCount))
+export const brokersDrainCommand: Definition = (command) =>
+  command
+    .argument("<node>", "the broker's number", parseCount)
     .option("--wait", "until the broker has no replica and no vote")
     .option("--cancel", "let it have replicas again")
-    .action((node: number, options: DrainOptions) => drainBroker(context, node, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace brokers drain 3 --wait",
-    "millrace brokers drain 3 --cancel",
-  ]);
-}
+    .clientOptions()
+    .examples(["millrace brokers drain 3 --wait", "millrace brokers drain 3 --cancel"])
+    .runs(drainBroker);

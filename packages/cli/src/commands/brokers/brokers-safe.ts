@@ -1,22 +1,15 @@
 // `millrace brokers safe-to-stop NODE...` and `safe-to-remove`: the exit code is 0 only for yes.
 
-import { Admin } from "@millrace/client-admin";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { waitUntilSafe } from "./wait-until-safe.js";
 
-interface SafeOptions extends ClientOptions, OutputOptions {
+interface SafeOptions extends ClientOptions {
   readonly wait?: boolean;
 }
 
@@ -31,8 +24,7 @@ async function answer(
   options: SafeOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { isSafe, obstacles } = await withClient(context, options, (client) => {
-    const admin = new Admin({ client });
+  const { isSafe, obstacles } = await withAdmin(context, options, (admin, client) => {
     const ask = () =>
       goal === "stop"
         ? admin.safeToStop(nodeIds, { signal })
@@ -53,31 +45,21 @@ async function answer(
   }
 }
 
-function safeCommand(context: CommandContext, goal: Question["goal"], summary: string): Command {
-  const nodes = new Argument("<node...>", "the brokers' numbers").argParser(
-    (text, earlier: readonly number[] = []) => [...earlier, parseCount(text)],
-  );
+function safeCommand(goal: Question["goal"]): Definition {
   const name = `safe-to-${goal}`;
-  const command = new Command(name)
-    .description(summary)
-    .addArgument(nodes)
-    .option("--wait", "until it is safe")
-    .action((nodeIds: number[], options: SafeOptions) =>
-      answer(context, { goal, nodeIds }, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    `millrace brokers ${name} 3`,
-    `millrace brokers ${name} 3 4 --wait`,
-  ]);
+  return (command) =>
+    command
+      .argument("<node...>", "the brokers' numbers", (text, earlier: readonly number[] = []) => [
+        ...earlier,
+        parseCount(text),
+      ])
+      .option("--wait", "until it is safe")
+      .clientOptions()
+      .examples([`millrace brokers ${name} 3`, `millrace brokers ${name} 3 4 --wait`])
+      .runs((context, nodeIds: number[], options: SafeOptions) =>
+        answer(context, { goal, nodeIds }, options),
+      );
 }
 
-export const brokersSafeToStopCommand = (context: CommandContext): Command =>
-  safeCommand(context, "stop", "check that the cluster keeps working while these brokers are down");
-
-export const brokersSafeToRemoveCommand = (context: CommandContext): Command =>
-  safeCommand(
-    context,
-    "remove",
-    "check that the cluster needs no replica or vote of these brokers",
-  );
+export const brokersSafeToStopCommand: Definition = safeCommand("stop");
+export const brokersSafeToRemoveCommand: Definition = safeCommand("remove");

@@ -1,23 +1,14 @@
 // `millrace cluster describe`
 
-import { Admin } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { brokerTable } from "../brokers/broker-table.js";
 import { healthLines } from "./cluster-health.js";
-import { quorumTable } from "./cluster-quorum.js";
-
-interface DescribeOptions extends ClientOptions, OutputOptions {}
+import { printQuorum } from "./cluster-quorum.js";
 
 /** A broker of an earlier release has no quorum to describe. */
 function noQuorum(error: unknown): null {
@@ -27,10 +18,9 @@ function noQuorum(error: unknown): null {
   throw error;
 }
 
-async function describeCluster(context: CommandContext, options: DescribeOptions): Promise<void> {
+async function describeCluster(context: CommandContext, options: ClientOptions): Promise<void> {
   const { terminal, signal } = context;
-  const { cluster, quorum } = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const { cluster, quorum } = await withAdmin(context, options, async (admin) => {
     const described = await admin.describeCluster({ signal });
     return { cluster: described, quorum: await admin.quorum.describe({ signal }).catch(noQuorum) };
   });
@@ -47,7 +37,7 @@ async function describeCluster(context: CommandContext, options: DescribeOptions
   terminal.out(brokerTable(context, cluster));
   terminal.out("");
   if (quorum !== null && quorum.voters.length > 0) {
-    terminal.out(quorumTable(context, quorum));
+    printQuorum(context, quorum);
     terminal.out("");
   }
   for (const problem of healthLines(context, cluster)) {
@@ -55,10 +45,5 @@ async function describeCluster(context: CommandContext, options: DescribeOptions
   }
 }
 
-export function clusterDescribeCommand(context: CommandContext): Command {
-  const command = new Command("describe")
-    .description("show the cluster's id, brokers, controller and problems")
-    .action((options: DescribeOptions) => describeCluster(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace cluster describe"]);
-}
+export const clusterDescribeCommand: Definition = (command) =>
+  command.clientOptions().examples(["millrace cluster describe"]).runs(describeCluster);

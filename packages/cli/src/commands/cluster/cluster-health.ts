@@ -11,22 +11,17 @@ import { nodeProblems, type WorkProblem } from "@millrace/client-admin/internal"
 import type { ClusterClient } from "@millrace/client-core";
 import { quoteInput, zoneDoubt } from "@millrace/client-core/internal";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
-import { Command, Option } from "commander";
+import { Option } from "commander";
 import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
 import { workWatchOf } from "../groups/work-watch.js";
 
-interface HealthOptions extends ClientOptions, OutputOptions {
+interface HealthOptions extends ClientOptions {
   readonly strict?: boolean;
   readonly brokersOnly?: boolean;
 }
@@ -174,16 +169,14 @@ async function showHealth(context: CommandContext, options: HealthOptions): Prom
   }
 }
 
-export function clusterHealthCommand(context: CommandContext): Command {
-  const command = new Command("health")
-    .description("list problems and their remedies; exit code 1 if there are any")
+export const clusterHealthCommand: Definition = (command) =>
+  command
     .option("--strict", "exit with 1 also for stalled groups and open dead letters")
     .addOption(
       new Option("--brokers-only", "do not check groups, dead letters and schedules").conflicts(
         "strict",
       ),
     )
-    .action((options: HealthOptions) => showHealth(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace cluster health", "millrace cluster health --strict"]);
-}
+    .clientOptions()
+    .examples(["millrace cluster health", "millrace cluster health --strict"])
+    .runs(showHealth);

@@ -1,29 +1,24 @@
 // `millrace cluster quorum`: who decides the cluster's metadata.
 
-import { Admin, type QuorumDescription, type Voter } from "@millrace/client-admin";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import type { QuorumDescription, Voter } from "@millrace/client-admin";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
+import { withAdmin } from "../../with-admin.js";
 
-interface QuorumOptions extends ClientOptions, OutputOptions {
+interface QuorumOptions extends ClientOptions {
   readonly voters?: readonly number[];
 }
 
-/** Returns a table of the voters, with each one's lag behind the controller. */
-export function quorumTable(
+/** Prints a table of the voters, with each one's lag behind the controller. */
+export function printQuorum(
   { terminal }: CommandContext,
   { controllerId, endOffset, voters }: QuorumDescription,
-): string {
+): void {
   const behind = ({ flushedOffset }: Voter): string =>
     flushedOffset < 0 ? "?" : formatCount(endOffset - flushedOffset);
   const columns: readonly Column<Voter>[] = [
@@ -36,13 +31,12 @@ export function quorumTable(
       align: "right",
     },
   ];
-  return renderTable(voters, columns, { colors: terminal.colors, width: terminal.columns });
+  printTable(terminal, voters, columns);
 }
 
 async function showQuorum(context: CommandContext, options: QuorumOptions): Promise<void> {
   const { terminal, signal } = context;
-  await withClient(context, options, async (client) => {
-    const { quorum } = new Admin({ client });
+  await withAdmin(context, options, async ({ quorum }) => {
     if (options.voters !== undefined) {
       await quorum.alterVoters(options.voters, { signal });
     }
@@ -55,24 +49,19 @@ async function showQuorum(context: CommandContext, options: QuorumOptions): Prom
     terminal.out(
       `${controllerId < 0 ? "No broker decides" : `Broker ${controllerId} decides`}, in term ${term}. The metadata have version ${metadataVersion}.`,
     );
-    terminal.out(quorumTable(context, description));
+    printQuorum(context, description);
   });
 }
 
 const parseNodes = (text: string): readonly number[] => text.split(",").map(parseCount);
 
-export function clusterQuorumCommand(context: CommandContext): Command {
-  const command = new Command("quorum")
-    .description("show which brokers vote on the cluster's metadata, or change them")
+export const clusterQuorumCommand: Definition = (command) =>
+  command
     .option(
       "--voters <nodes>",
       "the new voters: three or five node ids, or one in a two-broker cluster",
       parseNodes,
     )
-    .action((options: QuorumOptions) => showQuorum(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace cluster quorum",
-    "millrace cluster quorum --voters 0,1,3",
-  ]);
-}
+    .clientOptions()
+    .examples(["millrace cluster quorum", "millrace cluster quorum --voters 0,1,3"])
+    .runs(showQuorum);

@@ -2,20 +2,15 @@
 
 import { Admin, type BalanceDescription } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { Command, Option } from "commander";
-import { withClient } from "../../client.js";
+import { Option } from "commander";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 import { balanceText, openMoves, progressLine } from "./balance-text.js";
 
-interface RebalanceOptions extends ClientOptions, OutputOptions {
+interface RebalanceOptions extends ClientOptions {
   readonly dryRun?: boolean;
   readonly wait?: boolean;
   readonly cancel?: boolean;
@@ -43,8 +38,8 @@ async function follow(context: CommandContext, client: ClusterClient): Promise<B
 async function rebalance(context: CommandContext, options: RebalanceOptions): Promise<void> {
   const { signal, terminal } = context;
   const { cancel, dryRun, json, wait } = options;
-  await withClient(context, options, async (client) => {
-    let balance = await new Admin({ client }).rebalance({ cancel, dryRun, signal });
+  await withAdmin(context, options, async (admin, client) => {
+    let balance = await admin.rebalance({ cancel, dryRun, signal });
     if (wait === true && openMoves(balance) > 0) {
       if (!json) {
         terminal.out(`${balanceText(context, balance)}\n`);
@@ -60,16 +55,11 @@ async function rebalance(context: CommandContext, options: RebalanceOptions): Pr
   });
 }
 
-export function clusterRebalanceCommand(context: CommandContext): Command {
-  const command = new Command("rebalance")
-    .description("even out replicas, leaders and disk use over the brokers")
+export const clusterRebalanceCommand: Definition = (command) =>
+  command
     .option("--dry-run", "only show the plan and the progress")
     .addOption(new Option("--wait", "until all moves are complete").conflicts("dryRun"))
     .addOption(new Option("--cancel", "start no further moves").conflicts(["dryRun", "wait"]))
-    .action((options: RebalanceOptions) => rebalance(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace cluster rebalance --dry-run",
-    "millrace cluster rebalance --wait",
-  ]);
-}
+    .clientOptions()
+    .examples(["millrace cluster rebalance --dry-run", "millrace cluster rebalance --wait"])
+    .runs(rebalance);

@@ -5,11 +5,9 @@ import { type RecoveredQuorum, recoverQuorum } from "@millrace/controller";
 import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { rememberOwner } from "@millrace/server/internal";
-import { Argument, Command } from "commander";
-import { usageError } from "../../cli-error.js";
+import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
 
@@ -46,15 +44,9 @@ async function recover(
   if (options.json !== true) {
     describe(context, plan);
   }
-  if (options.apply === true && options.yes !== true) {
-    if (!terminal.isInteractive) {
-      throw usageError("This needs a confirmation.", "Add --yes to do it without being asked.");
-    }
-    const question = `Are the other voters permanently lost? Broker ${plan.nodeId} becomes the only voter; doing this on two brokers splits the cluster.`;
-    if (!(await confirm(context, question))) {
-      terminal.note("Nothing was changed.");
-      return;
-    }
+  const question = `Are the other voters permanently lost? Broker ${plan.nodeId} becomes the only voter; doing this on two brokers splits the cluster.`;
+  if (options.apply === true && !(await isConfirmed(context, options, question, "changed"))) {
+    return;
   }
   const outcome = options.apply === true ? await run(true) : plan;
   if (options.json) {
@@ -70,18 +62,14 @@ async function recover(
   }
 }
 
-export function clusterRecoverCommand(context: CommandContext): Command {
-  const command = new Command("recover")
-    .description(
-      "make one broker the only voter, after a majority of the voters is permanently lost",
-    )
-    .addArgument(new Argument("<dir>", "its data directory; the broker must be stopped"))
+export const clusterRecoverCommand: Definition = (command) =>
+  command
+    .argument("<dir>", "its data directory; the broker must be stopped")
     .option("--apply", "do it; without this the command only shows what the broker knows")
     .option("-y, --yes", "do not ask")
-    .action((path: string, options: RecoverOptions) => recover(context, path, options));
-  addJsonOption(command, context);
-  return addExamples(command, [
-    "millrace cluster recover /var/lib/millrace",
-    "millrace cluster recover /var/lib/millrace --apply",
-  ]);
-}
+    .jsonOption()
+    .examples([
+      "millrace cluster recover /var/lib/millrace",
+      "millrace cluster recover /var/lib/millrace --apply",
+    ])
+    .runs(recover);

@@ -7,11 +7,10 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type OwnAuthority, ownAuthority, serverExitCodes } from "@millrace/server";
 import { keepRunning } from "@millrace/server/internal";
-import { Command } from "commander";
 import { BrokerProcess, type Listening } from "../../broker-process.js";
 import { CliError } from "../../cli-error.js";
+import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples, addJsonOption } from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { StartLog } from "./start-log.js";
@@ -199,9 +198,8 @@ function announce(
   );
 }
 
-export function clusterStartCommand(context: CommandContext): Command {
-  const command = new Command("start")
-    .description("run several brokers on this machine until Ctrl-C")
+export const clusterStartCommand: Definition = (command) =>
+  command
     .option("--brokers <count>", "how many", parseCount, 3)
     .option("-p, --port <number>", "port of the first; the others follow", "9092")
     .option(
@@ -211,15 +209,11 @@ export function clusterStartCommand(context: CommandContext): Command {
     )
     .option("--topics <file>", "JSON file of topics to create")
     .option("--secure", "with TLS, users and ACLs, as `millrace start --secure`")
-    .option("-s, --set <key=value...>", "broker configuration, for all of them");
-  addJsonOption(
-    command,
-    context,
-    'print {"event":"listening","bootstrap":...} on one line when all serve',
-  ).action((options: StartOptions) => startCluster(context, options));
-  return addExamples(command, [
-    "millrace cluster start",
-    "millrace cluster start --secure",
-    "millrace cluster start --brokers 5 --port 9200 --set num.partitions=12",
-  ]);
-}
+    .option("-s, --set <key=value...>", "broker configuration, for all of them")
+    .jsonOption('print {"event":"listening","bootstrap":...} on one line when all serve')
+    .examples([
+      "millrace cluster start",
+      "millrace cluster start --secure",
+      "millrace cluster start --brokers 5 --port 9200 --set num.partitions=12",
+    ])
+    .runs(startCluster);

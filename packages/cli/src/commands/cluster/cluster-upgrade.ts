@@ -1,27 +1,20 @@
 // `millrace cluster upgrade`: after all brokers run a new release, what only that release can read
 // may be written.
 
-import { Admin } from "@millrace/client-admin";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 
-interface UpgradeOptions extends ClientOptions, OutputOptions {
+interface UpgradeOptions extends ClientOptions {
   readonly dryRun?: boolean;
 }
 
 async function upgrade(context: CommandContext, options: UpgradeOptions): Promise<void> {
   const { terminal, signal } = context;
   const validateOnly = options.dryRun === true;
-  const outcome = await withClient(context, options, (client) =>
-    new Admin({ client }).quorum.upgrade({ validateOnly, signal }),
+  const outcome = await withAdmin(context, options, (admin) =>
+    admin.quorum.upgrade({ validateOnly, signal }),
   );
   const { from, olderBrokers, to } = outcome;
   const isHeldBack = from === to && olderBrokers.length > 0;
@@ -49,11 +42,9 @@ async function upgrade(context: CommandContext, options: UpgradeOptions): Promis
   }
 }
 
-export function clusterUpgradeCommand(context: CommandContext): Command {
-  const command = new Command("upgrade")
-    .description("raise metadata.version, once all brokers run the new release")
+export const clusterUpgradeCommand: Definition = (command) =>
+  command
     .option("--dry-run", "only say what would change")
-    .action((options: UpgradeOptions) => upgrade(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace cluster upgrade --dry-run", "millrace cluster upgrade"]);
-}
+    .clientOptions()
+    .examples(["millrace cluster upgrade --dry-run", "millrace cluster upgrade"])
+    .runs(upgrade);

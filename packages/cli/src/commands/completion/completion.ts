@@ -1,14 +1,9 @@
 // `millrace completion SHELL` prints a script; `millrace complete -- WORDS` is what the script
 // calls at each TAB.
 
-import { Argument, Command } from "commander";
+import { Argument, type Command } from "commander";
+import { DEFAULT_BOOTSTRAP, type Definition, type OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addExamples,
-  addJsonOption,
-  DEFAULT_BOOTSTRAP,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { profilePath, readProfileFile } from "../profile/profile-file.js";
 import { findCandidates } from "./candidates.js";
@@ -17,22 +12,20 @@ import { completionScripts, type Shell, shells } from "./scripts.js";
 /** The prompt waits for this: better no names than late ones. */
 const TOPICS_TIMEOUT_MS = 500;
 
-export function completionCommand(context: CommandContext): Command {
-  const command = new Command("completion")
-    .description("print the script that completes commands in bash, zsh or fish")
+export const completionCommand: Definition = (command) =>
+  command
     .addArgument(new Argument("<shell>", "which shell").choices(shells))
-    .action((shell: Shell, options: OutputOptions) => {
+    .jsonOption()
+    .examples([
+      "source <(millrace completion bash)",
+      "source <(millrace completion zsh)",
+      "millrace completion fish | source",
+    ])
+    .runs((context, shell: Shell, options: OutputOptions) => {
       const script = completionScripts[shell];
       const { stdout } = context.terminal.streams;
       stdout.write(options.json ? `${jsonText({ shell, script })}\n` : script);
     });
-  addJsonOption(command, context);
-  return addExamples(command, [
-    "source <(millrace completion bash)",
-    "source <(millrace completion zsh)",
-    "millrace completion fish | source",
-  ]);
-}
 
 async function topicNames(
   context: CommandContext,
@@ -90,15 +83,11 @@ async function complete(
   }
 }
 
-export function completeCommand(context: CommandContext): Command {
-  const command = new Command("complete")
-    .description("the words that may follow; what the completion scripts call")
-    .addArgument(
-      new Argument("[words...]", "behind --: the words typed so far, the last one unfinished"),
-    )
-    .action((words: string[], options: OutputOptions) =>
+export const completeCommand: Definition = (command) =>
+  command
+    .argument("[words...]", "behind --: the words typed so far, the last one unfinished")
+    .jsonOption()
+    .examples(["millrace complete -- topics de"])
+    .runs((context, words: string[], options: OutputOptions) =>
       complete(context, command.parent ?? command, { words, options }),
     );
-  addJsonOption(command, context);
-  return addExamples(command, ["millrace complete -- topics de"]);
-}

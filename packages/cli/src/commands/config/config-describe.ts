@@ -2,10 +2,9 @@
 // Asks no broker.
 
 import { nearestOf } from "@millrace/client-core";
-import { Argument, Command } from "commander";
 import { CliError } from "../../cli-error.js";
+import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
 import { configText } from "../../terminal/config-text.js";
 import { jsonText } from "../../terminal/json.js";
 import { wrapWords } from "../../terminal/text.js";
@@ -97,18 +96,16 @@ function similarKey(
   return similar === undefined ? undefined : `Did you mean ${similar}?`;
 }
 
-export function configDescribeCommand(context: CommandContext): Command {
-  const command = new Command("describe")
-    .description("explain each configuration key, with its default; needs no broker")
-    .addArgument(new Argument("[word...]", "only keys with one of these in their names"))
+export const configDescribeCommand: Definition = (command) =>
+  command
+    .argument("[word...]", "only keys with one of these in their names")
     .option("--topics", "only keys of topics")
     .option("--broker", "only keys of brokers")
     .option("--cluster", "only settings that change without a restart")
-    .action((words: string[], options: DescribeOptions) => describeConfig(context, words, options));
-  addJsonOption(command, context);
-  return addExamples(command, [
-    "millrace config describe retention",
-    "millrace config describe --topics",
-    "millrace config describe --broker --json",
-  ]);
-}
+    .jsonOption()
+    .examples([
+      "millrace config describe retention",
+      "millrace config describe --topics",
+      "millrace config describe --broker --json",
+    ])
+    .runs(describeConfig);

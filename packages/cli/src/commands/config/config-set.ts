@@ -1,23 +1,18 @@
 // `millrace config set` and `config unset`: change settings of the running cluster, all or none.
 
-import { Admin, type ConfigChange } from "@millrace/client-admin";
+import type { ConfigChange } from "@millrace/client-admin";
 import { isDeletingKey } from "@millrace/controller/internal";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { Command } from "commander";
+import type { CliCommand, ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 import { collectSetting } from "../topics/set-option.js";
 import { settingText } from "./config-keys.js";
 
-interface ChangeOptions extends ClientOptions, OutputOptions {
+interface ChangeOptions extends ClientOptions {
   readonly node?: number;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
@@ -69,8 +64,7 @@ async function changeSettings(
   const { signal, terminal } = context;
   const { dryRun: validateOnly = false, node } = options;
   const resource = node === undefined ? "cluster" : { broker: node };
-  const isDeclined = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const isDeclined = await withAdmin(context, options, async (admin) => {
     // A change that the cluster refuses gets its error, and no warning or question.
     await admin.alterConfig(resource, change, { validateOnly: true, signal });
     const asks = options.yes !== true && warnOf(context, change);
@@ -109,39 +103,35 @@ async function changeSettings(
   }
 }
 
-function addChangeOptions(command: Command, context: CommandContext): Command {
-  command
+function addChangeOptions(command: CliCommand): Command {
+  return command
     .option("--node <n>", "only for the broker with this node id", parseCount)
     .option("-y, --yes", "do not ask before a change that can delete records")
-    .option("--dry-run", "ask whether the cluster accepts this, and change nothing");
-  addClientOptions(command, context);
-  return command;
+    .option("--dry-run", "ask whether the cluster accepts this, and change nothing")
+    .clientOptions();
 }
 
-export function configSetCommand(context: CommandContext): Command {
-  const settings = new Argument("<key=value...>", "see `millrace config describe --cluster`");
-  const command = new Command("set")
-    .description("change settings of the cluster, without a restart")
-    .addArgument(settings.argParser(collectSetting))
-    .action((set: Record<string, string>, options: ChangeOptions) =>
+export const configSetCommand: Definition = (command) =>
+  command
+    .argument("<key=value...>", "see `millrace config describe --cluster`", collectSetting)
+    .with(addChangeOptions)
+    .examples([
+      "millrace config set log.retention.ms=30d",
+      "millrace config set replica.move.bytes.per.second=200MiB",
+      "millrace config set log.level=debug --node 1",
+    ])
+    .runs((context, set: Record<string, string>, options: ChangeOptions) =>
       changeSettings(context, { set }, options),
     );
-  return addExamples(addChangeOptions(command, context), [
-    "millrace config set log.retention.ms=30d",
-    "millrace config set replica.move.bytes.per.second=200MiB",
-    "millrace config set log.level=debug --node 1",
-  ]);
-}
 
-export function configUnsetCommand(context: CommandContext): Command {
-  const command = new Command("unset")
-    .description("return settings of the cluster to their start-up values")
-    .addArgument(new Argument("<key...>", "settings that `millrace config set` has changed"))
-    .action((keys: string[], options: ChangeOptions) =>
+export const configUnsetCommand: Definition = (command) =>
+  command
+    .argument("<key...>", "settings that `millrace config set` has changed")
+    .with(addChangeOptions)
+    .examples([
+      "millrace config unset log.retention.ms",
+      "millrace config unset log.level --node 1",
+    ])
+    .runs((context, keys: string[], options: ChangeOptions) =>
       changeSettings(context, { delete: keys }, options),
     );
-  return addExamples(addChangeOptions(command, context), [
-    "millrace config unset log.retention.ms",
-    "millrace config unset log.level --node 1",
-  ]);
-}

@@ -1,26 +1,20 @@
 // `millrace config show [WORD...]`: the settings that a running broker goes by, which of them it
 // was given, and where the brokers differ.
 
-import { Admin, type ConfigEntry } from "@millrace/client-admin";
-import type { ClusterClient } from "@millrace/client-core";
+import type { Admin, ConfigEntry } from "@millrace/client-admin";
 import { scopeOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { settingText } from "./config-keys.js";
 
-interface ShowOptions extends ClientOptions, OutputOptions {
+interface ShowOptions extends ClientOptions {
   readonly node?: number;
 }
 
@@ -40,8 +34,7 @@ async function showConfig(
   options: ShowOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const read = async (client: ClusterClient) => {
-    const admin = new Admin({ client });
+  const read = async (admin: Admin) => {
     const { brokers, nodeId, problems } = await admin.describeCluster({ signal });
     if (options.node !== undefined && !brokers.some((broker) => broker.nodeId === options.node)) {
       const message = `the cluster has no broker ${options.node}; \`millrace brokers list\` shows their numbers`;
@@ -50,7 +43,7 @@ async function showConfig(
     const config = await admin.describeConfig({ broker: options.node ?? nodeId }, { signal });
     return { ...config, problems };
   };
-  const { entries, name, problems } = await withClient(context, options, read);
+  const { entries, name, problems } = await withAdmin(context, options, read);
   const isWanted = (text: string): boolean =>
     words.length === 0 || words.some((word) => text.includes(word));
   const wanted = entries.filter(({ key }) => isWanted(key));
@@ -69,25 +62,23 @@ async function showConfig(
   if (sorted.length === 0) {
     terminal.note(`No key of the broker has ${words.join(" or ")} in its name.`);
   } else {
-    const { colors, columns: width } = terminal;
+    const { colors } = terminal;
     terminal.out(`${colors.bold("Broker:")} ${name}`);
-    terminal.out(renderTable(sorted, columns, { colors, width, indent: 2 }));
+    printTable(terminal, sorted, columns, { indent: 2 });
   }
   for (const message of differences) {
     terminal.out(`${terminal.colors.yellow("note:")} ${escapeControls(message)}`);
   }
 }
 
-export function configShowCommand(context: CommandContext): Command {
-  const command = new Command("show")
-    .description("show the settings of a running broker")
-    .addArgument(new Argument("[word...]", "only keys with one of these in their names"))
+export const configShowCommand: Definition = (command) =>
+  command
+    .argument("[word...]", "only keys with one of these in their names")
     .option(
       "--node <n>",
       "the broker's node id (default: the first broker that responds)",
       parseCount,
     )
-    .action((words: string[], options: ShowOptions) => showConfig(context, words, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace config show", "millrace config show log.flush --node 1"]);
-}
+    .clientOptions()
+    .examples(["millrace config show", "millrace config show log.flush --node 1"])
+    .runs(showConfig);

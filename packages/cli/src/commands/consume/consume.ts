@@ -1,16 +1,11 @@
 // `millrace consume TOPIC`: prints records as they arrive, or keeps them in files.
 
 import { formatMoment } from "@millrace/client-core/internal";
-import { Argument, Command, Option } from "commander";
+import { Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseFrom, parsePartitions, parsePositiveCount, type StartPosition } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { counted, formatCount } from "../../terminal/numbers.js";
@@ -26,7 +21,7 @@ import { type ReadOptions, readRecords } from "./read-records.js";
 import { createRecordFiles, type RecordFiles } from "./record-files.js";
 import { createPrinter } from "./record-printer.js";
 
-interface ConsumeOptions extends ClientOptions, OutputOptions, ReadOptions {
+interface ConsumeOptions extends ClientOptions, ReadOptions {
   readonly format?: string;
   readonly out?: string;
   readonly outPer: "partition" | "record";
@@ -115,10 +110,9 @@ async function consume(
   }
 }
 
-export function consumeCommand(context: CommandContext): Command {
-  const command = new Command("consume")
-    .description("print records as they arrive")
-    .addArgument(new Argument("<topic>", "an existing topic"))
+export const consumeCommand: Definition = (command) =>
+  command
+    .argument("<topic>", "an existing topic")
     .addOption(
       new Option(
         "--from <position>",
@@ -156,15 +150,14 @@ export function consumeCommand(context: CommandContext): Command {
         .choices(["partition", "record"])
         .default("partition"),
     )
-    .action((topic: string, options: ConsumeOptions) => consume(context, topic, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace consume orders --from earliest --until-end",
-    "millrace consume orders --from 10m --partition 0,2",
-    "millrace consume orders --group billing --from earliest",
-    "millrace consume emails --queue --group mailers",
-    "millrace consume orders --from last:10 --format '%p@%o %k=%v\\n'",
-    "millrace consume orders --from earliest --until-end --out ./orders --json",
-    "millrace consume orders --json | jq .value",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace consume orders --from earliest --until-end",
+      "millrace consume orders --from 10m --partition 0,2",
+      "millrace consume orders --group billing --from earliest",
+      "millrace consume emails --queue --group mailers",
+      "millrace consume orders --from last:10 --format '%p@%o %k=%v\\n'",
+      "millrace consume orders --from earliest --until-end --out ./orders --json",
+      "millrace consume orders --json | jq .value",
+    ])
+    .runs(consume);

@@ -1,21 +1,15 @@
 // `millrace dead drop TOPIC`: those records are done with. They stay in the topic until retention
 // removes them.
 
-import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
 import { addFilterOptions, type LetterFilter, noteSince, readLetters } from "./letter-filter.js";
 
-interface DropOptions extends ClientOptions, OutputOptions, LetterFilter {
+interface DropOptions extends ClientOptions, LetterFilter {
   readonly yes?: boolean;
 }
 
@@ -30,8 +24,7 @@ async function drop(context: CommandContext, topic: string, options: DropOptions
       count += chosen.length;
     }
     const question = `Drop ${counted(count, "record")} of ${topic}?`;
-    if (count > 0 && options.yes !== true && !(await confirm(context, question))) {
-      terminal.note("Nothing was dropped.");
+    if (count > 0 && !(await isConfirmed(context, options, question, "dropped"))) {
       return;
     }
     for await (const { chosen, letters } of pages) {
@@ -43,12 +36,11 @@ async function drop(context: CommandContext, topic: string, options: DropOptions
   });
 }
 
-export function deadDropCommand(context: CommandContext): Command {
-  const command = new Command("drop")
-    .description("mark dead letters as done, without sending them")
-    .addArgument(new Argument("<topic>", "a dead-letter topic"))
+export const deadDropCommand: Definition = (command) =>
+  command
+    .argument("<topic>", "a dead-letter topic")
     .option("-y, --yes", "do not ask")
-    .action((topic: string, options: DropOptions) => drop(context, topic, options));
-  addClientOptions(addFilterOptions(command), context);
-  return addExamples(command, ["millrace dead drop payments-dead --since 1h --yes"]);
-}
+    .with(addFilterOptions)
+    .clientOptions()
+    .examples(["millrace dead drop payments-dead --since 1h --yes"])
+    .runs(drop);

@@ -1,18 +1,13 @@
 // `millrace dead list TOPIC`: dead letters by cause, or one by one.
 
 import { type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
-import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonBytes, jsonText } from "../../terminal/json.js";
 import { counted, formatCount, formatTimestamp } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import {
   addFilterOptions,
@@ -21,7 +16,7 @@ import {
   readLetters,
 } from "./letter-filter.js";
 
-interface ListOptions extends ClientOptions, OutputOptions, LetterFilter {
+interface ListOptions extends ClientOptions, LetterFilter {
   readonly records?: boolean;
 }
 
@@ -96,8 +91,7 @@ function listLetters(context: CommandContext, topic: string, options: ListOption
       terminal.note(noneIn(topic));
       return;
     }
-    const { colors, columns: width } = terminal;
-    terminal.out(renderTable(causes, causeColumns, { colors, width }));
+    printTable(terminal, causes, causeColumns);
     terminal.note(
       `${counted(total, "record")}; --records shows each, \`millrace dead replay\` sends them again.`,
     );
@@ -127,19 +121,17 @@ function printLetters(
     terminal.note(noneIn(topic));
     return;
   }
-  const { colors, columns: width } = terminal;
-  terminal.out(renderTable(letters, letterColumns, { colors, width }));
+  printTable(terminal, letters, letterColumns);
 }
 
-export function deadListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list the records of a dead-letter topic by cause")
-    .addArgument(new Argument("<topic>", "a dead-letter topic"))
+export const deadListCommand: Definition = (command) =>
+  command
+    .argument("<topic>", "a dead-letter topic")
     .option("--records", "a line for each record")
-    .action((topic: string, options: ListOptions) => listLetters(context, topic, options));
-  addClientOptions(addFilterOptions(command), context);
-  return addExamples(command, [
-    "millrace dead list payments-dead",
-    "millrace dead list payments-dead --records --since 1h",
-  ]);
-}
+    .with(addFilterOptions)
+    .clientOptions()
+    .examples([
+      "millrace dead list payments-dead",
+      "millrace dead list payments-dead --records --since 1h",
+    ])
+    .runs(listLetters);

@@ -5,17 +5,11 @@ import { type DeadLetterTopic, type FailedRecord, originalOf } from "@millrace/c
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
-import { Argument, Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted, formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
@@ -27,7 +21,7 @@ import {
   readLetters,
 } from "./letter-filter.js";
 
-interface ReplayOptions extends ClientOptions, OutputOptions, LetterFilter {
+interface ReplayOptions extends ClientOptions, LetterFilter {
   readonly to?: string;
   readonly yes?: boolean;
 }
@@ -154,8 +148,7 @@ async function replay(
       terminal.note(`No open letter of the group ${options.group} matches.`);
     }
     const question = `Send ${counted(count, "record")} to ${topics.join(", ")}?`;
-    if (count > 0 && options.yes !== true && !(await confirm(context, question))) {
-      terminal.note("Nothing was sent.");
+    if (count > 0 && !(await isConfirmed(context, options, question, "sent"))) {
       return;
     }
     await sendAll(pages, { client, context, count, options });
@@ -167,18 +160,17 @@ async function replay(
   });
 }
 
-export function deadReplayCommand(context: CommandContext): Command {
-  const command = new Command("replay")
-    .description("send dead letters back to their source topics")
-    .addArgument(new Argument("<topic>", "a dead-letter topic"))
+export const deadReplayCommand: Definition = (command) =>
+  command
+    .argument("<topic>", "a dead-letter topic")
     .option("--to <topic>", "the target topic, instead of the source topic")
     .option("-y, --yes", "do not ask")
-    .action((topic: string, options: ReplayOptions) => replay(context, topic, options));
-  addClientOptions(addFilterOptions(command), context);
-  return addExamples(command, [
-    "millrace dead replay payments-dead",
-    "millrace dead replay payments-dead --cause timeout --yes",
-    "millrace dead replay payments-dead --group billing",
-    "millrace dead replay payments-dead --to payments-again",
-  ]);
-}
+    .with(addFilterOptions)
+    .clientOptions()
+    .examples([
+      "millrace dead replay payments-dead",
+      "millrace dead replay payments-dead --cause timeout --yes",
+      "millrace dead replay payments-dead --group billing",
+      "millrace dead replay payments-dead --to payments-again",
+    ])
+    .runs(replay);

@@ -5,8 +5,8 @@ import type { ClusterClient } from "@millrace/client-core";
 import { formatMoment, parseMoment } from "@millrace/client-core/internal";
 import type { Command } from "commander";
 import { CliError } from "../../cli-error.js";
+import type { OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import type { OutputOptions } from "../../options.js";
 import { asArgument } from "../../parse.js";
 
 export interface LetterFilter {

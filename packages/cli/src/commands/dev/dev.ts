@@ -3,15 +3,13 @@
 
 import { spawn } from "node:child_process";
 import { developmentConfig } from "@millrace/broker";
-import { Admin } from "@millrace/client-admin";
 import { Producer } from "@millrace/client-producer";
 import { createPinoLogger, type RunningServer, startServer } from "@millrace/server";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples, addJsonOption } from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 import { DemoOrders } from "./demo-orders.js";
 import { prepareData } from "./dev-data.js";
 import { keysFrom } from "./dev-keys.js";
@@ -60,20 +58,23 @@ async function dev(
   const stop = AbortSignal.any([signal, end.signal]);
   try {
     const child = program.length === 0 ? undefined : runProgram(program, url, stop);
-    void child?.then((code) => {
-      context.exitCode = code;
-      end.abort();
-    });
+    const quit = (): void => end.abort();
+    // A program that cannot start is reported below.
+    child?.then(quit, quit);
     const failed = server?.failed.then((error) => {
       end.abort();
       throw error;
     });
-    const work = accompany(
-      { ...context, signal: stop },
-      { url, options, hasKeys, quit: () => end.abort() },
+    const work = accompany({ ...context, signal: stop }, { url, options, hasKeys, quit }).catch(
+      (error: unknown) => {
+        // A short program ends before the connection is open.
+        if (!end.signal.aborted) {
+          throw error;
+        }
+      },
     );
     await Promise.race([work, ...(failed === undefined ? [] : [failed])]);
-    await child;
+    context.exitCode = (await child) ?? context.exitCode;
   } finally {
     end.abort();
     await server?.stop();
@@ -94,8 +95,7 @@ async function accompany(
   const { dim } = terminal.colors;
   const print = (text: string): void =>
     terminal.out(`${dim(new Date().toTimeString().slice(0, 8))}  ${text}`);
-  await withClient(context, { bootstrap: dev.url }, async (client) => {
-    const admin = new Admin({ client });
+  await withAdmin(context, { bootstrap: dev.url }, async (admin, client) => {
     await using producer = new Producer({ client });
     const demo = new DemoOrders({ admin, producer }, (error) => print(`demo: ${String(error)}`));
     const toggle = async (): Promise<void> =>
@@ -163,14 +163,11 @@ function runProgram(program: readonly string[], url: string, stop: AbortSignal):
   });
 }
 
-export function devCommand(context: CommandContext): Command {
-  const command = new Command("dev")
-    .description("run a broker for development, and a program beside it")
-    .addArgument(
-      new Argument(
-        "[program...]",
-        "a program to run beside the broker, behind --; it finds the broker by MILLRACE_BOOTSTRAP",
-      ),
+export const devCommand: Definition = (command) =>
+  command
+    .argument(
+      "[program...]",
+      "a program to run beside the broker, behind --; it finds the broker by MILLRACE_BOOTSTRAP",
     )
     .option(
       "-p, --port <number>",
@@ -181,11 +178,6 @@ export function devCommand(context: CommandContext): Command {
     .option("-d, --data-dir <path>", "the data directory", "./.millrace")
     .option("--fresh", "delete the data of earlier runs first")
     .option("--demo", "send demo records from the start")
-    .action((program: string[], options: DevOptions) => dev(context, program, options));
-  addJsonOption(command, context, 'print {"event":"ready","url":...} on one line when it serves');
-  return addExamples(command, [
-    "millrace dev",
-    "millrace dev -- vite",
-    "millrace dev --fresh --demo",
-  ]);
-}
+    .jsonOption('print {"event":"ready","url":...} on one line when it serves')
+    .examples(["millrace dev", "millrace dev -- vite", "millrace dev --fresh --demo"])
+    .runs(dev);

@@ -3,16 +3,10 @@
 
 import type { ClusterDescription } from "@millrace/client-admin";
 import { ClusterClient } from "@millrace/client-core";
-import { Command } from "commander";
 import { clientAccess } from "../../client-access.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext, CommandDefaults } from "../../context.js";
 import { type ExitCode, exitCodes } from "../../exit-codes.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseDurationMs } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted, formatMs } from "../../terminal/numbers.js";
@@ -31,7 +25,7 @@ import { printCheck } from "./print-check.js";
 import { checkUpgrade, compareVersions, describeThrough, sayHello } from "./protocol-steps.js";
 import { checkTopic, roundTrip } from "./topic-steps.js";
 
-interface DoctorOptions extends ClientOptions, OutputOptions {
+interface DoctorOptions extends ClientOptions {
   readonly topic?: string;
   readonly origin?: string;
   readonly timeout: number;
@@ -286,17 +280,15 @@ function finish(context: CommandContext, examination: Examination, options: Doct
   context.exitCode = hasFailed ? exitCodeOf(failed?.step ?? "") : exitCodes.OK;
 }
 
-export function doctorCommand(context: CommandContext): Command {
-  const command = new Command("doctor")
-    .description("find out, step by step, why a broker cannot be reached")
+export const doctorCommand: Definition = (command) =>
+  command
     .option("-t, --topic <name>", "check this topic, too, and send a record through one like it")
     .option("--origin <url>", "ask as a web page of this origin would: https://app.example.com")
     .option("--timeout <duration>", "for each step", parseDurationMs, 3_000)
-    .action((options: DoctorOptions) => doctor(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace doctor",
-    "millrace doctor --bootstrap ws://broker.example:9092 --topic orders",
-    "millrace doctor --origin https://app.example.com --json",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace doctor",
+      "millrace doctor --bootstrap ws://broker.example:9092 --topic orders",
+      "millrace doctor --origin https://app.example.com --json",
+    ])
+    .runs(doctor);

@@ -1,26 +1,21 @@
 // `millrace groups describe NAME`: how far the group is in each partition, and who its members are.
 
-import { Admin, type GroupDescription, type GroupMember } from "@millrace/client-admin";
+import type { GroupDescription, GroupMember } from "@millrace/client-admin";
 import {
   missingTopicsOf,
   missingTopicsText,
   type PartitionLag,
 } from "@millrace/client-admin/internal";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { bar } from "../../terminal/bar.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted, formatCount, formatMs } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import type { Colors } from "../../terminal/terminal.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { workWatchOf } from "./work-watch.js";
 
 const BAR_WIDTH = 12;
@@ -108,7 +103,7 @@ function print(
   group: GroupDescription,
   rows: readonly PartitionLag[],
 ): void {
-  const { colors, columns: width } = terminal;
+  const { colors } = terminal;
   const cell = (name: string, value: string): string => `${colors.bold(`${name}:`)} ${value}`;
   const total = rows.reduce((sum, { lag }) => sum + lag, 0);
   const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
@@ -124,7 +119,7 @@ function print(
   terminal.out(head.join("  "));
   if (rows.length > 0) {
     const columns = isQueue ? queueColumns : lagColumns(rows, colors);
-    terminal.out(renderTable(rows, columns, { colors, width, indent: 2 }));
+    printTable(terminal, rows, columns, { indent: 2 });
   }
   if (rows.some(({ queue }) => queue?.isFull)) {
     terminal.note(FULL);
@@ -135,18 +130,18 @@ function print(
   }
   if (group.members.length > 0) {
     terminal.out("");
-    terminal.out(renderTable(group.members, memberColumns(colors), { colors, width, indent: 2 }));
+    printTable(terminal, group.members, memberColumns(colors), { indent: 2 });
   }
 }
 
 async function describeGroup(
   context: CommandContext,
   name: string,
-  options: ClientOptions & OutputOptions,
+  options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  await withClient(context, options, async (client) => {
-    const group = await new Admin({ client }).describeGroup(name, { signal });
+  await withAdmin(context, options, async (admin, client) => {
+    const group = await admin.describeGroup(name, { signal });
     const partitions = await workWatchOf(client).partitions(name, { signal });
     if (options.json) {
       const isKnown = !partitions.some(({ isOffline }) => isOffline);
@@ -158,16 +153,12 @@ async function describeGroup(
   });
 }
 
-export function groupsDescribeCommand(context: CommandContext): Command {
-  const command = new Command("describe")
-    .description("show a group's members, offsets and lag")
-    .addArgument(new Argument("<name>", "a consumer group"))
-    .action((name: string, options: ClientOptions & OutputOptions) =>
-      describeGroup(context, name, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace groups describe billing",
-    "millrace groups describe billing --json | jq .lag",
-  ]);
-}
+export const groupsDescribeCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a consumer group")
+    .clientOptions()
+    .examples([
+      "millrace groups describe billing",
+      "millrace groups describe billing --json | jq .lag",
+    ])
+    .runs(describeGroup);

@@ -1,21 +1,16 @@
 // `millrace groups list`
 
-import { Admin, type GroupListing } from "@millrace/client-admin";
+import type { GroupListing } from "@millrace/client-admin";
 import { type GroupHealth, userGroups } from "@millrace/client-admin/internal";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount, formatMs } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import type { Colors } from "../../terminal/terminal.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { workWatchOf } from "./work-watch.js";
 
 /** Groups whose lag is not known by then are listed without it. */
@@ -53,13 +48,10 @@ const columnsOf = (colors: Colors): readonly Column<Row>[] => [
   },
 ];
 
-async function listGroups(
-  context: CommandContext,
-  options: ClientOptions & OutputOptions,
-): Promise<void> {
+async function listGroups(context: CommandContext, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
-  const { all, hidden } = await withClient(context, options, async (client) => {
-    const listed = await new Admin({ client }).listGroups({ signal });
+  const { all, hidden } = await withAdmin(context, options, async (admin, client) => {
+    const listed = await admin.listGroups({ signal });
     const limit = AbortSignal.any([signal, AbortSignal.timeout(LAG_TIMEOUT_MS)]);
     const watch = workWatchOf(client);
     const [health, problems] = await Promise.all([
@@ -88,15 +80,13 @@ async function listGroups(
         : "There are no consumer groups yet. `millrace consume TOPIC --group NAME` creates one.",
     );
   } else {
-    const { colors, columns: width } = terminal;
-    terminal.out(renderTable(groups, columnsOf(colors), { colors, width }));
+    const { colors } = terminal;
+    printTable(terminal, groups, columnsOf(colors));
   }
 }
 
-export function groupsListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list consumer groups")
-    .action((options: ClientOptions & OutputOptions) => listGroups(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace groups list", "millrace groups list --json"]);
-}
+export const groupsListCommand: Definition = (command) =>
+  command
+    .clientOptions()
+    .examples(["millrace groups list", "millrace groups list --json"])
+    .runs(listGroups);

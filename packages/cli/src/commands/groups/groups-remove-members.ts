@@ -1,20 +1,14 @@
 // `millrace groups remove-members NAME MEMBER...`: their partitions go to others at once.
 
-import { Admin, type GroupMember, type GroupMemberName } from "@millrace/client-admin";
-import { Argument, Command } from "commander";
+import type { GroupMember, GroupMemberName } from "@millrace/client-admin";
 import { CliError, usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
+import { withAdmin } from "../../with-admin.js";
 
-interface RemoveOptions extends ClientOptions, OutputOptions {
+interface RemoveOptions extends ClientOptions {
   readonly all?: boolean;
 }
 
@@ -36,16 +30,15 @@ function findMember(members: readonly GroupMember[], name: string): GroupMemberN
 
 async function removeMembers(
   context: CommandContext,
-  request: { readonly group: string; readonly names: readonly string[] },
+  group: string,
+  names: readonly string[],
   options: RemoveOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { group, names } = request;
   if (names.length === 0 && options.all !== true) {
     throw usageError("Name the members to remove, or say --all.");
   }
-  const removed = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const removed = await withAdmin(context, options, async (admin) => {
     const { members } = await admin.describeGroup(group, { signal });
     const chosen =
       options.all === true
@@ -63,18 +56,14 @@ async function removeMembers(
   );
 }
 
-export function groupsRemoveMembersCommand(context: CommandContext): Command {
-  const command = new Command("remove-members")
-    .description("take members out of a group, so that others get their partitions")
-    .addArgument(new Argument("<group>", "a consumer group"))
-    .addArgument(new Argument("[member...]", "ids or instance ids; the beginning of an id will do"))
+export const groupsRemoveMembersCommand: Definition = (command) =>
+  command
+    .argument("<group>", "a consumer group")
+    .argument("[member...]", "ids or instance ids; the beginning of an id will do")
     .option("--all", "all members")
-    .action((group: string, names: string[], options: RemoveOptions) =>
-      removeMembers(context, { group, names }, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace groups remove-members billing worker-3",
-    "millrace groups remove-members billing --all",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace groups remove-members billing worker-3",
+      "millrace groups remove-members billing --all",
+    ])
+    .runs(removeMembers);

@@ -1,24 +1,20 @@
 // `millrace groups reset-offsets NAME --to POSITION`: moves a group that has no members.
 
-import { Admin, type GroupMove, type GroupTarget } from "@millrace/client-admin";
+import type { Admin, GroupMove, GroupTarget } from "@millrace/client-admin";
 import { formatMoment } from "@millrace/client-core/internal";
-import { Argument, Command, InvalidArgumentError, Option } from "commander";
+import { InvalidArgumentError, Option } from "commander";
 import { usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseCount, parsePartitions, parseStartPosition } from "../../parse.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { noteTable, printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
+import { withAdmin } from "../../with-admin.js";
 
-interface ResetOptions extends ClientOptions, OutputOptions {
+interface ResetOptions extends ClientOptions {
   readonly to: GroupTarget;
   readonly topic?: string;
   readonly partition?: readonly number[];
@@ -69,21 +65,18 @@ async function resetOffsets(
   if (moment !== undefined && (!options.json || terminal.isInteractive)) {
     terminal.note(`The position is the first record from ${moment} on.`);
   }
-  await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  await withAdmin(context, options, async (admin) => {
     const { partition: partitions, to, topic } = options;
     const moves = await admin.planGroupMove(group, to, { topic, partitions, signal });
     if (moves.length === 0) {
       throw usageError(`The group ${group} has read nothing yet.`, "Name a topic with --topic.");
     }
     const isAsked = !isDryRun && options.yes !== true;
-    const { colors, columns: width, noteColors } = terminal;
     if (isAsked && terminal.isInteractive) {
-      terminal.note(renderTable(moves, columns, { colors: noteColors, width }));
+      noteTable(terminal, moves, columns);
     }
     const question = `Move ${group} in ${counted(moves.length, "partition")}?`;
-    if (isAsked && !(await confirm(context, question))) {
-      terminal.note("Nothing was changed.");
+    if (isAsked && !(await isConfirmed(context, options, question, "changed"))) {
       return;
     }
     if (!isDryRun) {
@@ -100,7 +93,7 @@ async function resetOffsets(
       );
       return;
     }
-    terminal.out(renderTable(moves, columns, { colors, width }));
+    printTable(terminal, moves, columns);
     if (moves.some(({ isCut }) => isCut)) {
       terminal.note("An offset outside the log becomes the log's start or end.");
     }
@@ -124,20 +117,18 @@ async function noteMembers(
   }
 }
 
-export function groupsResetOffsetsCommand(context: CommandContext): Command {
-  const command = new Command("reset-offsets")
-    .description("reset the committed offsets of a group without members")
-    .addArgument(new Argument("<group>", "a consumer group"))
+export const groupsResetOffsetsCommand: Definition = (command) =>
+  command
+    .argument("<group>", "a consumer group")
     .addOption(new Option("--to <position>", forms).argParser(parseTarget).makeOptionMandatory())
     .option("-t, --topic <name>", "only this topic (default: all that the group has read)")
     .option("-p, --partition <list>", "only these partitions: 0 or 0,2,5-7", parsePartitions)
     .option("-y, --yes", "do not ask")
     .option("--dry-run", "show old and new offsets, and change nothing")
-    .action((group: string, options: ResetOptions) => resetOffsets(context, group, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace groups reset-offsets billing --to earliest --dry-run",
-    "millrace groups reset-offsets billing --to 30m --topic orders --yes",
-    "millrace groups reset-offsets billing --to -100 --yes",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace groups reset-offsets billing --to earliest --dry-run",
+      "millrace groups reset-offsets billing --to 30m --topic orders --yes",
+      "millrace groups reset-offsets billing --to -100 --yes",
+    ])
+    .runs(resetOffsets);

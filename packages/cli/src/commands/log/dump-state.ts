@@ -10,12 +10,13 @@ import {
   dumpProducerSnapshot,
 } from "@millrace/storage";
 import { CliError } from "../../cli-error.js";
+import type { OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import type { OutputOptions } from "../../options.js";
 import { jsonLine } from "../../terminal/json.js";
 import { formatTimestamp } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 
 interface DumpOptions extends OutputOptions {
@@ -31,8 +32,7 @@ async function print<Row extends object>(
   const { terminal } = context;
   const shown = rows.slice(0, options.max);
   if (!options.json) {
-    const { colors, columns: width } = terminal;
-    terminal.out(renderTable(shown, columns, { colors, width }));
+    printTable(terminal, shown, columns);
     return;
   }
   for (const row of shown) {

@@ -16,11 +16,10 @@ import {
   dumpTimeIndex,
   isCommitJournalFile,
 } from "@millrace/storage";
-import { Argument, Command } from "commander";
 import { CliError } from "../../cli-error.js";
+import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
 import { batchColumnsTitle, batchJson, batchLine, recordLine } from "../../terminal/batch.js";
 import { jsonLine } from "../../terminal/json.js";
@@ -147,17 +146,15 @@ async function dump(context: CommandContext, path: string, options: DumpOptions)
   });
 }
 
-export function logDumpCommand(context: CommandContext): Command {
-  const command = new Command("dump")
-    .description("show what is in a segment, index, snapshot or commit journal file")
-    .addArgument(new Argument("<file>", "the file"))
+export const logDumpCommand: Definition = (command) =>
+  command
+    .argument("<file>", "the file")
     .option("--records", "show every record, not only the batches")
     .option("--max <n>", "at most this many batches, entries or commits", parsePositiveCount)
-    .action((path: string, options: DumpOptions) => dump(context, path, options));
-  addJsonOption(command, context, "one JSON object per line");
-  return addExamples(command, [
-    "millrace log dump data/orders-0/00000000000000000000.log --records",
-    "millrace log dump ./millrace-data/orders-0/00000000000000000000.timeindex",
-    "millrace log dump ./millrace-data/commit-journal-0 --json",
-  ]);
-}
+    .jsonOption("one JSON object per line")
+    .examples([
+      "millrace log dump data/orders-0/00000000000000000000.log --records",
+      "millrace log dump ./millrace-data/orders-0/00000000000000000000.timeindex",
+      "millrace log dump ./millrace-data/commit-journal-0 --json",
+    ])
+    .runs(dump);

@@ -5,15 +5,15 @@ import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { rememberOwner } from "@millrace/server/internal";
 import { type RepairedRange, type RepairReport, repairLog } from "@millrace/storage";
-import { Argument, Command, InvalidArgumentError } from "commander";
-import { usageError } from "../../cli-error.js";
+import { InvalidArgumentError } from "commander";
+import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatBytes, formatCount } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { noteTable, printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 
 /** Its records are the topics themselves. */
 const METADATA_TOPIC = "__cluster_metadata";
@@ -77,13 +77,13 @@ function isDue({ quarantine, ranges }: RepairReport): boolean {
 
 function printReport(context: CommandContext, report: RepairReport): void {
   const { terminal } = context;
-  const { colors, columns: width } = terminal;
+  const { colors } = terminal;
   const name = `${report.topic}-${report.partition}`;
   if (report.ranges.length === 0) {
     printWithoutDamage(context, report);
     return;
   }
-  terminal.out(renderTable(report.ranges, columns, { colors, width }));
+  printTable(terminal, report.ranges, columns);
   const lost = `${formatCount(report.lostOffsets)} offsets`;
   if (!report.applied) {
     terminal.note(
@@ -116,15 +116,11 @@ async function repair(
     warnOfMetadata(context, plan);
   }
   if (isWanted && plan.ranges.length > 0 && options.yes !== true) {
-    if (!terminal.isInteractive) {
-      throw usageError("This needs a confirmation.", "Add --yes to do it without being asked.");
+    if (terminal.isInteractive) {
+      noteTable(terminal, plan.ranges, columns);
     }
-    terminal.note(
-      renderTable(plan.ranges, columns, { colors: terminal.noteColors, width: terminal.columns }),
-    );
     const question = `Give up ${formatCount(plan.lostOffsets)} offsets, with their bytes copied aside?`;
-    if (!(await confirm(context, question))) {
-      terminal.note("Nothing was changed.");
+    if (!(await isConfirmed(context, options, question, "changed"))) {
       return;
     }
   }
@@ -138,19 +134,15 @@ async function repair(
   context.exitCode = isDue(report) && !report.applied ? exitCodes.FAILURE : exitCodes.OK;
 }
 
-export function logRepairCommand(context: CommandContext): Command {
-  const command = new Command("repair")
-    .description("set corrupt ranges aside and end the quarantine; offsets stay")
-    .addArgument(
-      new Argument("<dir>", "the data directory; with --apply its broker must be stopped"),
-    )
+export const logRepairCommand: Definition = (command) =>
+  command
+    .argument("<dir>", "the data directory; with --apply its broker must be stopped")
     .requiredOption("--topic-partition <name>", "which log: orders-0", parseTopicPartition)
     .option("--apply", "do it; without this the command only shows what would be done")
     .option("-y, --yes", "do not ask")
-    .action((path: string, options: RepairCommandOptions) => repair(context, path, options));
-  addJsonOption(command, context);
-  return addExamples(command, [
-    "millrace log repair ./millrace-data --topic-partition orders-0",
-    "millrace log repair ./millrace-data --topic-partition orders-0 --apply --yes",
-  ]);
-}
+    .jsonOption()
+    .examples([
+      "millrace log repair ./millrace-data --topic-partition orders-0",
+      "millrace log repair ./millrace-data --topic-partition orders-0 --apply --yes",
+    ])
+    .runs(repair);

@@ -4,14 +4,14 @@
 import { relative, resolve } from "node:path";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { type Finding, type VerifiedLog, verifyDirectory } from "@millrace/storage";
-import { Argument, Command } from "commander";
 import { CliError } from "../../cli-error.js";
+import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatBytes, formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
+import { printTable } from "../../terminal/results.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 
@@ -137,24 +137,19 @@ async function verify(
     );
     return;
   }
-  const { colors, columns } = terminal;
-  terminal.out(renderTable(logs, logColumns, { colors, width: columns }));
+  printTable(terminal, logs, logColumns);
   if (findings.length > 0) {
     printFindings(context, verified, root);
   }
   printVerdict(context, verified);
 }
 
-export function logVerifyCommand(context: CommandContext): Command {
-  const command = new Command("verify")
-    .description(
-      "check every batch, index and snapshot of a data directory; exit code 1 when damaged",
-    )
-    .addArgument(new Argument("<dir>", "a data directory, or one partition's directory in it"))
-    .action((directory: string, options: OutputOptions) => verify(context, directory, options));
-  addJsonOption(command, context);
-  return addExamples(command, [
-    "millrace log verify ./millrace-data",
-    "millrace log verify ./millrace-data/orders-0 --json",
-  ]);
-}
+export const logVerifyCommand: Definition = (command) =>
+  command
+    .argument("<dir>", "a data directory, or one partition's directory in it")
+    .jsonOption()
+    .examples([
+      "millrace log verify ./millrace-data",
+      "millrace log verify ./millrace-data/orders-0 --json",
+    ])
+    .runs(verify);

@@ -1,11 +1,10 @@
 // `millrace mirrors alter`, `pause`, `resume` and `delete`.
 
 import type { Admin, ChangeMirrorOptions } from "@millrace/client-admin";
-import { Command } from "commander";
 import { usageError } from "../../cli-error.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addClientOptions, addExamples } from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import {
   addRemoteOptions,
@@ -13,7 +12,7 @@ import {
   remoteSettings,
   withEitherPassword,
 } from "./remote-options.js";
-import { nameArgument, type Options, waiting, withMirrors } from "./with-mirrors.js";
+import { waiting, withMirrors } from "./with-mirrors.js";
 
 interface Change {
   readonly name: string;
@@ -22,22 +21,28 @@ interface Change {
   readonly work: (mirrors: Admin["mirrors"]) => Promise<void>;
 }
 
-async function change(context: CommandContext, options: Options, given: Change): Promise<void> {
+async function change(
+  context: CommandContext,
+  options: ClientOptions,
+  given: Change,
+): Promise<void> {
   const { done, name, work } = given;
   await withMirrors(context, options, work);
   context.terminal.out(options.json ? jsonText({ name }) : `${done} mirror ${name}.`);
 }
 
-export function mirrorsAlterCommand(context: CommandContext): Command {
-  const command = new Command("alter")
-    .description("change a mirror's credentials, its bandwidth limit, or what it copies")
-    .addArgument(nameArgument())
+export const mirrorsAlterCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a mirror")
     .option("--groups", "copy the offsets of consumer groups")
     .option("--no-groups", "leave the offsets of consumer groups out")
     .option("--schemas", "copy the schemas that the topics use")
     .option("--no-schemas", "leave the schemas out")
     .option("--all-schemas", "copy the subjects of other topics too")
-    .action((name: string, options: Options & RemoteOptions & ChangeMirrorOptions) => {
+    .with(addRemoteOptions)
+    .clientOptions()
+    .examples(["millrace mirrors alter orders --bandwidth 10MB"])
+    .runs((context, name: string, options: ClientOptions & RemoteOptions & ChangeMirrorOptions) => {
       const { allSchemas, groups, schemas } = options;
       const settings = { ...remoteSettings(options), allSchemas, groups, schemas };
       if (Object.values(settings).every((value) => value === undefined)) {
@@ -52,48 +57,38 @@ export function mirrorsAlterCommand(context: CommandContext): Command {
         );
       return change(context, options, { name, done: "Changed", work });
     });
-  addClientOptions(addRemoteOptions(command), context);
-  return addExamples(command, ["millrace mirrors alter orders --bandwidth 10MB"]);
-}
 
-export function mirrorsPauseCommand(context: CommandContext): Command {
-  const command = new Command("pause")
-    .description("stop copying; the topics stay read-only")
-    .addArgument(nameArgument())
-    .action((name: string, options: Options) => {
+export const mirrorsPauseCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a mirror")
+    .clientOptions()
+    .examples(["millrace mirrors pause orders"])
+    .runs((context, name: string, options: ClientOptions) => {
       const work: Change["work"] = (all) => all.pause(name, { signal: context.signal });
       return change(context, options, { name, done: "Paused", work });
     });
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace mirrors pause orders"]);
-}
 
-export function mirrorsResumeCommand(context: CommandContext): Command {
-  const command = new Command("resume")
-    .description("continue a mirror, or cancel its planned promotion")
-    .addArgument(nameArgument())
-    .action((name: string, options: Options) => {
+export const mirrorsResumeCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a mirror")
+    .clientOptions()
+    .examples(["millrace mirrors resume orders"])
+    .runs((context, name: string, options: ClientOptions) => {
       const work: Change["work"] = (all) => all.resume(name, { signal: context.signal });
       return change(context, options, { name, done: "Resumed", work });
     });
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace mirrors resume orders"]);
-}
 
-export function mirrorsDeleteCommand(context: CommandContext): Command {
-  const command = new Command("delete")
-    .description("delete a mirror; its topics stay and become writable")
-    .addArgument(nameArgument())
+export const mirrorsDeleteCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a mirror")
     .option("-y, --yes", "do not ask")
-    .action(async (name: string, options: Options & { readonly yes?: boolean }) => {
+    .clientOptions()
+    .examples(["millrace mirrors delete orders --yes"])
+    .runs(async (context, name: string, options: ClientOptions & { readonly yes?: boolean }) => {
       const question = `Delete the mirror ${name}? It can be neither resumed nor reversed.`;
-      if (options.yes !== true && !(await confirm(context, question))) {
-        context.terminal.note("Nothing was deleted.");
+      if (!(await isConfirmed(context, options, question, "deleted"))) {
         return;
       }
       const work: Change["work"] = (all) => all.delete(name, waiting(context));
       await change(context, options, { name, done: "Deleted", work });
     });
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace mirrors delete orders --yes"]);
-}

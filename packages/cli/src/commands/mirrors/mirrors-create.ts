@@ -1,9 +1,9 @@
 // `millrace mirrors create TOPICS --from URL`.
 
-import { Argument, Command, Option } from "commander";
+import { Option } from "commander";
 import { usageError } from "../../cli-error.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addClientOptions, addExamples } from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import {
@@ -12,9 +12,9 @@ import {
   remoteSettings,
   withEitherPassword,
 } from "./remote-options.js";
-import { noteText, type Options, waiting, withMirrors } from "./with-mirrors.js";
+import { noteText, waiting, withMirrors } from "./with-mirrors.js";
 
-interface CreateOptions extends Options, RemoteOptions {
+interface CreateOptions extends ClientOptions, RemoteOptions {
   readonly from?: string;
   readonly to?: string;
   readonly name?: string;
@@ -56,10 +56,9 @@ async function create(
   context.terminal.out(options.json ? jsonText({ name }) : text);
 }
 
-export function mirrorsCreateCommand(context: CommandContext): Command {
-  const command = new Command("create")
-    .description("copy topics from another cluster, or to Apache Kafka")
-    .addArgument(new Argument("<topics>", "a topic, or a pattern with * and ?"))
+export const mirrorsCreateCommand: Definition = (command) =>
+  command
+    .argument("<topics>", "a topic, or a pattern with * and ?")
     .option("--from <url>", "the source: wss://HOST, kafka://HOST:PORT or kafka+tls://HOST:PORT")
     .option("--to <url>", "send this cluster's topics to Apache Kafka instead")
     .option("--name <name>", "the mirror's name, if it shall differ from <topics>")
@@ -73,12 +72,12 @@ export function mirrorsCreateCommand(context: CommandContext): Command {
       ),
     )
     .option("--all-schemas", "copy the subjects of other topics too (the default)")
-    .action((topics: string, options: CreateOptions) => create(context, topics, options));
-  addClientOptions(addRemoteOptions(command), context);
-  return addExamples(command, [
-    "millrace mirrors create orders --from wss://eu.example.com",
-    "millrace mirrors create 'shop.*' --from kafka://kafka.example.com:9092",
-    "millrace mirrors create orders --from wss://prod --last 10000 --once",
-    "millrace mirrors create orders --to kafka://kafka.example.com:9092",
-  ]);
-}
+    .with(addRemoteOptions)
+    .clientOptions()
+    .examples([
+      "millrace mirrors create orders --from wss://eu.example.com",
+      "millrace mirrors create 'shop.*' --from kafka://kafka.example.com:9092",
+      "millrace mirrors create orders --from wss://prod --last 10000 --once",
+      "millrace mirrors create orders --to kafka://kafka.example.com:9092",
+    ])
+    .runs(create);

@@ -1,14 +1,14 @@
 // `millrace mirrors list`: each mirror's topics with their lag, and its problems.
 
 import type { MirrorDescription } from "@millrace/client-admin";
-import { Command } from "commander";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addClientOptions, addExamples } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
-import { noteTexts, type Options, problemText, withMirrors } from "./with-mirrors.js";
+import { noteTexts, problemText, withMirrors } from "./with-mirrors.js";
 
 interface Row {
   readonly mirror: MirrorDescription;
@@ -33,7 +33,7 @@ const columns: readonly Column<Row>[] = [
   { title: "Cluster", value: ({ mirror }) => peerText(mirror), isFlexible: true },
 ];
 
-async function listMirrors(context: CommandContext, options: Options): Promise<void> {
+async function listMirrors(context: CommandContext, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
   const mirrors = await withMirrors(context, options, (all) => all.list({ signal }));
   if (options.json) {
@@ -47,7 +47,7 @@ async function listMirrors(context: CommandContext, options: Options): Promise<v
   const rows = mirrors.flatMap((mirror) =>
     (mirror.topics.length === 0 ? [undefined] : mirror.topics).map((topic) => ({ mirror, topic })),
   );
-  terminal.out(renderTable(rows, columns, { colors: terminal.colors, width: terminal.columns }));
+  printTable(terminal, rows, columns);
   for (const mirror of mirrors) {
     for (const text of [...mirror.problems.map(problemText), ...noteTexts(mirror)]) {
       terminal.out(`Mirror ${mirror.name}: ${text}`);
@@ -55,10 +55,5 @@ async function listMirrors(context: CommandContext, options: Options): Promise<v
   }
 }
 
-export function mirrorsListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list mirrors with their state, lag and problems")
-    .action((options: Options) => listMirrors(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace mirrors list"]);
-}
+export const mirrorsListCommand: Definition = (command) =>
+  command.clientOptions().examples(["millrace mirrors list"]).runs(listMirrors);

@@ -1,13 +1,12 @@
 // `millrace mirrors promote NAME`: this cluster takes the topics over.
 
 import type { MirrorPromotion } from "@millrace/client-admin";
-import { Command } from "commander";
 import { usageError } from "../../cli-error.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addClientOptions, addExamples } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
-import { nameArgument, type Options, waiting, withMirrors } from "./with-mirrors.js";
+import { waiting, withMirrors } from "./with-mirrors.js";
 
 function lossText({ missingMs, missingRecords }: MirrorPromotion): string {
   const period =
@@ -45,7 +44,7 @@ const rewindLines = ({ mirror: { cutTimeMs = 0, topics } }: MirrorPromotion): st
 async function promote(
   context: CommandContext,
   name: string,
-  options: Options & { readonly now?: boolean; readonly consistent?: boolean },
+  options: ClientOptions & { readonly now?: boolean; readonly consistent?: boolean },
 ): Promise<void> {
   const { consistent = false, now = false } = options;
   if (consistent && !now) {
@@ -69,20 +68,18 @@ async function promote(
   context.terminal.out(options.json ? jsonText(result) : lines.join("\n"));
 }
 
-export function mirrorsPromoteCommand(context: CommandContext): Command {
-  const command = new Command("promote")
-    .description("make a mirror's topics writable")
-    .addArgument(nameArgument())
+export const mirrorsPromoteCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a mirror")
     .option("--now", "after a disaster: neither block the source nor wait for its last records")
     .option(
       "--consistent",
       "with --now: return to the source's newest moment that has arrived whole",
     )
-    .action((name: string, options: Options) => promote(context, name, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace mirrors promote orders",
-    "millrace mirrors promote orders --now",
-    "millrace mirrors promote orders --now --consistent",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace mirrors promote orders",
+      "millrace mirrors promote orders --now",
+      "millrace mirrors promote orders --now --consistent",
+    ])
+    .runs(promote);

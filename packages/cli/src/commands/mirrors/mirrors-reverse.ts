@@ -1,10 +1,9 @@
 // `millrace mirrors reverse NAME`: the old source follows the cluster that took over.
 
 import { isMillraceError } from "@millrace/protocol";
-import { Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addClientOptions, addExamples } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
@@ -14,14 +13,18 @@ import {
   remoteSettings,
   withEitherPassword,
 } from "./remote-options.js";
-import { nameArgument, noteText, type Options, waiting, withMirrors } from "./with-mirrors.js";
+import { noteText, waiting, withMirrors } from "./with-mirrors.js";
 
-interface ReverseOptions extends Options, RemoteOptions {
+interface ReverseOptions extends ClientOptions, RemoteOptions {
   readonly from?: string;
 }
 
 /** Without `--from` the command is at the promoted cluster, whose mirror names the old source. */
-async function oldSource(context: CommandContext, name: string, options: Options): Promise<string> {
+async function oldSource(
+  context: CommandContext,
+  name: string,
+  options: ClientOptions,
+): Promise<string> {
   const mirrors = await withMirrors(context, options, (all) =>
     all.list({ signal: context.signal }),
   );
@@ -83,15 +86,14 @@ async function reverse(
   context.terminal.out(options.json ? jsonText({ ...mirror, notes }) : lines.join("\n"));
 }
 
-export function mirrorsReverseCommand(context: CommandContext): Command {
-  const command = new Command("reverse")
-    .description("make the old source follow its promoted mirror")
-    .addArgument(nameArgument())
+export const mirrorsReverseCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a mirror")
     .option("--from <url>", "the promoted cluster; --bootstrap is then the old source")
-    .action((name: string, options: ReverseOptions) => reverse(context, name, options));
-  addClientOptions(addRemoteOptions(command), context);
-  return addExamples(command, [
-    "millrace mirrors reverse orders",
-    "millrace mirrors reverse orders -b wss://eu --from wss://us",
-  ]);
-}
+    .with(addRemoteOptions)
+    .clientOptions()
+    .examples([
+      "millrace mirrors reverse orders",
+      "millrace mirrors reverse orders -b wss://eu --from wss://us",
+    ])
+    .runs(reverse);

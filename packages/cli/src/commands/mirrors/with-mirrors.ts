@@ -1,21 +1,16 @@
 // The parts that the `mirrors` commands share.
 
-import { Admin, type MirrorDescription, type MirrorWaitOptions } from "@millrace/client-admin";
-import { Argument } from "commander";
-import { withClient } from "../../client.js";
+import type { Admin, MirrorDescription, MirrorWaitOptions } from "@millrace/client-admin";
+import type { ClientOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import type { ClientOptions, OutputOptions } from "../../options.js";
 import { escapeControls } from "../../terminal/text.js";
-
-export type Options = ClientOptions & OutputOptions;
-
-export const nameArgument = (): Argument => new Argument("<name>", "a mirror");
+import { withAdmin } from "../../with-admin.js";
 
 export const withMirrors = <T>(
   context: CommandContext,
-  options: Options,
+  options: ClientOptions,
   work: (mirrors: Admin["mirrors"]) => Promise<T>,
-): Promise<T> => withClient(context, options, (client) => work(new Admin({ client }).mirrors));
+): Promise<T> => withAdmin(context, options, (admin) => work(admin.mirrors));
 
 export const problemText = ({ cause, message, subject }: MirrorDescription["problems"][number]) =>
   escapeControls(`${subject === "" ? "" : `${subject}: `}${message} (${cause})`);

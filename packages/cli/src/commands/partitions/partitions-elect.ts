@@ -1,23 +1,16 @@
 // `millrace partitions elect [TOPIC...]`: preferred leaders, or, by explicit word, any replica that
 // is there.
 
-import { Admin } from "@millrace/client-admin";
-import { Argument, Command } from "commander";
 import { usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "../topics/item-failures.js";
 import { addPartitionOption, type PartitionOptions } from "./partition-option.js";
 
-interface ElectOptions extends ClientOptions, OutputOptions, PartitionOptions {
+interface ElectOptions extends ClientOptions, PartitionOptions {
   readonly unclean?: boolean;
   readonly yes?: boolean;
 }
@@ -35,12 +28,11 @@ async function electLeaders(
   if (partitions !== undefined && topics.length !== 1) {
     throw usageError("--partition needs one topic.");
   }
-  if (unclean && options.yes !== true && !(await confirm(context, QUESTION))) {
-    terminal.note("Nothing was changed.");
+  if (unclean && !(await isConfirmed(context, options, QUESTION, "changed"))) {
     return;
   }
-  await withClient(context, options, async (client) => {
-    const results = await new Admin({ client }).electLeaders(unclean ? "unclean" : "preferred", {
+  await withAdmin(context, options, async (admin, client) => {
+    const results = await admin.electLeaders(unclean ? "unclean" : "preferred", {
       topics: topics.length === 0 ? undefined : topics,
       partitions,
       signal,
@@ -59,20 +51,18 @@ async function electLeaders(
   });
 }
 
-export function partitionsElectCommand(context: CommandContext): Command {
-  const command = new Command("elect")
-    .description("give partitions their preferred leaders, or any that is left")
-    .addArgument(new Argument("[topic...]", "only partitions of these topics"))
+export const partitionsElectCommand: Definition = (command) =>
+  command
+    .argument("[topic...]", "only partitions of these topics")
     .option(
       "--unclean",
       "partitions without a leader get any live replica; RECORDS IT LACKS ARE LOST",
     )
     .option("-y, --yes", "do not ask")
-    .action((topics: string[], options: ElectOptions) => electLeaders(context, topics, options));
-  addPartitionOption(command);
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace partitions elect",
-    "millrace partitions elect orders --partition 0 --unclean --yes",
-  ]);
-}
+    .with(addPartitionOption)
+    .clientOptions()
+    .examples([
+      "millrace partitions elect",
+      "millrace partitions elect orders --partition 0 --unclean --yes",
+    ])
+    .runs(electLeaders);

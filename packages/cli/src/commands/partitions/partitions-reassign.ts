@@ -1,27 +1,18 @@
 // `millrace partitions reassign TOPIC --to NODES`: replicas go to the brokers that are named, or
 // with `--spread` evenly to all.
 
-import {
-  Admin,
-  type PartitionDescription,
-  type PartitionReassignment,
-} from "@millrace/client-admin";
-import { Argument, Command, InvalidArgumentError } from "commander";
+import type { PartitionDescription, PartitionReassignment } from "@millrace/client-admin";
+import { InvalidArgumentError } from "commander";
 import { usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
+import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "../topics/item-failures.js";
 import { addPartitionOption, type PartitionOptions } from "./partition-option.js";
 
-interface ReassignOptions extends ClientOptions, OutputOptions, PartitionOptions {
+interface ReassignOptions extends ClientOptions, PartitionOptions {
   readonly to?: readonly number[];
   readonly spread?: boolean;
   readonly unpin?: boolean;
@@ -85,8 +76,7 @@ async function reassignPartitions(
     const text = outcomeText(topic, partitions.length, options);
     terminal.out(options.json ? jsonText({ topic, partitions }) : text);
   };
-  await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  await withAdmin(context, options, async (admin, client) => {
     const { partitions } = await admin.describeTopic(topic, { signal });
     if (spread) {
       report(await admin.spreadTopic(topic, { signal }));
@@ -104,10 +94,9 @@ async function reassignPartitions(
   });
 }
 
-export function partitionsReassignCommand(context: CommandContext): Command {
-  const command = new Command("reassign")
-    .description("move replicas to the brokers that you name, or spread them over all")
-    .addArgument(new Argument("<topic>", "an existing topic"))
+export const partitionsReassignCommand: Definition = (command) =>
+  command
+    .argument("<topic>", "an existing topic")
     .option(
       "--to <nodes>",
       "the replicas of each partition, preferred leader first: 1,2,3",
@@ -116,16 +105,13 @@ export function partitionsReassignCommand(context: CommandContext): Command {
     .option("--spread", "even out the topic's replicas and leaders over the running brokers")
     .option("--cancel", "leave the replicas where they were")
     .option("--unpin", "let the balancer move the replicas again")
-    .action((topic: string, options: ReassignOptions) =>
-      reassignPartitions(context, topic, options),
-    );
-  addPartitionOption(command);
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace partitions reassign orders --to 1,2,3",
-    "millrace partitions reassign orders --partition 0 --to 2,3",
-    "millrace partitions reassign orders --spread",
-    "millrace partitions reassign orders --cancel",
-    "millrace partitions reassign orders --unpin",
-  ]);
-}
+    .with(addPartitionOption)
+    .clientOptions()
+    .examples([
+      "millrace partitions reassign orders --to 1,2,3",
+      "millrace partitions reassign orders --partition 0 --to 2,3",
+      "millrace partitions reassign orders --spread",
+      "millrace partitions reassign orders --cancel",
+      "millrace partitions reassign orders --unpin",
+    ])
+    .runs(reassignPartitions);

@@ -7,18 +7,13 @@ import { quoteInput } from "@millrace/client-core/internal";
 import type { Producer } from "@millrace/client-producer";
 import { RECORD_ID_HEADER } from "@millrace/protocol/internal";
 import type { CompressionCodec } from "@millrace/runtime";
-import { Argument, Command, Option } from "commander";
+import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import { compressionOption } from "../../codec-option.js";
+import type { ClientOptions, Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import {
   type Acks,
   parseAcks,
@@ -53,7 +48,6 @@ import { type ProduceResult, printSummary } from "./summary.js";
 
 interface ProduceOptions
   extends ClientOptions,
-    OutputOptions,
     EncodingOptions,
     TimeOptions,
     Omit<InputOptions, "topic"> {
@@ -283,10 +277,9 @@ function addLineOptions(command: Command): Command {
     .option("-n, --max <n>", "stop after this many records", parsePositiveCount);
 }
 
-export function produceCommand(context: CommandContext): Command {
-  const command = new Command("produce")
-    .description("send a record for each line of standard input, a file, or what you type")
-    .addArgument(new Argument("<topic>", "an existing topic"))
+export const produceCommand: Definition = (command) =>
+  command
+    .argument("<topic>", "an existing topic")
     .addOption(
       new Option("--acks <acks>", "0: no wait, 1: the leader, all: every in-sync replica")
         .argParser(parseAcks)
@@ -300,17 +293,19 @@ export function produceCommand(context: CommandContext): Command {
         .argParser(parseDurationMs)
         .default(1_000, "1s"),
     )
-    .action((topic: string, options: ProduceOptions) => produce(context, topic, options));
-  addEncodingOptions(addFormatOptions(addTimeOptions(addLineOptions(command))));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "echo 'hello' | millrace produce greetings",
-    "echo '42:paid' | millrace produce orders -k : --compression gzip",
-    "millrace produce orders --file orders.csv -i csv --key-column id",
-    "millrace consume orders --json | millrace produce copy -i records",
-    "millrace produce orders --file orders.jsonl --record-id 'order-{value.id}'",
-    "echo 'remind me' | millrace produce emails --delay 2h",
-    "millrace produce greetings      # type lines; exit ends",
-    "millrace produce greetings --stream --interval 1s",
-  ]);
-}
+    .with(addLineOptions)
+    .with(addTimeOptions)
+    .with(addFormatOptions)
+    .with(addEncodingOptions)
+    .clientOptions()
+    .examples([
+      "echo 'hello' | millrace produce greetings",
+      "echo '42:paid' | millrace produce orders -k : --compression gzip",
+      "millrace produce orders --file orders.csv -i csv --key-column id",
+      "millrace consume orders --json | millrace produce copy -i records",
+      "millrace produce orders --file orders.jsonl --record-id 'order-{value.id}'",
+      "echo 'remind me' | millrace produce emails --delay 2h",
+      "millrace produce greetings      # type lines; exit ends",
+      "millrace produce greetings --stream --interval 1s",
+    ])
+    .runs(produce);

@@ -1,12 +1,12 @@
 // `millrace profile list|show|set|use|delete`: named defaults, in one file of the user's.
 
-import { Argument, Command } from "commander";
 import { usageError } from "../../cli-error.js";
+import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
 import { collectKeyValue } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls, wrapWords } from "../../terminal/text.js";
 import {
   isProfileKey,
@@ -66,7 +66,7 @@ function listProfiles(context: CommandContext, options: OutputOptions): void {
       "There are no profiles. `millrace profile set NAME bootstrap=ws://HOST:PORT` creates one.",
     );
   } else {
-    terminal.out(renderTable(rows, columns, { colors: terminal.colors, width: terminal.columns }));
+    printTable(terminal, rows, columns);
   }
 }
 
@@ -126,7 +126,8 @@ function store(context: CommandContext, file: ProfileFile): void {
 function setProfile(
   context: CommandContext,
   name: string,
-  given: { readonly pairs: readonly string[]; readonly options: OutputOptions },
+  pairs: readonly string[],
+  options: OutputOptions,
 ): void {
   if (!isProfileName(name)) {
     throw usageError(
@@ -134,7 +135,7 @@ function setProfile(
     );
   }
   const file = read(context);
-  const values = given.pairs.reduce<Record<string, string>>(
+  const values = pairs.reduce<Record<string, string>>(
     (all, pair) => collectKeyValue(pair, all),
     {},
   );
@@ -143,7 +144,7 @@ function setProfile(
   // The first one is meant to be used.
   const current = Object.keys(file.profiles).length === 0 ? name : file.current;
   store(context, { current, profiles: { ...file.profiles, [name]: profile } });
-  report(context, given.options, { name, profile, text: `Profile ${name} is stored.` });
+  report(context, options, { name, profile, text: `Profile ${name} is stored.` });
   if (current === name && before === undefined) {
     context.terminal.note("It is in use from now on; `millrace profile use NAME` changes that.");
   }
@@ -172,26 +173,15 @@ function report(
   terminal.out(options.json ? jsonText({ name: done.name, ...done.profile }) : done.text);
 }
 
-const nameArgument = new Argument("<name>", "the profile");
+export const profileListCommand: Definition = (command) =>
+  command.jsonOption().examples(["millrace profile list"]).runs(listProfiles);
 
-export function profileListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list profiles")
-    .action((options: OutputOptions) => listProfiles(context, options));
-  addJsonOption(command, context);
-  return addExamples(command, ["millrace profile list"]);
-}
-
-export function profileShowCommand(context: CommandContext): Command {
-  const command = new Command("show")
-    .description("show a profile's settings")
-    .addArgument(new Argument("[name]", "the profile (default: the one in use)"))
-    .action((name: string | undefined, options: OutputOptions) =>
-      showProfile(context, name, options),
-    );
-  addJsonOption(command, context);
-  return addExamples(command, ["millrace profile show production"]);
-}
+export const profileShowCommand: Definition = (command) =>
+  command
+    .argument("[name]", "the profile (default: the one in use)")
+    .jsonOption()
+    .examples(["millrace profile show production"])
+    .runs(showProfile);
 
 const HELP_COLUMNS = 80;
 
@@ -205,37 +195,29 @@ function keysHelp(): string {
   return ["Keys:", ...lines].join("\n");
 }
 
-export function profileSetCommand(context: CommandContext): Command {
-  const command = new Command("set")
-    .description("create a profile or change its values; an empty value removes one")
-    .addArgument(nameArgument)
-    .addArgument(new Argument("<key=value...>", "what it says"))
+export const profileSetCommand: Definition = (command) =>
+  command
+    .argument("<name>", "the profile")
+    .argument("<key=value...>", "what it says")
     .addHelpText("after", `\n${keysHelp()}`)
-    .action((name: string, pairs: string[], options: OutputOptions) =>
-      setProfile(context, name, { pairs, options }),
-    );
-  addJsonOption(command, context);
-  return addExamples(command, [
-    "millrace profile set production bootstrap=ws://broker.example:9092",
-    "millrace profile set production user=alice passwordFile=/etc/alice.password",
-    "millrace profile set scripts output=json",
-  ]);
-}
+    .jsonOption()
+    .examples([
+      "millrace profile set production bootstrap=ws://broker.example:9092",
+      "millrace profile set production user=alice passwordFile=/etc/alice.password",
+      "millrace profile set scripts output=json",
+    ])
+    .runs(setProfile);
 
-export function profileUseCommand(context: CommandContext): Command {
-  const command = new Command("use")
-    .description("take defaults from this profile from now on")
-    .addArgument(nameArgument)
-    .action((name: string, options: OutputOptions) => useProfile(context, name, options));
-  addJsonOption(command, context);
-  return addExamples(command, ["millrace profile use production"]);
-}
+export const profileUseCommand: Definition = (command) =>
+  command
+    .argument("<name>", "the profile")
+    .jsonOption()
+    .examples(["millrace profile use production"])
+    .runs(useProfile);
 
-export function profileDeleteCommand(context: CommandContext): Command {
-  const command = new Command("delete")
-    .description("delete a profile")
-    .addArgument(nameArgument)
-    .action((name: string, options: OutputOptions) => deleteProfile(context, name, options));
-  addJsonOption(command, context);
-  return addExamples(command, ["millrace profile delete production"]);
-}
+export const profileDeleteCommand: Definition = (command) =>
+  command
+    .argument("<name>", "the profile")
+    .jsonOption()
+    .examples(["millrace profile delete production"])
+    .runs(deleteProfile);

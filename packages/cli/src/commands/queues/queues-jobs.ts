@@ -1,37 +1,24 @@
 // `millrace queues jobs` and `job`.
 
-import {
-  Admin,
-  type JobName,
-  type JobStatus,
-  type ListJobsOptions,
-  type QueueJob,
-} from "@millrace/client-admin";
+import type { JobName, JobStatus, ListJobsOptions, QueueJob } from "@millrace/client-admin";
 import { LISTED_JOBS_MAX } from "@millrace/protocol/internal";
-import { Command, Option } from "commander";
+import { Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseCount, parsePartition, parsePositiveCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatTimestamp } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 
-interface ListOptions
-  extends ClientOptions,
-    OutputOptions,
-    Pick<ListJobsOptions, "state" | "topic"> {
+interface ListOptions extends ClientOptions, Pick<ListJobsOptions, "state" | "topic"> {
   readonly max: number;
 }
 
-interface JobOptions extends ClientOptions, OutputOptions {
+interface JobOptions extends ClientOptions {
   readonly partition?: number;
   readonly offset?: number;
 }
@@ -59,7 +46,7 @@ function printJobs(
     stateColumns[state] ?? { title: "Timestamp", value: (job) => formatTimestamp(job.timestamp) },
     { title: "Value", value: (job) => escapeControls(textOf(job.value) ?? "-"), isFlexible: true },
   ];
-  terminal.out(renderTable(jobs, columns, { colors: terminal.colors, width: terminal.columns }));
+  printTable(terminal, jobs, columns);
 }
 
 async function listJobs(
@@ -70,8 +57,7 @@ async function listJobs(
   const { signal, terminal } = context;
   const { max, state, topic } = options;
   const jobs: QueueJob[] = [];
-  await withClient(context, options, async (client) => {
-    const { queues } = new Admin({ client });
+  await withAdmin(context, options, async ({ queues }) => {
     // One job more than `max` shows that the list is cut.
     while (jobs.length <= max) {
       const limit = Math.min(max + 1 - jobs.length, LISTED_JOBS_MAX);
@@ -117,8 +103,8 @@ async function showJob(
   options: JobOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const job = await withClient(context, options, (client) =>
-    new Admin({ client }).queues.job(queue, name, { signal }),
+  const job = await withAdmin(context, options, (admin) =>
+    admin.queues.job(queue, name, { signal }),
   );
   if (options.json) {
     terminal.out(jsonText(jsonOf(job)));
@@ -137,9 +123,8 @@ async function showJob(
   }
 }
 
-export function queuesJobsCommand(context: CommandContext): Command {
-  const command = new Command("jobs")
-    .description("list waiting, running or retrying jobs")
+export const queuesJobsCommand: Definition = (command) =>
+  command
     .argument("<queue>", "the queue's group")
     .addOption(
       new Option("--state <state>", "the jobs to list")
@@ -153,25 +138,23 @@ export function queuesJobsCommand(context: CommandContext): Command {
       parsePositiveCount,
       100,
     )
-    .action((queue: string, options: ListOptions) => listJobs(context, queue, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace queues jobs mailers --state retrying"]);
-}
+    .clientOptions()
+    .examples(["millrace queues jobs mailers --state retrying"])
+    .runs(listJobs);
 
-export function queuesJobCommand(context: CommandContext): Command {
-  const command = new Command("job")
-    .description("show the state of one job")
+export const queuesJobCommand: Definition = (command) =>
+  command
     .argument("<queue>", "the queue's group")
     .argument("<topic>", "the job's topic")
     .argument("[record-id]", "the job's record id")
     .option("--partition <n>", "the job's partition, in place of a record id", parsePartition)
     .option("--offset <n>", "the job's offset in that partition", parseCount)
-    .action((queue: string, topic: string, recordId: string | undefined, options: JobOptions) =>
-      showJob(context, queue, nameOf(topic, recordId, options), options),
+    .clientOptions()
+    .examples([
+      "millrace queues job mailers emails receipt-17",
+      "millrace queues job mailers emails --partition 0 --offset 42",
+    ])
+    .runs(
+      (context, queue: string, topic: string, recordId: string | undefined, options: JobOptions) =>
+        showJob(context, queue, nameOf(topic, recordId, options), options),
     );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace queues job mailers emails receipt-17",
-    "millrace queues job mailers emails --partition 0 --offset 42",
-  ]);
-}

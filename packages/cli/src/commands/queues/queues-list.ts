@@ -1,23 +1,15 @@
 // `millrace queues list`: each queue with its jobs and settings.
 
-import { Admin, type GroupListing, type QueueSettings } from "@millrace/client-admin";
+import type { Admin, GroupListing, QueueSettings } from "@millrace/client-admin";
 import { mapBounded } from "@millrace/client-admin/internal";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printList } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { formatRateLimit } from "./rate-limit.js";
-
-type Options = ClientOptions & OutputOptions;
 
 interface Row extends QueueSettings {
   readonly queue: string;
@@ -58,26 +50,14 @@ async function rowOf({ signal }: CommandContext, admin: Admin, group: GroupListi
   };
 }
 
-async function listQueues(context: CommandContext, options: Options): Promise<void> {
+async function listQueues(context: CommandContext, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
-  const rows = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const rows = await withAdmin(context, options, async (admin) => {
     const queues = (await admin.listGroups({ signal })).filter(({ type }) => type === "share");
     return await mapBounded(queues, (group) => rowOf(context, admin, group));
   });
-  if (options.json) {
-    terminal.out(jsonText(rows));
-  } else if (rows.length === 0) {
-    terminal.note("There is no queue. Its first worker creates one.");
-  } else {
-    terminal.out(renderTable(rows, columns, { colors: terminal.colors, width: terminal.columns }));
-  }
+  printList(terminal, options, rows, columns, "There is no queue. Its first worker creates one.");
 }
 
-export function queuesListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list queues with their jobs, pause and rate limit")
-    .action((options: Options) => listQueues(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace queues list"]);
-}
+export const queuesListCommand: Definition = (command) =>
+  command.clientOptions().examples(["millrace queues list"]).runs(listQueues);

@@ -1,22 +1,17 @@
 // `millrace queues pause`, `resume` and `limit`.
 
-import { Admin, type QueueAdmin, type RateLimit } from "@millrace/client-admin";
+import type { Admin, QueueAdmin, RateLimit } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
-import { Command } from "commander";
+import type { Command } from "commander";
 import { CliError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { CliCommand, ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { formatRateLimit, parseRateLimit } from "./rate-limit.js";
 
-type Options = ClientOptions & OutputOptions & { readonly new?: boolean };
+type Options = ClientOptions & { readonly new?: boolean };
 
 /** A mistyped name must not look like a paused queue. @throws CliError */
 async function requireKnown(
@@ -47,8 +42,7 @@ async function alter(
   change: (queues: QueueAdmin) => Promise<void>,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { paused, rateLimit } = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const { paused, rateLimit } = await withAdmin(context, options, async (admin) => {
     if (options.new !== true) {
       await requireKnown(context, admin, queue);
     }
@@ -64,43 +58,35 @@ async function alter(
   );
 }
 
-function settingCommand(context: CommandContext, name: string): Command {
-  const command = new Command(name)
+const addQueue = (command: CliCommand): Command =>
+  command
     .argument("<queue>", "the queue's group")
-    .option("--new", "accept a queue that has had no worker yet");
-  addClientOptions(command, context);
-  return command;
-}
+    .option("--new", "accept a queue that has had no worker yet")
+    .clientOptions();
 
-export function queuesPauseCommand(context: CommandContext): Command {
-  const command = settingCommand(context, "pause")
-    .description("stop the delivery of jobs to all workers")
-    .action((queue: string, options: Options) =>
+export const queuesPauseCommand: Definition = (command) =>
+  command
+    .with(addQueue)
+    .examples(["millrace queues pause mailers"])
+    .runs((context, queue: string, options: Options) =>
       alter(context, queue, options, (queues) => queues.pause(queue, { signal: context.signal })),
     );
-  return addExamples(command, ["millrace queues pause mailers"]);
-}
 
-export function queuesResumeCommand(context: CommandContext): Command {
-  const command = settingCommand(context, "resume")
-    .description("end a queue's pause")
-    .action((queue: string, options: Options) =>
+export const queuesResumeCommand: Definition = (command) =>
+  command
+    .with(addQueue)
+    .examples(["millrace queues resume mailers"])
+    .runs((context, queue: string, options: Options) =>
       alter(context, queue, options, (queues) => queues.resume(queue, { signal: context.signal })),
     );
-  return addExamples(command, ["millrace queues resume mailers"]);
-}
 
-export function queuesLimitCommand(context: CommandContext): Command {
-  const command = settingCommand(context, "limit")
-    .description("set or remove the rate limit of all workers together")
+export const queuesLimitCommand: Definition = (command) =>
+  command
+    .with(addQueue)
     .argument("<limit>", "jobs per period, such as 100/s or 500/15m, or none", parseRateLimit)
-    .action((queue: string, limit: RateLimit | "none", options: Options) =>
+    .examples(["millrace queues limit mailers 100/s", "millrace queues limit mailers none"])
+    .runs((context, queue: string, limit: RateLimit | "none", options: Options) =>
       alter(context, queue, options, (queues) =>
         queues.setRateLimit(queue, limit === "none" ? null : limit, { signal: context.signal }),
       ),
     );
-  return addExamples(command, [
-    "millrace queues limit mailers 100/s",
-    "millrace queues limit mailers none",
-  ]);
-}

@@ -1,23 +1,18 @@
 // `millrace scheduled cancel` and `reschedule`.
 
-import { Admin, type ScheduledAdmin, type ScheduledName } from "@millrace/client-admin";
+import type { ScheduledAdmin, ScheduledName } from "@millrace/client-admin";
 import { formatMoment, quoteInput } from "@millrace/client-core/internal";
 import { parseScheduleId } from "@millrace/protocol/internal";
-import { Command, Option } from "commander";
+import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseDeliverAt, parseDurationMs } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
+import { withAdmin } from "../../with-admin.js";
 
-interface Options extends ClientOptions, OutputOptions {
+interface Options extends ClientOptions {
   readonly topic?: string;
   readonly delay?: number;
   readonly deliverAt?: number;
@@ -49,8 +44,7 @@ async function changeAll(
   const changed: string[] = [];
   const missing: string[] = [];
   try {
-    await withClient(context, options, async (client) => {
-      const { scheduled } = new Admin({ client });
+    await withAdmin(context, options, async ({ scheduled }) => {
       for (const id of new Set(ids)) {
         const record = topic === undefined ? id : { topic, recordId: id };
         ((await apply(scheduled, record)) ? changed : missing).push(id);
@@ -68,40 +62,39 @@ async function changeAll(
   }
 }
 
-const takingIds = (name: string): Command =>
-  new Command(name)
+const addIds = (command: Command): Command =>
+  command
     .argument("<id...>", "the ids that `send` or `millrace scheduled list` gave")
     .option("--topic <topic>", "the ids are record ids in this topic");
 
-export function scheduledCancelCommand(context: CommandContext): Command {
-  const { signal } = context;
-  const command = takingIds("cancel")
-    .description("cancel delayed records before they are due")
-    .action((ids: string[], options: Options) =>
+export const scheduledCancelCommand: Definition = (command) =>
+  command
+    .with(addIds)
+    .clientOptions()
+    .examples([
+      "millrace scheduled cancel 2-17",
+      "millrace scheduled cancel --topic emails remind-17",
+    ])
+    .runs((context, ids: string[], options: Options) =>
       changeAll(context, options, {
         ids,
         verb: "Cancelled",
-        apply: (scheduled, record) => scheduled.cancel(record, { signal }),
+        apply: (scheduled, record) => scheduled.cancel(record, { signal: context.signal }),
       }),
     );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace scheduled cancel 2-17",
-    "millrace scheduled cancel --topic emails remind-17",
-  ]);
-}
 
-export function scheduledRescheduleCommand(context: CommandContext): Command {
-  const { signal } = context;
-  const command = takingIds("reschedule")
-    .description("give delayed records another time")
+export const scheduledRescheduleCommand: Definition = (command) =>
+  command
+    .with(addIds)
     .option("--delay <duration>", "deliver them this long from now: 0s, 2h, 7d", parseDurationMs)
     .addOption(
       new Option("--deliver-at <time>", "deliver them at this time: 18:00, tomorrow 9:00, a date")
         .argParser(parseDeliverAt)
         .conflicts("delay"),
     )
-    .action((ids: string[], options: Options) => {
+    .clientOptions()
+    .examples(["millrace scheduled reschedule --topic emails remind-17 --delay 0s"])
+    .runs((context, ids: string[], options: Options) => {
       const { delay: delayMs, deliverAt } = options;
       if (delayMs === undefined && deliverAt === undefined) {
         throw usageError("The new time needs --delay or --deliver-at.");
@@ -113,11 +106,6 @@ export function scheduledRescheduleCommand(context: CommandContext): Command {
         ids,
         verb: "Rescheduled",
         apply: (scheduled, record) =>
-          scheduled.reschedule(record, { delayMs, deliverAt }, { signal }),
+          scheduled.reschedule(record, { delayMs, deliverAt }, { signal: context.signal }),
       });
     });
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace scheduled reschedule --topic emails remind-17 --delay 0s",
-  ]);
-}

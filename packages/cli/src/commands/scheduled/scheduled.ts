@@ -1,24 +1,16 @@
 // `millrace scheduled list` and `get`: the delayed records that wait for their time.
 
-import { Admin, type ScheduledRecord } from "@millrace/client-admin";
+import type { ScheduledRecord } from "@millrace/client-admin";
 import { LISTED_SCHEDULED_MAX } from "@millrace/protocol/internal";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount, formatTimestamp } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { notWaiting } from "./scheduled-changes.js";
-
-type Options = ClientOptions & OutputOptions;
 
 const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString();
 
@@ -47,12 +39,11 @@ function tableOf({ terminal }: CommandContext, records: readonly ScheduledRecord
 async function listScheduled(
   context: CommandContext,
   topic: string | undefined,
-  options: Options & { readonly max: number },
+  options: ClientOptions & { readonly max: number },
 ): Promise<void> {
   const { signal, terminal } = context;
   const records: ScheduledRecord[] = [];
-  const total = await withClient(context, options, async (client) => {
-    const { scheduled } = new Admin({ client });
+  const total = await withAdmin(context, options, async ({ scheduled }) => {
     for (;;) {
       const limit = Math.min(options.max - records.length, LISTED_SCHEDULED_MAX);
       const page = await scheduled.list({ topic, limit, after: records.at(-1), signal });
@@ -79,11 +70,11 @@ async function listScheduled(
 async function getScheduled(
   context: CommandContext,
   recordId: string,
-  options: Options & { readonly topic: string },
+  options: ClientOptions & { readonly topic: string },
 ): Promise<void> {
   const { signal, terminal } = context;
-  const record = await withClient(context, options, (client) =>
-    new Admin({ client }).scheduled.get({ topic: options.topic, recordId }, { signal }),
+  const record = await withAdmin(context, options, (admin) =>
+    admin.scheduled.get({ topic: options.topic, recordId }, { signal }),
   );
   if (record === undefined) {
     throw notWaiting([recordId]);
@@ -91,9 +82,8 @@ async function getScheduled(
   terminal.out(options.json ? jsonText(rowOf(record)) : tableOf(context, [record]));
 }
 
-export function scheduledListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list delayed records, the next first")
+export const scheduledListCommand: Definition = (command) =>
+  command
     .argument("[topic]", "only the records for this topic")
     .option(
       "-n, --max <n>",
@@ -101,24 +91,14 @@ export function scheduledListCommand(context: CommandContext): Command {
       parsePositiveCount,
       100,
     )
-    .action((topic: string | undefined, options: Options & { readonly max: number }) =>
-      listScheduled(context, topic, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace scheduled list",
-    "millrace scheduled list emails --max 10",
-  ]);
-}
+    .clientOptions()
+    .examples(["millrace scheduled list", "millrace scheduled list emails --max 10"])
+    .runs(listScheduled);
 
-export function scheduledGetCommand(context: CommandContext): Command {
-  const command = new Command("get")
-    .description("show the delayed record that has a record id")
+export const scheduledGetCommand: Definition = (command) =>
+  command
     .argument("<record-id>", "the id that its sender gave it")
     .requiredOption("--topic <topic>", "the record's topic")
-    .action((recordId: string, options: Options & { readonly topic: string }) =>
-      getScheduled(context, recordId, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace scheduled get --topic emails remind-17"]);
-}
+    .clientOptions()
+    .examples(["millrace scheduled get --topic emails remind-17"])
+    .runs(getScheduled);

@@ -1,26 +1,20 @@
 // `millrace schedules ...`: records that repeat by a cron expression or at an interval.
 
-import { Admin, type ScheduleListing } from "@millrace/client-admin";
+import type { ScheduleListing } from "@millrace/client-admin";
 import { quoteInput, zoneDoubt } from "@millrace/client-core/internal";
-import { Command, Option } from "commander";
+import { Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { type ParsedHeader, parseDurationMs, parseHeaders } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatMs, formatTimestamp } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printList } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 
-type Options = ClientOptions & OutputOptions;
-
-interface UpsertOptions extends Options {
+interface UpsertOptions extends ClientOptions {
   readonly topic: string;
   readonly cron?: string;
   readonly timeZone?: string;
@@ -69,8 +63,8 @@ async function upsert(context: CommandContext, id: string, options: UpsertOption
     throw usageError("A schedule needs --cron or --every.");
   }
   const definition = { id, topic, cron, timeZone, everyMs, key, value, headers };
-  const schedule = await withClient(context, options, (client) =>
-    new Admin({ client }).schedules.upsert(definition, { signal }),
+  const schedule = await withAdmin(context, options, (admin) =>
+    admin.schedules.upsert(definition, { signal }),
   );
   const doubt = zoneDoubt(timeZone ?? "");
   if (doubt !== undefined) {
@@ -87,26 +81,17 @@ async function upsert(context: CommandContext, id: string, options: UpsertOption
   }
 }
 
-async function list(context: CommandContext, options: Options): Promise<void> {
+async function list(context: CommandContext, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
-  const schedules = await withClient(context, options, (client) =>
-    new Admin({ client }).schedules.list({ signal }),
-  );
-  if (options.json) {
-    terminal.out(jsonText(schedules));
-  } else if (schedules.length === 0) {
-    terminal.note("No schedule exists. Create one: millrace schedules upsert --help");
-  } else {
-    terminal.out(
-      renderTable(schedules, columns, { colors: terminal.colors, width: terminal.columns }),
-    );
-  }
+  const schedules = await withAdmin(context, options, (admin) => admin.schedules.list({ signal }));
+  const whenEmpty = "No schedule exists. Create one: millrace schedules upsert --help";
+  printList(terminal, options, schedules, columns, whenEmpty);
 }
 
-async function remove(context: CommandContext, id: string, options: Options): Promise<void> {
+async function remove(context: CommandContext, id: string, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
-  const isDeleted = await withClient(context, options, (client) =>
-    new Admin({ client }).schedules.delete(id, { signal }),
+  const isDeleted = await withAdmin(context, options, (admin) =>
+    admin.schedules.delete(id, { signal }),
   );
   if (!isDeleted) {
     throw new CliError(`No schedule has the id ${quoteInput(id)}.`, {
@@ -116,9 +101,8 @@ async function remove(context: CommandContext, id: string, options: Options): Pr
   terminal.out(options.json ? jsonText({ deleted: id }) : `Deleted schedule ${quoteInput(id)}.`);
 }
 
-export function schedulesUpsertCommand(context: CommandContext): Command {
-  const command = new Command("upsert")
-    .description("create or replace a schedule")
+export const schedulesUpsertCommand: Definition = (command) =>
+  command
     .argument("<id>", "the schedule's name in the cluster")
     .requiredOption("--topic <topic>", "the topic that gets a record for each run")
     .option("--cron <expression>", "five fields from minute to weekday, or six with seconds")
@@ -131,27 +115,19 @@ export function schedulesUpsertCommand(context: CommandContext): Command {
     .option("--key <key>", "the record's key")
     .option("--value <value>", "the record's value (default: empty)")
     .option("-H, --headers <list>", "the record's headers: source=shop,trace=42", parseHeaders)
-    .action((id: string, options: UpsertOptions) => upsert(context, id, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace schedules upsert digest --topic emails --cron '0 8 * * 1'",
-    "millrace schedules upsert sweep --topic chores --every 15m --value carts",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace schedules upsert digest --topic emails --cron '0 8 * * 1'",
+      "millrace schedules upsert sweep --topic chores --every 15m --value carts",
+    ])
+    .runs(upsert);
 
-export function schedulesListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list schedules with their next runs")
-    .action((options: Options) => list(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace schedules list"]);
-}
+export const schedulesListCommand: Definition = (command) =>
+  command.clientOptions().examples(["millrace schedules list"]).runs(list);
 
-export function schedulesDeleteCommand(context: CommandContext): Command {
-  const command = new Command("delete")
-    .description("delete a schedule")
+export const schedulesDeleteCommand: Definition = (command) =>
+  command
     .argument("<id>", "the schedule's id")
-    .action((id: string, options: Options) => remove(context, id, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace schedules delete digest"]);
-}
+    .clientOptions()
+    .examples(["millrace schedules delete digest"])
+    .runs(remove);

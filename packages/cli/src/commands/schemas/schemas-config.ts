@@ -2,13 +2,13 @@
 
 import type { CompatibilityLevel } from "@millrace/client-schemas";
 import { compatibilityLevels } from "@millrace/client-schemas/internal";
-import { Command, InvalidArgumentError, Option } from "commander";
+import { InvalidArgumentError, Option } from "commander";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addClientOptions, addExamples } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
-import { type RegistryOptions, withRegistry } from "./with-registry.js";
+import { withRegistry } from "./with-registry.js";
 
-interface Options extends RegistryOptions {
+interface Options extends ClientOptions {
   readonly compatibility?: CompatibilityLevel;
   readonly reset?: boolean;
 }
@@ -36,18 +36,16 @@ async function config(
   terminal.out(options.json ? jsonText({ subject, compatibility }) : compatibility);
 }
 
-export function schemasConfigCommand(context: CommandContext): Command {
-  const command = new Command("config")
-    .description("show or set a compatibility level")
+export const schemasConfigCommand: Definition = (command) =>
+  command
     .argument("[subject]", "a subject (default: the level of all subjects without their own)")
     .option("--compatibility <level>", `set it: ${compatibilityLevels.join(", ")}`, parseLevel)
     .addOption(new Option("--reset", "return to the default level").conflicts("compatibility"))
-    .action((subject: string | undefined, options: Options) =>
+    .clientOptions()
+    .examples([
+      "millrace schemas config",
+      "millrace schemas config orders-value --compatibility FULL_TRANSITIVE",
+    ])
+    .runs((context, subject: string | undefined, options: Options) =>
       config(context, subject ?? null, options),
     );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace schemas config",
-    "millrace schemas config orders-value --compatibility FULL_TRANSITIVE",
-  ]);
-}

@@ -1,15 +1,14 @@
 // `millrace schemas delete`: asks on a terminal, and requires `--yes` elsewhere.
 
 import { isNotFound } from "@millrace/client-schemas/internal";
-import { Argument, Command } from "commander";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addClientOptions, addExamples } from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { type RegistryOptions, withRegistry } from "./with-registry.js";
+import { withRegistry } from "./with-registry.js";
 
-interface Options extends RegistryOptions {
+interface Options extends ClientOptions {
   readonly permanent?: boolean;
   readonly yes?: boolean;
 }
@@ -26,8 +25,7 @@ async function remove(
   const question = permanent
     ? `Permanently delete ${what}? Their records may become unreadable.`
     : `Delete ${what}?`;
-  if (options.yes !== true && !(await confirm(context, question))) {
-    terminal.note("Nothing was deleted.");
+  if (!(await isConfirmed(context, options, question, "deleted"))) {
     return;
   }
   const versions = await withRegistry(context, options, async (registry) => {
@@ -44,21 +42,15 @@ async function remove(
   terminal.out(options.json ? jsonText({ subject, versions, permanent }) : `Deleted ${what}.`);
 }
 
-export function schemasDeleteCommand(context: CommandContext): Command {
-  const command = new Command("delete")
-    .description("delete a subject, or one version")
+export const schemasDeleteCommand: Definition = (command) =>
+  command
     .argument("<subject>", "a subject, such as TOPIC-value")
-    .addArgument(
-      new Argument("[version]", "a version (default: all)").argParser(parsePositiveCount),
-    )
+    .argument("[version]", "a version (default: all)", parsePositiveCount)
     .option("--permanent", "also remove the schemas, which their records need")
     .option("-y, --yes", "do not ask")
-    .action((subject: string, version: number | undefined, options: Options) =>
-      remove(context, subject, version, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace schemas delete orders-value 3",
-    "millrace schemas delete orders-value --permanent --yes",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace schemas delete orders-value 3",
+      "millrace schemas delete orders-value --permanent --yes",
+    ])
+    .runs(remove);

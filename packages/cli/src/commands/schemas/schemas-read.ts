@@ -2,15 +2,14 @@
 
 import type { SchemaRegistry, SchemaVersion } from "@millrace/client-schemas";
 import { schemaText } from "@millrace/client-schemas/internal";
-import { Argument, Command } from "commander";
 import { usageError } from "../../cli-error.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addClientOptions, addExamples } from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls, escapeKeepingLayout } from "../../terminal/text.js";
-import { type RegistryOptions, withRegistry } from "./with-registry.js";
+import { withRegistry } from "./with-registry.js";
 
 const CALLS_AT_ONCE = 64;
 
@@ -42,7 +41,7 @@ async function versionsOf(
 async function list(
   context: CommandContext,
   subject: string | undefined,
-  options: RegistryOptions,
+  options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
   const rows = await withRegistry(context, options, (registry) =>
@@ -59,11 +58,9 @@ async function list(
 
 async function get(
   context: CommandContext,
-  {
-    subject,
-    version,
-  }: { readonly subject: string | undefined; readonly version: number | undefined },
-  options: RegistryOptions & { readonly id?: number },
+  subject: string | undefined,
+  version: number | undefined,
+  options: ClientOptions & { readonly id?: number },
 ): Promise<void> {
   const { signal, terminal } = context;
   const { id } = options;
@@ -79,34 +76,24 @@ async function get(
   terminal.out(terminal.isTerminal ? escapeKeepingLayout(text) : text);
 }
 
-export function schemasListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list subjects, or the versions of one")
-    .addArgument(new Argument("[subject]", "a subject, such as TOPIC-value"))
-    .action((subject: string | undefined, options: RegistryOptions) =>
-      list(context, subject, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace schemas list", "millrace schemas list orders-value"]);
-}
+export const schemasListCommand: Definition = (command) =>
+  command
+    .argument("[subject]", "a subject, such as TOPIC-value")
+    .clientOptions()
+    .examples(["millrace schemas list", "millrace schemas list orders-value"])
+    .runs(list);
 
-export function schemasGetCommand(context: CommandContext): Command {
-  const command = new Command("get")
-    .description("print a schema")
-    .addArgument(new Argument("[subject]", "a subject, such as TOPIC-value"))
-    .addArgument(
-      new Argument("[version]", "a version number (default: the latest)").argParser((text) =>
-        text === "latest" ? undefined : parsePositiveCount(text),
-      ),
+export const schemasGetCommand: Definition = (command) =>
+  command
+    .argument("[subject]", "a subject, such as TOPIC-value")
+    .argument("[version]", "a version number (default: the latest)", (text) =>
+      text === "latest" ? undefined : parsePositiveCount(text),
     )
     .option("--id <n>", "the schema with this id, instead of a subject's", parsePositiveCount)
-    .action((subject: string | undefined, version: number | undefined, options: RegistryOptions) =>
-      get(context, { subject, version }, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace schemas get orders-value",
-    "millrace schemas get orders-value 2 > order.avsc",
-    "millrace schemas get --id 7",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace schemas get orders-value",
+      "millrace schemas get orders-value 2 > order.avsc",
+      "millrace schemas get --id 7",
+    ])
+    .runs(get);

@@ -1,16 +1,15 @@
 // `millrace schemas register` and `millrace schemas check`.
 
 import { isNotFound } from "@millrace/client-schemas/internal";
-import { Command } from "commander";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
-import { addClientOptions, addExamples } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
 import { addSchemaFileOptions, readSchemaFile, type SchemaFileOptions } from "./schema-file.js";
-import { type RegistryOptions, withRegistry } from "./with-registry.js";
+import { withRegistry } from "./with-registry.js";
 
-type Options = RegistryOptions & SchemaFileOptions;
+type Options = ClientOptions & SchemaFileOptions;
 
 async function register(
   context: CommandContext,
@@ -63,25 +62,19 @@ function trueIfNotFound(error: unknown): boolean {
   return true;
 }
 
-export function schemasRegisterCommand(context: CommandContext): Command {
-  const command = addSchemaFileOptions(new Command("register"))
-    .description("add a schema to a subject")
-    .action((subject: string, path: string, options: Options) =>
-      register(context, subject, path, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace schemas register orders-value order.avsc",
-    "millrace schemas register orders-value o.proto --reference m.proto=money:1",
-  ]);
-}
+export const schemasRegisterCommand: Definition = (command) =>
+  command
+    .with(addSchemaFileOptions)
+    .clientOptions()
+    .examples([
+      "millrace schemas register orders-value order.avsc",
+      "millrace schemas register orders-value o.proto --reference m.proto=money:1",
+    ])
+    .runs(register);
 
-export function schemasCheckCommand(context: CommandContext): Command {
-  const command = addSchemaFileOptions(new Command("check"))
-    .description("check a schema's compatibility; exit code 1 if it fails")
-    .action((subject: string, path: string, options: Options) =>
-      check(context, subject, path, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace schemas check orders-value order.avsc"]);
-}
+export const schemasCheckCommand: Definition = (command) =>
+  command
+    .with(addSchemaFileOptions)
+    .clientOptions()
+    .examples(["millrace schemas check orders-value order.avsc"])
+    .runs(check);

@@ -2,13 +2,11 @@
 
 import { SchemaRegistry } from "@millrace/client-schemas";
 import { withClient } from "../../client.js";
+import type { ClientOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import type { ClientOptions, OutputOptions } from "../../options.js";
-
-export type RegistryOptions = ClientOptions & OutputOptions;
 
 export const withRegistry = <Result>(
   context: CommandContext,
-  options: RegistryOptions,
+  options: ClientOptions,
   use: (registry: SchemaRegistry) => Promise<Result>,
 ): Promise<Result> => withClient(context, options, (client) => use(new SchemaRegistry(client)));

@@ -12,9 +12,8 @@ import {
   serverFlags,
   startServer,
 } from "@millrace/server";
-import { Command } from "commander";
+import { DEFAULT_BOOTSTRAP, type Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { addExamples, addJsonOption, DEFAULT_BOOTSTRAP } from "../../options.js";
 import { jsonLine } from "../../terminal/json.js";
 import { startError } from "./start-error.js";
 
@@ -138,17 +137,14 @@ async function start(
   }
 }
 
-export function startCommand(context: CommandContext): Command {
-  const command = addServerOptions(new Command("start").description("run a broker until Ctrl-C"));
-  addJsonOption(
-    command,
-    context,
-    'print {"event":"listening","url":...} on one line when it serves',
-  ).action((values: Record<string, unknown>) => start(context, values));
-  return addExamples(command, [
-    "millrace start",
-    "millrace start --port 0 --json --data-dir /var/lib/millrace",
-    "millrace start --secure",
-    "millrace start --topics topics.json --set num.partitions=3",
-  ]);
-}
+export const startCommand: Definition = (command) =>
+  command
+    .with(addServerOptions)
+    .jsonOption('print {"event":"listening","url":...} on one line when it serves')
+    .examples([
+      "millrace start",
+      "millrace start --port 0 --json --data-dir /var/lib/millrace",
+      "millrace start --secure",
+      "millrace start --topics topics.json --set num.partitions=3",
+    ])
+    .runs(start);

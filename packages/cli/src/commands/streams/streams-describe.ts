@@ -1,15 +1,9 @@
 // `millrace streams describe NAME`
 
 import { type ApplicationDescription, describeApplication } from "@millrace/streams/internal";
-import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
@@ -40,7 +34,7 @@ const storeColumns: readonly Column<Store>[] = [
 async function describe(
   context: CommandContext,
   name: string,
-  options: ClientOptions & OutputOptions,
+  options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
   const application = await withClient(context, options, (client) =>
@@ -60,13 +54,9 @@ async function describe(
   terminal.out(sections.join("\n\n"));
 }
 
-export function streamsDescribeCommand(context: CommandContext): Command {
-  const command = new Command("describe")
-    .description("show an application's topics, stores and lag")
-    .addArgument(new Argument("<name>", "a stream application"))
-    .action((name: string, options: ClientOptions & OutputOptions) =>
-      describe(context, name, options),
-    );
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace streams describe revenue"]);
-}
+export const streamsDescribeCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a stream application")
+    .clientOptions()
+    .examples(["millrace streams describe revenue"])
+    .runs(describe);

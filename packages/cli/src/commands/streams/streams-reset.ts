@@ -1,19 +1,13 @@
 // `millrace streams reset NAME`
 
 import { resetApplication } from "@millrace/streams/internal";
-import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 
-interface ResetOptions extends ClientOptions, OutputOptions {
+interface ResetOptions extends ClientOptions {
   readonly keepOffsets?: boolean;
   readonly yes?: boolean;
 }
@@ -24,11 +18,8 @@ async function reset(context: CommandContext, name: string, options: ResetOption
   const outcome = keepOffsets
     ? "Its next start continues at its offsets, without the records that wait in its keyBy topics."
     : "Its next start reads all inputs again, and repeats its output.";
-  if (
-    options.yes !== true &&
-    !(await confirm(context, `${outcome} Delete the state of ${name}?`))
-  ) {
-    terminal.note("Nothing was deleted.");
+  const question = `${outcome} Delete the state of ${name}?`;
+  if (!(await isConfirmed(context, options, question, "deleted"))) {
     return;
   }
   const deletedTopics = await withClient(context, options, (client) =>
@@ -39,13 +30,11 @@ async function reset(context: CommandContext, name: string, options: ResetOption
   );
 }
 
-export function streamsResetCommand(context: CommandContext): Command {
-  const command = new Command("reset")
-    .description("delete the state and the offsets of a stopped application")
-    .addArgument(new Argument("<name>", "a stream application"))
+export const streamsResetCommand: Definition = (command) =>
+  command
+    .argument("<name>", "a stream application")
     .option("--keep-offsets", "continue at the committed offsets of the streams, with empty state")
     .option("-y, --yes", "do not ask")
-    .action((name: string, options: ResetOptions) => reset(context, name, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace streams reset revenue --yes"]);
-}
+    .clientOptions()
+    .examples(["millrace streams reset revenue --yes"])
+    .runs(reset);

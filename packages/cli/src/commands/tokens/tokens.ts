@@ -1,25 +1,19 @@
 // `millrace tokens ...`: tokens that act for users.
 
-import { Admin, type TokenListing } from "@millrace/client-admin";
+import type { Admin, TokenListing } from "@millrace/client-admin";
 import { type AclRule, resourceText, rightText, type TokenRight } from "@millrace/protocol";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseDurationMs } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatTimestamp } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printList } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { parseTokenRight } from "../acls/wording.js";
 
-type Options = ClientOptions & OutputOptions;
-type CreateOptions = Options & {
+type CreateOptions = ClientOptions & {
   readonly owner?: string;
   readonly lifetime?: number;
   readonly only?: readonly string[];
@@ -43,8 +37,7 @@ async function createToken(context: CommandContext, options: CreateOptions): Pro
   const { signal, terminal } = context;
   const { lifetime: lifetimeMs, only, owner } = options;
   const rights = only?.flatMap(parseTokenRight);
-  const { created, missing } = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const { created, missing } = await withAdmin(context, options, async (admin) => {
     const lacking = await beyondOwner(admin, owner ?? null, rights ?? [], signal);
     return {
       created: await admin.tokens.create({ owner, lifetimeMs, rights, signal }),
@@ -83,64 +76,45 @@ async function beyondOwner(
   return missing;
 }
 
-async function listTokens(context: CommandContext, options: Options): Promise<void> {
+async function listTokens(context: CommandContext, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
-  const tokens = await withClient(context, options, (client) =>
-    new Admin({ client }).tokens.list({ signal }),
-  );
-  if (options.json) {
-    terminal.out(jsonText(tokens));
-  } else if (tokens.length === 0) {
-    terminal.note("There are no tokens. `millrace tokens create` creates one.");
-  } else {
-    const { colors, columns: width } = terminal;
-    terminal.out(renderTable(tokens, columns, { colors, width }));
-  }
+  const tokens = await withAdmin(context, options, (admin) => admin.tokens.list({ signal }));
+  const whenEmpty = "There are no tokens. `millrace tokens create` creates one.";
+  printList(terminal, options, tokens, columns, whenEmpty);
 }
 
 async function revokeToken(
   context: CommandContext,
   tokenId: string,
-  options: Options,
+  options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  await withClient(context, options, (client) =>
-    new Admin({ client }).tokens.revoke(tokenId, { signal }),
-  );
+  await withAdmin(context, options, (admin) => admin.tokens.revoke(tokenId, { signal }));
   terminal.out(options.json ? jsonText({ tokenId }) : `Revoked ${tokenId}.`);
 }
 
-export function tokensCreateCommand(context: CommandContext): Command {
-  const command = new Command("create")
-    .description("create a token for a web page or a program; it is printed this once")
+export const tokensCreateCommand: Definition = (command) =>
+  command
     .option("--owner <user>", "the user that it acts for (default: who is logged in)")
     .option("--lifetime <duration>", "the token's lifetime (default: 1h)", parseDurationMs)
     .option(
       "--only <right...>",
       'the most that it may do: "read topic:orders-*"; not more than its owner',
     )
-    .action((options: CreateOptions) => createToken(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    'millrace tokens create --lifetime 15m --only "read topic:prices"',
-    'millrace tokens create --only "write topic:notes keys:user-42/*"',
-    "millrace tokens create --owner shop --lifetime 90d > shop.token",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      'millrace tokens create --lifetime 15m --only "read topic:prices"',
+      'millrace tokens create --only "write topic:notes keys:user-42/*"',
+      "millrace tokens create --owner shop --lifetime 90d > shop.token",
+    ])
+    .runs(createToken);
 
-export function tokensListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list tokens with their owners and expiry")
-    .action((options: Options) => listTokens(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace tokens list"]);
-}
+export const tokensListCommand: Definition = (command) =>
+  command.clientOptions().examples(["millrace tokens list"]).runs(listTokens);
 
-export function tokensRevokeCommand(context: CommandContext): Command {
-  const command = new Command("revoke")
-    .description("revoke a token, and close its connections")
+export const tokensRevokeCommand: Definition = (command) =>
+  command
     .argument("<id>", "the token's id, as `tokens list` shows it")
-    .action((tokenId: string, options: Options) => revokeToken(context, tokenId, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace tokens revoke mrt_0123456789abcdef"]);
-}
+    .clientOptions()
+    .examples(["millrace tokens revoke mrt_0123456789abcdef"])
+    .runs(revokeToken);

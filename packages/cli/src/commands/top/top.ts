@@ -1,24 +1,19 @@
 // `millrace top`: what goes through a cluster right now. Without a terminal, or with --once, one
 // picture of it.
 
-import { Admin, type ClusterTraffic, ClusterWatch } from "@millrace/client-admin";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type ClusterTraffic, ClusterWatch } from "@millrace/client-admin";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parseSeconds } from "../../parse.js";
 import { FullScreen } from "../../terminal/full-screen.js";
 import { jsonText } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 import { workWatchOf } from "../groups/work-watch.js";
 import { type ListName, listNames, type TopReading } from "./top-lists.js";
 import { type ScreenView, screenOf } from "./top-screen.js";
 
-interface TopOptions extends ClientOptions, OutputOptions {
+interface TopOptions extends ClientOptions {
   readonly once?: boolean;
   readonly interval: number;
 }
@@ -43,8 +38,8 @@ const SORT_BY_RATE = 1;
 
 async function top(context: CommandContext, options: TopOptions): Promise<void> {
   const { signal, terminal } = context;
-  await withClient(context, options, async (client) => {
-    const watch = new ClusterWatch(new Admin({ client }));
+  await withAdmin(context, options, async (admin, client) => {
+    const watch = new ClusterWatch(admin);
     const workWatch = workWatchOf(client);
     const readTraffic = (): Promise<ClusterTraffic> =>
       watch.read({ points: POINTS, include, signal });
@@ -127,10 +122,8 @@ async function show(
   try {
     while (!stop.aborted) {
       draw();
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, options.interval * 1000);
-        stop.addEventListener("abort", () => [clearTimeout(timer), resolve()], { once: true });
-      });
+      // Only `stop` rejects the pause, and the loop then ends.
+      await sleep(options.interval * 1000, undefined, { signal: stop }).catch(() => undefined);
       if (!stop.aborted && !choice.isHeld) {
         traffic = await read();
       }
@@ -188,16 +181,10 @@ function typed(choice: Choice, key: string): void {
   }
 }
 
-export function topCommand(context: CommandContext): Command {
-  const command = new Command("top")
-    .description("watch topics, groups and clients at work")
+export const topCommand: Definition = (command) =>
+  command
     .option("--once", "print one picture and end; so does a pipe")
     .option("--interval <seconds>", "between two pictures: 2, 500ms, 1m", parseSeconds, 1)
-    .action((options: TopOptions) => top(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace top",
-    "millrace top --once",
-    "millrace top --json | jq .topics",
-  ]);
-}
+    .clientOptions()
+    .examples(["millrace top", "millrace top --once", "millrace top --json | jq .topics"])
+    .runs(top);

@@ -1,21 +1,14 @@
 // `millrace topics add-partitions NAME --to N`: partitions can be added, never taken away.
 
-import { Admin } from "@millrace/client-admin";
-import { Argument, Command } from "commander";
 import { usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 
-interface AddOptions extends ClientOptions, OutputOptions {
+interface AddOptions extends ClientOptions {
   readonly to: number;
   readonly yes?: boolean;
   readonly dryRun?: boolean;
@@ -28,7 +21,7 @@ async function addPartitions(
 ): Promise<void> {
   const { terminal, signal } = context;
   const isDryRun = options.dryRun === true;
-  await withClient(context, options, async (client) => {
+  await withAdmin(context, options, async (admin, client) => {
     const before = (await client.metadata.topic(topic, { signal })).partitions.length;
     if (options.to <= before) {
       throw usageError(
@@ -36,7 +29,6 @@ async function addPartitions(
         "Partitions can only be added: --to takes the number there shall be in all.",
       );
     }
-    const admin = new Admin({ client });
     const { config } = await admin.describeTopic(topic, { signal });
     if (config.some(({ key, value }) => key === "cleanup.policy" && value?.includes("compact"))) {
       terminal.note(
@@ -44,8 +36,7 @@ async function addPartitions(
       );
     }
     const question = `Extend ${topic} from ${before} to ${options.to} partitions? Keyed records may go elsewhere, and partitions cannot be removed.`;
-    if (!isDryRun && options.yes !== true && !(await confirm(context, question))) {
-      terminal.note("Nothing was changed.");
+    if (!isDryRun && !(await isConfirmed(context, options, question, "changed"))) {
       return;
     }
     await admin.createPartitions(topic, options.to, { validateOnly: isDryRun, signal });
@@ -57,17 +48,15 @@ async function addPartitions(
   });
 }
 
-export function topicsAddPartitionsCommand(context: CommandContext): Command {
-  const command = new Command("add-partitions")
-    .description("give a topic more partitions; keyed records may go elsewhere from then on")
-    .addArgument(new Argument("<name>", "an existing topic"))
+export const topicsAddPartitionsCommand: Definition = (command) =>
+  command
+    .argument("<name>", "an existing topic")
     .requiredOption("--to <n>", "the new total number of partitions", parsePositiveCount)
     .option("-y, --yes", "do not ask")
     .option("--dry-run", "ask the broker whether it would accept this, and change nothing")
-    .action((name: string, options: AddOptions) => addPartitions(context, name, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace topics add-partitions orders --to 12 --dry-run",
-    "millrace topics add-partitions orders --to 12 --yes",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace topics add-partitions orders --to 12 --dry-run",
+      "millrace topics add-partitions orders --to 12 --yes",
+    ])
+    .runs(addPartitions);

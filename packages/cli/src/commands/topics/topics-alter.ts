@@ -1,23 +1,17 @@
 // `millrace topics alter NAME`: changes some keys of a topic's configuration, all or none, and
 // shows before and after; or how many replicas it has.
 
-import { Admin, type ConfigEntry } from "@millrace/client-admin";
-import type { ClusterClient } from "@millrace/client-core";
-import { Argument, Command } from "commander";
+import type { Admin, ConfigEntry } from "@millrace/client-admin";
 import { usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
 import { topicConfigText } from "../../terminal/config-text.js";
 import { jsonText } from "../../terminal/json.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import {
   addSetOption,
   explainingKeys,
@@ -26,7 +20,7 @@ import {
   settingsOf,
 } from "./set-option.js";
 
-interface AlterOptions extends ClientOptions, OutputOptions, SetOptions {
+interface AlterOptions extends ClientOptions, SetOptions {
   readonly delete?: readonly string[];
   readonly dryRun?: boolean;
   readonly replicationFactor?: number;
@@ -55,12 +49,11 @@ const byKey = (entries: readonly ConfigEntry[]): ReadonlyMap<string, ConfigEntry
 
 async function alter(
   context: CommandContext,
-  client: ClusterClient,
-  request: { readonly topic: string; readonly options: AlterOptions },
+  admin: Admin,
+  topic: string,
+  options: AlterOptions,
 ): Promise<readonly ChangedKey[]> {
-  const { topic, options } = request;
   const { signal } = context;
-  const admin = new Admin({ client });
   const set = settingsOf(options);
   const deleted = options.delete ?? [];
   const keys = [...new Set([...Object.keys(set), ...deleted])];
@@ -89,8 +82,8 @@ async function alterReplicas(
 ): Promise<void> {
   const { terminal, signal } = context;
   const { topic, replicationFactor } = change;
-  await withClient(context, options, (client) =>
-    new Admin({ client }).alterReplicationFactor(topic, replicationFactor, { signal }),
+  await withAdmin(context, options, (admin) =>
+    admin.alterReplicationFactor(topic, replicationFactor, { signal }),
   );
   const text = `Topic ${topic} gets ${replicationFactor === 1 ? "a single replica" : `${replicationFactor} replicas`} of each partition; \`millrace topics describe ${topic}\` shows how far it is.`;
   terminal.out(options.json ? jsonText(change) : text);
@@ -122,7 +115,7 @@ async function alterTopic(
     throw usageError(`${twice} is both set and deleted.`);
   }
   const changes = await explainingKeys(set, () =>
-    withClient(context, options, (client) => alter(context, client, { topic, options })),
+    withAdmin(context, options, (admin) => alter(context, admin, topic, options)),
   );
   const { terminal } = context;
   const isDryRun = options.dryRun === true;
@@ -130,17 +123,15 @@ async function alterTopic(
     terminal.out(jsonText({ topic, applied: !isDryRun, changes }));
     return;
   }
-  const { colors, columns: width } = terminal;
-  terminal.out(renderTable(changes, columns, { colors, width }));
+  printTable(terminal, changes, columns);
   if (isDryRun) {
     terminal.note("The broker would accept this; nothing was changed (--dry-run).");
   }
 }
 
-export function topicsAlterCommand(context: CommandContext): Command {
-  const command = new Command("alter")
-    .description("change a topic's configuration; what is not named stays")
-    .addArgument(new Argument("<name>", "an existing topic"))
+export const topicsAlterCommand: Definition = (command) =>
+  command
+    .argument("<name>", "an existing topic")
     .option(
       "-d, --delete <key>",
       "back to the default (repeatable)",
@@ -152,12 +143,11 @@ export function topicsAlterCommand(context: CommandContext): Command {
       parsePositiveCount,
     )
     .option("--dry-run", "ask the broker whether it would accept this, and change nothing")
-    .action((name: string, options: AlterOptions) => alterTopic(context, name, options));
-  addSetOption(command);
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace topics alter orders --set retention.ms=86400000",
-    "millrace topics alter orders --delete retention.ms --dry-run",
-    "millrace topics alter orders --replication-factor 3",
-  ]);
-}
+    .with(addSetOption)
+    .clientOptions()
+    .examples([
+      "millrace topics alter orders --set retention.ms=86400000",
+      "millrace topics alter orders --delete retention.ms --dry-run",
+      "millrace topics alter orders --replication-factor 3",
+    ])
+    .runs(alterTopic);

@@ -1,18 +1,12 @@
 // `millrace topics create NAME...`
 
-import { Admin, type CreatedTopic } from "@millrace/client-admin";
+import type { Admin, CreatedTopic } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "./item-failures.js";
 import {
   addSetOption,
@@ -22,7 +16,7 @@ import {
   settingsOf,
 } from "./set-option.js";
 
-interface CreateOptions extends ClientOptions, OutputOptions, SetOptions {
+interface CreateOptions extends ClientOptions, SetOptions {
   readonly partitions?: number;
   readonly replicationFactor?: number;
   readonly ifNotExists?: boolean;
@@ -49,13 +43,8 @@ async function createTopics(
   const { partitions, replicationFactor, ifNotExists, validateOnly } = options;
   const config = settingsOf(options);
   const topics = names.map((name) => ({ name, partitions, replicationFactor, config }));
-  const create = async (client: ClusterClient): Promise<void> => {
-    const admin = new Admin({ client });
-    const results = await admin.createTopics(topics, {
-      ifNotExists,
-      validateOnly,
-      signal,
-    });
+  const create = async (admin: Admin, client: ClusterClient): Promise<void> => {
+    const results = await admin.createTopics(topics, { ifNotExists, validateOnly, signal });
     const created = results.filter((item) => item.ok);
     if (options.json) {
       terminal.out(jsonText(created.map(({ ok: _ok, ...topic }) => topic)));
@@ -70,13 +59,12 @@ async function createTopics(
     }
     await throwFirstFailure(context, client, results);
   };
-  await explainingKeys(config, () => withClient(context, options, create));
+  await explainingKeys(config, () => withAdmin(context, options, create));
 }
 
-export function topicsCreateCommand(context: CommandContext): Command {
-  const command = new Command("create")
-    .description("create topics")
-    .addArgument(new Argument("<name...>", "names of the topics"))
+export const topicsCreateCommand: Definition = (command) =>
+  command
+    .argument("<name...>", "names of the topics")
     .option(
       "-p, --partitions <n>",
       "partitions of each (default: the broker's)",
@@ -89,11 +77,10 @@ export function topicsCreateCommand(context: CommandContext): Command {
     )
     .option("--if-not-exists", "a topic that exists already is fine")
     .option("--validate-only", "check, and create nothing")
-    .action((names: string[], options: CreateOptions) => createTopics(context, names, options));
-  addSetOption(command);
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace topics create orders --partitions 3 --set retention.ms=604800000",
-    "millrace topics create orders --if-not-exists",
-  ]);
-}
+    .with(addSetOption)
+    .clientOptions()
+    .examples([
+      "millrace topics create orders --partitions 3 --set retention.ms=604800000",
+      "millrace topics create orders --if-not-exists",
+    ])
+    .runs(createTopics);

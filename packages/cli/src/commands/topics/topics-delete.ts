@@ -1,23 +1,17 @@
 // `millrace topics delete NAME...`: the deletion is permanent, so it asks on a terminal and
 // requires `--yes` elsewhere.
 
-import { Admin } from "@millrace/client-admin";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { Admin } from "@millrace/client-admin";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "./item-failures.js";
 
 const HINT_TIMEOUT_MS = 2_000;
 
-interface DeleteOptions extends ClientOptions, OutputOptions {
+interface DeleteOptions extends ClientOptions {
   readonly yes?: boolean;
 }
 
@@ -43,15 +37,11 @@ async function deleteTopics(
   options: DeleteOptions,
 ): Promise<void> {
   const { terminal, signal } = context;
-  if (
-    options.yes !== true &&
-    !(await confirm(context, `Permanently delete ${names.join(", ")}?`))
-  ) {
-    terminal.note("Nothing was deleted.");
+  const question = `Permanently delete ${names.join(", ")}?`;
+  if (!(await isConfirmed(context, options, question, "deleted"))) {
     return;
   }
-  await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  await withAdmin(context, options, async (admin, client) => {
     const backedUp = await backupTimes(admin, names, context);
     const results = await admin.deleteTopics(names, { signal });
     const deleted = results.filter((item) => item.ok);
@@ -72,15 +62,10 @@ async function deleteTopics(
   });
 }
 
-export function topicsDeleteCommand(context: CommandContext): Command {
-  const command = new Command("delete")
-    .description("permanently delete topics and all their records")
-    .addArgument(new Argument("<name...>", "names of the topics"))
+export const topicsDeleteCommand: Definition = (command) =>
+  command
+    .argument("<name...>", "names of the topics")
     .option("-y, --yes", "do not ask")
-    .action((names: string[], options: DeleteOptions) => deleteTopics(context, names, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace topics delete orders",
-    "millrace topics delete orders --yes",
-  ]);
-}
+    .clientOptions()
+    .examples(["millrace topics delete orders", "millrace topics delete orders --yes"])
+    .runs(deleteTopics);

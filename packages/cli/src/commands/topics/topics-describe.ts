@@ -1,25 +1,20 @@
 // `millrace topics describe [NAME...]`: a line per topic and a line per partition, under the
 // headings people grep.
 
-import { Admin, type PartitionDescription, type TopicDescription } from "@millrace/client-admin";
+import type { PartitionDescription, TopicDescription } from "@millrace/client-admin";
 import { flushPolicyText, parseLogConfig, topicConfigProblem } from "@millrace/storage";
-import { Argument, Command } from "commander";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { topicConfigText } from "../../terminal/config-text.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatBytes, formatMs, formatTimestamp } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "./item-failures.js";
 
-interface DescribeOptions extends ClientOptions, OutputOptions {
+interface DescribeOptions extends ClientOptions {
   readonly allConfigs?: boolean;
 }
 
@@ -163,13 +158,9 @@ function printTopic(
       terminal.out(`  ${cell("Tiered", sizes)}`);
     }
   }
-  const { columns: width } = terminal;
-  const table = renderTable(topic.partitions, partitionColumns(context, topic.partitions), {
-    colors,
-    width,
+  printTable(terminal, topic.partitions, partitionColumns(context, topic.partitions), {
     indent: 2,
   });
-  terminal.out(table);
   for (const line of pendingEvictions(topic)) {
     terminal.out(`  ${line}`);
   }
@@ -178,7 +169,7 @@ function printTopic(
   }
   if (options.allConfigs === true) {
     terminal.out("");
-    terminal.out(renderTable(topic.config, configColumns, { colors, width, indent: 2 }));
+    printTable(terminal, topic.config, configColumns, { indent: 2 });
   }
 }
 
@@ -188,9 +179,9 @@ async function describeTopics(
   options: DescribeOptions,
 ): Promise<void> {
   const { terminal, signal } = context;
-  await withClient(context, options, async (client) => {
+  await withAdmin(context, options, async (admin, client) => {
     const wanted = names.length === 0 ? undefined : names;
-    const results = await new Admin({ client }).describeTopics(wanted, { signal });
+    const results = await admin.describeTopics(wanted, { signal });
     const topics = results.filter((item) => item.ok);
     if (options.json) {
       terminal.out(jsonText(topics.map(({ ok: _ok, ...topic }) => topic)));
@@ -207,15 +198,13 @@ async function describeTopics(
   });
 }
 
-export function topicsDescribeCommand(context: CommandContext): Command {
-  const command = new Command("describe")
-    .description("show topics with their partitions, offsets and sizes")
-    .addArgument(new Argument("[name...]", "names of the topics (default: all)"))
+export const topicsDescribeCommand: Definition = (command) =>
+  command
+    .argument("[name...]", "names of the topics (default: all)")
     .option("--all-configs", "every configuration key, defaults too")
-    .action((names: string[], options: DescribeOptions) => describeTopics(context, names, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace topics describe orders",
-    "millrace topics describe orders --all-configs --json",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace topics describe orders",
+      "millrace topics describe orders --all-configs --json",
+    ])
+    .runs(describeTopics);

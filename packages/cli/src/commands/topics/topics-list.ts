@@ -1,19 +1,13 @@
 // `millrace topics list`
 
-import { Admin, type TopicListing } from "@millrace/client-admin";
-import { Command } from "commander";
-import { withClient } from "../../client.js";
+import type { TopicListing } from "@millrace/client-admin";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
-import { jsonText } from "../../terminal/json.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printList } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
+import { withAdmin } from "../../with-admin.js";
 
-interface ListOptions extends ClientOptions, OutputOptions {
+interface ListOptions extends ClientOptions {
   readonly internal?: boolean;
 }
 
@@ -26,26 +20,16 @@ const columns: readonly Column<TopicListing>[] = [
 
 async function listTopics(context: CommandContext, options: ListOptions): Promise<void> {
   const { terminal, signal } = context;
-  const topics = await withClient(context, options, (client) =>
-    new Admin({ client }).listTopics({ includeInternal: options.internal, signal }),
+  const topics = await withAdmin(context, options, (admin) =>
+    admin.listTopics({ includeInternal: options.internal, signal }),
   );
-  if (options.json) {
-    terminal.out(jsonText(topics));
-    return;
-  }
-  if (topics.length === 0) {
-    terminal.note("There are no topics yet. `millrace topics create NAME` creates one.");
-    return;
-  }
-  const { colors, columns: width } = terminal;
-  terminal.out(renderTable(topics, columns, { colors, width }));
+  const whenEmpty = "There are no topics yet. `millrace topics create NAME` creates one.";
+  printList(terminal, options, topics, columns, whenEmpty);
 }
 
-export function topicsListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list topics")
+export const topicsListCommand: Definition = (command) =>
+  command
     .option("--internal", "Millrace's own topics too")
-    .action((options: ListOptions) => listTopics(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace topics list", "millrace topics list --json"]);
-}
+    .clientOptions()
+    .examples(["millrace topics list", "millrace topics list --json"])
+    .runs(listTopics);

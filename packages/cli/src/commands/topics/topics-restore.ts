@@ -1,24 +1,18 @@
 // `millrace topics restore NAME`: brings a topic back from the running cluster's own backups.
 
-import { Admin, type RestoredTopic, type RestoreProgress } from "@millrace/client-admin";
+import type { RestoredTopic, RestoreProgress } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
-import { Argument, Command } from "commander";
 import { CliError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatBytes } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import { atOption, timeText } from "../backup/backup-source.js";
 
-interface Options extends ClientOptions, OutputOptions {
+interface Options extends ClientOptions {
   readonly at?: number;
   readonly as?: string;
 }
@@ -49,9 +43,9 @@ async function restore(context: CommandContext, topic: string, options: Options)
     lastProblem = problem;
     progress.update(doneBytes);
   };
-  await withClient(context, options, async (client) => {
+  await withAdmin(context, options, async (admin) => {
     try {
-      const restored = await new Admin({ client })
+      const restored = await admin
         .restoreTopic(topic, { as: options.as, atMs: options.at, onProgress, signal })
         .finally(() => progress?.stop());
       if (options.json) {
@@ -82,16 +76,14 @@ async function restore(context: CommandContext, topic: string, options: Options)
   });
 }
 
-export function topicsRestoreCommand(context: CommandContext): Command {
-  const command = new Command("restore")
-    .description("bring a topic back from the cluster's backups, with its groups' positions")
-    .addArgument(new Argument("<name>", "the topic's name in the backup"))
+export const topicsRestoreCommand: Definition = (command) =>
+  command
+    .argument("<name>", "the topic's name in the backup")
     .addOption(atOption())
     .option("--as <name>", "the name of the new topic (default: the same name)")
-    .action((name: string, options: Options) => restore(context, name, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace topics restore invoices",
-    "millrace topics restore invoices --at 10:00 --as invoices-old",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace topics restore invoices",
+      "millrace topics restore invoices --at 10:00 --as invoices-old",
+    ])
+    .runs(restore);

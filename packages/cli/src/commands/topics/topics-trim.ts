@@ -1,27 +1,21 @@
 // `millrace topics trim NAME`: permanently deletes the oldest records of one partition, or of all.
 
-import { Admin, type RecordDeletion } from "@millrace/client-admin";
-import type { ClusterClient } from "@millrace/client-core";
+import type { Admin, RecordDeletion } from "@millrace/client-admin";
 import { parseOffset } from "@millrace/client-core/internal";
-import { Argument, Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { asArgument, parsePartitions } from "../../parse.js";
-import { confirm } from "../../terminal/confirm.js";
+import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { noteTable, printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
+import { withAdmin } from "../../with-admin.js";
 
 type TrimPosition = number | "end";
 
-interface TrimOptions extends ClientOptions, OutputOptions {
+interface TrimOptions extends ClientOptions {
   readonly partition?: readonly number[];
   readonly before: TrimPosition;
   readonly yes?: boolean;
@@ -52,13 +46,11 @@ function parseTrimPosition(text: string): TrimPosition {
 
 /** Returns the ranges that trimming would delete at the current offsets. */
 async function planTrim(
-  context: CommandContext,
-  client: ClusterClient,
-  request: { readonly topic: string; readonly options: TrimOptions },
+  { signal }: CommandContext,
+  admin: Admin,
+  topic: string,
+  options: TrimOptions,
 ): Promise<readonly TrimPlan[]> {
-  const { signal } = context;
-  const { topic, options } = request;
-  const admin = new Admin({ client });
   const partitions = options.partition;
   const starts = await admin.listOffsets(topic, "earliest", { partitions, signal });
   const ends = await admin.listOffsets(topic, "latest", { partitions, signal });
@@ -84,43 +76,27 @@ async function planTrim(
   });
 }
 
-function printPlan(
-  context: CommandContext,
-  plan: readonly TrimPlan[],
-  options: { readonly toResult: boolean },
-): void {
-  const { terminal } = context;
-  const { colors, columns: width, noteColors } = terminal;
-  if (options.toResult) {
-    terminal.out(renderTable(plan, columns, { colors, width }));
-  } else {
-    terminal.note(renderTable(plan, columns, { colors: noteColors, width }));
-  }
-}
-
 async function trim(context: CommandContext, topic: string, options: TrimOptions): Promise<void> {
   const { terminal } = context;
-  await withClient(context, options, async (client) => {
-    const plan = await planTrim(context, client, { topic, options });
+  await withAdmin(context, options, async (admin) => {
+    const plan = await planTrim(context, admin, topic, options);
     const total = plan.reduce((sum, row) => sum + row.deletedOffsets, 0);
     const isDryRun = options.dryRun === true;
     if (!isDryRun && total > 0 && options.yes !== true) {
       if (terminal.isInteractive) {
-        printPlan(context, plan, { toResult: false });
+        noteTable(terminal, plan, columns);
       }
-      if (
-        !(await confirm(context, `Permanently delete ${formatCount(total)} offsets of ${topic}?`))
-      ) {
-        terminal.note("Nothing was deleted.");
+      const question = `Permanently delete ${formatCount(total)} offsets of ${topic}?`;
+      if (!(await isConfirmed(context, options, question, "deleted"))) {
         return;
       }
     }
-    const done = isDryRun ? plan : await applyPlan(context, client, { topic, plan });
+    const done = isDryRun ? plan : await applyPlan(context, admin, topic, plan);
     if (options.json) {
       terminal.out(jsonText({ topic, applied: !isDryRun, partitions: done }));
       return;
     }
-    printPlan(context, done, { toResult: true });
+    printTable(terminal, done, columns);
     if (isDryRun) {
       terminal.note(`${formatCount(total)} offsets would go; nothing was deleted (--dry-run).`);
     }
@@ -130,17 +106,17 @@ async function trim(context: CommandContext, topic: string, options: TrimOptions
 /** @returns the plan with the start offsets that the broker answered */
 async function applyPlan(
   { signal }: CommandContext,
-  client: ClusterClient,
-  request: { readonly topic: string; readonly plan: readonly TrimPlan[] },
+  admin: Admin,
+  topic: string,
+  plan: readonly TrimPlan[],
 ): Promise<readonly TrimPlan[]> {
-  const { topic, plan } = request;
   const deletions: RecordDeletion[] = plan
     .filter((row) => row.deletedOffsets > 0)
     .map((row) => ({ partition: row.partition, beforeOffset: row.newStartOffset }));
   if (deletions.length === 0) {
     return plan;
   }
-  const deleted = await new Admin({ client }).deleteRecords(topic, deletions, { signal });
+  const deleted = await admin.deleteRecords(topic, deletions, { signal });
   const starts = new Map(deleted.map((row) => [row.partition, row.lowWatermark]));
   return plan.map((row) => {
     const newStartOffset = starts.get(row.partition) ?? row.newStartOffset;
@@ -148,18 +124,16 @@ async function applyPlan(
   });
 }
 
-export function topicsTrimCommand(context: CommandContext): Command {
-  const command = new Command("trim")
-    .description("permanently delete a partition's oldest records")
-    .addArgument(new Argument("<name>", "an existing topic"))
+export const topicsTrimCommand: Definition = (command) =>
+  command
+    .argument("<name>", "an existing topic")
     .requiredOption("--before <offset>", "the first offset to keep, or end", parseTrimPosition)
     .option("-p, --partition <list>", "these partitions: 0 or 0,2,5-7", parsePartitions)
     .option("-y, --yes", "do not ask")
     .option("--dry-run", "show what would go, and delete nothing")
-    .action((name: string, options: TrimOptions) => trim(context, name, options));
-  addClientOptions(command, context);
-  return addExamples(command, [
-    "millrace topics trim orders --partition 0 --before 5000 --dry-run",
-    "millrace topics trim orders --before end --yes",
-  ]);
-}
+    .clientOptions()
+    .examples([
+      "millrace topics trim orders --partition 0 --before 5000 --dry-run",
+      "millrace topics trim orders --before end --yes",
+    ])
+    .runs(trim);

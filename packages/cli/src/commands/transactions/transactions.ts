@@ -1,24 +1,17 @@
 // `millrace transactions ...`: those that are open, and a way to end them. Readers of committed
 // records wait behind them.
 
-import { Admin, type TopicDescription, type TransactionListing } from "@millrace/client-admin";
+import type { Admin, TopicDescription, TransactionListing } from "@millrace/client-admin";
 import { LISTED_TRANSACTIONS_MAX } from "@millrace/protocol";
-import { Command } from "commander";
 import { CliError } from "../../cli-error.js";
-import { withClient } from "../../client.js";
+import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import {
-  addClientOptions,
-  addExamples,
-  type ClientOptions,
-  type OutputOptions,
-} from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatMs, formatTimestamp } from "../../terminal/numbers.js";
-import { type Column, renderTable } from "../../terminal/table.js";
+import { printTable } from "../../terminal/results.js";
+import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
-
-type Options = ClientOptions & OutputOptions;
+import { withAdmin } from "../../with-admin.js";
 
 const partitionCount = ({ partitions }: TransactionListing): number =>
   partitions.reduce((sum, list) => sum + list.partitions.length, 0);
@@ -41,20 +34,19 @@ const idColumn: Column<TransactionListing> = {
   isFlexible: true,
 };
 
-async function listTransactions(context: CommandContext, options: Options): Promise<void> {
+async function listTransactions(context: CommandContext, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
-  const transactions = await withClient(context, options, (client) =>
-    new Admin({ client }).transactions.list({ signal }),
+  const transactions = await withAdmin(context, options, (admin) =>
+    admin.transactions.list({ signal }),
   );
   if (options.json) {
     terminal.out(jsonText(transactions));
   } else if (transactions.length === 0) {
     terminal.note("No transaction is open.");
   } else {
-    const { colors, columns: width } = terminal;
     const hasIds = transactions.some(({ transactionalId }) => transactionalId !== null);
     const shown = hasIds ? [...columns, idColumn] : columns;
-    terminal.out(renderTable(transactions, shown, { colors, width }));
+    printTable(terminal, transactions, shown);
   }
   if (transactions.length >= LISTED_TRANSACTIONS_MAX) {
     terminal.note(
@@ -112,11 +104,10 @@ const partitionColumns: readonly Column<PartitionRow>[] = [
 async function describeTransaction(
   context: CommandContext,
   name: string,
-  options: Options,
+  options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { partitions, ...transaction } = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const { partitions, ...transaction } = await withAdmin(context, options, async (admin) => {
     const found = await find(admin, name, signal);
     const names = found.partitions.map(({ topic }) => topic);
     const topics = names.length === 0 ? [] : await admin.describeTopics(names, { signal });
@@ -127,7 +118,7 @@ async function describeTransaction(
     terminal.out(jsonText({ ...transaction, partitions }));
     return;
   }
-  const { colors, columns: width } = terminal;
+  const { colors } = terminal;
   const cell = (title: string, value: string): string => `${colors.bold(`${title}:`)} ${value}`;
   const { clientId, openedAtMs, owner, producerEpoch, producerId, state, timeoutMs } = transaction;
   const { transactionalId } = transaction;
@@ -141,17 +132,16 @@ async function describeTransaction(
     [cell("Client", escapeControls(clientId ?? "-")), cell("Owner", escapeControls(owner))],
   ];
   terminal.out(lines.map((cells) => cells.join("  ")).join("\n"));
-  terminal.out(renderTable(partitions, partitionColumns, { colors, width, indent: 2 }));
+  printTable(terminal, partitions, partitionColumns, { indent: 2 });
 }
 
 async function abortTransaction(
   context: CommandContext,
   name: string,
-  options: Options,
+  options: ClientOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { producerEpoch, producerId } = await withClient(context, options, async (client) => {
-    const admin = new Admin({ client });
+  const { producerEpoch, producerId } = await withAdmin(context, options, async (admin) => {
     const found = await find(admin, name, signal);
     await admin.transactions.abort(found, { signal });
     return found;
@@ -163,28 +153,19 @@ async function abortTransaction(
   );
 }
 
-export function transactionsListCommand(context: CommandContext): Command {
-  const command = new Command("list")
-    .description("list transactions that are open, the oldest first")
-    .action((options: Options) => listTransactions(context, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace transactions list"]);
-}
+export const transactionsListCommand: Definition = (command) =>
+  command.clientOptions().examples(["millrace transactions list"]).runs(listTransactions);
 
-export function transactionsDescribeCommand(context: CommandContext): Command {
-  const command = new Command("describe")
-    .description("show a transaction's owner, and the partitions that it blocks")
+export const transactionsDescribeCommand: Definition = (command) =>
+  command
     .argument("<producer>", "the id of the producer, or its transactional id")
-    .action((name: string, options: Options) => describeTransaction(context, name, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace transactions describe 8589934592"]);
-}
+    .clientOptions()
+    .examples(["millrace transactions describe 8589934592"])
+    .runs(describeTransaction);
 
-export function transactionsAbortCommand(context: CommandContext): Command {
-  const command = new Command("abort")
-    .description("abort a transaction, which unblocks its consumers")
+export const transactionsAbortCommand: Definition = (command) =>
+  command
     .argument("<producer>", "the id of the producer, or its transactional id")
-    .action((name: string, options: Options) => abortTransaction(context, name, options));
-  addClientOptions(command, context);
-  return addExamples(command, ["millrace transactions abort 8589934592"]);
-}
+    .clientOptions()
+    .examples(["millrace transactions abort 8589934592"])
+    .runs(abortTransaction);
