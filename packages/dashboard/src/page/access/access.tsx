@@ -1,8 +1,8 @@
 // The access view: users and their permissions, tokens, quotas, and the audit log.
 
 import type { JSX } from "preact";
-import { link } from "../data/router.js";
 import { PasswordPrompt } from "../login/password-prompt.js";
+import { Tabs } from "../ui/navigation.js";
 import { AuditTable } from "./audit.js";
 import { QuotasTable } from "./quotas.js";
 import { TokensView } from "./tokens.js";
@@ -36,17 +36,7 @@ export function AccessView({
   return (
     <>
       <h1>Access</h1>
-      <nav class="tabs" aria-label="Parts of access">
-        {tabs.map(([label, path]) => (
-          <a
-            key={label}
-            href={link(path === undefined ? ["access"] : ["access", path])}
-            aria-current={path === tab ? "page" : undefined}
-          >
-            {label}
-          </a>
-        ))}
-      </nav>
+      <Tabs label="Parts of access" path={["access"]} tabs={tabs} current={tab} />
       <Tab />
       <PasswordPrompt />
     </>

@@ -4,7 +4,7 @@ import { isMillraceError } from "millrace";
 import type { ComponentChildren, JSX } from "preact";
 import { reason } from "../data/cluster.js";
 import { Empty, Problem, Waiting } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { Command } from "../views/command.js";
 
 /** Stands where `what` would, while it is not there. */
@@ -35,17 +35,14 @@ export function NewPassword({
   readonly onChange: (value: string) => void;
 }): JSX.Element {
   return (
-    <Field
+    <TextField
       label="Password"
       hint="At least 15 characters. It does not leave this page: the broker gets a proof of it."
-    >
-      <input
-        type="password"
-        autocomplete="new-password"
-        value={value}
-        onInput={(event) => onChange(event.currentTarget.value)}
-      />
-    </Field>
+      type="password"
+      autocomplete="new-password"
+      value={value}
+      onChange={onChange}
+    />
   );
 }
 

@@ -7,7 +7,7 @@ import { admin } from "../data/cluster.js";
 import { bytes, count } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { Button, Empty } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
 import { Missing } from "./parts.js";
@@ -135,15 +135,14 @@ function SetQuota({
     value === null || Number.isNaN(value) ? [] : `${key}=${value}`,
   );
   const name = (label: string, value: string, change: (value: string) => void): JSX.Element => (
-    <Field label={label}>
-      <input
-        autocomplete="off"
-        spellcheck={false}
-        disabled={!isNew}
-        value={value}
-        onInput={(event) => change(event.currentTarget.value)}
-      />
-    </Field>
+    <TextField
+      label={label}
+      autocomplete="off"
+      spellcheck={false}
+      disabled={!isNew}
+      value={value}
+      onChange={change}
+    />
   );
   return (
     <Dialog title={isNew ? "Set a quota" : `The quota for ${whom(quota)}`} onClose={onClose}>
@@ -158,14 +157,14 @@ function SetQuota({
         </p>
         <div class="row">
           {fields.map(([key, label, unit]) => (
-            <Field key={key} label={label}>
-              <input
-                {...(unit === 1 ? wholeNumber : anyNumber)}
-                placeholder="no limit"
-                value={typed[key]}
-                onInput={(event) => setTyped({ ...typed, [key]: event.currentTarget.value })}
-              />
-            </Field>
+            <TextField
+              key={key}
+              label={label}
+              {...(unit === 1 ? wholeNumber : anyNumber)}
+              placeholder="no limit"
+              value={typed[key] ?? ""}
+              onChange={(text) => setTyped({ ...typed, [key]: text })}
+            />
           ))}
         </div>
         {given.length === 0 ? null : (

@@ -2,7 +2,7 @@
 
 import type { AclOperation, AclResourceType } from "millrace";
 import type { JSX } from "preact";
-import { Field } from "../ui/dialog.js";
+import { Field, TextField } from "../ui/dialog.js";
 import { isNamed, operationsOn, type TypedRight } from "./rights.js";
 
 const things: Readonly<Record<AclResourceType, string>> = {
@@ -54,14 +54,13 @@ export function RightFields({
         </select>
       </Field>
       {isNamed(typed) ? (
-        <Field label="Called">
-          <input
-            spellcheck={false}
-            placeholder="orders, orders-*, *"
-            value={typed.name}
-            onInput={(event) => onChange({ ...typed, name: event.currentTarget.value })}
-          />
-        </Field>
+        <TextField
+          label="Called"
+          spellcheck={false}
+          placeholder="orders, orders-*, *"
+          value={typed.name}
+          onChange={(text) => onChange({ ...typed, name: text })}
+        />
       ) : null}
     </div>
   );

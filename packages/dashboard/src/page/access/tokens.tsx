@@ -8,7 +8,7 @@ import { duration, fullTime, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { confirmPassword } from "../login/password-prompt.js";
 import { Button, Empty, Snippet } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
 import { ConfirmRemoval, Missing, type Removal } from "./parts.js";
@@ -155,14 +155,14 @@ function CreateToken({
     <Dialog title="Create a token" onClose={onClose}>
       <Form action="Create" disabled={isNarrow && right === undefined} onSubmit={create}>
         <div class="row">
-          <Field label="Acts for" hint="A user. Without one: you.">
-            <input
-              autocomplete="off"
-              spellcheck={false}
-              value={owner}
-              onInput={(event) => setOwner(event.currentTarget.value)}
-            />
-          </Field>
+          <TextField
+            label="Acts for"
+            hint="A user. Without one: you."
+            autocomplete="off"
+            spellcheck={false}
+            value={owner}
+            onChange={setOwner}
+          />
           <Field label="Ends after">
             <select
               value={lifetime}

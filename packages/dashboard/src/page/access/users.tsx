@@ -6,10 +6,11 @@ import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { go, link, route, setQuery } from "../data/router.js";
+import { go, link, route } from "../data/router.js";
 import { confirmPassword } from "../login/password-prompt.js";
 import { Button, Empty, notify, State } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Form, TextField } from "../ui/dialog.js";
+import { NameFilter } from "../ui/navigation.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
 import { Missing, NewPassword } from "./parts.js";
@@ -50,14 +51,7 @@ export function UsersView(): JSX.Element {
   return (
     <>
       <div class="head">
-        <input
-          id="search"
-          type="search"
-          aria-label="Filter users by name"
-          placeholder="Filter"
-          value={filter}
-          onInput={(event) => setQuery({ q: event.currentTarget.value })}
-        />
+        <NameFilter of="users" />
         <span class="fill">{shown.length === 0 ? "" : plural(shown.length, "name")}</span>
         <Button icon="plus" look="main" onClick={() => setCreating(true)}>
           Create a user…
@@ -113,14 +107,13 @@ function CreateUser({ onClose }: { readonly onClose: () => void }): JSX.Element 
   return (
     <Dialog title="Create a user" onClose={onClose}>
       <Form action="Create" disabled={name === "" || password === ""} onSubmit={create}>
-        <Field label="Name">
-          <input
-            autocomplete="off"
-            spellcheck={false}
-            value={name}
-            onInput={(event) => setName(event.currentTarget.value)}
-          />
-        </Field>
+        <TextField
+          label="Name"
+          autocomplete="off"
+          spellcheck={false}
+          value={name}
+          onChange={setName}
+        />
         <NewPassword value={password} onChange={setPassword} />
         <Command text={`millrace users create ${quoted(name || "NAME")}`} />
       </Form>

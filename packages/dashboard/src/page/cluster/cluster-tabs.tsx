@@ -1,8 +1,8 @@
 // The tabs of the cluster view. Each loads on first use.
 
 import type { JSX } from "preact";
-import { link } from "../data/router.js";
 import { later } from "../ui/later.js";
+import { Tabs } from "../ui/navigation.js";
 
 const NodeView = later(async () => (await import("../views/cluster.js")).NodeView);
 const NodesView = later(async () => (await import("../views/cluster.js")).NodesView);
@@ -26,17 +26,7 @@ export function ClusterView({ tab }: { readonly tab: string | undefined }): JSX.
   return (
     <>
       <h1>Cluster</h1>
-      <nav class="tabs" aria-label="Parts of the cluster">
-        {tabs.map(([label, path]) => (
-          <a
-            key={label}
-            href={link(path === undefined ? ["cluster"] : ["cluster", path])}
-            aria-current={path === shown ? "page" : undefined}
-          >
-            {label}
-          </a>
-        ))}
-      </nav>
+      <Tabs label="Parts of the cluster" path={["cluster"]} tabs={tabs} current={shown} />
       <Tab />
     </>
   );

@@ -7,7 +7,7 @@ import { admin, reason } from "../data/cluster.js";
 import { bytes, fullTime } from "../data/format.js";
 import { go, link } from "../data/router.js";
 import { notify, Problem } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { Command } from "../views/command.js";
 
 export interface RestoreSource {
@@ -81,23 +81,20 @@ export function RestoreDialog({
     <Dialog title="Restore a topic" onClose={onClose}>
       {restored === undefined ? (
         <Form action="Restore" disabled={topic === "" || name === ""} onSubmit={restore}>
-          <Field
+          <TextField
             label="Topic"
             hint={`It returns with its settings and group offsets, from ${origin}.`}
-          >
-            <input
-              spellcheck={false}
-              value={topic}
-              onInput={(event) => setTopic(event.currentTarget.value)}
-            />
-          </Field>
-          <Field label="Restore as" hint="A restore never changes an existing topic.">
-            <input
-              spellcheck={false}
-              value={name}
-              onInput={(event) => setName(event.currentTarget.value)}
-            />
-          </Field>
+            spellcheck={false}
+            value={topic}
+            onChange={setTopic}
+          />
+          <TextField
+            label="Restore as"
+            hint="A restore never changes an existing topic."
+            spellcheck={false}
+            value={name}
+            onChange={setName}
+          />
           <Command
             text={`millrace topics restore ${topic}${at}${name === topic ? "" : ` --as ${name}`}`}
           />

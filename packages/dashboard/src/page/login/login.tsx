@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { Field, Form } from "../ui/dialog.js";
+import { Form, TextField } from "../ui/dialog.js";
 import { forgetRefusedSession, logIn, SESSION_HOURS } from "./logins.js";
 
 export function Login(): JSX.Element {
@@ -18,23 +18,21 @@ export function Login(): JSX.Element {
         disabled={username === "" || password === ""}
         onSubmit={() => logIn(username, password, stays)}
       >
-        <Field label="User">
-          <input
-            name="username"
-            autocomplete="username"
-            value={username}
-            onInput={(event) => setUsername(event.currentTarget.value)}
-          />
-        </Field>
-        <Field label="Password">
-          <input
-            name="password"
-            type="password"
-            autocomplete="current-password"
-            value={password}
-            onInput={(event) => setPassword(event.currentTarget.value)}
-          />
-        </Field>
+        <TextField
+          label="User"
+          name="username"
+          autocomplete="username"
+          value={username}
+          onChange={setUsername}
+        />
+        <TextField
+          label="Password"
+          name="password"
+          type="password"
+          autocomplete="current-password"
+          value={password}
+          onChange={setPassword}
+        />
         <label class="check">
           <input
             type="checkbox"

@@ -4,7 +4,7 @@ import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { userName } from "../data/cluster.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { connectAs, isByToken } from "./logins.js";
 
 /** Continues the change that waits for the prompt. */
@@ -35,17 +35,14 @@ function Prompt({ onEnd }: { readonly onEnd: () => void }): JSX.Element {
         disabled={password === ""}
         onSubmit={() => connectAs(username, password).then(onEnd)}
       >
-        <Field
+        <TextField
           label={`Password of ${username}`}
           hint="Changes of users, tokens and ACLs need it once after a reload."
-        >
-          <input
-            type="password"
-            autocomplete="current-password"
-            value={password}
-            onInput={(event) => setPassword(event.currentTarget.value)}
-          />
-        </Field>
+          type="password"
+          autocomplete="current-password"
+          value={password}
+          onChange={setPassword}
+        />
       </Form>
     </Dialog>
   );

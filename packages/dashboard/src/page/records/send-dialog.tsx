@@ -9,7 +9,7 @@ import { usePolling } from "../data/polling.js";
 import { sharedProducer } from "../data/records.js";
 import { link } from "../data/router.js";
 import { Choices, notify, Problem, Snippet } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
 import { curlCommands } from "../views/snippets.js";
 import {
   contentOf,
@@ -71,16 +71,16 @@ export function SendDialog({
             onInput={(event) => setHeaders(event.currentTarget.value)}
           />
         </Field>
-        <Field label="Partition" hint="Without one the key decides.">
-          <input
-            class="short"
-            inputMode="numeric"
-            pattern="\d*"
-            placeholder="by key"
-            value={partition}
-            onInput={(event) => setPartition(event.currentTarget.value)}
-          />
-        </Field>
+        <TextField
+          label="Partition"
+          hint="Without one the key decides."
+          class="short"
+          inputMode="numeric"
+          pattern="\d*"
+          placeholder="by key"
+          value={partition}
+          onChange={setPartition}
+        />
       </Form>
       <h3>Send and follow with curl</h3>
       <Snippet label="the commands" code={curlCommands(topic)} />

@@ -4,8 +4,9 @@ import type { JSX } from "preact";
 import { reason } from "../data/cluster.js";
 import { count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { go, link, route, setQuery } from "../data/router.js";
+import { go, link, route } from "../data/router.js";
 import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
+import { NameFilter } from "../ui/navigation.js";
 import { type Column, Table } from "../ui/table.js";
 import { callOptions, registry } from "./registry.js";
 
@@ -50,14 +51,7 @@ export function SubjectsView(): JSX.Element {
     <>
       <div class="head">
         <h1>Schemas</h1>
-        <input
-          id="search"
-          type="search"
-          aria-label="Filter subjects by name"
-          placeholder="Filter"
-          value={filter}
-          onInput={(event) => setQuery({ q: event.currentTarget.value })}
-        />
+        <NameFilter of="subjects" />
         <span class="fill">{subjects === undefined ? "" : plural(subjects.length, "subject")}</span>
       </div>
       <Problem error={error} />

@@ -92,7 +92,7 @@ export function Field({
   children,
 }: {
   readonly label: string;
-  readonly hint?: string;
+  readonly hint?: string | undefined;
   readonly children: ComponentChildren;
 }): JSX.Element {
   return (
@@ -104,3 +104,17 @@ export function Field({
     </label>
   );
 }
+
+type TextFieldProps = Omit<JSX.IntrinsicElements["input"], "onChange" | "value"> & {
+  readonly label: string;
+  readonly hint?: string | undefined;
+  readonly value: string;
+  readonly onChange: (value: string) => void;
+};
+
+/** A field for one line of text. Other properties are those of its input. */
+export const TextField = ({ label, hint, onChange, ...input }: TextFieldProps): JSX.Element => (
+  <Field label={label} hint={hint}>
+    <input {...input} onInput={(event) => onChange(event.currentTarget.value)} />
+  </Field>
+);

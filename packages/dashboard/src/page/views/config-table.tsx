@@ -8,7 +8,7 @@ import { bytes, duration } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { plainSetting } from "../data/shared.js";
 import { Button, notify, Problem, Waiting } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { Command } from "./command.js";
 
 const sources: Readonly<Record<string, string>> = {
@@ -137,18 +137,17 @@ function EditSetting({
     <Dialog title={entry.key} onClose={onClose}>
       <Form action="Change" disabled={value === entry.value} onSubmit={save}>
         <p>{entry.documentation}</p>
-        <Field
+        <TextField
           label="Value"
-          {...(entry.key.endsWith(".ms")
-            ? { hint: "Milliseconds, or a duration such as 7d or 1h30m" }
-            : {})}
-        >
-          <input
-            spellcheck={false}
-            value={value}
-            onInput={(event) => setValue(event.currentTarget.value)}
-          />
-        </Field>
+          hint={
+            entry.key.endsWith(".ms")
+              ? "Milliseconds, or a duration such as 7d or 1h30m"
+              : undefined
+          }
+          spellcheck={false}
+          value={value}
+          onChange={setValue}
+        />
         <Command text={`${command} ${entry.key}=${value}`} />
         {entry.source === source ? (
           <Button

@@ -3,10 +3,11 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { count, duration, plural } from "../data/format.js";
-import { go, link, route, setQuery } from "../data/router.js";
+import { go, link, route } from "../data/router.js";
 import type { GroupHealth } from "../data/shared.js";
 import { useWork } from "../data/use-work.js";
 import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
+import { NameFilter } from "../ui/navigation.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
 import { GroupState } from "./group-state.js";
 import { LagChart } from "./lag-chart.js";
@@ -82,14 +83,7 @@ export function GroupsView(): JSX.Element {
     <>
       <div class="head">
         <h1>Groups</h1>
-        <input
-          id="search"
-          type="search"
-          aria-label="Filter groups by name"
-          placeholder="Filter"
-          value={filter}
-          onInput={(event) => setQuery({ q: event.currentTarget.value })}
-        />
+        <NameFilter of="groups" />
         <span class="fill">{groups === undefined ? "" : plural(groups.length, "group")}</span>
       </div>
       <Problem error={error} />

@@ -10,7 +10,7 @@ import { typedMoment } from "../data/typed-time.js";
 import { typedInteger } from "../records/positions.js";
 import { notify, Problem } from "../ui/bits.js";
 import { DatePicker } from "../ui/date-picker.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
 
 const choices = [
   ["earliest", "the oldest record", "", ""],
@@ -113,13 +113,7 @@ export function MoveGroup({
             </select>
           </Field>
           {example === "" ? null : (
-            <Field label={valueLabel}>
-              <input
-                placeholder={example}
-                value={text}
-                onInput={(event) => setText(event.currentTarget.value)}
-              />
-            </Field>
+            <TextField label={valueLabel} placeholder={example} value={text} onChange={setText} />
           )}
           {choice === "time" ? <DatePicker atMs={atMs} onPick={setText} /> : null}
           {topics.length < 2 ? null : (

@@ -7,7 +7,7 @@ import { admin } from "../data/cluster.js";
 import { bytes, count, plural } from "../data/format.js";
 import { link } from "../data/router.js";
 import { Button, notify, State } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 
 /** The leader alone knows these. */
@@ -118,15 +118,14 @@ function AddPartitions({
           It has {now}. New records of a key may go to another partition from then on, so for a
           while their order with older ones is not kept. Partitions cannot be taken away again.
         </p>
-        <Field label="Partitions in all">
-          <input
-            class="short"
-            inputMode="numeric"
-            pattern="\d+"
-            value={total}
-            onInput={(event) => setTotal(event.currentTarget.value)}
-          />
-        </Field>
+        <TextField
+          label="Partitions in all"
+          class="short"
+          inputMode="numeric"
+          pattern="\d+"
+          value={total}
+          onChange={setTotal}
+        />
       </Form>
     </Dialog>
   );

@@ -17,8 +17,9 @@ import { RecordPanel } from "../records/record-panel.js";
 import { RecordsView } from "../records/records.js";
 import { SendDialog } from "../records/send-dialog.js";
 import { Button, Empty, notify, Problem, Waiting } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { later } from "../ui/later.js";
+import { Tabs } from "../ui/navigation.js";
 import { boundOf, useTopicStats } from "./record-count.js";
 
 const ConfigTable = later(async () => (await import("./config-table.js")).ConfigTable);
@@ -74,17 +75,7 @@ export function TopicView({
       {traffic?.nodes.some((node) => node?.undelivered?.some((row) => row.topic === topic)) ? (
         <Undelivered topic={topic} nodes={traffic.nodes} />
       ) : null}
-      <nav class="tabs" aria-label="Parts of the topic">
-        {tabs.map(([label, path]) => (
-          <a
-            key={label}
-            href={link(["topics", topic, ...(path === undefined ? [] : [path])])}
-            aria-current={path === tab ? "page" : undefined}
-          >
-            {label}
-          </a>
-        ))}
-      </nav>
+      <Tabs label="Parts of the topic" path={["topics", topic]} tabs={tabs} current={tab} />
       {isRecord ? (
         <OneRecord
           topic={topic}
@@ -268,13 +259,12 @@ function DeleteTopic({
           </p>
         )}
         <TopicUsers topic={topic} />
-        <Field label={`Type its name: ${topic}`}>
-          <input
-            spellcheck={false}
-            value={typed}
-            onInput={(event) => setTyped(event.currentTarget.value)}
-          />
-        </Field>
+        <TextField
+          label={`Type its name: ${topic}`}
+          spellcheck={false}
+          value={typed}
+          onChange={setTyped}
+        />
       </Form>
     </Dialog>
   );

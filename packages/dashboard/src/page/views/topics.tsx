@@ -10,7 +10,8 @@ import { go, link, route, setQuery } from "../data/router.js";
 import { topicState } from "../data/shared.js";
 import { clusterWatch } from "../data/stats.js";
 import { Button, Empty, notify, Problem, State, Waiting } from "../ui/bits.js";
-import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
+import { NameFilter } from "../ui/navigation.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
 import { boundOf } from "./record-count.js";
 import { SilentNodes } from "./silent-nodes.js";
@@ -112,14 +113,7 @@ export function TopicsView(): JSX.Element {
     <>
       <div class="head">
         <h1>Topics</h1>
-        <input
-          id="search"
-          type="search"
-          aria-label="Filter topics by name"
-          placeholder="Filter"
-          value={filter}
-          onInput={(event) => setQuery({ q: event.currentTarget.value })}
-        />
+        <NameFilter of="topics" />
         <label class="check">
           <input
             type="checkbox"
@@ -187,26 +181,17 @@ function CreateTopic({ onClose }: { readonly onClose: () => void }): JSX.Element
   return (
     <Dialog title="Create a topic" onClose={onClose}>
       <Form action="Create" disabled={name === ""} onSubmit={create}>
-        <Field label="Name">
-          <input
-            spellcheck={false}
-            value={name}
-            onInput={(event) => setName(event.currentTarget.value)}
-          />
-        </Field>
-        <Field
+        <TextField label="Name" spellcheck={false} value={name} onChange={setName} />
+        <TextField
           label="Partitions"
           hint="How many consumers of one group can share the work. More can be added later."
-        >
-          <input
-            class="short"
-            inputMode="numeric"
-            pattern="\d+"
-            required
-            value={partitions}
-            onInput={(event) => setPartitions(event.currentTarget.value)}
-          />
-        </Field>
+          class="short"
+          inputMode="numeric"
+          pattern="\d+"
+          required
+          value={partitions}
+          onChange={setPartitions}
+        />
         <Field label="Keep records">
           <select value={keep} onChange={(event) => setKeep(Number(event.currentTarget.value))}>
             {keeps.map(([label], index) => (
