@@ -82,6 +82,28 @@ describe("a rate limit", () => {
       expect(await queue.during(28_000)).toHaveLength(0);
       expect(await queue.during(6_000)).toHaveLength(1);
     }));
+
+  // 0.4.0 does not load a partition of `__consumer_offsets` that holds a bucket.
+  it.each([
+    { perMs: 1_000, version: 11 },
+    { perMs: 30_000, version: 13 },
+  ])("shuts out an older release only if its bucket is stored: %j", ({ perMs, version }) =>
+    SimulatedQueue.run({}, async ({ site: { admin } }) => {
+      await admin.queues.setRateLimit(QUEUE, { max: 1, perMs });
+      expect((await admin.quorum.describe()).metadataVersion).toBe(version);
+    }),
+  );
+
+  it("shuts out an older release at the first grant of a limit that became slow", () =>
+    SimulatedQueue.run({}, async (queue) => {
+      const { admin } = queue.site;
+      await admin.queues.setRateLimit(QUEUE, { max: 1, perMs: 1_000 });
+      await admin.queues.setRateLimit(QUEUE, { max: 1, perMs: 30_000 });
+      await queue.send("bulk", 1);
+      void queue.work();
+      expect(await queue.during(2_000)).toHaveLength(1);
+      expect((await admin.quorum.describe()).metadataVersion).toBe(13);
+    }));
 });
 
 describe("a pause", () => {

@@ -15,7 +15,10 @@ export async function enableQueuesAndStreams({ controller }: Services): Promise<
   }
 }
 
-/** Raises `metadata.version` before the first parked job, unless a broker runs an older release. */
+/**
+ * Raises `metadata.version` before the first parked job, stored token bucket or cut in parts, unless
+ * a broker runs an older release.
+ */
 export async function enableParking({ controller }: Services): Promise<void> {
   if (
     !hasMark(controller.image, parkedJobsMark) &&
