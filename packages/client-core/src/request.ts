@@ -42,7 +42,7 @@ export interface Answer<Name extends ApiName> {
   readonly body: ResponseOf<Name>;
   /** The byte string behind the body, empty when there is none. */
   readonly records: Uint8Array;
-  /** Only between brokers: gives the response's memory back, after which nothing may read it. */
+  /** @internal Between brokers, it frees the response's memory. Nothing may read that afterwards. */
   readonly release?: (() => void) | undefined;
 }
 

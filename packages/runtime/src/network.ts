@@ -93,7 +93,7 @@ export interface DialOptions {
    * (`Connection.security`). Browsers refuse all the same. Default: false.
    */
   readonly takesAnyCertificate?: boolean | undefined;
-  /** Lends messages where the platform can (`ConnectionEvents.onMessage`). Default: false. */
+  /** @internal Lends messages where the platform can (`ConnectionEvents.onMessage`). Default: false. */
   readonly lendsMessages?: boolean | undefined;
   /** Replaces the network's own TLS settings for this connection. Browsers ignore it. */
   readonly trust?: TlsTrust | undefined;

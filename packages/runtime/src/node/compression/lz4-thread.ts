@@ -85,7 +85,6 @@ export class Lz4Thread {
       this.#count(bytes.length);
       return undefined;
     }
-    this.#wasUsed = true;
     return new Promise((resolve) => {
       if (this.#unsent.push({ blocks: blocksOf(bytes), resolve }) === 1) {
         void Promise.resolve().then(() => this.#send(state.worker));
@@ -137,6 +136,7 @@ export class Lz4Thread {
       jobs[0]?.resolve(undefined);
       return;
     }
+    this.#wasUsed = true;
     this.#sent.push(jobs);
     const copies = jobs.flatMap(({ blocks }) => blocks.map((block) => new Uint8Array(block)));
     worker.ref();

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 import type { createConnection, Socket, TcpNetConnectOpts } from "node:net";
-import { BufferPool } from "../../buffer-pool.js";
+import type { BufferPool } from "../../buffer-pool.js";
 import { frameLimitOf } from "../../deprecated.js";
 import { printable } from "../../logger.js";
 import {
@@ -16,7 +16,6 @@ import {
 import { webSocketUrlProblem } from "../../websocket-url.js";
 import { errnoOf } from "../file-errors.js";
 import { clearTimeout, setTimeout } from "../real-time.js";
-import { FREE_MESSAGE_BYTES_MAX } from "../sockets/bytes.js";
 import { createScratch } from "../sockets/own-socket.js";
 import { certificateProblem, connectTls, speaksNoTls } from "../tls/tls-dial.js";
 import type { TlsTrust } from "../tls/tls-trust.js";
@@ -86,12 +85,11 @@ function readRefusal(
  * See `Network.dial`. The sockets share one buffer: what a read puts there is taken from there
  * before the next.
  */
-export function createDial(trust: TlsTrust = {}): Network["dial"] {
+export function createDial(messages: BufferPool, trust: TlsTrust = {}): Network["dial"] {
   const scratch = createScratch();
-  const lent = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
   return (url, given, attach) => {
     const options = { ...given, maxFrameBytes: frameLimitOf(given), trust: given.trust ?? trust };
-    const pool = given.lendsMessages === true ? lent : undefined;
+    const pool = given.lendsMessages === true ? messages : undefined;
     return isLengthPrefixed(url)
       ? dialLengthPrefixed(url, { ...options, failureOf }, attach)
       : dial(url, { ...options, pool, scratch }, attach);

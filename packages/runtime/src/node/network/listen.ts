@@ -5,7 +5,7 @@
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { BufferPool } from "../../buffer-pool.js";
+import type { BufferPool } from "../../buffer-pool.js";
 import { frameLimitOf } from "../../deprecated.js";
 import {
   type Listener,
@@ -17,7 +17,6 @@ import {
 import { malformedRequest, refuse, toHttpRequest } from "../http/http-answers.js";
 import { HttpExchanges } from "../http/http-exchanges.js";
 import { clearInterval, clearTimeout, monotonicMs, setInterval, setTimeout } from "../real-time.js";
-import { FREE_MESSAGE_BYTES_MAX } from "../sockets/bytes.js";
 import { createScratch } from "../sockets/own-socket.js";
 import { PartialMessages, TURNS_INTERVAL_MS } from "../sockets/partial-messages.js";
 import { NodeAcceptedConnection } from "../websocket/accepted-connection.js";
@@ -62,7 +61,7 @@ class NodeListener implements Listener {
   readonly #handshakes = new PendingHandshakes();
   readonly #exchanges: HttpExchanges;
   readonly #scratch = createScratch();
-  readonly #pool = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
+  readonly #pool: BufferPool;
   readonly #sweep: NodeJS.Timeout;
   #turns: NodeJS.Timeout | undefined;
   #whenEmpty: () => void = () => {};
@@ -70,9 +69,10 @@ class NodeListener implements Listener {
   #closing: Promise<void> | undefined;
   #address: AddressInfo | undefined;
 
-  constructor(options: ListenOptions) {
+  constructor(options: ListenOptions, pool: BufferPool) {
     const { handshakeTimeoutMs, maxConnections, partialMessageTimeoutMs } = options.limits;
     this.#options = options;
+    this.#pool = pool;
     this.#partialMessages = new PartialMessages({
       ...options.limits,
       queuedBytes: options.queuedBytes ?? (() => 0),
@@ -328,8 +328,8 @@ class NodeListener implements Listener {
 }
 
 /** See `ListeningNetwork.listen`. */
-export async function listen(options: ListenOptions): Promise<Listener> {
-  const listener = new NodeListener(options);
+export async function listen(options: ListenOptions, pool: BufferPool): Promise<Listener> {
+  const listener = new NodeListener(options, pool);
   await listener.open();
   return listener;
 }

@@ -1,17 +1,22 @@
 // Node's network: WebSockets by ws, on node:http.
 
+import { BufferPool } from "../../buffer-pool.js";
 import type { ListeningNetwork } from "../../network.js";
 import { assertUsable } from "../tls/tls-dial.js";
 import type { TlsTrust } from "../tls/tls-trust.js";
 import { createDial } from "./dial.js";
 import { listen } from "./listen.js";
 
+/** Memory of lent messages that is kept for the next ones, in both directions. */
+const FREE_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
+
 /** @throws Error when `trust` holds what is no certificate, or no key for it */
 export function createNodeNetwork(trust?: TlsTrust): ListeningNetwork {
   if (trust !== undefined) {
     assertUsable(trust);
   }
-  return { dial: createDial(trust), listen };
+  const messages = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
+  return { dial: createDial(messages, trust), listen: (options) => listen(options, messages) };
 }
 
 export const nodeNetwork: ListeningNetwork = createNodeNetwork();

@@ -22,6 +22,3 @@ export function messageMemory(bytes: number): Uint8Array {
     bytes < OWN_MEMORY_BYTES ? Buffer.allocUnsafe(bytes) : Buffer.allocUnsafeSlow(bytes),
   );
 }
-
-/** Memory of lent messages that is kept for the next ones. */
-export const FREE_MESSAGE_BYTES_MAX: number = 8 * 1024 * 1024;
