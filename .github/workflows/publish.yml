@@ -13,6 +13,8 @@ jobs:
   ci:
     if: github.ref == 'refs/heads/main'
     uses: ./.github/workflows/ci.yml
+    with:
+      nightly: true
 
   publish:
     needs: ci
