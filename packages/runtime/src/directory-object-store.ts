@@ -70,7 +70,8 @@ export class DirectoryObjectStore implements ObjectStore {
       const file = await this.#runtime.fileSystem.open(joinPath(this.#root, checkKey(key)), "read");
       try {
         const { position = 0, length = Number.POSITIVE_INFINITY } = range ?? {};
-        const bytes = new Uint8Array(Math.max(0, Math.min(length, (await file.size()) - position)));
+        const available = Math.max(0, Math.min(length, (await file.size()) - position));
+        const bytes = range?.into?.subarray(0, available) ?? new Uint8Array(available);
         return bytes.subarray(0, await file.read(bytes, position));
       } finally {
         await file.close();

@@ -32,6 +32,8 @@ export interface ByteRange {
   readonly position: number;
   /** At least 1. */
   readonly length: number;
+  /** @internal Memory of `length` bytes, which the store may use for its result. */
+  readonly into?: Uint8Array | undefined;
 }
 
 /**

@@ -45,6 +45,18 @@ export function objectStoreContract(
       expect(await read(9, 1)).toEqual([]);
     });
 
+    test("returns a range in the caller's memory", async (store) => {
+      await store.put("object", Uint8Array.of(0, 1, 2, 3, 4));
+      const memory = new Uint8Array(6);
+      const bytes = await store.get("object", {
+        position: 3,
+        length: 4,
+        into: memory.subarray(1, 5),
+      });
+      expect([...bytes]).toEqual([3, 4]);
+      expect([...memory]).toEqual([0, 3, 4, 0, 0, 0]);
+    });
+
     test("reports a missing object, and deletes one twice", async (store) => {
       expect(await rejectionCode(store.get("a/none"))).toBe("NOT_FOUND");
       await store.put("a/one", Uint8Array.of(1));

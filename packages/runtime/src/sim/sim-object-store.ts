@@ -48,7 +48,10 @@ export class SimObjectStore implements ObjectStore {
     if (bytes === undefined) {
       throw new ObjectStoreError("NOT_FOUND", `cannot get ${key}: no such object`);
     }
-    return bytes.slice(range?.position, range && range.position + range.length);
+    const part = bytes.subarray(range?.position, range && range.position + range.length);
+    const result = range?.into?.subarray(0, part.length) ?? new Uint8Array(part.length);
+    result.set(part);
+    return result;
   }
 
   async *list(prefix: string): AsyncIterable<StoredObject> {

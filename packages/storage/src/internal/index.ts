@@ -8,6 +8,7 @@ export { assertInvariant } from "../files/invariant.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
 export { visibleSlice } from "../read/visible-slice.js";
 export { placeholderBatches } from "../segment/placeholder-batch.js";
+export { Hold } from "../state/hold.js";
 export { decodeProducerSnapshot, encodeProducerSnapshot } from "../state/producer-snapshot.js";
 export type { ProducerEntries } from "../state/producer-state.js";
 export { LASTING_PRODUCER_EPOCH } from "../state/producer-state.js";

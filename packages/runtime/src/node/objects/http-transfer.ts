@@ -13,6 +13,8 @@ export interface Transfer {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | undefined;
+  /** Receives the response's body if that fits. */
+  readonly into?: Uint8Array | undefined;
   readonly signal: AbortSignal;
   /** The connection is closed after this time without a byte in either direction. */
   readonly silenceMs: number;
@@ -27,6 +29,7 @@ export interface TransferResult {
 /** @throws Error if the connection fails or ends early; after an abort, the signal's reason */
 export async function transfer({
   body,
+  into,
   silenceMs,
   url,
   ...options
@@ -43,26 +46,29 @@ export async function transfer({
       request.end(body);
     });
     const { headers, statusCode: status = 0 } = response;
-    return { status, headers, bytes: await readBody(response) };
+    return { status, headers, bytes: await readBody(response, into) };
   } catch (error) {
     options.signal.throwIfAborted();
     throw silence ?? error;
   }
 }
 
-async function readBody(response: IncomingMessage): Promise<Uint8Array> {
+async function readBody(
+  response: IncomingMessage,
+  into: Uint8Array | undefined,
+): Promise<Uint8Array> {
   const announced = Number(response.headers["content-length"] ?? 0);
-  let bytes = Buffer.allocUnsafeSlow(Math.min(announced, PREALLOCATED_BYTES_MAX));
+  let bytes = into ?? Buffer.allocUnsafeSlow(Math.min(announced, PREALLOCATED_BYTES_MAX));
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     if (length + chunk.length > bytes.length) {
       const larger = Buffer.allocUnsafeSlow(2 * (length + chunk.length));
-      bytes.copy(larger, 0, 0, length);
+      larger.set(bytes.subarray(0, length));
       bytes = larger;
     }
     length += chunk.copy(bytes, length);
     // Otherwise each download takes 2 MiB in every turn, and a client's request needs several turns.
     await nextTurn();
   }
-  return new Uint8Array(bytes.buffer, 0, length);
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
 }

@@ -41,6 +41,7 @@ interface S3Request {
   readonly url: string;
   readonly headers?: Record<string, string>;
   readonly body?: Uint8Array;
+  readonly into?: Uint8Array | undefined;
 }
 
 const ATTEMPTS = 4;
@@ -90,7 +91,7 @@ export class S3ObjectStore implements ObjectStore {
     }
     const end = range.position + range.length;
     const headers = { range: `bytes=${range.position}-${end - 1}` };
-    const { bytes, status } = await this.#send({ method: "GET", url, headers });
+    const { bytes, status } = await this.#send({ method: "GET", url, headers, into: range.into });
     if (status === RANGE_NOT_SATISFIABLE) {
       return new Uint8Array(0);
     }
@@ -160,7 +161,7 @@ export class S3ObjectStore implements ObjectStore {
   }
 
   async #attempt(
-    { body, ...request }: S3Request,
+    { body, into, ...request }: S3Request,
     limits: Pick<Transfer, "signal" | "silenceMs">,
   ): Promise<TransferResult> {
     const { credentials, proxyVariable, region } = this.#options;
@@ -172,7 +173,7 @@ export class S3ObjectStore implements ObjectStore {
       ...login,
       datetime,
     }).sign();
-    const signed = { method, url, headers: Object.fromEntries(headers), body, ...limits };
+    const signed = { method, url, headers: Object.fromEntries(headers), body, into, ...limits };
     const response = await transfer(signed).catch((cause: unknown) => {
       // A host with several addresses fails with an AggregateError, which has only a code.
       const { code, message } = toError(cause) as NodeJS.ErrnoException;

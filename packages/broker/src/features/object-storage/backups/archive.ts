@@ -163,11 +163,10 @@ export class Archive {
   async read(
     place: Place,
     { crc, name, sizeBytes }: ObjectRef,
-    position?: number,
+    part?: Omit<ByteRange, "length">,
   ): Promise<Uint8Array> {
     const key = this.keyOf(place, name);
-    const range = position === undefined ? undefined : { position, length: sizeBytes };
-    const bytes = await this.#get(key, range);
+    const bytes = await this.#get(key, part && { ...part, length: sizeBytes });
     if (bytes.length !== sizeBytes || (await this.crc(bytes)) !== crc) {
       throw damaged(key, "is damaged");
     }

@@ -54,3 +54,20 @@ it("serves no block of an earlier leadership", async () => {
   log.leaderEpoch++;
   expect(cache.find(log, 0)).toBeUndefined();
 });
+
+it("reuses the memory of an evicted block only after its last reader", async () => {
+  const { cache, log, sleep } = scene();
+  const download = async (offset: number) => {
+    const place = { name: `${offset}`, startOffset: offset, endOffset: offset + 1, sizeBytes: 1e6 };
+    const entry = await cache.add(log, place, async (into) => into.buffer);
+    return { entry, memory: await entry.loaded };
+  };
+  const first = await download(0);
+  const reader = first.entry.hold.another();
+  await sleep(61_000);
+  cache.dropIdle();
+  expect(first.entry.hold).toBeUndefined();
+  expect((await download(1)).memory === first.memory).toBe(false);
+  reader.release();
+  expect((await download(2)).memory === first.memory).toBe(true);
+});

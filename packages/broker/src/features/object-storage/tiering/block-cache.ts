@@ -1,12 +1,16 @@
 // The downloaded blocks of all tiered logs of a broker, within a fixed amount of memory.
+// That memory is reused, because fresh megabytes for each block cause full garbage collections.
 
 import type { Offset } from "@millrace/protocol";
-import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import { type AbortSignalLike, BufferPool, type Clock } from "@millrace/runtime";
 import { Mutex } from "@millrace/runtime/internal";
+import { Hold } from "@millrace/storage/internal";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { OpenBlock, PlacedBlock } from "../backups/blocks.js";
 
 const CAPACITY_BYTES = 64 * 1024 * 1024;
+/** The memory of evicted blocks that is kept for the next downloads. */
+const FREE_BYTES_MAX = 12 * 1024 * 1024;
 /** A smaller block counts as this size, which bounds the number of entries. */
 const WEIGHT_MIN = 256 * 1024;
 /** A new block stays until it is read, at most this long. More readers than blocks take turns. */
@@ -22,16 +26,21 @@ export interface CachedBlock {
   /** Rejects if the download fails. */
   readonly loaded: Promise<OpenBlock>;
   block: OpenBlock | undefined;
+  /** The cache's share in the block's memory, until the eviction. Each reader takes another. */
+  hold: Hold | undefined;
   reservedUntilMs: number;
   usedMs: number;
   /** The blocks after this one were requested. */
   isFollowed: boolean;
 }
 
+type Download = (into: Uint8Array) => Promise<OpenBlock>;
+
 const weightOf = ({ sizeBytes }: PlacedBlock): number => Math.max(WEIGHT_MIN, sizeBytes);
 
 export class BlockCache {
   readonly #clock: Clock;
+  readonly #buffers = new BufferPool({ maxFreeBytes: FREE_BYTES_MAX });
   readonly #signal: AbortSignalLike;
   readonly #entries = new Set<CachedBlock>();
   /** Orders the downloads that wait for memory. */
@@ -56,7 +65,7 @@ export class BlockCache {
   }
 
   /** Starts the download when there is memory for it. */
-  add(log: WholeLog, place: PlacedBlock, download: () => Promise<OpenBlock>): Promise<CachedBlock> {
+  add(log: WholeLog, place: PlacedBlock, download: Download): Promise<CachedBlock> {
     return this.#waiting.run(async () => {
       for (;;) {
         const entry = this.#admit(log, place, download);
@@ -69,7 +78,7 @@ export class BlockCache {
   }
 
   /** Starts the download only if no reader waits for memory. */
-  prefetch(log: WholeLog, place: PlacedBlock, download: () => Promise<OpenBlock>): void {
+  prefetch(log: WholeLog, place: PlacedBlock, download: Download): void {
     if (!this.#waiting.isTaken) {
       this.#admit(log, place, download);
     }
@@ -79,16 +88,12 @@ export class BlockCache {
     const idleSinceMs = this.#clock.monotonicMs() - IDLE_MS;
     for (const entry of this.#entries) {
       if (entry.block !== undefined && entry.usedMs < idleSinceMs) {
-        this.#entries.delete(entry);
+        this.#evict(entry);
       }
     }
   }
 
-  #admit(
-    log: WholeLog,
-    place: PlacedBlock,
-    download: () => Promise<OpenBlock>,
-  ): CachedBlock | undefined {
+  #admit(log: WholeLog, place: PlacedBlock, download: Download): CachedBlock | undefined {
     const known = this.find(log, place.endOffset - 1);
     if (known?.place.name === place.name) {
       return known;
@@ -96,12 +101,14 @@ export class BlockCache {
     if (!this.#makeRoom(weightOf(place))) {
       return undefined;
     }
+    const buffer = this.#buffers.take(place.sizeBytes);
     const entry: CachedBlock = {
       log,
       leaderEpoch: log.leaderEpoch,
       place,
-      loaded: download(),
+      loaded: download(buffer.bytes),
       block: undefined,
+      hold: Hold.of(buffer),
       reservedUntilMs: Number.POSITIVE_INFINITY,
       usedMs: this.#clock.monotonicMs(),
       isFollowed: false,
@@ -112,10 +119,16 @@ export class BlockCache {
         entry.block = block;
         entry.reservedUntilMs = this.#clock.monotonicMs() + RESERVED_MS;
       },
-      // The reader that needs the block reports the failure.
+      // The reader reports the failure. The store may still write to the memory, so it is not reused.
       () => this.#entries.delete(entry),
     );
     return entry;
+  }
+
+  #evict(entry: CachedBlock): void {
+    this.#entries.delete(entry);
+    entry.hold?.release();
+    entry.hold = undefined;
   }
 
   /** Evicts the least recently used blocks. An empty cache takes a block of any size. */
@@ -125,7 +138,7 @@ export class BlockCache {
     let neededBytes = entries.reduce((sum, { place }) => sum + weightOf(place), bytes);
     for (const entry of entries) {
       if (neededBytes > CAPACITY_BYTES && entry.reservedUntilMs <= nowMs) {
-        this.#entries.delete(entry);
+        this.#evict(entry);
         neededBytes -= weightOf(entry.place);
       }
     }

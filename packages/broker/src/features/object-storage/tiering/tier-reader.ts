@@ -46,21 +46,24 @@ export class TierReader {
 
   read(log: WholeLog, options: ReadOptions): WholeSlice | Promise<WholeSlice> {
     const cached = this.#cache.find(log, options.offset);
-    if (cached?.block !== undefined) {
-      return this.#slice(cached, cached.block, options);
+    const slice = cached && this.#slice(cached, options);
+    if (slice !== undefined) {
+      return slice;
     }
     const load = this.#load(log, options.offset);
     if (load.state !== "loading") {
       throw load.error;
     }
-    return load.attempt.then(async (entry) => this.#slice(entry, await entry.loaded, options));
+    return load.attempt.then((entry) => this.#slice(entry, options) ?? this.read(log, options));
   }
 
   /** Returns the block at an offset. Unlike `read`, it makes a new attempt after a failure. */
   async block(log: WholeLog, offset: Offset): Promise<OpenBlock> {
     const entry = await this.#fetch(log, offset);
     entry.reservedUntilMs = 0;
-    return await entry.loaded;
+    // This share is never released, so the caller may keep the block.
+    const hold = entry.hold?.another();
+    return await (hold === undefined ? this.block(log, offset) : entry.loaded);
   }
 
   /** Yields the tier's blocks that match, without downloading them. */
@@ -124,7 +127,7 @@ export class TierReader {
 
   async #request(log: WholeLog, offset: Offset): Promise<CachedBlock> {
     for await (const place of this.#blocks(log, { fromOffset: offset, toOffset: offset + 1 })) {
-      return await this.#cache.add(log, place, () => this.#download(log, place));
+      return await this.#cache.add(log, place, (into) => this.#download(log, place, into));
     }
     throw new MillraceError("OFFSET_NOT_AVAILABLE", "the tier does not have the offset yet");
   }
@@ -137,14 +140,19 @@ export class TierReader {
     }
   }
 
-  async #download({ copy, local }: WholeLog, block: PlacedBlock): Promise<OpenBlock> {
+  async #download(
+    { copy, local }: WholeLog,
+    block: PlacedBlock,
+    into: Uint8Array,
+  ): Promise<OpenBlock> {
     const archive = await this.#context.openArchive();
     const place = {
       generation: copy?.generation ?? "",
       topicId: local.topicId,
       partition: local.partition,
     };
-    const bytes = await archive.read(place, block, block.position).catch((error: unknown) => {
+    const part = { position: block.position, into };
+    const bytes = await archive.read(place, block, part).catch((error: unknown) => {
       throw withDamageEnd(error, block.endOffset);
     });
     this.downloadedBytes += bytes.length;
@@ -155,14 +163,19 @@ export class TierReader {
     let count = 0;
     const query = { fromOffset: endOffset, toOffset: log.local.logStartOffset };
     for await (const place of this.#blocks(log, query)) {
-      this.#cache.prefetch(log, place, () => this.#download(log, place));
+      this.#cache.prefetch(log, place, (into) => this.#download(log, place, into));
       if (++count === BLOCKS_AHEAD) {
         return;
       }
     }
   }
 
-  #slice(entry: CachedBlock, block: OpenBlock, options: ReadOptions): WholeSlice {
+  /** Returns undefined while the block is being downloaded, and after its eviction. */
+  #slice(entry: CachedBlock, options: ReadOptions): WholeSlice | undefined {
+    const { block, hold } = entry;
+    if (block === undefined || hold === undefined) {
+      return undefined;
+    }
     const { endOffset, maxBytes, minOneBatch, offset, view = "batches" } = options;
     const { abortedOffsets, batches, ends } = block;
     if (!entry.isFollowed && entry.place.endOffset < entry.log.local.logStartOffset) {
@@ -191,7 +204,15 @@ export class TierReader {
     }
     const aborted = { has: (_producerId: number, at: Offset) => abortedOffsets.has(at) };
     const chunks = [batches.subarray(from, last.position)];
-    const slice = { chunks, sizeBytes: last.position - from, nextOffset: last.offset, aborted };
+    const share = hold.another();
+    const release = (): void => share.release();
+    const slice = {
+      chunks,
+      sizeBytes: last.position - from,
+      nextOffset: last.offset,
+      aborted,
+      release,
+    };
     const { compute } = this.#context.broker.runtime;
     return view === "batches"
       ? slice

@@ -50,7 +50,7 @@ async function shortenLastChunk(
   for (const block of blocksOf(chunk)) {
     const { abortedOffsets, batches } = openBlock(
       block,
-      await archive.read(place, block, block.position),
+      await archive.read(place, block, { position: block.position }),
     );
     for (const { header, position } of batchHeaders(batches)) {
       if (header.lastOffset < offset) {
