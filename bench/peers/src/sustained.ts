@@ -33,6 +33,10 @@ const options = optionsOrExit();
 const medians = new Medians();
 // Each server and each load listens for the exit, and turns keep many of them running.
 process.setMaxListeners(0);
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
+  // The servers end with the event "exit".
+  process.on(signal, () => process.exit(130));
+}
 
 /** Runs the contenders side by side; only one of them has load at any time. */
 async function measure(contenders: readonly Contender[], brokers: number): Promise<void> {
