@@ -88,6 +88,17 @@ describe("--nodes", () => {
     expect((await again.producer().send({ topic: "old", value: "next" })).offset).toBe(1);
   });
 
+  it("ends a start whose signal aborts before the other nodes are launched", async () => {
+    const { free, port } = await occupy(2);
+    await free();
+    const before = await children();
+    const stopping = new AbortController();
+    const starting = start({ port, nodes: 2, signal: stopping.signal });
+    stopping.abort(new Error("called off"));
+    await expect(starting).rejects.toThrow("called off");
+    expect(await children()).toEqual(before);
+  });
+
   it("spreads a topic of the single broker over the nodes", async () => {
     const { free, port } = await occupy(2);
     await free();

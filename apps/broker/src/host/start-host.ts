@@ -1,5 +1,6 @@
 // `--nodes N`: the first node runs in this process, and supervises one process for each other.
 
+import { linkSignals, underSignal } from "@millrace/client-core";
 import type { Logger } from "@millrace/runtime";
 import type { StartNodeOptions } from "../node.js";
 import type { RunningServer, ServerOptions } from "../server-types.js";
@@ -62,14 +63,10 @@ export async function startHost(
     retired = retireNodes({ ...host, controller, runtime }).catch(() => undefined);
   };
   // The first node may be waiting for the vote of one that fails.
-  const callingOff = new AbortController();
+  const failing = new AbortController();
   const started = Promise.all(all.map((node) => node.started));
-  started.catch((error: unknown) => callingOff.abort(error));
-  signal?.addEventListener("abort", () => callingOff.abort(signal.reason), { once: true });
-  const calledOff = new Promise<never>((_resolve, reject) => {
-    callingOff.signal.addEventListener("abort", () => reject(callingOff.signal.reason));
-  });
-  calledOff.catch(() => undefined);
+  started.catch((error: unknown) => failing.abort(error));
+  const callingOff = linkSignals([signal, failing.signal]);
   try {
     const first = await startFirst(
       {
@@ -78,7 +75,7 @@ export async function startHost(
         signal: callingOff.signal,
       },
       {
-        whenStarted: async () => void (await Promise.race([started, calledOff])),
+        whenStarted: async () => void (await underSignal(started, callingOff.signal)),
         onServing,
         health: (own) => combinedHealth(own, [...others]),
         async metrics(own, withPartitions) {
