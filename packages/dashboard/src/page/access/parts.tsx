@@ -3,8 +3,9 @@
 import { isMillraceError } from "millrace";
 import type { ComponentChildren, JSX } from "preact";
 import { reason } from "../data/cluster.js";
-import { Empty, Problem, Waiting } from "../ui/bits.js";
+import { Button, Empty, Pending } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
+import type { Column } from "../ui/table.js";
 import { Command } from "../views/command.js";
 
 /** Stands where `what` would, while it is not there. */
@@ -15,17 +16,29 @@ export function Missing({
   readonly what: string;
   readonly error: unknown;
 }): JSX.Element {
-  if (error === undefined) {
-    return <Waiting />;
-  }
   return isMillraceError(error) && error.code.endsWith("AUTHORIZATION_FAILED") ? (
     <Empty title={`You may not see ${what}`}>
       <p>{reason(error)}</p>
     </Empty>
   ) : (
-    <Problem error={error} />
+    <Pending error={error} />
   );
 }
+
+/** The last column of a table, with a button that acts on its row. `nameOf` names that row. */
+export const actionColumn = <Row,>(
+  verb: string,
+  nameOf: (row: Row) => string,
+  onAct: (row: Row) => void,
+): Column<Row> => ({
+  title: "",
+  class: "number plain",
+  cell: (row) => (
+    <Button look="link" aria-label={`${verb} ${nameOf(row)}`} onClick={() => onAct(row)}>
+      {verb}…
+    </Button>
+  ),
+});
 
 export function NewPassword({
   value,

@@ -10,7 +10,7 @@ import { Button, Empty } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
-import { Missing } from "./parts.js";
+import { actionColumn, Missing } from "./parts.js";
 import { quoted } from "./rights.js";
 
 const rate = (value: number): string => `${bytes(value)}/s`;
@@ -40,19 +40,7 @@ const columns: readonly Column<QuotaDescription>[] = [
   { ...limit("Connections", "max_connections", count), class: "minor" },
 ];
 
-const changeColumn = (change: (quota: QuotaDescription) => void): Column<QuotaDescription> => ({
-  title: "",
-  class: "number plain",
-  cell: (quota) => (
-    <Button
-      look="link"
-      aria-label={`Change the quota for ${whom(quota)}`}
-      onClick={() => change(quota)}
-    >
-      Change…
-    </Button>
-  ),
-});
+const nameOf = (quota: QuotaDescription): string => `the quota for ${whom(quota)}`;
 
 const nobody: QuotaDescription = { user: null, clientId: null, limits: {} };
 
@@ -77,7 +65,7 @@ export function QuotasTable(): JSX.Element {
       ) : (
         <Table
           label="Quotas"
-          columns={[...columns, changeColumn(setChanged)]}
+          columns={[...columns, actionColumn("Change", nameOf, setChanged)]}
           rows={data}
           keyOf={({ clientId, user }) => JSON.stringify([user, clientId])}
         />

@@ -1,8 +1,9 @@
 // Three fields that make one right: read, topic, orders-*.
 
-import type { AclOperation, AclResourceType } from "millrace";
+import type { AclResourceType } from "millrace";
 import type { JSX } from "preact";
 import { Field, TextField } from "../ui/dialog.js";
+import { Select } from "../ui/select.js";
 import { isNamed, operationsOn, type TypedRight } from "./rights.js";
 
 const things: Readonly<Record<AclResourceType, string>> = {
@@ -30,28 +31,18 @@ export function RightFields({
   return (
     <div class="row">
       <Field label="Do">
-        <select
+        <Select
+          options={operations.map((operation) => [operation])}
           value={typed.operation}
-          onChange={(event) =>
-            onChange({ ...typed, operation: event.currentTarget.value as AclOperation })
-          }
-        >
-          {operations.map((operation) => (
-            <option key={operation}>{operation}</option>
-          ))}
-        </select>
+          onChange={(operation) => onChange({ ...typed, operation })}
+        />
       </Field>
       <Field label="With">
-        <select
+        <Select
+          options={Object.entries(things) as [AclResourceType, string][]}
           value={typed.resourceType}
-          onChange={(event) => chooseThing(event.currentTarget.value as AclResourceType)}
-        >
-          {Object.entries(things).map(([value, label]) => (
-            <option key={value} value={value}>
-              {label}
-            </option>
-          ))}
-        </select>
+          onChange={chooseThing}
+        />
       </Field>
       {isNamed(typed) ? (
         <TextField

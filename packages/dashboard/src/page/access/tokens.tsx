@@ -9,9 +9,10 @@ import { usePolling } from "../data/polling.js";
 import { confirmPassword } from "../login/password-prompt.js";
 import { Button, Empty, Snippet } from "../ui/bits.js";
 import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
+import { Select } from "../ui/select.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
-import { ConfirmRemoval, Missing, type Removal } from "./parts.js";
+import { actionColumn, ConfirmRemoval, Missing, type Removal } from "./parts.js";
 import { RightFields } from "./right-fields.js";
 import { quoted, rightOf, type TypedRight } from "./rights.js";
 
@@ -32,15 +33,7 @@ const columnsFor = (revoke: (token: TokenListing) => void): readonly Column<Toke
       <time title={fullTime(expiresAtMs)}>in {duration(expiresAtMs - Date.now())}</time>
     ),
   },
-  {
-    title: "",
-    class: "number plain",
-    cell: (token) => (
-      <Button look="link" aria-label={`Revoke ${token.tokenId}`} onClick={() => revoke(token)}>
-        Revoke…
-      </Button>
-    ),
-  },
+  actionColumn("Revoke", ({ tokenId }) => tokenId, revoke),
 ];
 
 export function TokensView(): JSX.Element {
@@ -164,16 +157,11 @@ function CreateToken({
             onChange={setOwner}
           />
           <Field label="Ends after">
-            <select
+            <Select
+              options={lifetimes.map(([, label], index) => [index, label])}
               value={lifetime}
-              onChange={(event) => setLifetime(Number(event.currentTarget.value))}
-            >
-              {lifetimes.map(([value, label], index) => (
-                <option key={value} value={index}>
-                  {label}
-                </option>
-              ))}
-            </select>
+              onChange={setLifetime}
+            />
           </Field>
         </div>
         <label class="check">

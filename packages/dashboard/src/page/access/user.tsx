@@ -11,7 +11,7 @@ import { Button, Choices, notify, Problem, State } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { Command } from "../views/command.js";
-import { ConfirmRemoval, Missing, NewPassword, type Removal } from "./parts.js";
+import { actionColumn, ConfirmRemoval, Missing, NewPassword, type Removal } from "./parts.js";
 import { loginOf, readPrincipals } from "./principals.js";
 import { RightFields } from "./right-fields.js";
 import { quoted, type Right, rightOf, ruleCommand, type TypedRight } from "./rights.js";
@@ -26,19 +26,7 @@ const columnsFor = (remove: (rule: AclRule) => void): readonly Column<AclRule>[]
       </State>
     ),
   },
-  {
-    title: "",
-    class: "number plain",
-    cell: (rule) => (
-      <Button
-        look="link"
-        aria-label={`Remove the ACL ${rightText(rule)}`}
-        onClick={() => remove(rule)}
-      >
-        Remove…
-      </Button>
-    ),
-  },
+  actionColumn("Remove", (rule) => `the ACL ${rightText(rule)}`, remove),
 ];
 
 export function UserView({ name }: { readonly name: string }): JSX.Element {

@@ -10,6 +10,7 @@ import { usePolling } from "../data/polling.js";
 import { link, route, setQuery } from "../data/router.js";
 import type { ResponseOf } from "../data/shared.js";
 import { Button, Empty, notify, Problem, Snippet, State } from "../ui/bits.js";
+import { Select } from "../ui/select.js";
 import { type Column, Table } from "../ui/table.js";
 import { RestoreDialog, type RestoreSource } from "./restore-dialog.js";
 
@@ -91,17 +92,12 @@ function Contents({
     <>
       <Problem error={error} />
       <div class="head">
-        <select
-          aria-label="Backup"
+        <Select
+          label="Backup"
+          options={timesMs.toReversed().map((timeMs) => [timeMs, fullTime(timeMs)])}
           value={backup.timeMs}
-          onChange={(event) => setQuery({ at: event.currentTarget.value })}
-        >
-          {timesMs.toReversed().map((timeMs) => (
-            <option key={timeMs} value={timeMs}>
-              {fullTime(timeMs)}
-            </option>
-          ))}
-        </select>
+          onChange={(at) => setQuery({ at })}
+        />
         <BackupState {...backup} />
         <span class="fill facts">The store has {plural(timesMs.length, "backup")}.</span>
       </div>

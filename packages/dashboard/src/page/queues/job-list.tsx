@@ -6,7 +6,7 @@ import { count, duration, fullTime } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link, route, setQuery } from "../data/router.js";
 import { BytesPreview } from "../records/bytes-preview.js";
-import { Button, Problem, Waiting } from "../ui/bits.js";
+import { Button, Pending, Problem } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
 import {
@@ -150,7 +150,7 @@ function Pages<J extends Job>({
   );
   useEffect(() => (revision === undefined ? undefined : reload()), [revision]);
   if (data === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   const { jobs, next } = data;
   const closeDialog = (): void => {

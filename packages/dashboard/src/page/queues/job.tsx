@@ -11,7 +11,7 @@ import { link, route } from "../data/router.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { findRecord } from "../records/find-record.js";
 import { RecordPanel } from "../records/record-panel.js";
-import { Empty, Problem, Snippet, State, Waiting } from "../ui/bits.js";
+import { Empty, Pending, Problem, Snippet, State } from "../ui/bits.js";
 import { LetterActions } from "../views/letter-actions.js";
 import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
 import type { DelayedJob } from "./job-pages.js";
@@ -85,7 +85,7 @@ export function JobView({
     reload,
   } = usePolling(() => findJob(groupId, rest, query), 2_000, location.hash);
   if (job === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   const recordId = job !== null && "recordId" in job ? job.recordId : query.get("id");
   return (

@@ -6,7 +6,7 @@ import { count, duration, plural } from "../data/format.js";
 import { type Polled, usePolling } from "../data/polling.js";
 import { type DeadCounts, type QueueFigures, readDeadCounts, readQueue } from "../data/queues.js";
 import { link, route } from "../data/router.js";
-import { Button, notify, Problem, State, Waiting } from "../ui/bits.js";
+import { Button, notify, Pending, Problem, State } from "../ui/bits.js";
 import { LetterActions } from "../views/letter-actions.js";
 import { JobList, JobSearch, searchText } from "./job-list.js";
 import { deadJobs, delayedJobs, storedJobs } from "./job-sources.js";
@@ -31,7 +31,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
   const { data: queue, error, reload } = usePolling(() => readQueue(groupId), 2_000);
   const dead = usePolling(readDeadCounts, 10_000);
   if (queue === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   const state = states.find((each) => each === route.value.query.get("state")) ?? "waiting";
   const { topics } = queue;
@@ -134,7 +134,7 @@ function DeadJobs({
 }): JSX.Element {
   const { data, error, reload } = dead;
   if (data === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   return (
     <>

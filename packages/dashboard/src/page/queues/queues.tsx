@@ -14,7 +14,7 @@ import {
   readQueues,
 } from "../data/queues.js";
 import { link } from "../data/router.js";
-import { Button, Empty, Problem, Snippet, State, Waiting } from "../ui/bits.js";
+import { Button, Empty, Pending, Problem, Snippet, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { JobView } from "./job.js";
 import { JobList, JobSearch, When } from "./job-list.js";
@@ -112,7 +112,7 @@ function AllQueues(): JSX.Element {
   const { data, error } = usePolling(() => readQueues(page), 2_000, page);
   const dead = usePolling(readDeadCounts, 10_000);
   if (data === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   const { queueCount, queues, scheduled } = data;
   const hasNext = (page + 1) * PAGE_QUEUES < queueCount;

@@ -8,6 +8,7 @@ import { setQuery } from "../data/router.js";
 import { Button } from "../ui/bits.js";
 import { DatePicker } from "../ui/date-picker.js";
 import { Icon } from "../ui/icons.js";
+import { Select } from "../ui/select.js";
 import type { From } from "./positions.js";
 
 export interface RecordQuery {
@@ -31,6 +32,11 @@ const positions = [
   ["time", "From a time"],
   ["offset", "From an offset"],
 ] as const;
+
+const partitionOptions = (length: number): [value: string, label: string][] => [
+  ["", "All partitions"],
+  ...Array.from({ length }, (_, index): [string, string] => [`${index}`, `Partition ${index}`]),
+];
 
 /** The entry of the list for the current address. */
 function positionOf(from: string): string {
@@ -60,17 +66,7 @@ export function Toolbar({
   return (
     <search class="toolbar">
       <span class="select">
-        <select
-          aria-label="Show"
-          value={position}
-          onChange={(event) => choose(event.currentTarget.value)}
-        >
-          {positions.map(([value, label]) => (
-            <option key={value} value={value}>
-              {label}
-            </option>
-          ))}
-        </select>
+        <Select label="Show" options={positions} value={position} onChange={choose} />
         <Icon name="down" />
       </span>
       {position === "time" || position === "offset" ? (
@@ -92,18 +88,12 @@ export function Toolbar({
       ) : null}
       {partitionCount > 1 ? (
         <span class="select">
-          <select
-            aria-label="Partition"
+          <Select
+            label="Partition"
+            options={partitionOptions(partitionCount)}
             value={query.partition}
-            onChange={(event) => setQuery({ p: event.currentTarget.value, at: "" })}
-          >
-            <option value="">All partitions</option>
-            {Array.from({ length: partitionCount }, (_, index) => (
-              <option key={index} value={String(index)}>
-                Partition {index}
-              </option>
-            ))}
-          </select>
+            onChange={(p) => setQuery({ p, at: "" })}
+          />
           <Icon name="down" />
         </span>
       ) : null}

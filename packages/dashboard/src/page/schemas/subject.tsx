@@ -8,6 +8,7 @@ import { usePolling } from "../data/polling.js";
 import { route, setQuery } from "../data/router.js";
 import { Button, CopyButton, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
+import { Select } from "../ui/select.js";
 import { diffLines } from "./line-diff.js";
 import { callOptions, registry } from "./registry.js";
 
@@ -77,17 +78,12 @@ function VersionChoice(props: {
 }): JSX.Element {
   const { all, chosen, label, name } = props;
   return (
-    <select
-      aria-label={label}
+    <Select
+      label={label}
+      options={all.map((version) => [version, `${label} ${version}`])}
       value={chosen.version}
-      onChange={(event) => setQuery({ base: undefined, [name]: event.currentTarget.value })}
-    >
-      {all.map((version) => (
-        <option key={version} value={version}>
-          {label} {version}
-        </option>
-      ))}
-    </select>
+      onChange={(version) => setQuery({ base: undefined, [name]: version })}
+    />
   );
 }
 
@@ -153,14 +149,11 @@ function LevelDialog(props: {
           label="Level"
           hint="BACKWARD: a new schema reads old records. FORWARD: the reverse. FULL: both."
         >
-          <select
+          <Select
+            options={compatibilityLevels.map((each) => [each])}
             value={level}
-            onChange={(event) => setLevel(event.currentTarget.value as CompatibilityLevel)}
-          >
-            {compatibilityLevels.map((each) => (
-              <option key={each}>{each}</option>
-            ))}
-          </select>
+            onChange={setLevel}
+          />
         </Field>
       </Form>
     </Dialog>

@@ -86,6 +86,10 @@ export function Empty({
 
 export const Waiting = (): JSX.Element => <p class="waiting">Loading…</p>;
 
+/** Stands in for data that is still loading, or that failed to load. */
+export const Pending = ({ error }: { readonly error: unknown }): JSX.Element =>
+  error === undefined ? <Waiting /> : <Problem error={error} />;
+
 /** Code to copy. */
 export function Snippet({
   code,

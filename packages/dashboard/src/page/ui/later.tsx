@@ -2,7 +2,7 @@
 
 import type { FunctionComponent, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { Problem, Waiting } from "./bits.js";
+import { Pending } from "./bits.js";
 
 /** A component that shows another one as soon as that is there. */
 export function later<Props extends object>(
@@ -32,6 +32,6 @@ export function later<Props extends object>(
       const Component = loaded;
       return <Component {...props} />;
     }
-    return state.error === undefined ? <Waiting /> : <Problem error={state.error} />;
+    return <Pending error={state.error} />;
   };
 }

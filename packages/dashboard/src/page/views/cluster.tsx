@@ -9,7 +9,7 @@ import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
 import { type ConnectedClient, connectedClients } from "../data/shared.js";
 import { clusterWatch } from "../data/stats.js";
-import { Problem, State, Waiting } from "../ui/bits.js";
+import { Pending, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { ConfigTable } from "./config-table.js";
 
@@ -146,7 +146,7 @@ export function NodesView(): JSX.Element {
     2_000,
   );
   if (data === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   const clients = connectedClients(data.nodes);
   return (

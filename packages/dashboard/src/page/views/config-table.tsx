@@ -7,7 +7,7 @@ import { admin } from "../data/cluster.js";
 import { bytes, duration } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { plainSetting } from "../data/shared.js";
-import { Button, notify, Problem, Waiting } from "../ui/bits.js";
+import { Button, notify, Pending, Problem } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { Command } from "./command.js";
 
@@ -50,7 +50,7 @@ export function ConfigTable({ resource }: { readonly resource: ConfigResource })
     );
   }
   if (data === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   return (
     <>

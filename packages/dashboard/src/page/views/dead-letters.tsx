@@ -11,7 +11,7 @@ import { useWork } from "../data/use-work.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { linkTo } from "../records/record-panel.js";
 import { loadSchemas, shownBytes } from "../schemas/decoded-records.js";
-import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
+import { Empty, Pending, Snippet } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { LetterActions } from "./letter-actions.js";
 
@@ -24,7 +24,7 @@ export function DeadLettersView({ topic }: { readonly topic: string | undefined 
   const { data, error } = useWork();
   const first = useRef<string>(undefined);
   if (data === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   const names = data.deadLetters.map((each) => each.topic);
   // The view stays on its first topic while the counts change.
@@ -35,17 +35,15 @@ export function DeadLettersView({ topic }: { readonly topic: string | undefined 
       <div class="head">
         <h1>Dead letters</h1>
         <nav class="choices fill" aria-label="Dead-letter topics">
-          {names.length === 0
-            ? null
-            : names.map((name) => (
-                <a
-                  key={name}
-                  href={link(["dead-letters", name])}
-                  aria-current={name === chosen ? "page" : undefined}
-                >
-                  {name}
-                </a>
-              ))}
+          {names.map((name) => (
+            <a
+              key={name}
+              href={link(["dead-letters", name])}
+              aria-current={name === chosen ? "page" : undefined}
+            >
+              {name}
+            </a>
+          ))}
         </nav>
       </div>
       {chosen === undefined ? (
@@ -77,7 +75,7 @@ export function DeadLettersOf({ topic }: { readonly topic: string }): JSX.Elemen
   const [cause, setCause] = useState<string>();
   const [out, setOut] = useState<ReadonlySet<string>>(new Set());
   if (data === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   const open = data.open;
   const shown = open.filter(

@@ -10,7 +10,7 @@ import { go, link } from "../data/router.js";
 import type { PartitionLag } from "../data/shared.js";
 import { useWork } from "../data/use-work.js";
 import { workWatch } from "../data/work.js";
-import { Button, notify, Problem, Waiting } from "../ui/bits.js";
+import { Button, notify, Pending, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { GroupState } from "./group-state.js";
@@ -91,7 +91,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
   const health = useWork().data?.groups.find((each) => each.groupId === groupId);
   const [dialog, setDialog] = useState<"move" | "delete">();
   if (group === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   const rows = lags.data ?? [];
   const failure = lags.error === undefined ? (health?.failure ?? null) : reason(lags.error);

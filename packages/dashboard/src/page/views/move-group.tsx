@@ -11,6 +11,7 @@ import { typedInteger } from "../records/positions.js";
 import { notify, Problem } from "../ui/bits.js";
 import { DatePicker } from "../ui/date-picker.js";
 import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
+import { Select } from "../ui/select.js";
 
 const choices = [
   ["earliest", "the oldest record", "", ""],
@@ -104,13 +105,7 @@ export function MoveGroup({
         ) : null}
         <div class="row">
           <Field label="To">
-            <select value={choice} onChange={(event) => setChoice(event.currentTarget.value)}>
-              {choices.map(([value, label]) => (
-                <option key={value} value={value}>
-                  {label}
-                </option>
-              ))}
-            </select>
+            <Select options={choices} value={choice} onChange={setChoice} />
           </Field>
           {example === "" ? null : (
             <TextField label={valueLabel} placeholder={example} value={text} onChange={setText} />
@@ -118,12 +113,11 @@ export function MoveGroup({
           {choice === "time" ? <DatePicker atMs={atMs} onPick={setText} /> : null}
           {topics.length < 2 ? null : (
             <Field label="Topic">
-              <select value={topic} onChange={(event) => setTopic(event.currentTarget.value)}>
-                <option value="">all topics</option>
-                {topics.map((name) => (
-                  <option key={name}>{name}</option>
-                ))}
-              </select>
+              <Select
+                options={[["", "all topics"], ...topics.map((name) => [name] as const)]}
+                value={topic}
+                onChange={setTopic}
+              />
             </Field>
           )}
         </div>

@@ -9,7 +9,7 @@ import { link } from "../data/router.js";
 import { clusterFigures, type GroupHealth, recentValue, trafficProblems } from "../data/shared.js";
 import { clusterWatch } from "../data/stats.js";
 import { useWork } from "../data/use-work.js";
-import { Choices, Problem, Waiting } from "../ui/bits.js";
+import { Choices, Pending, Problem } from "../ui/bits.js";
 import { Chart, Spark } from "../ui/chart.js";
 import { later } from "../ui/later.js";
 import { GroupState } from "./group-state.js";
@@ -54,7 +54,7 @@ export function Overview(): JSX.Element {
   last.current = data ?? last.current;
   const stats = last.current;
   if (stats === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   if (stats.topics.every(({ isInternal }) => isInternal)) {
     return (

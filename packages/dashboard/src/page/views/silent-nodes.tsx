@@ -2,7 +2,7 @@
 
 import type { ClusterTraffic } from "millrace";
 import type { JSX } from "preact";
-import { Icon } from "../ui/icons.js";
+import { Problem } from "../ui/bits.js";
 
 /** A node that leads nothing any more has nothing that the others lack. */
 const silentOf = ({ cluster, nodes }: ClusterTraffic): ClusterTraffic["cluster"]["brokers"] =>
@@ -21,12 +21,8 @@ export function SilentNodes({
   readonly effect: string;
 }): JSX.Element | null {
   const silent = traffic === undefined ? [] : silentOf(traffic);
+  const nodeIds = silent.map(({ nodeId }) => nodeId).join(", ");
   return silent.length === 0 ? null : (
-    <p class="problem" role="alert">
-      <Icon name="warn" />
-      <span>
-        No response from node {silent.map(({ nodeId }) => nodeId).join(", ")}: {effect}.
-      </span>
-    </p>
+    <Problem error={`No response from node ${nodeIds}: ${effect}.`} />
   );
 }

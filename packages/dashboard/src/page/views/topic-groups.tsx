@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { useWork } from "../data/use-work.js";
-import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
+import { Empty, Pending, Snippet } from "../ui/bits.js";
 import { GroupsTable } from "./groups.js";
 import { isWhole, SilentNodes } from "./silent-nodes.js";
 import { consumerCode } from "./snippets.js";
@@ -14,7 +14,7 @@ export function TopicGroups({ topic }: { readonly topic: string }): JSX.Element 
     ({ failure, topics }) => topics.includes(topic) || failure !== null,
   );
   if (data === undefined || groups === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   return groups.length > 0 ? (
     <GroupsTable groups={groups} />

@@ -16,7 +16,7 @@ import { findRecord } from "../records/find-record.js";
 import { RecordPanel } from "../records/record-panel.js";
 import { RecordsView } from "../records/records.js";
 import { SendDialog } from "../records/send-dialog.js";
-import { Button, Empty, notify, Problem, Waiting } from "../ui/bits.js";
+import { Button, Empty, notify, Pending, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { later } from "../ui/later.js";
 import { Tabs } from "../ui/navigation.js";
@@ -189,7 +189,7 @@ function OneRecord(place: {
   const [again, setAgain] = useState<ConsumerRecord>();
   const to = (at: number): string => link(["topics", topic, partition, at]);
   if (data === undefined) {
-    return error === undefined ? <Waiting /> : <Problem error={error} />;
+    return <Pending error={error} />;
   }
   return (
     <div class="one-record">

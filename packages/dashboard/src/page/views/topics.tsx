@@ -12,6 +12,7 @@ import { clusterWatch } from "../data/stats.js";
 import { Button, Empty, notify, Problem, State, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form, TextField } from "../ui/dialog.js";
 import { NameFilter } from "../ui/navigation.js";
+import { Select } from "../ui/select.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
 import { boundOf } from "./record-count.js";
 import { SilentNodes } from "./silent-nodes.js";
@@ -193,13 +194,11 @@ function CreateTopic({ onClose }: { readonly onClose: () => void }): JSX.Element
           onChange={setPartitions}
         />
         <Field label="Keep records">
-          <select value={keep} onChange={(event) => setKeep(Number(event.currentTarget.value))}>
-            {keeps.map(([label], index) => (
-              <option key={label} value={index}>
-                {label}
-              </option>
-            ))}
-          </select>
+          <Select
+            options={keeps.map(([label], index) => [index, label])}
+            value={keep}
+            onChange={setKeep}
+          />
         </Field>
       </Form>
     </Dialog>
