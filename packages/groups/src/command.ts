@@ -203,7 +203,9 @@ export type GroupAnswer = AnswerOf<CommandKind>;
 
 export type GroupDecision<K extends CommandKind> = Decision<AnswerOf<K>, StateRecord, GroupCommand>;
 
-export const refused = (
-  error: WireErrorName,
-  message: string,
-): { readonly error: WireErrorName; readonly message: string } => ({ error, message });
+export interface Refusal {
+  readonly error: WireErrorName;
+  readonly message: string;
+}
+
+export const refused = (error: WireErrorName, message: string): Refusal => ({ error, message });

@@ -2,8 +2,9 @@
 
 import type { Moment } from "@millrace/coordinator";
 import type { ClassicJoin, ClassicJoined } from "../classic-requests.js";
-import { type CommandOf, type GroupDecision, refused } from "../command.js";
+import { type CommandOf, type GroupDecision, type Refusal, refused } from "../command.js";
 import { kindProblem } from "../members/membership.js";
+import { EMPTY_GROUP_ID, groupFull, MEMORY_FULL, sessionTimeoutProblem } from "../refusals.js";
 import type { StateRecord } from "../state/apply.js";
 import type { ClassicMember, Group, GroupState } from "../state/group-state.js";
 import { freeBytes, GROUP_BYTES, sizeOfClassicMember } from "../state/size.js";
@@ -170,18 +171,15 @@ function joinProblem(
     readonly isNew: boolean;
     readonly request: ClassicJoin;
   },
-): ReturnType<typeof refused> | undefined {
+): Refusal | undefined {
   const { groupId, instanceId, memberId, protocolType, protocols, sessionTimeoutMs } = request;
-  const { groupSizeMax, sessionTimeoutMaxMs: max, sessionTimeoutMinMs: min } = state.config;
   const group = state.groups.get(groupId);
   if (groupId === "") {
-    return refused("INVALID_GROUP_ID", "a group id has at least one character");
+    return EMPTY_GROUP_ID;
   }
-  if (sessionTimeoutMs < min || sessionTimeoutMs > max) {
-    return refused(
-      "INVALID_SESSION_TIMEOUT",
-      `the session timeout is ${sessionTimeoutMs} ms; this broker allows ${min} to ${max}`,
-    );
+  const badTimeout = sessionTimeoutProblem(sessionTimeoutMs, state.config);
+  if (badTimeout !== undefined) {
+    return badTimeout;
   }
   if (former !== undefined && former !== memberId && !isNew) {
     return refused("FENCED_INSTANCE_ID", `${former} has the instance id ${instanceId} now`);
@@ -200,11 +198,8 @@ function joinProblem(
       `the members of ${groupId} speak another protocol, or have no assignor in common with this one`,
     );
   }
-  if (otherCount >= groupSizeMax) {
-    return refused(
-      "GROUP_MAX_SIZE_REACHED",
-      `the group has ${groupSizeMax} members, as many as group.consumer.max.size allows`,
-    );
+  if (otherCount >= state.config.groupSizeMax) {
+    return groupFull(state.config);
   }
   return roomProblem(state, group, request);
 }
@@ -213,14 +208,11 @@ function roomProblem(
   state: GroupState,
   group: Group | undefined,
   request: ClassicJoin,
-): ReturnType<typeof refused> | undefined {
+): Refusal | undefined {
   const size = sizeOfClassicMember(memberOf(request, { join: 0, round: 0 }));
   const known = group?.classicMembers.get(request.memberId);
   const growth = size - (known === undefined ? 0 : sizeOfClassicMember(known));
   return growth > 0 && growth + (group === undefined ? GROUP_BYTES : 0) > freeBytes(state)
-    ? refused(
-        "THROTTLING_QUOTA_EXCEEDED",
-        "the groups of this coordinator fill the memory that they may take; delete some",
-      )
+    ? MEMORY_FULL
     : undefined;
 }

@@ -1,10 +1,8 @@
 // Finding members of a classic group, and what they have in common.
 
 import type { ClassicMemberName } from "../classic-requests.js";
-import { type MemberName, refused } from "../command.js";
+import { type MemberName, type Refusal, refused } from "../command.js";
 import type { ClassicMember, ClassicRound, Group, GroupState } from "../state/group-state.js";
-
-type Refusal = ReturnType<typeof refused>;
 
 export interface ClassicMembership extends MemberName {
   readonly group: Group;

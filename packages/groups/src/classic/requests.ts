@@ -3,7 +3,14 @@
 import type { Moment } from "@millrace/coordinator";
 import { errorCode } from "@millrace/protocol";
 import type { ClassicMemberName } from "../classic-requests.js";
-import { type CommandOf, type GroupDecision, type MemberName, refused } from "../command.js";
+import {
+  type CommandOf,
+  type GroupDecision,
+  type MemberName,
+  type Refusal,
+  refused,
+} from "../command.js";
+import { renewSession } from "../members/heard.js";
 import type { ClientInfo, Group, GroupState } from "../state/group-state.js";
 import { sessionTimer } from "../timers.js";
 import { classicMembershipOf, membershipProblem, withInstance } from "./members.js";
@@ -19,15 +26,8 @@ export function heardClassic(
   if (membership === undefined) {
     return { answer: undefined };
   }
-  const { groupId, memberId } = name;
-  const known = membership.group.sessions.get(memberId);
-  const isNews = known?.isConnected !== true || known.client.connection !== client.connection;
-  const session = { client, isConnected: true };
-  return {
-    answer: undefined,
-    volatile: isNews ? [{ kind: "session", groupId, memberId, session }] : [],
-    timers: [sessionTimer(name, at.submittedMs + membership.member.sessionTimeoutMs)],
-  };
+  const endMs = at.submittedMs + membership.member.sessionTimeoutMs;
+  return { answer: undefined, ...renewSession(state, name, client, endMs) };
 }
 
 export function heartbeatClassic(
@@ -52,7 +52,7 @@ export function classicCommitProblem(
   state: GroupState,
   name: ClassicMemberName,
   isInTransaction: boolean,
-): ReturnType<typeof refused> | undefined {
+): Refusal | undefined {
   return (
     membershipProblem(state, name) ??
     // Java's producer takes REBALANCE_IN_PROGRESS for a fatal error.

@@ -3,7 +3,7 @@
 import type { Effects, Moment } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision, MemberName } from "../command.js";
 import type { StateRecord } from "../state/apply.js";
-import type { ClientInfo, GroupState, Member } from "../state/group-state.js";
+import type { ClientInfo, GroupState } from "../state/group-state.js";
 import { sessionTimer } from "../timers.js";
 import { connectionProblem, membershipOf, sessionTimeoutMs } from "./membership.js";
 
@@ -13,22 +13,23 @@ export function heard(
   at: Moment,
 ): GroupDecision<"heard"> {
   const membership = membershipOf(state, { groupId, memberId });
-  return membership === undefined || connectionProblem(membership, client) !== undefined
-    ? { answer: undefined }
-    : { answer: undefined, ...newSession(state, membership, client, at) };
+  if (membership === undefined || connectionProblem(membership, client) !== undefined) {
+    return { answer: undefined };
+  }
+  const endMs = at.submittedMs + sessionTimeoutMs(membership.member, state.config);
+  return { answer: undefined, ...renewSession(state, membership, client, endMs) };
 }
 
 /** Writes nothing: a full disk ends no session. */
-export function newSession(
-  { config, groups }: GroupState,
-  { groupId, memberId, member }: MemberName & { readonly member: Member },
+export function renewSession(
+  { groups }: GroupState,
+  { groupId, memberId }: MemberName,
   client: ClientInfo,
-  { submittedMs }: Moment,
+  endMs: number,
 ): Effects<StateRecord, GroupCommand> {
   const known = groups.get(groupId)?.sessions.get(memberId);
   const isNews = known?.isConnected !== true || known.client.connection !== client.connection;
   const session = { client, isConnected: true };
-  const endMs = submittedMs + sessionTimeoutMs(member, config);
   return {
     volatile: isNews ? [{ kind: "session", groupId, memberId, session }] : [],
     timers: [sessionTimer({ groupId, memberId }, endMs)],

@@ -1,7 +1,7 @@
 // A member's heartbeat: the first one joins the group, and each response has the assignment. The
 // response waits until there is news for this member.
 
-import type { Effects, Moment, TimerChange } from "@millrace/coordinator";
+import type { Effects, Moment } from "@millrace/coordinator";
 import { type CommandOf, type GroupCommand, type GroupDecision, refused } from "../command.js";
 import { common, countOf, type TopicPartitions } from "../partitions.js";
 import type { StateRecord } from "../state/apply.js";
@@ -16,6 +16,7 @@ import {
   patienceWith,
   sessionTimeoutMs,
 } from "./membership.js";
+import type { MemberEffects } from "./removal.js";
 import { isSame, settingsProblem } from "./settings.js";
 import { holdingRecord } from "./settle.js";
 
@@ -85,11 +86,7 @@ function effectsOf(
   };
 }
 
-interface Released {
-  readonly records: readonly StateRecord[];
-  readonly timers: readonly TimerChange<GroupCommand>[];
-}
-const none: Released = { records: [], timers: [] };
+const none: MemberEffects = { records: [], timers: [] };
 
 /**
  * Releases the partitions that the member was told to give up and no longer owns. It knows that it
@@ -99,7 +96,7 @@ function release(
   { groupId, memberId, holding }: Membership,
   has: readonly TopicPartitions[],
   { monotonicMs }: Moment,
-): Released {
+): MemberEffects {
   if (holding.releasing.length === 0) {
     return none;
   }

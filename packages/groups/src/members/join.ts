@@ -2,19 +2,24 @@
 // it the partitions: a restart moves nothing.
 
 import type { Moment } from "@millrace/coordinator";
-import { type CommandOf, type GroupDecision, refused } from "../command.js";
+import {
+  type CommandOf,
+  type GroupDecision,
+  type MemberName,
+  type Refusal,
+  refused,
+} from "../command.js";
 import { merged } from "../partitions.js";
+import { EMPTY_GROUP_ID, groupFull, MEMORY_FULL } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import type { Group, GroupState, Holding, Member } from "../state/group-state.js";
 import { freeBytes, GROUP_BYTES, sizeOfMember } from "../state/size.js";
 import { settleTimer } from "../timers.js";
-import { newSession } from "./heard.js";
-import { memberWithInstance, patienceWith } from "./membership.js";
+import { renewSession } from "./heard.js";
+import { memberWithInstance, patienceWith, sessionTimeoutMs } from "./membership.js";
 import { forget } from "./removal.js";
 import { settingsProblem } from "./settings.js";
 import { holdingRecord } from "./settle.js";
-
-type Refusal = ReturnType<typeof refused>;
 
 export function join(
   state: GroupState,
@@ -40,7 +45,8 @@ export function join(
   const holding = firstHolding(group, former);
   const target = former === undefined ? undefined : group?.targets.get(former);
   const forgotten = forget(groupId, former === undefined ? [] : [former]);
-  const { volatile, timers = [] } = newSession(state, { ...name, member }, client, at);
+  const endMs = at.submittedMs + sessionTimeoutMs(member, state.config);
+  const { volatile, timers = [] } = renewSession(state, name, client, endMs);
   const records: StateRecord[] = [
     ...(group === undefined || group.classic !== undefined
       ? [groupRecord(groupId, group?.epoch ?? 0, request.share)]
@@ -78,15 +84,9 @@ function firstHolding(
   return { epoch, partitions, releasing: [] };
 }
 
-function nameProblem({
-  groupId,
-  memberId,
-}: {
-  groupId: string;
-  memberId: string;
-}): Refusal | undefined {
+function nameProblem({ groupId, memberId }: MemberName): Refusal | undefined {
   if (groupId === "") {
-    return refused("INVALID_GROUP_ID", "a group id has at least one character");
+    return EMPTY_GROUP_ID;
   }
   return memberId === ""
     ? refused("INVALID_REQUEST", "a member id has at least one character; draw a UUID")
@@ -107,20 +107,11 @@ function roomProblem(
   group: Group | undefined,
   member: Member,
 ): Refusal | undefined {
-  const { groupSizeMax } = state.config;
-  if ((group?.members.size ?? 0) >= groupSizeMax) {
-    return refused(
-      "GROUP_MAX_SIZE_REACHED",
-      `the group has ${groupSizeMax} members, as many as group.consumer.max.size allows`,
-    );
+  if ((group?.members.size ?? 0) >= state.config.groupSizeMax) {
+    return groupFull(state.config);
   }
   const growth = sizeOfMember(member) + (group === undefined ? GROUP_BYTES : 0);
-  return growth > freeBytes(state)
-    ? refused(
-        "THROTTLING_QUOTA_EXCEEDED",
-        "the groups of this coordinator fill the memory that they may take; delete some",
-      )
-    : undefined;
+  return growth > freeBytes(state) ? MEMORY_FULL : undefined;
 }
 
 function instanceProblem(group: Group | undefined, former: string): Refusal | undefined {

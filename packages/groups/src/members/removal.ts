@@ -6,7 +6,7 @@ import { groupRecord, type StateRecord } from "../state/apply.js";
 import type { Group, GroupState } from "../state/group-state.js";
 import { rebalanceTimer, sessionTimer, settleTimer } from "../timers.js";
 
-interface MemberEffects {
+export interface MemberEffects {
   readonly records: readonly StateRecord[];
   readonly timers: readonly TimerChange<GroupCommand>[];
 }

@@ -2,18 +2,16 @@
 
 import { topicNameProblem } from "@millrace/protocol";
 import { assignors } from "../assignors/index.js";
-import { refused } from "../command.js";
+import { type Refusal, refused } from "../command.js";
 import type { GroupsConfig } from "../groups-config.js";
+import { sessionTimeoutProblem } from "../refusals.js";
 import type { Member } from "../state/group-state.js";
 import { topicPatternProblem } from "../topic-pattern.js";
 
 type Settings = Member["settings"];
 
 /** The error to answer with, or undefined when all is well. */
-export function settingsProblem(
-  settings: Settings,
-  config: GroupsConfig,
-): ReturnType<typeof refused> | undefined {
+export function settingsProblem(settings: Settings, config: GroupsConfig): Refusal | undefined {
   const { assignor, pattern, topics, sessionTimeoutMs } = settings;
   if (assignor !== null && !assignors.has(assignor)) {
     const known = [...assignors.keys()].join(", ");
@@ -22,12 +20,9 @@ export function settingsProblem(
       `there is no assignor "${assignor}"; there are ${known}`,
     );
   }
-  const { sessionTimeoutMinMs: min, sessionTimeoutMaxMs: max } = config;
-  if (sessionTimeoutMs !== 0 && (sessionTimeoutMs < min || sessionTimeoutMs > max)) {
-    return refused(
-      "INVALID_SESSION_TIMEOUT",
-      `the session timeout is ${sessionTimeoutMs} ms; this broker allows ${min} to ${max}`,
-    );
+  const badTimeout = sessionTimeoutProblem(sessionTimeoutMs, config);
+  if (sessionTimeoutMs !== 0 && badTimeout !== undefined) {
+    return badTimeout;
   }
   if (settings.instanceId === "") {
     return refused("INVALID_REQUEST", "an instance id has at least one character");

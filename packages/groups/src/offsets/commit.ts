@@ -3,10 +3,17 @@
 
 import { errorCode, errorName } from "@millrace/protocol";
 import { classicCommitProblem } from "../classic/requests.js";
-import { type AnswerOf, type CommandOf, type GroupDecision, refused } from "../command.js";
+import {
+  type AnswerOf,
+  type CommandOf,
+  type GroupDecision,
+  type Refusal,
+  refused,
+} from "../command.js";
 import { connectionProblem, kindProblem, membershipOf } from "../members/membership.js";
 import { PartitionMap } from "../partitions.js";
 import { queueStart } from "../queues/queue-state.js";
+import { EMPTY_GROUP_ID } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import {
   type ClientInfo,
@@ -18,8 +25,6 @@ import { freeBytes, GROUP_BYTES, sizeOfOffset } from "../state/size.js";
 
 type Request = CommandOf<"commit">["request"];
 type Committed = Request["partitions"][number];
-type Refusal = ReturnType<typeof refused>;
-
 export const commit = (
   state: GroupState,
   { client, request }: CommandOf<"commit">,
@@ -65,7 +70,7 @@ export function decideCommit(
   }
   if (memberId === null) {
     if (groupId === "") {
-      return refused("INVALID_GROUP_ID", "a group id has at least one character");
+      return EMPTY_GROUP_ID;
     }
     const memberCount = group === undefined ? 0 : memberCountOf(group);
     return memberCount > 0 && !isInTransaction

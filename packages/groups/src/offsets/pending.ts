@@ -66,13 +66,9 @@ export function transactionEnded(
   };
 }
 
-const placeOf = ({
-  partition,
-  topicId,
-}: {
-  readonly partition: number;
-  readonly topicId: string;
-}) => `${topicId}/${partition}`;
+type Place = Pick<PendingOffsets["offsets"][number], "partition" | "topicId">;
+
+const placeOf = ({ partition, topicId }: Place): string => `${topicId}/${partition}`;
 
 /**
  * Says of a partition of the group whether a transaction is about to commit another offset for it.
@@ -80,7 +76,7 @@ const placeOf = ({
 export function pendingIn(
   { pendingOffsets }: GroupState,
   groupId: string,
-): (place: Parameters<typeof placeOf>[0]) => boolean {
+): (place: Place) => boolean {
   const ofGroup = [...pendingOffsets.values()].filter((each) => each.groupId === groupId);
   const places = new Set(ofGroup.flatMap(({ offsets }: PendingOffsets) => offsets.map(placeOf)));
   return (place) => places.size > 0 && places.has(placeOf(place));

@@ -5,8 +5,9 @@
 import type { Moment } from "@millrace/coordinator";
 import { EARLIEST_TIMESTAMP, type GroupRecordBody } from "@millrace/protocol";
 import { queueStateSteps as steps } from "@millrace/protocol/internal";
-import { type CommandOf, type GroupDecision, refused } from "../command.js";
+import { type CommandOf, type GroupDecision, type Refusal, refused } from "../command.js";
 import { kindProblem } from "../members/membership.js";
+import { MEMORY_FULL } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import { type CommittedOffset, type GroupState, memberCountOf } from "../state/group-state.js";
 import { freeBytes, sizeOfOffset } from "../state/size.js";
@@ -36,7 +37,7 @@ export const queueStart = (offset: number): GroupRecordBody<"offset"> => ({
   progress: null,
 });
 
-const noShareGroup = (groupId: string): ReturnType<typeof refused> =>
+const noShareGroup = (groupId: string): Refusal =>
   refused(
     "GROUP_ID_NOT_FOUND",
     `there is no share group (queue) ${groupId}: check its name, or start its first worker`,
@@ -79,10 +80,7 @@ export function queueState(
       return refused("FENCED_LEADER_EPOCH", "a newer leader of the partition holds the queue");
     }
     if (sizeOfOffset({ ...position, leaderEpoch, metadata: null }) > freeBytes(state) && !stored) {
-      return refused(
-        "THROTTLING_QUOTA_EXCEEDED",
-        "the groups of this coordinator fill the memory that they may take; delete some",
-      );
+      return MEMORY_FULL;
     }
     // The record's offset is an epoch that no earlier claim had, even in a deleted group.
     return {
