@@ -5,20 +5,13 @@ import {
   type AvroField,
   type AvroType,
   type EnumType,
+  promotions,
   type RecordType,
   typeName,
 } from "@millrace/schema-formats/internal";
 import { ByteReader } from "../encoding/byte-reader.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import { defaultOf, wrap } from "./avro-values.js";
-
-const promotions: Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>> = {
-  int: ["long", "float", "double"],
-  long: ["float", "double"],
-  float: ["double"],
-  string: ["bytes"],
-  bytes: ["string"],
-};
 
 /** A null takes no bytes, so the data's length does not limit the number of values. */
 const EXTRA_VALUES_MAX = 1_000_000;

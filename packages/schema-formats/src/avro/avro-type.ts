@@ -65,3 +65,12 @@ export type AvroType =
   | UnionType;
 
 export const typeName = (type: AvroType): string => ("name" in type ? type.name : type.kind);
+
+/** The types that can read a written type, besides itself. */
+export const promotions: Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>> = {
+  int: ["long", "float", "double"],
+  long: ["float", "double"],
+  float: ["double"],
+  string: ["bytes"],
+  bytes: ["string"],
+};

@@ -8,6 +8,7 @@ export {
   type AvroType,
   type EnumType,
   type LogicalType,
+  promotions,
   type RecordType,
   typeName,
   type UnionType,

@@ -2,6 +2,7 @@
 
 import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
 import type { TakenRecord } from "@millrace/client-producer/internal";
+import type { TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import {
   checkPosition,
@@ -17,13 +18,8 @@ import { CHECKPOINT_STORE } from "../task/checkpoint.js";
 /** The entry that ties a store to the history of the changelog. Only the store has it. */
 const POSITION_KEY = "position";
 
-interface Place {
-  readonly topic: string;
-  readonly partition: number;
-}
-
 export function* changelogRecords(
-  { topic, partition }: Place,
+  { topic, partition }: TopicPartition,
   changes: StateChanges,
   timestamp: number,
 ): Generator<TakenRecord> {
@@ -59,7 +55,7 @@ export interface Restored {
   readonly isInherited: boolean;
 }
 
-export interface RestoreOptions extends Place {
+export interface RestoreOptions extends TopicPartition {
   readonly store: StateStore;
   /** The time for which the changelog keeps its tombstones. */
   readonly tombstoneMs: number;

@@ -1,15 +1,10 @@
 // The ends of partitions, including the records that an open transaction hides from a task.
 
 import { type ClusterClient, errorFromItem } from "@millrace/client-core";
-import { LATEST_TIMESTAMP } from "@millrace/protocol";
+import { LATEST_TIMESTAMP, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
 const UNCOMMITTED = 0;
-
-interface Place {
-  readonly topic: string;
-  readonly partition: number;
-}
 
 /**
  * Returns the offsets by `TOPIC-PARTITION`.
@@ -17,10 +12,10 @@ interface Place {
  */
 export async function highWatermarks(
   client: ClusterClient,
-  places: readonly Place[],
+  places: readonly TopicPartition[],
   signal: AbortSignalLike,
 ): Promise<Map<string, number>> {
-  const byLeader = new Map<number, (Place & { readonly topicId: string })[]>();
+  const byLeader = new Map<number, (TopicPartition & { readonly topicId: string })[]>();
   for (const place of places) {
     const { partitions, topicId } = await client.metadata.topic(place.topic, { signal });
     const nodeId = partitions[place.partition]?.leaderId ?? -1;

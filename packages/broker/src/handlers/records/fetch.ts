@@ -26,7 +26,7 @@ import { refuseRepeats } from "../base/repeats.js";
 import { fetchAsReplica } from "../cluster/followers.js";
 import { fetchMetadata, isMetadataFetch } from "../cluster/nodes.js";
 
-type Services = Needs<
+export type FetchServices = Needs<
   | "brokerWatch"
   | "config"
   | "controller"
@@ -50,7 +50,7 @@ const WANTED_PARTITION_BYTES = 256;
 const DOWNLOAD_WAIT_MS = 2_000;
 
 /** With data at hand all of it is one step, and so is what follows a wait. */
-export const fetch: ConnectionOperation<"fetch", Services> = {
+export const fetch: ConnectionOperation<"fetch", FetchServices> = {
   authorize: { topic: "read" },
   audit: "none",
   quota: "fetch",
@@ -104,7 +104,7 @@ interface Poll<Slice> extends Wait {
 
 /** Waits for enough data and reads it, within the client's quota. Both protocols fetch with it. */
 export function longPoll<Slice extends LogSlice>(
-  broker: Services,
+  broker: FetchServices,
   poll: Poll<Slice>,
   call: Call,
 ): ReadPass<Slice> | Promise<ReadPass<Slice>> {
@@ -151,7 +151,7 @@ interface Wait {
 }
 
 /** Notes the session's partitions that have no news for the reader, and returns the others. */
-function withoutIdle(broker: Services, call: Call, wait: Wait): readonly FetchPartition[] {
+function withoutIdle(broker: FetchServices, call: Call, wait: Wait): readonly FetchPartition[] {
   const { isolation, minBytes, session, wanted } = wait;
   if (session === undefined || minBytes > 1) {
     // A wait for several bytes counts them in all partitions.
@@ -177,7 +177,7 @@ function withoutIdle(broker: Services, call: Call, wait: Wait): readonly FetchPa
 }
 
 /** Waits unless there is enough already, or something to say that cannot wait: an error. */
-function waitForData(broker: Services, call: Call, wait: Wait): Promise<void> | undefined {
+function waitForData(broker: FetchServices, call: Call, wait: Wait): Promise<void> | undefined {
   const { isolation, session } = wait;
   const wanted = withoutIdle(broker, call, wait);
   const watched: WatchedPartition[] = [];

@@ -21,7 +21,7 @@ import { refuseRepeats } from "../base/repeats.js";
 import { joinTransaction } from "../transactions/transactions.js";
 import { inAppendOrder } from "./append-order.js";
 
-type Services = Needs<
+export type Services = Needs<
   "extensions" | "figures" | "groups" | "partitions" | "registration" | "runtime" | "shards"
 >;
 

@@ -1,6 +1,7 @@
 // The admin requests about groups. Those that the coordinator assigns are shown to older tools,
 // too, as if their members had agreed among themselves.
 
+import type { ClassicDescription, GroupDescription } from "@millrace/groups";
 import { encodeConsumerAssignment, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
@@ -112,19 +113,9 @@ function describeOld(broker: Services, group: Described, { access, version }: Ka
   return { ...described, protocolData: "", members: blanked };
 }
 
-interface Classic {
-  readonly protocolType: string;
-  readonly protocolName: string;
-  readonly members: readonly {
-    readonly memberId: string;
-    readonly metadata: Uint8Array;
-    readonly assignment: Uint8Array;
-  }[];
-}
-
 /** Only coordinators of this node say it; the native protocol does not carry it. */
-const classicOf = (group: Described): Classic | undefined =>
-  (group as Described & { readonly classic?: Classic | undefined }).classic;
+const classicOf = (group: Described): ClassicDescription | undefined =>
+  (group as GroupDescription).classic;
 
 const nothing = (groupId: string, code: number): OldGroup => ({
   errorCode: code,

@@ -3,33 +3,15 @@
 
 import type { RequestOf as KafkaRequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import type { Needs } from "../../broker-services.js";
 import type { ReadRange } from "../../fetching/fetch-reader.js";
 import { readStoredBatches, type StoredSlice } from "../../fetching/stored-batches.js";
-import { longPoll, releaseAll } from "../../handlers/records/fetch.js";
+import { type FetchServices, longPoll, releaseAll } from "../../handlers/records/fetch.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import { partitionKey } from "../../util/partition-map.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
 import { dropsAbortedRecords } from "./client-faults.js";
-
-type Services = Needs<
-  | "brokerWatch"
-  | "config"
-  | "controller"
-  | "controllerLink"
-  | "figures"
-  | "newestReplicaSession"
-  | "nodeId"
-  | "parkedFetches"
-  | "partitions"
-  | "quotas"
-  | "replicaSessions"
-  | "responses"
-  | "runtime"
-  | "sessions"
->;
 
 type Wanted = RequestOf<"fetch">["partitions"][number];
 type Sent = Pick<StoredSlice, "aborted" | "chunks">;
@@ -88,7 +70,7 @@ interface Bounds {
  * wait: kafkajs never moves past it, and would ask again without a pause.
  */
 async function read(
-  broker: Services,
+  broker: FetchServices,
   { wanted, bounds }: { readonly wanted: Map<string, Wanted>; readonly bounds: Bounds },
   call: KafkaCall,
 ): Promise<ReadonlyMap<string, PartitionAnswer>> {
@@ -150,7 +132,7 @@ function wantedPartition(
   };
 }
 
-export const fetch: KafkaOperation<"fetch", Services> = {
+export const fetch: KafkaOperation<"fetch", FetchServices> = {
   authorize: { topic: "read" },
   audit: "none",
   quota: "fetch",

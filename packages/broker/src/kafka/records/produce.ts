@@ -11,7 +11,7 @@ import {
 } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import type { Answer } from "../../handlers/base/handler.js";
-import { appendBatches } from "../../handlers/records/produce.js";
+import { type Services as AppendServices, appendBatches } from "../../handlers/records/produce.js";
 import { topicResource } from "../../requests/authorization.js";
 import { brokerAddresses } from "../translation/addresses.js";
 import { kafkaCode } from "../translation/errors.js";
@@ -19,18 +19,7 @@ import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { logReady, topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
 import { readsLeaderHints } from "./client-faults.js";
 
-type Services = Needs<
-  | "advertisedUrl"
-  | "controller"
-  | "extensions"
-  | "figures"
-  | "groups"
-  | "nodeId"
-  | "partitions"
-  | "registration"
-  | "runtime"
-  | "shards"
->;
+type Services = AppendServices & Needs<"advertisedUrl" | "controller" | "nodeId">;
 
 type Produced = Pick<
   ResponseOf<"produce">["partitions"][number],

@@ -4,21 +4,13 @@ import {
   type AvroType,
   type EnumType,
   type LogicalType,
+  promotions,
   type RecordType,
   typeName,
   type Work,
 } from "@millrace/schema-formats/internal";
 import type { Budget, Incompatibility } from "../format.js";
 import { isValueOf } from "./avro-defaults.js";
-
-/** The types that can read a written type, besides itself. */
-const promotions: Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>> = {
-  int: ["long", "float", "double"],
-  long: ["float", "double"],
-  float: ["double"],
-  string: ["bytes"],
-  bytes: ["string"],
-};
 
 const isSameType = (reader: AvroType, writer: AvroType): boolean =>
   reader.kind === writer.kind && typeName(reader) === typeName(writer);
