@@ -71,6 +71,14 @@ it("ends with the exit code of a program that ends at once", async () => {
   expect(code).toBe(0);
 });
 
+it("fails when a signal kills the program", async () => {
+  const { port } = new URL(broker.url);
+  const killed = ["--", process.execPath, "-e", "process.kill(process.pid, 'SIGKILL')"];
+  const { code, stderr } = await millraceProcess(["dev", "--port", port, ...killed]);
+  expect(code).toBe(1);
+  expect(stderr).toContain("was killed by SIGKILL");
+});
+
 it("reports a program that does not exist, without a stack trace", async () => {
   const missing = join(directory, "missing-program");
   const { code, stderr } = await millraceProcess([

@@ -5,6 +5,7 @@ import { spawn } from "node:child_process";
 import { developmentConfig } from "@millrace/broker";
 import { Producer } from "@millrace/client-producer";
 import { createPinoLogger, type RunningServer, startServer } from "@millrace/server";
+import { CliError } from "../../cli-error.js";
 import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parseCount } from "../../parse.js";
@@ -59,7 +60,7 @@ async function dev(
   try {
     const child = program.length === 0 ? undefined : runProgram(program, url, stop);
     const quit = (): void => end.abort();
-    // A program that cannot start is reported below.
+    // A program that cannot start or is killed is reported below.
     child?.then(quit, quit);
     const failed = server?.failed.then((error) => {
       end.abort();
@@ -144,7 +145,13 @@ function banner(
   ].join("\n");
 }
 
-/** With the broker's address in its environment. Resolves with its exit code. */
+/** These ask a program to stop. A terminal may send one to the program before this process sees it. */
+const STOP_SIGNALS: readonly NodeJS.Signals[] = ["SIGHUP", "SIGINT", "SIGTERM"];
+
+/**
+ * Runs the program with the broker's address in its environment, and resolves with its exit code.
+ * @throws CliError if a signal kills it, as after a crash
+ */
 function runProgram(program: readonly string[], url: string, stop: AbortSignal): Promise<number> {
   const [command = "", ...parameters] = program;
   return new Promise((resolve, reject) => {
@@ -156,9 +163,13 @@ function runProgram(program: readonly string[], url: string, stop: AbortSignal):
     const end = (): void => void child.kill("SIGTERM");
     stop.addEventListener("abort", end, { once: true });
     child.once("error", reject);
-    child.once("exit", (code) => {
+    child.once("exit", (code, signal) => {
       stop.removeEventListener("abort", end);
-      resolve(code ?? 0);
+      if (signal === null || STOP_SIGNALS.includes(signal)) {
+        resolve(code ?? 0);
+      } else {
+        reject(new CliError(`The program ${command} was killed by ${signal}.`));
+      }
     });
   });
 }
