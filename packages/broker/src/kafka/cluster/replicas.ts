@@ -17,18 +17,21 @@ type Services = Needs<"nodes" | "controller" | "partitions" | "runtime">;
 const UNCLEAN = 1;
 const noProblem = { errorCode: errorCode("NONE"), errorMessage: null };
 
+const typeNameOf = (electionType: number): "preferred" | "unclean" =>
+  electionType === UNCLEAN ? "unclean" : "preferred";
+
 type Elected = NativeResponseOf<"electLeaders">["partitions"][number];
 
 export const electLeaders: KafkaOperation<"electLeaders", Services> = {
   authorize: onCluster("alter"),
   audit: ({ electionType, topicPartitions }) => [
-    electionType === 0 ? "preferred" : "unclean",
+    typeNameOf(electionType),
     ...(topicPartitions ?? []).map(({ topic }) => topicText(topic)),
   ],
   quota: "time",
   async handle(broker, { electionType, timeoutMs, topicPartitions }, call) {
     const request = {
-      electionType: electionType === UNCLEAN ? "unclean" : "preferred",
+      electionType: typeNameOf(electionType),
       topics: topicPartitions?.map(({ partitions, topic: name }) => ({ name, partitions })) ?? null,
       timeoutMs,
     } as const;
