@@ -65,7 +65,7 @@ spec:
           labelSelector: { matchLabels: { app: millrace } }
       containers:
         - name: millrace
-          image: registry.invalid/millrace:0.4.0 # replace this with your image
+          image: registry.invalid/millrace:0.5.0 # replace this with your image
           ports: [{ name: ws, containerPort: 9092 }]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
