@@ -1,12 +1,13 @@
 import { expect, it } from "vitest";
 import { testLimits } from "../../contract/network-subject.js";
-import { nodeNetwork } from "./node-network.js";
+import { createNodeNetwork, nodeNetwork } from "./node-network.js";
 
 const MESSAGE_BYTES = 20_000;
 
 /** Echoes two messages, and returns the memory that each arrived in. */
 async function memoryOfEchoes(lendsMessages: boolean) {
-  const listener = await nodeNetwork.listen({
+  // A listener on the same network would take the released memory.
+  const listener = await createNodeNetwork().listen({
     host: "127.0.0.1",
     port: 0,
     limits: { ...testLimits, maxFrameBytes: MESSAGE_BYTES },
