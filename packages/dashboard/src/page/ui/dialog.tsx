@@ -105,7 +105,10 @@ export function Field({
   );
 }
 
-type TextFieldProps = Omit<JSX.IntrinsicElements["input"], "onChange" | "value"> & {
+/** A union by the input's type, which `Omit` flattens. */
+type InputProps = JSX.IntrinsicElements["input"];
+
+type TextFieldProps = Omit<InputProps, "onChange" | "value"> & {
   readonly label: string;
   readonly hint?: string | undefined;
   readonly value: string;
@@ -115,6 +118,6 @@ type TextFieldProps = Omit<JSX.IntrinsicElements["input"], "onChange" | "value">
 /** A field for one line of text. Other properties are those of its input. */
 export const TextField = ({ label, hint, onChange, ...input }: TextFieldProps): JSX.Element => (
   <Field label={label} hint={hint}>
-    <input {...input} onInput={(event) => onChange(event.currentTarget.value)} />
+    <input {...(input as InputProps)} onInput={(event) => onChange(event.currentTarget.value)} />
   </Field>
 );
