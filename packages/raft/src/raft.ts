@@ -20,8 +20,9 @@
 // 7. A node whose term or vote is damaged or gone starts with another directory id. One whose log
 //    is damaged may begin with an empty one, if the disk first has a term above all that it knew,
 //    with `hasLostLog`.
-// 8. While `leaderId` is -1, and on nodes that are no voters, no leader sends entries: the caller
-//    fetches committed ones, and cuts what conflicts with them.
+// 8. While `leaderId` is -1, no leader sends entries: the caller fetches committed ones, and cuts
+//    what conflicts with them. It may also do so sooner, because a leader sends nothing more to a
+//    voter that it removes.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 import { answerVote, askAround, count, hasStored, stand } from "./elections.js";
@@ -154,9 +155,10 @@ export class Raft {
     };
   }
 
+  /** A node that may not stand needs the time only to give up a silent leader. */
   get #wakeAtMs(): number {
-    const { leadership, dueAtMs, mayStand } = this.#state;
-    return leadership !== undefined || mayStand
+    const { leadership, following, dueAtMs, mayStand } = this.#state;
+    return leadership !== undefined || following !== undefined || mayStand
       ? Math.min(dueAtMs, leadership?.resignsAtMs ?? dueAtMs)
       : Number.POSITIVE_INFINITY;
   }

@@ -1,5 +1,5 @@
-// Nodes die, lose power and connections while commands come in everywhere. Whatever was answered must be there in the end, and
-// all nodes must have the same.
+// Nodes die, lose power and connections, and the voters change, while commands come in everywhere. Whatever was answered must be
+// there in the end, and all nodes must have the same.
 
 import { isMillraceError } from "@millrace/protocol";
 import { expect, it } from "vitest";
@@ -8,6 +8,12 @@ import { newTopic, QuorumWorld } from "../test-support/quorum-world.js";
 const SEEDS = Number(process.env["MILLRACE_QUORUM_SEEDS"] ?? 3);
 const FIRST_SEED = Number(process.env["MILLRACE_QUORUM_SEED"] ?? 1);
 const STORM_MS = 8_000;
+
+function ignoreRefusal(error: unknown): void {
+  if (!isMillraceError(error)) {
+    throw error;
+  }
+}
 
 async function storm(world: QuorumWorld, count: number): Promise<readonly string[]> {
   const { simulation } = world;
@@ -21,18 +27,11 @@ async function storm(world: QuorumWorld, count: number): Promise<readonly string
       const controller = world.nodes.get(random.below(count))?.controller;
       const topic = `${name}-${number}`;
       // A process that dies never answers.
-      const answer = controller?.submit("createTopics", newTopic(topic)).then(
-        ([created]) => {
-          if (created?.error === "NONE") {
-            acknowledged.push(topic);
-          }
-        },
-        (error: unknown) => {
-          if (!isMillraceError(error)) {
-            throw error;
-          }
-        },
-      );
+      const answer = controller?.submit("createTopics", newTopic(topic)).then(([created]) => {
+        if (created?.error === "NONE") {
+          acknowledged.push(topic);
+        }
+      }, ignoreRefusal);
       await Promise.race([answer, simulation.sleep(300)]);
       await simulation.sleep(random.below(50));
     }
@@ -42,12 +41,19 @@ async function storm(world: QuorumWorld, count: number): Promise<readonly string
     while (!isOver()) {
       await simulation.sleep(random.below(1_500));
       const nodeId = random.below(count);
-      const kind = random.below(4);
+      const kind = random.below(6);
       if (kind === 0) {
         const [one, other] = [nodeId, (nodeId + 1) % count].sort();
         world.cuts.add(random.below(2) === 0 ? `${nodeId}` : `${one}-${other}`);
       } else if (kind === 1) {
         world.cuts.clear();
+        world.delaysMs.clear();
+      } else if (kind === 2) {
+        world.delaysMs.set(nodeId, random.below(5_000));
+      } else if (kind === 3 && world.nodes.has(nodeId)) {
+        const first = random.below(count);
+        const voterIds = [0, 1, 2].map((index) => (first + index) % count);
+        world.alterVoters(nodeId, voterIds).catch(ignoreRefusal);
       } else if (world.nodes.has(nodeId)) {
         world.kill(nodeId, { powerLoss: random.below(2) === 0 });
         starting.add(nodeId);
@@ -58,6 +64,7 @@ async function storm(world: QuorumWorld, count: number): Promise<readonly string
       }
     }
     world.cuts.clear();
+    world.delaysMs.clear();
     await world.until(() => starting.size === 0);
   };
   await Promise.all([client("a"), client("b"), faults()]);
@@ -75,6 +82,10 @@ it.each(Array.from({ length: SEEDS }, (_, index) => FIRST_SEED + index))(
       expect(acknowledged.length).toBeGreaterThan(10);
       const controllers = [...world.nodes.values()].map(({ controller }) => controller);
       expect(controllers).toHaveLength(count);
+      // Delayed messages are still on their way.
+      await world.simulation.sleep(8_000);
+      await controllers[0]?.submit("createTopics", newTopic("last"));
+      await world.until(() => controllers.every(({ image }) => image.topicsByName.has("last")));
       await Promise.all(controllers.map((controller) => controller.whenReady()));
       await world.simulation.sleep(3_000);
       const [first] = controllers;

@@ -102,11 +102,7 @@ describe("the voters", () => {
       await world.found(5);
       await world.until(() => voterIds(world, 0).length === 3);
       const change = async (nodeIds: readonly number[]): Promise<void> => {
-        const voters = nodeIds.map((nodeId) => {
-          const directoryId = world.nodes.get(nodeId)?.logs.directoryId ?? "";
-          return { nodeId, directoryId };
-        });
-        await world.controller(4).submit("alterVoters", { voters });
+        await world.alterVoters(4, nodeIds);
         await world.until(() =>
           nodeIds.every((nodeId) => voterIds(world, nodeId).join() === nodeIds.join()),
         );
@@ -179,6 +175,62 @@ describe("the voters", () => {
       await world.start(1);
       expect(endOffset()).toBeGreaterThan(before);
       expect(topicsOn(world, 1)).toEqual([]);
+    }));
+});
+
+describe("a voter that is removed", () => {
+  /** Node 0 leads, nodes 1 and 2 vote too, and node 3 can replace one. */
+  async function four(world: QuorumWorld): Promise<void> {
+    await three(world);
+    await world.start(3);
+    await world.register(3);
+  }
+
+  /**
+   * Returns how long two commands through the node take, or 30 seconds if they hang. An earlier fetch
+   * that is still open would bring the first one's records.
+   */
+  async function commandsMs(world: QuorumWorld, nodeId: number): Promise<number> {
+    const { simulation } = world;
+    const startMs = simulation.nowMs;
+    const commands = async (): Promise<void> => {
+      for (const name of ["a", "b"]) {
+        await world.controller(nodeId).submit("createTopics", newTopic(`${name}-${startMs}`));
+      }
+    };
+    await Promise.race([commands(), simulation.sleep(30_000)]);
+    return simulation.nowMs - startMs;
+  }
+
+  it("follows the metadata without a pause that would end its broker's session", () =>
+    QuorumWorld.run(async (world) => {
+      await four(world);
+      await world.alterVoters(0, [0, 1, 3]);
+      const endMs = world.simulation.nowMs + 6_000;
+      while (world.simulation.nowMs < endMs) {
+        expect(await commandsMs(world, 2)).toBeLessThan(700);
+        await world.simulation.sleep(100);
+      }
+      expect(voterIds(world, 2)).toEqual([0, 1, 3]);
+    }));
+
+  it("keeps its controller while no metadata are written", () =>
+    QuorumWorld.run(async (world) => {
+      await four(world);
+      await world.alterVoters(0, [0, 1, 3]);
+      await world.simulation.sleep(3_000);
+      expect(await commandsMs(world, 2)).toBeLessThan(100);
+    }));
+
+  it("does not wait for more when its leader's last messages arrive late", () =>
+    QuorumWorld.run(async (world) => {
+      await four(world);
+      world.delaysMs.set(2, 8_000);
+      await world.simulation.sleep(500);
+      await world.alterVoters(0, [0, 1, 3]);
+      await world.simulation.sleep(12_000);
+      expect(voterIds(world, 2)).toEqual([0, 1, 3]);
+      expect(await commandsMs(world, 2)).toBeLessThan(100);
     }));
 });
 

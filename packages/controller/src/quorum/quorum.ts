@@ -125,6 +125,11 @@ export class Quorum {
     return this.#raft.leaderHeardAtMs;
   }
 
+  /** This node downloads a snapshot that a leader told it to fetch. */
+  get isFetchingSnapshot(): boolean {
+    return this.#isFetchingSnapshot;
+  }
+
   /** While this node leads. */
   get progress(): readonly FollowerProgress[] {
     return this.#raft.followers;

@@ -1,6 +1,6 @@
 // Routes each command to the active controller, on this node or another.
 
-import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
+import { isMillraceError, MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import type { ControllerRuntime, ForwardedAnswer, OtherNodes } from "../cluster-metadata.js";
@@ -18,6 +18,9 @@ import type { Waiters } from "./waiters.js";
 
 /** A command waits this long for a controller: elections take a second or two. */
 const CONTROLLER_WAIT_MS = 10_000;
+/** Metadata that a command waits for and that stand still for this long are reported. */
+const STANDSTILL_MS = 2_000;
+const CATCHING_UP = { operation: "catching up with the controller's metadata" };
 
 export interface CommandRouterOptions {
   readonly runtime: ControllerRuntime;
@@ -88,7 +91,7 @@ export class CommandRouter {
 
   async #attempt(name: CommandName, request: unknown): Promise<unknown> {
     const controllerId = this.#options.controllerId();
-    const { nodeId, nodes, runtime, store } = this.#options;
+    const { nodeId, nodes } = this.#options;
     if (this.#options.leader.taking !== undefined) {
       return await this.decide(name, request);
     }
@@ -98,13 +101,28 @@ export class CommandRouter {
     this.#checkVersion(name, request, controllerId);
     try {
       const { response, endOffset } = await nodes.at(controllerId).submit(name, request);
-      await store.view.whenAt(endOffset, { clock: runtime.clock });
+      await this.#catchUp(endOffset);
       return response;
     } catch (error) {
       if (isMillraceError(error) && error.refreshMetadata) {
         this.#options.follower.doubt();
       }
       throw error;
+    }
+  }
+
+  /** The command has taken effect, so this wait has no limit. */
+  async #catchUp(endOffset: Offset): Promise<void> {
+    const { clock, stalls } = this.#options.runtime;
+    const { view } = this.#options.store;
+    for (;;) {
+      await view.whenAt(endOffset, { clock, timeoutMs: STANDSTILL_MS });
+      if (view.endOffset >= endOffset) {
+        stalls?.resolved(CATCHING_UP);
+        return;
+      }
+      const cause = `this node has them up to offset ${view.endOffset} of ${endOffset}`;
+      stalls?.retrying(CATCHING_UP, cause);
     }
   }
 

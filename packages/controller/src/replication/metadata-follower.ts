@@ -1,5 +1,5 @@
 // How a node gets the metadata that no leader sends to it: brokers beyond the voters, and voters
-// that were forgotten or are new. It fetches committed records from a node that has them, and keeps
+// that were removed or are new. It fetches committed records from a node that has them, and keeps
 // them in its own log: a restart fetches only what is new.
 
 import { type NodeId, reasonOf } from "@millrace/protocol";
@@ -20,7 +20,14 @@ import { Waiters } from "./waiters.js";
 
 /** A voter without a leader takes part in an election first. */
 const ELECTION_MS = 3_000;
+/**
+ * A leader that misses two heartbeats may have removed this voter. The voter must find that out
+ * before it gives the leader up, because its broker's session needs a known controller.
+ */
+const SILENCE_MS = 500;
 const FOLLOWING = { operation: "fetching the metadata" };
+
+type MetadataLink = Pick<ControllerLink, "fetchMetadata" | "fetchSnapshot">;
 
 export interface MetadataFollowerOptions {
   readonly runtime: Pick<ServerRuntime, "clock" | "stalls"> & { readonly logger: Logger };
@@ -63,11 +70,10 @@ export class MetadataFollower {
     }
   }
 
-  /** Call it when this voter learns of a new leader. */
+  /** Call it when this node's role, term or leader has changed. */
   roleChanged(): void {
-    this.#foundId = -1;
     this.#leaderlessSinceMs = this.#options.runtime.clock.monotonicMs();
-    this.#news.wake();
+    this.doubt();
   }
 
   /** The controller that was found does not answer, or is it no more. */
@@ -83,47 +89,69 @@ export class MetadataFollower {
   }
 
   async #follow(nodes: OtherNodes): Promise<void> {
-    const { quorum, runtime, signal, store } = this.#options;
+    const { quorum, runtime, signal } = this.#options;
     while (!signal.aborted) {
-      const electionMs = store.nodes.voters.length === 0 || !store.nodes.isVoter ? 0 : ELECTION_MS;
-      const waitMs = this.#leaderlessSinceMs + electionMs - runtime.clock.monotonicMs();
-      if (quorum.leaderId !== -1) {
-        runtime.stalls?.resolved(FOLLOWING);
-        await this.#news.wait();
-      } else if (waitMs > 0) {
-        await this.#news.wait(waitMs);
-      } else {
-        try {
-          await this.#fetch(nodes);
-          this.#toldReason = "";
-          runtime.stalls?.resolved(FOLLOWING);
-        } catch (error) {
-          runtime.stalls?.retrying(FOLLOWING, error);
-          this.#tell(reasonOf(error));
-          this.#foundId = -1;
-          await this.#news.wait(RETRY_PAUSE_MS);
-        }
+      const waitMs = this.#fetchesAtMs - runtime.clock.monotonicMs();
+      if (waitMs <= 0) {
+        await this.#attempt(nodes);
+        continue;
       }
+      if (quorum.leaderId !== -1) {
+        this.#succeeded();
+      }
+      await this.#news.wait(quorum.isLeading ? undefined : waitMs);
     }
   }
 
-  async #fetch(nodes: OtherNodes): Promise<void> {
-    const { onFound, quorum, store } = this.#options;
-    const { log, view } = store;
+  /** The time from which this node fetches, unless a leader sends something first. */
+  get #fetchesAtMs(): number {
+    const { quorum, store } = this.#options;
+    if (quorum.isLeading) {
+      return Number.POSITIVE_INFINITY;
+    }
+    if (quorum.leaderId !== -1) {
+      return quorum.leaderHeardAtMs + SILENCE_MS;
+    }
+    return this.#leaderlessSinceMs + (store.nodes.isVoter ? ELECTION_MS : 0);
+  }
+
+  async #attempt(nodes: OtherNodes): Promise<void> {
+    const asking = createAbortController();
+    this.#asking = asking;
+    try {
+      await this.#fetch(nodes.at(await this.#findSource(nodes)), asking.signal);
+      this.#succeeded();
+    } catch (error) {
+      if (!asking.signal.aborted) {
+        this.#failed(error);
+      }
+      this.#foundId = -1;
+      await this.#news.wait(RETRY_PAUSE_MS);
+    }
+  }
+
+  async #findSource(nodes: OtherNodes): Promise<NodeId> {
+    const { onFound, quorum } = this.#options;
+    if (quorum.leaderId !== -1) {
+      return quorum.leaderId;
+    }
     if (this.#foundId === -1) {
       this.#foundId = await nodes.findController();
       onFound();
     }
-    const link = nodes.at(this.#foundId);
-    const asking = createAbortController();
-    this.#asking = asking;
+    return this.#foundId;
+  }
+
+  async #fetch(link: MetadataLink, signal: AbortSignalLike): Promise<void> {
+    const { quorum, store } = this.#options;
+    const { log, view } = store;
     const fromOffset = Math.min(view.endOffset, log.logEndOffset);
-    const { batches, snapshot } = await link.fetchMetadata(fromOffset, asking.signal);
-    if (quorum.isLeading || asking.signal.aborted) {
+    const { batches, snapshot } = await link.fetchMetadata(fromOffset, signal);
+    if (quorum.isLeading || signal.aborted) {
       return;
     }
     if (snapshot !== undefined) {
-      await this.#take(link, snapshot, asking.signal);
+      await this.#take(link, snapshot, signal);
     } else if (batches.length > 0) {
       await quorum.exclusively(() => store.takeCommitted(batches));
     }
@@ -133,31 +161,37 @@ export class MetadataFollower {
     }
   }
 
-  async #take(
-    link: Pick<ControllerLink, "fetchSnapshot">,
-    snapshot: SnapshotId,
-    signal: AbortSignalLike,
-  ): Promise<void> {
+  async #take(link: MetadataLink, snapshot: SnapshotId, signal: AbortSignalLike): Promise<void> {
     const { quorum, store } = this.#options;
     if (!store.holds(snapshot)) {
+      if (quorum.leaderId !== -1 || quorum.isFetchingSnapshot) {
+        // The quorum downloads what its leader names, and two downloads would share their files.
+        await this.#news.wait(RETRY_PAUSE_MS);
+        return;
+      }
       await store.snapshots.receive(snapshot, downloadSnapshot(link, snapshot, signal));
     }
     await quorum.exclusively(async () => {
       if (store.holds(snapshot)) {
         store.commitTo(snapshot.endOffset);
-      } else {
+      } else if (!signal.aborted) {
         await store.install(snapshot);
       }
     });
   }
 
-  #tell(reason: string): void {
-    if (reason !== this.#toldReason && !this.#options.signal.aborted) {
+  #succeeded(): void {
+    this.#toldReason = "";
+    this.#options.runtime.stalls?.resolved(FOLLOWING);
+  }
+
+  #failed(error: unknown): void {
+    const { logger, stalls } = this.#options.runtime;
+    const reason = reasonOf(error);
+    stalls?.retrying(FOLLOWING, error);
+    if (reason !== this.#toldReason) {
       this.#toldReason = reason;
-      this.#options.runtime.logger.warn(
-        { reason },
-        "the metadata cannot be followed at the moment",
-      );
+      logger.warn({ reason }, "the metadata cannot be followed at the moment");
     }
   }
 }

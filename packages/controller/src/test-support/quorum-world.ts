@@ -41,6 +41,8 @@ export class QuorumWorld {
   readonly nodes = new Map<NodeId, QuorumNode>();
   /** Both ways, as `1-2`; or all of one node, as `1`. */
   readonly cuts = new Set<string>();
+  /** By receiver: how much later than usual the messages of Raft arrive. */
+  readonly delaysMs = new Map<NodeId, number>();
   /** Offsets that were asked for, by observers. */
   readonly fetched: number[] = [];
   readonly #lostListeners = new Map<NodeId, (nodeId: NodeId) => void>();
@@ -108,6 +110,16 @@ export class QuorumWorld {
     });
     const metadataOffset = controller.storedOffset;
     await controller.submit("brokerHeartbeat", { nodeId, brokerEpoch, metadataOffset });
+  }
+
+  /** Asks a node to make these nodes the voters. All of them must be registered. */
+  alterVoters(askedId: NodeId, nodeIds: readonly NodeId[]): Promise<unknown> {
+    const controller = this.controller(askedId);
+    const voters = nodeIds.map((nodeId) => {
+      const directoryId = controller.image.brokers.get(nodeId)?.directoryId ?? "";
+      return { nodeId, directoryId };
+    });
+    return controller.submit("alterVoters", { voters });
   }
 
   async stop(nodeId: NodeId): Promise<void> {
@@ -223,7 +235,7 @@ export class QuorumWorld {
       },
       send: (message) => {
         const { nodeId } = message.to;
-        void this.simulation.sleep(LATENCY_MS).then(() => {
+        void this.simulation.sleep(LATENCY_MS + (this.delaysMs.get(nodeId) ?? 0)).then(() => {
           if (!this.#isCut(from, nodeId)) {
             // Its log keeps the bytes.
             const batches = message.batches.slice();

@@ -4,6 +4,9 @@ import type { Voter } from "@millrace/raft";
 import type { ModelNode } from "@millrace/raft/testing";
 import type { World } from "./world.js";
 
+/** After this silence of its leader, a broker fetches. */
+const SILENCE_MS = 500;
+
 const isSame = (one: Voter, other: Voter): boolean => one.directoryId === other.directoryId;
 
 /** Whether a majority of these still has its disks, `lost` being gone. */
@@ -59,12 +62,13 @@ export function fetchSnapshot(world: World, node: ModelNode): void {
   }
 }
 
-/** Without a leader that pushes, a node asks any other for what that one knows to be committed. */
+/**
+ * Without a leader that pushes, a node asks any other for what that one knows to be committed. While
+ * the nodes heal, only those that know no leader ask: the core must give a silent one up by itself.
+ */
 export function fetchAsObserver(world: World, node: ModelNode): void {
   const { nowMs, random, cuts } = world;
   const { log, raft } = node;
-  const isVoter =
-    log.state.voters.at(-1)?.voters.some((voter) => isSame(voter, node.self)) === true;
   const source = world.node(1 + random.below(5));
   const isReachable =
     source.raft !== undefined &&
@@ -76,7 +80,7 @@ export function fetchAsObserver(world: World, node: ModelNode): void {
     !isReachable ||
     raft === undefined ||
     raft.role === "leader" ||
-    (isVoter && raft.leaderId >= 0)
+    (raft.leaderId >= 0 && (world.isHealing || nowMs - raft.leaderHeardAtMs < SILENCE_MS))
   ) {
     return;
   }

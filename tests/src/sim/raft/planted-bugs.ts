@@ -124,6 +124,11 @@ const bugs: Readonly<Record<string, Change>> = {
     line: "added + removed > 1 && !isJoined",
     becomes: "false",
   },
+  "waits-for-a-leader-that-removed-it": {
+    file: "raft",
+    line: "leadership !== undefined || following !== undefined || mayStand",
+    becomes: "leadership !== undefined || mayStand",
+  },
   "tells-new-voters-before-the-disk": {
     file: "progress",
     line: "voters !== undefined && voters.offset >= log.flushedOffset",
