@@ -26,6 +26,7 @@ import {
   record,
   saveResults,
 } from "./results.js";
+import { exitOnSignals } from "./servers/server.js";
 import { runSession } from "./session.js";
 
 const started = performance.now();
@@ -150,10 +151,7 @@ async function measure(options: Options): Promise<void> {
   const removeAll = (): void =>
     rmSync(workDirectory, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   process.once("exit", removeAll);
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    // Exit handlers end the servers and clients; what is measured is in the file. A second signal must not cut them short.
-    process.on(signal, () => process.exit(130));
-  }
+  exitOnSignals();
   const { failed, skipped } = await measureRounds(sessions, { options, results, workDirectory });
   saveResults(options.file, results);
   say(`results in ${options.file}`);

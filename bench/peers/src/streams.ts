@@ -14,7 +14,7 @@ import { Medians } from "./medians.js";
 import { builtDirectory } from "./places.js";
 import { cpuSeconds, peakBytes } from "./proc.js";
 import { clientJvm } from "./run-process.js";
-import { logTail, type RunningServer, ServerProcess } from "./servers/server.js";
+import { exitOnSignals, logTail, type RunningServer, ServerProcess } from "./servers/server.js";
 import { startServer } from "./servers/start.js";
 import { pause } from "./worker/pause.js";
 
@@ -129,10 +129,7 @@ async function measure(
 
 const directory = mkdtempSync(join(tmpdir(), "millrace-streams-"));
 process.once("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
-for (const signal of ["SIGINT", "SIGTERM"]) {
-  // The servers end with the event "exit".
-  process.on(signal, () => process.exit(130));
-}
+exitOnSignals();
 const medians = new Medians();
 
 for (const kind of new Set(contenders.map((contender) => contender.kind))) {

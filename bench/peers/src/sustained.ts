@@ -8,6 +8,7 @@ import { clients } from "./clients.js";
 import { diskMegabytesPerSecond } from "./disk.js";
 import { fetchNewestNode, newestNode, prepare } from "./fetch.js";
 import { Medians } from "./medians.js";
+import { exitOnSignals } from "./servers/server.js";
 import type { Contender } from "./sustained/contenders.js";
 import { type Options, parseOptions, usage } from "./sustained/options.js";
 import { Subject } from "./sustained/subject.js";
@@ -33,10 +34,7 @@ const options = optionsOrExit();
 const medians = new Medians();
 // Each server and each load listens for the exit, and turns keep many of them running.
 process.setMaxListeners(0);
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
-  // The servers end with the event "exit".
-  process.on(signal, () => process.exit(130));
-}
+exitOnSignals();
 
 /** Runs the contenders side by side; only one of them has load at any time. */
 async function measure(contenders: readonly Contender[], brokers: number): Promise<void> {

@@ -62,6 +62,13 @@ function isOpen(port: number): Promise<boolean> {
   });
 }
 
+/** Turns stop signals into an exit, whose listeners end the servers. A second signal cannot cut them short. */
+export function exitOnSignals(): void {
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+    process.on(signal, () => process.exit(130));
+  }
+}
+
 export class ServerProcess {
   readonly pid: number;
   readonly #child: ChildProcess;

@@ -19,7 +19,7 @@ export interface BenchTopic {
   startOffsets(): Promise<readonly number[]>;
 }
 
-/** What a measurement runs on. */
+/** The setting of one measurement: its options, broker and topic. */
 export interface Stage<Options extends BenchOptions> {
   readonly context: CommandContext;
   readonly options: Options;
