@@ -1,7 +1,7 @@
 // What goes wrong in a cluster of real processes: the kinds, and what each does to a machine.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Admin, PartitionDescription } from "@millrace/client-admin";
+import type { Admin, BrokerDescription, PartitionDescription } from "@millrace/client-admin";
 import { topic } from "../sim/workload.js";
 import { slips } from "./careless-operator.js";
 import type { Deed } from "./deed.js";
@@ -94,14 +94,12 @@ const deeds = {
   "drained broker": async ({ admin, machines, node, forMs }) => {
     const nodeId = machines.nodeId(node);
     await admin.drainBroker(nodeId);
-    const isEmpty = async (): Promise<boolean> =>
-      (await admin.describeCluster()).brokers.every(
-        (broker) => broker.nodeId !== nodeId || broker.replicaCount === 0,
-      );
-    while (!(await isEmpty())) {
-      await sleep(POLL_MS);
-    }
-    const whileDown = (): Promise<void> => admin.unregisterBroker(nodeId);
+    await untilBroker(admin, nodeId, ({ replicaCount }) => replicaCount === 0);
+    const whileDown = async (): Promise<void> => {
+      // A broker that stops without a controller counts as running until its session ends.
+      await untilBroker(admin, nodeId, ({ state }) => state === "fenced");
+      await admin.unregisterBroker(nodeId);
+    };
     await machines.restart(node, { signal: "SIGTERM", forMs, whileDown });
   },
   /** All others vote on the metadata. */
@@ -171,6 +169,20 @@ export const needsFourMachines: ReadonlySet<ChaosKind> = new Set([
 
 export async function commit(kind: ChaosKind, deed: Deed): Promise<void> {
   await deeds[kind](deed);
+}
+
+async function untilBroker(
+  admin: Admin,
+  nodeId: number,
+  isSo: (broker: BrokerDescription) => boolean,
+): Promise<void> {
+  for (;;) {
+    const { brokers } = await admin.describeCluster();
+    if (brokers.every((broker) => broker.nodeId !== nodeId || isSo(broker))) {
+      return;
+    }
+    await sleep(POLL_MS);
+  }
 }
 
 /** Resolves when all replicas are in sync, and all voters have the metadata. */

@@ -91,9 +91,12 @@ export class Machines {
   restart(node: number, { forMs, signal, whileDown }: Outage): Promise<void> {
     return this.#next(node - 1, async () => {
       await this.#end(node - 1, signal);
-      await whileDown?.(this.disk(node));
-      await sleep(forMs);
-      await this.#start(node - 1);
+      try {
+        await whileDown?.(this.disk(node));
+        await sleep(forMs);
+      } finally {
+        await this.#start(node - 1);
+      }
     });
   }
 
@@ -161,9 +164,11 @@ export class Machines {
   }
 
   #next(index: number, happens: () => Promise<void>): Promise<void> {
-    const life = (this.#lives[index] ?? Promise.resolve()).then(() =>
+    const outcome = (this.#lives[index] ?? Promise.resolve()).then(() =>
       this.#isOver ? undefined : happens(),
     );
+    // The caller reports a failure, and the machine's life goes on.
+    const life = outcome.catch(() => undefined);
     this.#lives[index] = life;
     this.#busy.add(index);
     void life.finally(() => {
@@ -171,7 +176,7 @@ export class Machines {
         this.#busy.delete(index);
       }
     });
-    return life;
+    return outcome;
   }
 
   async #end(index: number, signal: Outage["signal"]): Promise<void> {
