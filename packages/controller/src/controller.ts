@@ -134,6 +134,7 @@ export class Controller implements ClusterMetadata {
     });
     store.onApplied = () => {
       this.#leader.applied();
+      this.#voters.observe();
       if (this.#leader.active !== undefined) {
         this.#voters.tend();
       }

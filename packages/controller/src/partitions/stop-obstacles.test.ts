@@ -66,3 +66,16 @@ it("a removal is safe once the replicas and the vote have left", () => {
   cluster.image.voters = [cluster.image.brokers.get(1)];
   expect(codes(cluster, "remove", 0)).toEqual([]);
 });
+
+it("a removal names the stopped broker for which the vote waits", () => {
+  const cluster = clusterOf(4, [0, 1, 2]);
+  const { brokers } = cluster.image;
+  brokers.set(3, { ...brokers.get(3), maxMetadataVersion: 3, isFenced: true });
+  cluster.run("drainBroker", { nodeId: 1, isDraining: true });
+  expect(stopObstacles(cluster.image, { goal: "remove", nodeIds: [1], controllerId: 0 })).toEqual([
+    {
+      code: "voter",
+      message: "Broker 1 votes on the metadata: start broker 3, which takes its vote.",
+    },
+  ]);
+});

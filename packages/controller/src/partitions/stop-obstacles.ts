@@ -6,6 +6,7 @@ import { type MetadataImage, minInsyncReplicas } from "../image/metadata-image.j
 import { hasVoters } from "../image/metadata-version.js";
 import { allPartitions, brokerNames, counted, examples, type Found } from "./health-text.js";
 import { goalOf, isActive, without } from "./partition-state.js";
+import { possibleVoters } from "./possible-voters.js";
 
 export interface StopQuestion {
   readonly nodeIds: readonly NodeId[];
@@ -194,6 +195,7 @@ function* heldVote(image: MetadataImage, nodeId: NodeId, controllerId: NodeId): 
   const hasSuccessor = [...image.brokers.values()].some(
     (broker) => broker.nodeId !== nodeId && isActive(broker) && !broker.isDraining,
   );
+  const successors = possibleVoters(image);
   let advice = "wait until it has handed its vote over";
   if (!hasSuccessor) {
     advice = "start or add a broker that stays";
@@ -201,6 +203,9 @@ function* heldVote(image: MetadataImage, nodeId: NodeId, controllerId: NodeId): 
     advice = "let other brokers vote (millrace cluster upgrade)";
   } else if (image.brokers.get(nodeId)?.isDraining === false) {
     advice = `drain it (millrace brokers drain ${nodeId})`;
+  } else if (successors.length > 0 && !successors.some(isActive)) {
+    const ids = successors.map((broker) => broker.nodeId);
+    advice = `start ${brokerNames(ids, "or")}, which takes its vote`;
   }
   yield { code: "voter", message: `Broker ${nodeId} votes on the metadata: ${advice}.` };
 }

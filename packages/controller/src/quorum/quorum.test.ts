@@ -139,6 +139,52 @@ describe("the voters", () => {
       await world.controller(2).submit("createTopics", newTopic("t"));
     }));
 
+  it("stay three during a drain while the successor restarts, so that a disk may still be lost", () =>
+    QuorumWorld.run(async (world) => {
+      await three(world);
+      await world.start(3);
+      await world.register(3);
+      await world.fence(3);
+      await world.controller(0).submit("drainBroker", { nodeId: 1, isDraining: true });
+      await world.simulation.sleep(60_000);
+      expect(voterIds(world, 0)).toEqual([0, 1, 2]);
+      world.kill(0);
+      world.simulation.node("node-0").disk.wipe();
+      await world.controller(2).submit("createTopics", newTopic("t"));
+      expect(topicsOn(world, 2)).toEqual(["t"]);
+    }));
+
+  it("become fewer during a drain once the only successor counts as dead", () =>
+    QuorumWorld.run(async (world) => {
+      await three(world);
+      await world.start(3);
+      await world.register(3);
+      await world.fence(3);
+      await world.simulation.sleep(890_000);
+      await world.controller(0).submit("drainBroker", { nodeId: 1, isDraining: true });
+      await world.simulation.sleep(5_000);
+      expect(voterIds(world, 0)).toEqual([0, 1, 2]);
+      await world.simulation.sleep(10_000);
+      expect(voterIds(world, 0)).toEqual([0]);
+    }));
+
+  it("stay five when the disk of one is replaced", () =>
+    QuorumWorld.run(async (world) => {
+      await world.found(5);
+      await world.until(() => voterIds(world, 0).length === 3);
+      await world.alterVoters(0, [0, 1, 2, 3, 4]);
+      await world.fence(4);
+      world.simulation.node("node-4").disk.wipe();
+      await world.start(4);
+      await world.register(4);
+      await world.simulation.sleep(5_000);
+      const { directoryId } = world.nodes.get(4)?.logs ?? {};
+      expect(world.controller(0).quorum.voters).toHaveLength(5);
+      expect(world.controller(0).quorum.voters).toContainEqual(
+        expect.objectContaining({ nodeId: 4, directoryId }),
+      );
+    }));
+
   it("are told to a node whose disk was set back to the time when it decided alone", () =>
     QuorumWorld.run(async (world) => {
       await world.found(2);

@@ -1,10 +1,12 @@
 // Keeps as many voters as there should be, on the node that decides.
 
 import { isMillraceError, MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
-import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
+import type { AbortSignalLike, Logger, ServerRuntime, Timer } from "@millrace/runtime";
 import type { AlterVotersRequest } from "../commands/alter-voters.js";
 import type { CommandName } from "../commands/index.js";
+import { clusterSetting } from "../image/cluster-settings.js";
 import type { MetadataStore } from "../log/metadata-store.js";
+import { isActive } from "../partitions/partition-state.js";
 import type { Quorum } from "./quorum.js";
 import { nextVoters, stepTowards } from "./voters.js";
 
@@ -18,6 +20,7 @@ export interface VoterKeeperOptions {
   readonly store: MetadataStore;
   readonly quorum: Quorum;
   readonly nodeId: NodeId;
+  readonly signal: AbortSignalLike;
   /** Decides a command on this node. */
   readonly submit: (name: CommandName, request: unknown) => Promise<unknown>;
 }
@@ -26,8 +29,13 @@ export class VoterKeeper {
   readonly #options: VoterKeeperOptions;
   /** Since this node decides. */
   readonly #heard = new Set<NodeId>();
+  /** Every node keeps these times, so a new controller does not begin them again. */
+  #downSinceMs = new Map<NodeId, number>();
   #isChanging = false;
+  /** The pause after a change that failed. */
   #timer: Timer | undefined;
+  /** Runs while a broker is down and does not count as dead yet. */
+  #awayTimer: Timer | undefined;
 
   constructor(options: VoterKeeperOptions) {
     this.#options = options;
@@ -36,6 +44,17 @@ export class VoterKeeper {
   /** This node begins to decide. */
   begin(): void {
     this.#heard.clear();
+    this.observe();
+  }
+
+  /** To be called after each change of the image. */
+  observe(): void {
+    const { runtime, store } = this.#options;
+    const nowMs = runtime.clock.monotonicMs();
+    const down = [...store.view.image.brokers.values()].filter((broker) => !isActive(broker));
+    this.#downSinceMs = new Map(
+      down.map(({ nodeId }) => [nodeId, this.#downSinceMs.get(nodeId) ?? nowMs]),
+    );
   }
 
   /** A broker gave a heartbeat. */
@@ -52,7 +71,13 @@ export class VoterKeeper {
    */
   tend(): void {
     const { nodeId, quorum, runtime, store } = this.#options;
-    const voters = this.#isChanging ? undefined : nextVoters(store.view.image, nodeId, this.#heard);
+    const contacts = { heard: this.#heard, dead: this.#dead() };
+    if (contacts.dead.size < this.#downSinceMs.size) {
+      this.#awayTimer ??= this.#tendLater(() => {
+        this.#awayTimer = undefined;
+      });
+    }
+    const voters = this.#isChanging ? undefined : nextVoters(store.view.image, nodeId, contacts);
     if (voters === undefined || this.#timer !== undefined) {
       return;
     }
@@ -70,11 +95,8 @@ export class VoterKeeper {
         runtime.stalls?.retrying(CHANGING, error);
         const level = isMillraceError(error) && error.retriable ? "debug" : "warn";
         runtime.logger[level]({ reason: reasonOf(error) }, "the voters are not changed yet");
-        this.#timer = runtime.clock.setTimer(RETRY_MS, () => {
+        this.#timer = this.#tendLater(() => {
           this.#timer = undefined;
-          if (quorum.isLeading) {
-            this.tend();
-          }
         });
       },
     );
@@ -110,6 +132,25 @@ export class VoterKeeper {
     } finally {
       this.#isChanging = false;
     }
+  }
+
+  #tendLater(onDue: () => void): Timer {
+    const { quorum, runtime, signal } = this.#options;
+    return runtime.clock.setTimer(RETRY_MS, () => {
+      onDue();
+      if (quorum.isLeading && !signal.aborted) {
+        this.tend();
+      }
+    });
+  }
+
+  /** Returns the brokers that have been down for as long as the balancer waits for one. */
+  #dead(): ReadonlySet<NodeId> {
+    const { runtime, store } = this.#options;
+    const patienceMs = Number(clusterSetting(store.view.image, "balancer.repair.after.ms"));
+    const untilMs = runtime.clock.monotonicMs() - patienceMs;
+    const dead = [...this.#downSinceMs].filter(([, sinceMs]) => sinceMs <= untilMs);
+    return new Set(dead.map(([nodeId]) => nodeId));
   }
 
   /** New voters count at once. Without a majority of them, nothing could undo the change. */

@@ -30,7 +30,8 @@ const next = (
   { image }: TestCluster,
   controllerId = 0,
   heard: ReadonlySet<number> = new Set(image.brokers.keys()),
-) => nextVoters(image, controllerId, heard)?.map(({ nodeId }) => nodeId);
+  dead: ReadonlySet<number> = new Set(),
+) => nextVoters(image, controllerId, { heard, dead })?.map(({ nodeId }) => nodeId);
 
 describe("the next voters", () => {
   it("are three at once, as soon as there are three brokers", () => {
@@ -62,6 +63,25 @@ describe("the next voters", () => {
       return next(cluster);
     };
     expect([[0], [0, 1], [1]].map(draining)).toEqual([[0, 1], [1], undefined]);
+  });
+
+  it("keep a draining voter while its successor may still come", () => {
+    const cluster = clusterOf(4, [0, 1, 2]);
+    change(cluster, 1, { isDraining: true });
+    expect(next(cluster)).toEqual([0, 1, 2, 3]);
+    expect(next(cluster, 0, new Set([1, 2]))).toBeUndefined();
+    change(cluster, 3, { isFenced: true });
+    expect(next(cluster)).toBeUndefined();
+    expect(next(cluster, 0, undefined, new Set([3]))).toEqual([0, 2]);
+    change(cluster, 3, { isDraining: true });
+    expect(next(cluster)).toEqual([0, 2]);
+  });
+
+  it("do not fall from five to three while the fifth may still come", () => {
+    const cluster = clusterOf(5, [0, 1, 2, 3]);
+    change(cluster, 4, { isFenced: true });
+    expect(next(cluster)).toBeUndefined();
+    expect(next(cluster, 0, undefined, new Set([4]))).toEqual([0, 1, 2]);
   });
 
   it("are none but the first one's before the version that knows them", () => {

@@ -5,19 +5,30 @@ import type { NodeId } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
 import { hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
-import { hasVoters, supports } from "../image/metadata-version.js";
+import { hasVoters } from "../image/metadata-version.js";
+import { isActive } from "../partitions/partition-state.js";
+import { mayVote, possibleVoters } from "../partitions/possible-voters.js";
+
+/** What the controller knows of the brokers beyond the metadata. */
+export interface Contacts {
+  /**
+   * Brokers that gave a heartbeat to this controller. An earlier controller's knowledge may be
+   * outdated, and without a working majority nothing could remove the new voters again.
+   */
+  readonly heard: ReadonlySet<NodeId>;
+  /** Brokers that have been down too long to wait for them. */
+  readonly dead: ReadonlySet<NodeId>;
+}
 
 /**
- * The voters after the next change towards what they should be; undefined: they are. A working
- * voter leaves only after its successor has joined. The first voter gets its companions at once.
- * @param heard brokers that gave a heartbeat to this controller. An earlier controller's
- *   knowledge may be outdated, and without a working majority nothing could remove the new voters
- *   again.
+ * The voters after the next change towards what they should be; undefined: none is due now. A
+ * working voter leaves only after its successor has joined, unless no successor can be expected. The
+ * first voter gets its companions at once.
  */
 export function nextVoters(
   image: MetadataImage,
   controllerId: NodeId,
-  heard: ReadonlySet<NodeId>,
+  { heard, dead }: Contacts,
 ): readonly Voter[] | undefined {
   const { voters } = image;
   if (!hasVoters(image)) {
@@ -39,31 +50,50 @@ export function nextVoters(
   if (gone !== undefined) {
     return voters.filter((voter) => voter !== gone);
   }
+  // The voters must not become fewer only because a broker restarts at this moment.
+  const isCandidateAwaited = possibleVoters(image).some(({ nodeId }) => !dead.has(nodeId));
   if (draining !== undefined) {
     // A draining broker still votes, so its successor comes first: another voter may fail meanwhile.
-    return candidate !== undefined && voters.length % 2 === 1
-      ? [...voters, candidate]
+    return isCandidateAwaited && voters.length % 2 === 1
+      ? candidate && [...voters, candidate]
       : voters.filter((voter) => voter !== draining);
   }
   if (voters.length % 2 === 1) {
-    const followers = voters.filter(({ nodeId }) => nodeId !== controllerId);
-    const areAllReady = followers.every((voter) =>
-      ready.some(({ nodeId }) => nodeId === voter.nodeId),
-    );
-    const crowded = followers.findLast(
-      (voter) =>
-        candidate &&
-        votersBeside(image, voters, voter) > votersBeside(image, voters, candidate) + 1,
-    );
-    return areAllReady && candidate && crowded
-      ? [...voters.filter((voter) => voter !== crowded), candidate]
-      : undefined;
+    return candidate && spreadVoters(image, { candidate, controllerId, ready });
   }
-  // An even number bears no more failures than one less.
+  if (candidate !== undefined) {
+    return [...voters, candidate];
+  }
+  // An even number bears no more failures than one less. But three never become five again by
+  // themselves, as one becomes three.
   const spare = voters.findLast(({ nodeId }) => nodeId !== controllerId);
-  return candidate === undefined
-    ? voters.filter((voter) => voter !== spare)
-    : [...voters, candidate];
+  return isCandidateAwaited && voters.length > 2
+    ? undefined
+    : voters.filter((voter) => voter !== spare);
+}
+
+interface Spreading {
+  readonly candidate: Voter;
+  readonly controllerId: NodeId;
+  readonly ready: readonly BrokerImage[];
+}
+
+/** Returns the voters with the candidate in the place of one on a crowded host, if all are ready. */
+function spreadVoters(
+  image: MetadataImage,
+  { candidate, controllerId, ready }: Spreading,
+): readonly Voter[] | undefined {
+  const { voters } = image;
+  const followers = voters.filter(({ nodeId }) => nodeId !== controllerId);
+  const areAllReady = followers.every((voter) =>
+    ready.some(({ nodeId }) => nodeId === voter.nodeId),
+  );
+  const crowded = followers.findLast(
+    (voter) => votersBeside(image, voters, voter) > votersBeside(image, voters, candidate) + 1,
+  );
+  return areAllReady && crowded
+    ? [...voters.filter((voter) => voter !== crowded), candidate]
+    : undefined;
 }
 
 /**
@@ -143,9 +173,4 @@ function bestCandidate(
 
 /** It has said so since it started: its disk has the metadata. */
 const isReady = (broker: BrokerImage): boolean =>
-  !broker.isFenced &&
-  !broker.isShuttingDown &&
-  !broker.isDraining &&
-  !broker.isDiskFull &&
-  supports(broker, "voters") &&
-  broker.heardBrokerEpoch === broker.brokerEpoch;
+  isActive(broker) && mayVote(broker) && broker.heardBrokerEpoch === broker.brokerEpoch;

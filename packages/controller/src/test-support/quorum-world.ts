@@ -139,6 +139,14 @@ export class QuorumWorld {
     }
   }
 
+  /** Kills a node, and lets node 0 find that its session has ended. */
+  async fence(nodeId: NodeId): Promise<void> {
+    const controller = this.controller(0);
+    const { brokerEpoch = -1 } = controller.image.brokers.get(nodeId) ?? {};
+    this.kill(nodeId);
+    await controller.submit("fenceBroker", { nodeId, brokerEpoch });
+  }
+
   async until(isSo: () => boolean): Promise<void> {
     for (let count = 0; !isSo(); count++) {
       if (count > 3_000) {
