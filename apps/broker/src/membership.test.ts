@@ -462,6 +462,7 @@ describe("the controller", () => {
       expect(await isListed(world, b?.nodeId ?? -1)).toBe(true);
       await world.sleep(2_000);
       expect(await isListed(world, b?.nodeId ?? -1)).toBe(false);
+      expect(world.lines.join("\n")).toContain("a: a broker sent no heartbeat within");
       network.heal();
       await world.sleep(5_000);
       expect(await isListed(world, b?.nodeId ?? -1)).toBe(true);

@@ -18,7 +18,7 @@ import {
 } from "../image/metadata-record.js";
 import { foundingRecords, METADATA_VERSION_FEATURE } from "../image/metadata-version.js";
 import { uncleanElections } from "../partitions/partition-state.js";
-import { sessionTimeoutMs, sessionTimer } from "./broker-session.js";
+import { type BrokerIncarnation, sessionTimeoutMs, sessionTimer } from "./broker-session.js";
 import type { CommandHandler, MetadataCommand, TopicPolicy } from "./command.js";
 import { policyInForce } from "./effective-policy.js";
 import { balanceTimer } from "./elect-leaders.js";
@@ -50,7 +50,7 @@ export interface MetadataMachineOptions {
   readonly controllerDirectoryId: string;
   /** It decided before this node. Default: none did, or it is not known. */
   readonly formerController?: FormerController | undefined;
-  /** Receives a warning for each unclean election. */
+  /** Receives a warning for each unclean election and each expired session. */
   readonly logger?: Logger | undefined;
 }
 
@@ -110,6 +110,12 @@ export function metadataMachine({
         logger?.warn(
           election,
           "unclean leader election: records that the new leader lacks are lost",
+        );
+      }
+      if (name === "endBrokerSession" && records.length > 0) {
+        logger?.warn(
+          { nodeId: (request as BrokerIncarnation).nodeId },
+          "a broker sent no heartbeat within broker.session.timeout.ms: other replicas take over",
         );
       }
       const mayUseReserve = !NEEDS_ROOM.has(name);
