@@ -36,6 +36,10 @@ it("millrace cluster quorum, upgrade and recover tell who decides, and let a sur
   expect((await run("upgrade", ...bootstrap)).stdout).toContain("version 13");
   expect((await run("upgrade", ...bootstrap)).stdout).toContain("the newest that this cluster");
 
+  const alone = await run("quorum", "--voters", "0", ...bootstrap);
+  expect(alone.stderr).toContain("One voter becomes three again");
+  await votersAre([0, 1, 2]);
+
   await cluster.killAll();
   const survivor = cluster.indexOf(2);
   const { dataDirectory } = cluster.processOptions(survivor);

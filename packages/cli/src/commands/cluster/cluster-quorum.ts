@@ -40,6 +40,9 @@ async function showQuorum(context: CommandContext, options: QuorumOptions): Prom
     if (options.voters !== undefined) {
       await quorum.alterVoters(options.voters, { signal });
     }
+    if (options.voters?.length === 1) {
+      terminal.note("One voter becomes three again as soon as three brokers can vote.");
+    }
     const description = await quorum.describe({ signal });
     if (options.json) {
       terminal.out(jsonText(description));
