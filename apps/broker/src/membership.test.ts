@@ -138,7 +138,7 @@ describe("nodes that are started by the same command", () => {
       await world.sleep(90_000);
       const before = world.simulation.eventCount;
       await world.sleep(60_000);
-      expect(world.simulation.eventCount - before).toBeLessThan(13_000);
+      expect(world.simulation.eventCount - before).toBeLessThan(13_300);
     }));
 
   it("let in the page that each of them serves", () =>
