@@ -575,6 +575,21 @@ describe("a node that is no voter", () => {
       expect(world.fetched[0]).toBe(endOffset);
     }));
 
+  it("reports a stall while a command waits for records that do not arrive", () =>
+    QuorumWorld.run(async (world) => {
+      await world.found(2);
+      const stalled = () => world.nodes.get(1)?.stalls.list();
+      world.fetchDelayMs = 20_000;
+      const command = world.controller(1).submit("createTopics", newTopic("a"));
+      await world.simulation.sleep(10_000);
+      expect(stalled()).toMatchObject([
+        { operation: "catching up with the controller's metadata" },
+      ]);
+      world.fetchDelayMs = 0;
+      await command;
+      expect(stalled()).toEqual([]);
+    }));
+
   it("takes a snapshot where the log is gone, and tells the difference as records", () =>
     QuorumWorld.run(async (world) => {
       const controller = await world.start(0, { maxRecordBytesBetweenSnapshots: 2_000 });

@@ -3,6 +3,7 @@
 
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { type StallMonitor, withStallMonitor } from "@millrace/runtime/internal";
 import { Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import type { ControllerLink, OtherNodes } from "../cluster-metadata.js";
@@ -29,6 +30,7 @@ export const newTopic = (name: string) => ({
 export interface QuorumNode {
   readonly controller: Controller;
   readonly logs: LogManager;
+  readonly stalls: StallMonitor;
 }
 
 export interface StartOptions {
@@ -45,6 +47,8 @@ export class QuorumWorld {
   readonly delaysMs = new Map<NodeId, number>();
   /** Offsets that were asked for, by observers. */
   readonly fetched: number[] = [];
+  /** How much later than usual fetched records arrive. */
+  fetchDelayMs = 0;
   readonly #lostListeners = new Map<NodeId, (nodeId: NodeId) => void>();
   /** What waits for a response of a node. */
   readonly #waiting = new Map<NodeId, Set<(error: MillraceError) => void>>();
@@ -82,7 +86,7 @@ export class QuorumWorld {
 
   /** Only node 0 founds a cluster. */
   async start(nodeId: NodeId, options: StartOptions = {}): Promise<Controller> {
-    const runtime = this.simulation.node(`node-${nodeId}`).runtime();
+    const runtime = withStallMonitor(this.simulation.node(`node-${nodeId}`).runtime());
     const isController = nodeId === 0;
     const logs = await LogManager.open({
       runtime,
@@ -93,7 +97,7 @@ export class QuorumWorld {
     });
     const nodes = this.#othersOf(nodeId);
     const controller = await Controller.open({ runtime, logs, nodeId, policy, nodes, ...options });
-    this.nodes.set(nodeId, { controller, logs });
+    this.nodes.set(nodeId, { controller, logs, stalls: runtime.stalls });
     return controller;
   }
 
@@ -213,9 +217,11 @@ export class QuorumWorld {
     };
     return {
       at: (to) => ({
-        fetchMetadata: (fromOffset, signal) => {
+        fetchMetadata: async (fromOffset, signal) => {
           this.fetched.push(fromOffset);
-          return ask(to, (link) => link.fetchMetadata(fromOffset, signal));
+          const answer = await ask(to, (link) => link.fetchMetadata(fromOffset, signal));
+          await this.simulation.sleep(this.fetchDelayMs);
+          return answer;
         },
         fetchSnapshot: (id, position, signal) =>
           ask(to, (link) => link.fetchSnapshot(id, position, signal)),
