@@ -141,16 +141,19 @@ export const chaosKinds: readonly ChaosKind[] = (Object.keys(deeds) as ChaosKind
 /** Nothing else may take synced data away meanwhile. */
 export const REPLACES_ALL: ChaosKind = "every disk replaced";
 
-/** One at a time: a second one is left out. */
-export const isExclusive: ReadonlySet<ChaosKind> = new Set([
-  "rolling restart",
-  REPLACES_ALL,
-  "drained broker",
-  "other voters",
-  "mistyped flag",
-  "repeated drain",
-  "unclean election",
-]);
+const exclusiveGroups: readonly (readonly ChaosKind[])[] = [
+  ["rolling restart"],
+  [REPLACES_ALL],
+  // The cluster rightly refuses a second drain, which would leave it two brokers.
+  ["drained broker", "repeated drain"],
+  ["other voters"],
+  ["mistyped flag"],
+  ["unclean election"],
+];
+
+/** Returns the kinds during which a fault of this kind is left out. */
+export const rivalsOf = (kind: ChaosKind): readonly ChaosKind[] =>
+  exclusiveGroups.find((group) => group.includes(kind)) ?? [];
 
 /** What a machine must have for them. */
 export const needsShim: ReadonlySet<ChaosKind> = new Set([

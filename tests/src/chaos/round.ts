@@ -19,7 +19,7 @@ import { readAll, topic } from "../sim/workload.js";
 import { Clients } from "./clients.js";
 import { type Control, noControl } from "./controls.js";
 import { Disk } from "./disk.js";
-import { type ChaosKind, commit, isExclusive } from "./faults.js";
+import { type ChaosKind, commit, rivalsOf } from "./faults.js";
 import { Features } from "./features.js";
 import { Machines } from "./machines.js";
 import type { MachineNetwork } from "./network.js";
@@ -217,7 +217,7 @@ class Round {
   async #commit(fault: Fault<ChaosKind>): Promise<void> {
     const { network } = this.#options;
     const { kind, node, forMs } = fault;
-    const isRepeated = isExclusive.has(kind) && this.#running.has(kind);
+    const isRepeated = rivalsOf(kind).some((rival) => this.#running.has(rival));
     const hasHappened = this.#faults.has(kind);
     if (isRepeated || (hasHappened && !this.#machines.isUp(node))) {
       return;
