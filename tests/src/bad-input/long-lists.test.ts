@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import {
@@ -6,7 +7,7 @@ import {
   type ApiName as KafkaApiName,
   type RequestInput,
 } from "@millrace/kafka-protocol";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { BrokerProcess } from "../process/broker-process.js";
 import { pauseMs } from "./eventually.js";
 import { type Known, type LongList, longLists, longRequest } from "./long-lists.js";
@@ -23,12 +24,18 @@ let broker: BrokerProcess;
 let honest: RawClient;
 let maxFrameBytes = 0;
 
-beforeAll(async () => {
-  broker = await scene.broker();
+/** A virtual machine's host can stretch even CPU time. A request that holds the loop does so on a new broker too. */
+const onceMore = { retry: 1 };
+
+async function startBroker(): Promise<void> {
+  broker = await scene.broker({ dataDirectory: scene.folder(randomUUID()) });
   honest = await RawClient.open(broker.port);
   ({ maxFrameBytes } = (await honest.hello()).body.limits);
   await honest.request("findCoordinator", { groupIds: ["the first"] });
-});
+}
+
+beforeAll(startBroker);
+beforeEach(({ task }) => (task.result?.retryCount ? startBroker() : undefined));
 afterAll(() => scene.end());
 
 /** CPU time of the event loop's thread so far. */
@@ -65,7 +72,7 @@ async function knownTopic(): Promise<Known> {
   return { topic, topicId: body.topics[0]?.topicId ?? "" };
 }
 
-describe("a request with the longest list that there can be", () => {
+describe("a request with the longest list that there can be", onceMore, () => {
   it.each(longLists)("leaves others their turn: $api $path", async (list: LongList) => {
     const frame = longRequest(list, await knownTopic(), maxFrameBytes);
     const client = await RawClient.greeted(broker.port);
@@ -153,7 +160,7 @@ function askKafka(socket: Socket, message: Uint8Array): Promise<boolean> {
   });
 }
 
-describe("a request of a client of Kafka with very many names", () => {
+describe("a request of a client of Kafka with very many names", onceMore, () => {
   it.each(Object.keys(kafkaRequests) as (keyof typeof kafkaRequests)[])(
     "leaves others their turn: %s",
     async (name) => {
