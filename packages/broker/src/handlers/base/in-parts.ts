@@ -7,8 +7,9 @@ import { groupBy } from "../../util/group-by.js";
 const PART_LENGTH = 100;
 
 /**
- * The results in the order of the items. `nameOf`: items of one name are in one part, so that what
- * is said about a name that stands twice does not depend on how far apart that is.
+ * Runs `work` on one part after the other, and returns the results in the order of the items.
+ * @param nameOf puts the items of one name into one part. The response to a name that is given twice
+ *   then does not depend on how far apart the two are.
  */
 export async function inParts<Item, Result>(
   items: readonly Item[],
@@ -19,17 +20,29 @@ export async function inParts<Item, Result>(
   if (items.length <= PART_LENGTH) {
     return work(items);
   }
-  const byName = groupBy(items.keys(), (place) => nameOf?.(items[place] as Item) ?? place);
   const steps = caller.steps();
   const results: Result[] = [];
-  const named = byName.map(([, places]) => places);
-  for (let from = 0; from < named.length; from += PART_LENGTH) {
-    const part = named.slice(from, from + PART_LENGTH).flat();
-    const done = await work(part.map((place) => items[place] as Item));
-    for (const [index, place] of part.entries()) {
-      results[place] = done[index] as Result;
+  for (const indexes of partsOf(items, nameOf)) {
+    const done = await work(indexes.map((index) => items[index] as Item));
+    for (const [at, index] of indexes.entries()) {
+      results[index] = done[at] as Result;
     }
     await steps.next();
   }
   return results;
+}
+
+/** Yields the indexes of each part's items. */
+function* partsOf<Item>(
+  items: readonly Item[],
+  nameOf: ((item: Item) => string) | undefined,
+): Generator<readonly number[]> {
+  const byName = nameOf && groupBy(items.keys(), (index) => nameOf(items[index] as Item));
+  const count = (byName ?? items).length;
+  for (let from = 0; from < count; from += PART_LENGTH) {
+    const length = Math.min(PART_LENGTH, count - from);
+    yield byName === undefined
+      ? Array.from({ length }, (_, at) => from + at)
+      : byName.slice(from, from + length).flatMap(([, indexes]) => indexes);
+  }
 }

@@ -134,19 +134,16 @@ export const describeGroups: KafkaOperation<"describeGroups", Services> = {
   audit: "none",
   quota: "time",
   async handle(broker, { groups, includeAuthorizedOperations }, call) {
-    const described = await describeAll(broker, groups, call);
-    return {
-      groups: described
-        .map((group) => describeOld(broker, group, call))
-        .map((group) => ({
-          ...group,
-          authorizedOperations: authorizedOperations(
-            call.access,
-            { type: "group", name: group.groupId },
-            includeAuthorizedOperations && group.errorCode === 0,
-          ),
-        })),
-    };
+    const described = await describeAll(broker, groups, call, (group) => {
+      const entry = describeOld(broker, group, call);
+      const resource = { type: "group", name: entry.groupId } as const;
+      const isWanted = includeAuthorizedOperations && entry.errorCode === 0;
+      return {
+        ...entry,
+        authorizedOperations: authorizedOperations(call.access, resource, isWanted),
+      };
+    });
+    return { groups: described };
   },
   refuse: ({ groups }, problem) => ({
     groups: groups.map((groupId) => nothing(groupId, problem.errorCode)),
@@ -174,9 +171,8 @@ export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe", Serv
   audit: "none",
   quota: "time",
   async handle(broker, { groupIds, includeAuthorizedOperations }, call) {
-    const described = await describeAll(broker, groupIds, call);
     return {
-      groups: described.map((group) => {
+      groups: await describeAll(broker, groupIds, call, (group) => {
         const { errorMessage, groupId, type } = group;
         if (group.errorCode !== 0 || type !== "consumer" || isSimple(group)) {
           // Clients then ask for it as a classic one.
@@ -260,7 +256,7 @@ export const offsetDelete: KafkaOperation<"offsetDelete", Services> = {
   quota: "time",
   async handle(broker, { groupId, topics }, call) {
     for (;;) {
-      const [group] = await describeAll(broker, [groupId], call);
+      const [group] = await describeAll(broker, [groupId], call, (described) => described);
       if (group === undefined || group.errorCode !== 0 || group.type === "share") {
         return { errorCode: kafkaCode(group?.errorCode || NOT_FOUND), topics: [] };
       }

@@ -3,6 +3,7 @@
 import type { ResponseOf as NativeResponseOf, TopicId } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { consumerGroupDescribe as describeNatively } from "../../handlers/groups/groups.js";
+import { mapSliced } from "../../requests/slices.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import type { KafkaCall } from "../translation/handler.js";
 
@@ -11,13 +12,19 @@ type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
 export type Described = NativeResponseOf<"consumerGroupDescribe">["groups"][number];
 export type DescribedMember = Described["members"][number];
 
-export async function describeAll(
+/** Describes each group once, and returns what `convert` makes of each description. */
+export async function describeAll<Entry>(
   broker: Services,
   groupIds: readonly string[],
   call: KafkaCall,
-): Promise<readonly Described[]> {
-  return (await describeNatively.handle(broker, { groupIds: [...new Set(groupIds)] }, call)).body
-    .groups;
+  convert: (group: Described) => Entry,
+): Promise<Entry[]> {
+  const { body } = await describeNatively.handle(
+    broker,
+    { groupIds: [...new Set(groupIds)] },
+    call,
+  );
+  return await mapSliced(body.groups, call.caller, convert);
 }
 
 /** Partitions with the names of their topics; those of deleted topics are left out. */

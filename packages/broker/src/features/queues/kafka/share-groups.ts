@@ -85,7 +85,7 @@ export const shareGroupDescribe: KafkaOperation<"shareGroupDescribe", QueueBroke
   audit: "none",
   quota: "time",
   async handle(broker, { groupIds, includeAuthorizedOperations }, call) {
-    const groups = (await describeAll(broker, groupIds, call)).map((group) => {
+    const groups = await describeAll(broker, groupIds, call, (group) => {
       const { errorMessage, groupId } = group;
       if (group.errorCode !== 0) {
         return failedGroup(groupId, { errorCode: kafkaCode(group.errorCode), errorMessage });
