@@ -16,6 +16,7 @@ export {
   type BrokerLoad,
   type CallOptions,
   type ChangeMirrorOptions,
+  type ChosenDelayedJob,
   type ChosenJob,
   type ClearQueueOptions,
   type ClientStats,

@@ -54,6 +54,7 @@ export type {
 } from "./features/mirror-types.js";
 export { MirrorAdmin } from "./features/mirrors.js";
 export type {
+  ChosenDelayedJob,
   ChosenJob,
   ClearQueueOptions,
   DelayedJob,

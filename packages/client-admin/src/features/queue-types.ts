@@ -43,6 +43,13 @@ export interface ChosenJob extends JobPosition {
   readonly timestamp?: TimestampMs | undefined;
 }
 
+/** A delayed job to run now or to remove. A record of `scheduled.list()` serves. */
+export interface ChosenDelayedJob {
+  readonly topic: string;
+  /** The broker's id of the delayed record, such as "2-17-9f86d081884c7d65". */
+  readonly id: string;
+}
+
 /** Options of `queues.retryAll()`. */
 export interface RetryAllOptions<Time = number> extends CallOptions<Time> {
   /** Default: all topics of the queue. */

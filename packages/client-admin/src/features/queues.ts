@@ -29,6 +29,7 @@ import { jobStatus, newestOutcome } from "./jobs/job-outcome.js";
 import { findResult } from "./jobs/stored-result.js";
 import { leaderOfJobs, listJobs, partitionsOfQueue, withoutUndefined } from "./queue-jobs.js";
 import type {
+  ChosenDelayedJob,
   ChosenJob,
   ClearQueueOptions,
   JobIdentifier,
@@ -45,6 +46,7 @@ import type {
   StoredResult,
 } from "./queue-types.js";
 import { ownId } from "./schedule-leaders.js";
+import { scheduleId } from "./scheduled-changes.js";
 
 const INT32_MAX = 0x7fffffff;
 
@@ -89,6 +91,13 @@ const chosenJob: Rule<ChosenJob> = (value, name) => ({
     `${name}.timestamp`,
   ),
 });
+
+const storedOrDelayedJob: Rule<ChosenJob | ChosenDelayedJob> = (value, name) => {
+  const { id, offset, topic } = Object(value);
+  return id !== undefined && offset === undefined
+    ? { topic: topicName(topic, `${name}.topic`), id: scheduleId(id, `${name}.id`) }
+    : chosenJob(value, name);
+};
 
 /** Gives the limit as the request has it: 0 removes it, and null keeps it. */
 const runningLimit: Rule<number | null> = (value, name) => {
@@ -260,24 +269,24 @@ export class QueueAdmin {
 
   /**
    * Ends the wait of a retrying job, so that the next free worker gets it. Resolves to false if the
-   * job is in another state. A `jobId` also finds a delayed job. A list of jobs resolves to the number
-   * of those that were retrying.
+   * job is in another state. A delayed job becomes due: give its `jobId`, or its record from
+   * `scheduled.list()`. A list of jobs resolves to the number of those whose wait has ended.
    * @throws MillraceError `GROUP_ID_NOT_FOUND`, `UNKNOWN_TOPIC_OR_PARTITION`, and an error of
    *   authorization without the permission to read the group and the topic
    */
   retryNow(
     group: string,
-    job: ChosenJob | JobIdentifier,
+    job: ChosenJob | ChosenDelayedJob | JobIdentifier,
     options?: CallOptions<Duration>,
   ): Promise<boolean>;
   retryNow(
     group: string,
-    jobs: readonly ChosenJob[],
+    jobs: readonly (ChosenJob | ChosenDelayedJob)[],
     options?: CallOptions<Duration>,
   ): Promise<number>;
   retryNow(
     group: string,
-    jobs: ChosenJob | JobIdentifier | readonly ChosenJob[],
+    jobs: ChosenJob | ChosenDelayedJob | JobIdentifier | readonly (ChosenJob | ChosenDelayedJob)[],
     options: CallOptions<Duration> = {},
   ): Promise<boolean | number> {
     return this.#change("retry", group, jobs, options);
@@ -296,7 +305,8 @@ export class QueueAdmin {
    * Removes an unfinished job from this queue. A waiting or retrying job never runs. A running one has
    * its signal aborted, and is not retried. Its record stays in the topic. Resolves to false if the job
    * had finished. A `jobId` stands for all unfinished jobs with that id, delayed ones included. A list
-   * of jobs resolves to the number of those that were removed.
+   * may have the jobs of `jobs()` and the records of `scheduled.list()`. It resolves to the number of
+   * the jobs that were removed.
    * @throws MillraceError `UNSUPPORTED_VERSION` while a broker runs 0.5.0 or an earlier release, and
    *   as `retryNow`
    * @example
@@ -307,17 +317,17 @@ export class QueueAdmin {
    */
   remove(
     group: string,
-    job: ChosenJob | JobIdentifier,
+    job: ChosenJob | ChosenDelayedJob | JobIdentifier,
     options?: CallOptions<Duration>,
   ): Promise<boolean>;
   remove(
     group: string,
-    jobs: readonly ChosenJob[],
+    jobs: readonly (ChosenJob | ChosenDelayedJob)[],
     options?: CallOptions<Duration>,
   ): Promise<number>;
   remove(
     group: string,
-    jobs: ChosenJob | JobIdentifier | readonly ChosenJob[],
+    jobs: ChosenJob | ChosenDelayedJob | JobIdentifier | readonly (ChosenJob | ChosenDelayedJob)[],
     options: CallOptions<Duration> = {},
   ): Promise<boolean | number> {
     return this.#change("remove", group, jobs, options);
@@ -351,8 +361,8 @@ export class QueueAdmin {
     }
     const isList = Array.isArray(jobs);
     const chosen = isList
-      ? jobs.map((job, index) => readArgument(job, `jobs[${index}]`, chosenJob))
-      : [readArgument(jobs, "job", chosenJob)];
+      ? jobs.map((job, index) => readArgument(job, `jobs[${index}]`, storedOrDelayedJob))
+      : [readArgument(jobs, "job", storedOrDelayedJob)];
     const count = await changeJobs(this.#changeOf(change, group), chosen, given);
     return isList ? count : count > 0;
   }

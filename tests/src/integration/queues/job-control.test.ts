@@ -99,6 +99,34 @@ describe("remove", () => {
     expect(await codeOf(queue.result(jobId))).toBe("JOB_REMOVED");
   });
 
+  it("takes the listed records of delayed jobs, beside other jobs", async () => {
+    const { client, queue, until } = await scene();
+    const { queues, scheduled } = client.admin();
+    const added = [
+      await queue.add(1),
+      await queue.add(2, { delayMs: "1h" }),
+      await queue.add(3, { id: "a", delayMs: "2h" }),
+    ];
+    const kept = await queue.add(4, { delayMs: "3h" });
+    await client.queue(defineQueue("mails")).add(5);
+    const waiting = await queues.jobs("hooks", { state: "waiting" });
+    const [first, second, third] = (await scheduled.list({ topic: "hooks" })).records;
+
+    await expect(queues.remove("mails", [first])).rejects.toThrow(
+      "queue mails reads no topic hooks",
+    );
+    await expect(queues.remove("hooks", [{ topic: "hooks", id: "a" }])).rejects.toThrow(
+      "jobs[0].id",
+    );
+    expect(await queues.remove("hooks", [first, ...waiting, second])).toBe(3);
+    expect(await queues.remove("hooks", first)).toBe(false);
+    for (const { jobId } of added) {
+      await until(jobId, { state: "removed" });
+    }
+    expect(await queues.retryNow("hooks", [first, third])).toBe(1);
+    await until(kept.jobId, { state: "waiting" });
+  });
+
   it("frees the id of a delayed job", async () => {
     const { queue } = await scene({ result: json() });
     void queue.work(({ data }) => data);

@@ -191,6 +191,16 @@ describe("clear", () => {
       expect(crew.runs[1].signal.aborted).toBe(false);
     }));
 
+  it("spares the jobs of a transaction that commits afterwards", () =>
+    withJobs(2, {}, async ({ queues, site }) => {
+      await clientOf(site).transaction(async (transaction) => {
+        await transaction.send({ topic: TOPIC, value: "job" });
+        expect(await queues.clear(GROUP)).toBe(2);
+      });
+      expect(await statesOf(site, [0, 1, 2])).toEqual(["removed", "removed", "waiting"]);
+      expect(await drain(site)).toEqual([2]);
+    }));
+
   it("takes only the chosen states, and counts no marker of a transaction", () =>
     withJobs(4, {}, async ({ queues, site }) => {
       await failEven(site, 4);

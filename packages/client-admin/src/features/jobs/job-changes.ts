@@ -11,7 +11,12 @@ import {
 } from "@millrace/protocol/internal";
 import { type AdminContext, type CallOptions, call } from "../../calls/call.js";
 import { leaderOfJobs, partitionsOfQueue } from "../queue-jobs.js";
-import type { ChosenJob, ClearQueueOptions, JobIdentifier } from "../queue-types.js";
+import type {
+  ChosenDelayedJob,
+  ChosenJob,
+  ClearQueueOptions,
+  JobIdentifier,
+} from "../queue-types.js";
 import { ScheduledAdmin, type ScheduledRecord } from "../scheduled.js";
 import { changeRecord } from "../scheduled-changes.js";
 import { isUnfinished, jobsOfId } from "./find-job.js";
@@ -30,6 +35,22 @@ const DELIVERY_MS = 20;
 
 /** Resolves to the number of the jobs that have changed. */
 export async function changeJobs(
+  jobChange: JobChange,
+  jobs: readonly (ChosenJob | ChosenDelayedJob)[],
+  options: CallOptions<Duration>,
+): Promise<number> {
+  const stored = jobs.filter((job) => "offset" in job);
+  const delayed = jobs.filter((job): job is ChosenDelayedJob => !("offset" in job));
+  // The schedule knows no queues, so it would not notice a misspelt name or another queue's topic.
+  for (const topic of new Set(delayed.map((job) => job.topic))) {
+    await partitionsOfQueue(jobChange.newContext(), jobChange.groupId, { ...options, topic });
+  }
+  const delayedCount = await changeAllDelayed(jobChange, delayed, options);
+  return delayedCount + (await changeStored(jobChange, stored, options));
+}
+
+/** Changes jobs that are in their topic, and resolves to the number of those that have changed. */
+async function changeStored(
   { change, groupId, newContext }: JobChange,
   jobs: readonly ChosenJob[],
   options: CallOptions<Duration>,
@@ -94,7 +115,7 @@ export async function changeJobsOfId(
     const record = delayed && { topic: name.topic, id: delayed.scheduledId };
     const isDelayedChanged =
       record !== undefined && (await changeDelayed(jobChange, record, options));
-    const count = await changeJobs(jobChange, jobs.filter(isUnfinished), options);
+    const count = await changeStored(jobChange, jobs.filter(isUnfinished), options);
     isChanged ||= isDelayedChanged || count > 0;
     if (record === undefined || isDelayedChanged) {
       return isChanged;
@@ -111,7 +132,7 @@ export async function changeJobsOfId(
 /** Removes a delayed job, or makes it due. Resolves to false if its delivery has begun. */
 async function changeDelayed(
   { change, newContext }: JobChange,
-  { id, topic }: Pick<ScheduledRecord, "id" | "topic">,
+  { id, topic }: ChosenDelayedJob,
   options: CallOptions<Duration>,
 ): Promise<boolean> {
   const record = parseScheduleId(id);
@@ -121,6 +142,21 @@ async function changeDelayed(
     record !== undefined &&
     (await changeRecord(newContext(), { record, topic, ...effect }, options))
   );
+}
+
+/** Resolves to the number of the jobs that have changed. */
+async function changeAllDelayed(
+  jobChange: JobChange,
+  jobs: readonly ChosenDelayedJob[],
+  options: CallOptions<Duration>,
+): Promise<number> {
+  let count = 0;
+  for (let at = 0; at < jobs.length; at += CANCELLED_MAX) {
+    const part = jobs.slice(at, at + CANCELLED_MAX);
+    const results = await Promise.all(part.map((job) => changeDelayed(jobChange, job, options)));
+    count += results.filter(Boolean).length;
+  }
+  return count;
 }
 
 /** Changes all jobs in the states, and resolves to their number. */
@@ -168,10 +204,7 @@ async function sweepDelayed(
   let after: ScheduledRecord | undefined;
   do {
     const { records } = await scheduled.list({ ...options, topic, after, limit: CANCELLED_MAX });
-    const results = await Promise.all(
-      records.map((record) => changeDelayed(jobChange, record, options)),
-    );
-    count += results.filter(Boolean).length;
+    count += await changeAllDelayed(jobChange, records, options);
     after = records[CANCELLED_MAX - 1];
   } while (after !== undefined);
   return count;

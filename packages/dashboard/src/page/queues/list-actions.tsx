@@ -27,8 +27,6 @@ interface Selection<J> {
 
 /** A partition takes this many removals ahead of its workers. */
 const MATCHES_MAX = 50_000;
-/** This many delayed jobs are changed at once. */
-const DELAYED_STEP = 200;
 
 export function ListActions<J extends Listed>({
   onDone,
@@ -85,27 +83,6 @@ function useMatches<J extends Listed>(
   return found;
 }
 
-/** Resolves to the number of the jobs that have changed. */
-async function changeListed(
-  groupId: string,
-  action: Action,
-  jobs: readonly Listed[],
-): Promise<number> {
-  const { queues, scheduled } = admin;
-  const stored = jobs.filter((job) => job.state !== "delayed");
-  const delayed = jobs.filter((job) => job.state === "delayed");
-  let changed = await queues[action === "Remove" ? "remove" : "retryNow"](groupId, stored);
-  for (let from = 0; from < delayed.length; from += DELAYED_STEP) {
-    const step = delayed
-      .slice(from, from + DELAYED_STEP)
-      .map(({ id }) =>
-        action === "Remove" ? scheduled.cancel(id) : scheduled.reschedule(id, { delayMs: 0 }),
-      );
-    changed += (await Promise.all(step)).filter(Boolean).length;
-  }
-  return changed;
-}
-
 function effectOf(action: Action, state: Selection<Listed>["state"]): string {
   if (action !== "Remove") {
     return "The jobs stop waiting, and start as soon as workers are free.";
@@ -128,7 +105,7 @@ function ListDialog<J extends Listed>({
   const number = isSweep ? total : jobs?.length;
   const change = (): Promise<number> => {
     if (!isSweep) {
-      return changeListed(groupId, action, jobs ?? []);
+      return admin.queues[action === "Remove" ? "remove" : "retryNow"](groupId, jobs ?? []);
     }
     return action === "Remove"
       ? admin.queues.clear(groupId, { states: [state] })
