@@ -23,6 +23,8 @@ const LEAST_WARM_UP_SECONDS = { java: 60, other: 30 };
 /** Small batches take other paths than a saturated warm-up, and those need compiling too. */
 const PACED_WARM_UP_SECONDS = { first: 15, short: 5, later: 1 };
 const PACED_WARM_UP_RATE = 5_000;
+/** A server that was idle during the others' turns needs a few seconds to reach its full rate again. */
+const SATURATED_LEAD_IN_SECONDS = 4;
 const SHORT_WARM_UP_SECONDS = { java: 60, other: 10 };
 
 interface Parts {
@@ -117,6 +119,8 @@ export class Subject {
     const { pids } = server;
     if (rate > 0) {
       await this.warmUpPaced(rate);
+    } else if (options.turns !== undefined && !options.quick) {
+      await load.run({ rate, seconds: SATURATED_LEAD_IN_SECONDS });
     }
     // Bytes count for the stretch that wrote them, whenever they reach the disk.
     spawnSync("sync");
