@@ -47,17 +47,23 @@ async function runJobs(queue: JobQueue, count: number): Promise<void> {
   await queue.drained();
 }
 
-async function throughput(queue: JobQueue, pids: readonly number[]) {
+/** Measures `run` with all jobs, after a warm-up with a fifth of them. */
+async function rateOf(run: (jobs: number) => Promise<unknown>, pids: readonly number[]) {
   const jobs = Number(values.jobs);
-  const stop = await queue.work(() => undefined, Number(values.concurrency));
-  await runJobs(queue, jobs / 5);
+  await run(jobs / 5);
   const all = [...pids, process.pid];
   const [startedAt, cpuBefore] = [performance.now(), cpuSeconds(all)];
-  await runJobs(queue, jobs);
+  await run(jobs);
   const seconds = (performance.now() - startedAt) / 1000;
   const cpu = cpuSeconds(all) - cpuBefore;
-  await stop();
   return { "jobs/s": Math.round(jobs / seconds), "CPU µs/job": (cpu * 1e6) / jobs };
+}
+
+async function throughput(queue: JobQueue, pids: readonly number[]) {
+  const stop = await queue.work(() => undefined, Number(values.concurrency));
+  const rate = await rateOf((jobs) => runJobs(queue, jobs), pids);
+  await stop();
+  return rate;
 }
 
 /** Measures from the call of `send` to the call of the handler, with one job at a time. */
@@ -106,14 +112,8 @@ async function runCalls(echo: Echo, count: number): Promise<void> {
 
 /** Measures the rate of jobs whose callers wait, and then the time from `add` to the result of one job. */
 async function withResults(queue: JobQueue, pids: readonly number[]) {
-  const jobs = Number(values.jobs);
   await using echo = await queue.echo(Number(values.concurrency));
-  await runCalls(echo, jobs / 5);
-  const all = [...pids, process.pid];
-  const [startedAt, cpuBefore] = [performance.now(), cpuSeconds(all)];
-  await runCalls(echo, jobs);
-  const seconds = (performance.now() - startedAt) / 1000;
-  const cpu = cpuSeconds(all) - cpuBefore;
+  const rate = await rateOf((jobs) => runCalls(echo, jobs), pids);
   const samples: number[] = [];
   while (samples.length < LATENCY_SAMPLES) {
     await sleep(LATENCY_PAUSE_MS);
@@ -123,8 +123,7 @@ async function withResults(queue: JobQueue, pids: readonly number[]) {
   }
   samples.sort((a, b) => a - b);
   return {
-    "jobs/s": Math.round(jobs / seconds),
-    "CPU µs/job": (cpu * 1e6) / jobs,
+    ...rate,
     "add to result, p50 ms": percentile(samples, 0.5),
     "p99 ms": percentile(samples, 0.99),
   };

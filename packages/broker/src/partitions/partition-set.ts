@@ -280,11 +280,11 @@ export class PartitionSet {
    */
   maxMessageBytes(topic?: string): number {
     const key = "max.message.bytes";
-    const { image } = this.#options.controller;
-    const fallback = Number(this.#defaultsOf(topic ?? "")[key] ?? topicConfigKeys[key].default);
     if (topic !== undefined) {
-      return Number(topicConfig(image, topic).get(key) ?? fallback);
+      return Number(this.#settingOf(topic, key));
     }
+    const { image } = this.#options.controller;
+    const fallback = Number(this.#defaultsOf("")[key] ?? topicConfigKeys[key].default);
     // A lowered cluster setting must not limit other requests, or those for internal topics.
     const initial = Number(this.#options.topicDefaults[key] ?? topicConfigKeys[key].default);
     let largest = Math.max(fallback, initial);

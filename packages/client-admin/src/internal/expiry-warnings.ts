@@ -9,41 +9,54 @@ const OFFSETS_RETENTION = "offsets.retention.minutes";
 const SHORTEST_RETENTION_MS = 60_000;
 const OFFSETS_RETENTION_DEFAULT_MS = 7 * 24 * 3_600_000;
 
-/** Returns the topics whose age, in milliseconds, is more than half of their `retention.ms`. */
-export async function pastHalfOfRetention(
-  { admin }: WorkSources,
-  ages: ReadonlyMap<string, number>,
+/** The age of each topic's oldest record that is still needed, in milliseconds. */
+type Ages = ReadonlyMap<string, number>;
+
+/** Returns the topics whose age is more than half of their `retention.ms`. */
+export function pastHalfOfRetention(
+  sources: WorkSources,
+  ages: Ages,
   signal: AbortSignalLike,
 ): Promise<string[]> {
-  if (ages.size === 0) {
-    return [];
-  }
-  const topics = [...ages.keys()].map((topic) => ({ topic }));
-  const configs = await admin.describeConfigs(topics, { keys: ["retention.ms"], signal });
-  return configs.flatMap((config) => {
-    // A user who may not see a topic's settings still gets the rest of the check.
-    const retentionMs = config.ok ? Number(config.entries[0]?.value) : -1;
-    return retentionMs > 0 && (ages.get(config.name) ?? 0) > retentionMs / 2 ? [config.name] : [];
-  });
+  const limitOf: Limit["limitOf"] = ([retention]) =>
+    Number(retention) > 0 ? Number(retention) : undefined;
+  return pastHalf(sources, ages, { keys: ["retention.ms"], limitOf, signal });
 }
 
 /** Returns the compacted topics whose age is more than half of their `delete.retention.ms`. */
-export async function pastHalfOfDeleteRetention(
-  { admin }: WorkSources,
-  ages: ReadonlyMap<string, number>,
+export function pastHalfOfDeleteRetention(
+  sources: WorkSources,
+  ages: Ages,
   signal: AbortSignalLike,
+): Promise<string[]> {
+  const keys = ["cleanup.policy", "delete.retention.ms"];
+  const limitOf: Limit["limitOf"] = ([policy, retention]) =>
+    policy?.includes("compact") ? Number(retention) : undefined;
+  return pastHalf(sources, ages, { keys, limitOf, signal });
+}
+
+interface Limit {
+  readonly keys: readonly string[];
+  /** Gets a topic's values of the keys. Returns the limit in milliseconds, or undefined for none. */
+  readonly limitOf: (values: readonly (string | null | undefined)[]) => number | undefined;
+  readonly signal: AbortSignalLike;
+}
+
+async function pastHalf(
+  { admin }: WorkSources,
+  ages: Ages,
+  { keys, limitOf, signal }: Limit,
 ): Promise<string[]> {
   if (ages.size === 0) {
     return [];
   }
   const topics = [...ages.keys()].map((topic) => ({ topic }));
-  const keys = ["cleanup.policy", "delete.retention.ms"];
   const configs = await admin.describeConfigs(topics, { keys, signal });
   return configs.flatMap((config) => {
+    // A user who may not see a topic's settings still gets the rest of the check.
     const entries = config.ok ? config.entries : [];
-    const [policy, retention] = keys.map((name) => entries.find(({ key }) => key === name)?.value);
-    const isLate = (ages.get(config.name) ?? 0) > Number(retention) / 2;
-    return policy?.includes("compact") && isLate ? [config.name] : [];
+    const limitMs = limitOf(keys.map((name) => entries.find(({ key }) => key === name)?.value));
+    return limitMs !== undefined && (ages.get(config.name) ?? 0) > limitMs / 2 ? [config.name] : [];
   });
 }
 

@@ -10,7 +10,7 @@ import { compareInOrder } from "../partitions/compare-in-order.js";
 import { fitnessOf, isSound } from "../partitions/fitness.js";
 import { mayVote, possibleVoters } from "../partitions/possible-voters.js";
 
-/** What the controller knows of the brokers beyond the metadata. */
+/** The controller's knowledge of the brokers that is not in the metadata. */
 export interface Contacts {
   /**
    * The brokers that have sent a heartbeat to this controller. Only they can become voters: the

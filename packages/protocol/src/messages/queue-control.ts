@@ -150,7 +150,7 @@ export const listQueueJobsResponse = map({
         startedAt: ifAny(safeInteger),
         /** The client id and the address of the running job's worker. */
         worker: ifAny(text()),
-        /** What the running job's worker has reported, as JSON. */
+        /** The progress that the running job's worker has reported, as JSON. */
         progress: ifAny(text(JOB_NOTE_BYTES_MAX)),
         /** The error of the unfinished job's last failed attempt. */
         error: ifAny(text(JOB_NOTE_BYTES_MAX)),
@@ -174,9 +174,9 @@ export const listQueueJobsResponse = map({
   nextOffset: nullable(integer(0)),
 });
 
-/** What a user can do to jobs. */
+/** The changes that a user can make to jobs. */
 export const jobChanges = { retry: 0, remove: 1 } as const;
-/** What such a change did to one job. */
+/** The outcome of such a change for one job. */
 export const changeResults = { unchanged: 0, changed: 1, removedBefore: 2 } as const;
 
 export const changeQueueJobsRequest = map({
