@@ -1,29 +1,28 @@
-// node bench/dist/round-cpu.js --against CHECKOUT [--workloads single,spread,full] [--turns N]
+// node bench/dist/round-cpu.js --against CHECKOUT [--help]
 //
 // Compares the CPU time of a round with that in another built checkout. `rounds.ts` describes a round.
 // Each checkout has its own brokers and clients. They take turns, so that a noisy machine affects both
 // alike. Prints the medians of the turns, and the ratio with its quartiles. Linux only.
 
-import { resolve } from "node:path";
-import { parseArgs } from "node:util";
+import { programOptions, refuse } from "@millrace/tests/options";
 import { cpuMicroseconds } from "./process-figures.js";
 import { WORKLOADS, type Workload } from "./rounds/commands.js";
 import { byRole, type Figures, quantile } from "./rounds/counts.js";
-import { countOption, ownCheckout, workloadsOption } from "./rounds/options.js";
+import { builtCheckout, ownCheckout, workloadsOption } from "./rounds/options.js";
 import { Rig } from "./rounds/rig.js";
 
-const { values } = parseArgs({
-  options: {
-    against: { type: "string" },
-    workloads: { type: "string", default: "single" },
-    turns: { type: "string", default: "30" },
-  },
+const about =
+  "Compares the CPU time of one send through three brokers with that in another checkout.";
+const values = programOptions("node bench/dist/round-cpu.js", about, {
+  against: { kind: "text", help: "the other built checkout; required" },
+  workloads: { ...workloadsOption, default: "single" },
+  turns: { kind: "count", default: 30, help: "the turns of each checkout" },
 });
-if (values.against === undefined) {
-  throw new Error("name a built checkout to compare with: --against CHECKOUT");
-}
-const workloads = workloadsOption(values.workloads);
-const turns = countOption("--turns", values.turns);
+const { turns, workloads } = values;
+const otherCheckout = builtCheckout(
+  "--against",
+  values.against ?? refuse("--against must name a built checkout to compare with"),
+);
 
 /** Runs one turn, and returns the microseconds of CPU time per round. */
 async function turn(rig: Rig, workload: Workload): Promise<Figures> {
@@ -59,7 +58,7 @@ async function compare(own: Rig, other: Rig, workload: Workload): Promise<void> 
 }
 
 await Rig.use({ checkout: ownCheckout, isOptimized: true }, (own) =>
-  Rig.use({ checkout: resolve(values.against ?? ""), isOptimized: true }, async (other) => {
+  Rig.use({ checkout: otherCheckout, isOptimized: true }, async (other) => {
     for (const workload of workloads) {
       await compare(own, other, workload);
     }

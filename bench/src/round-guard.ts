@@ -5,7 +5,7 @@
 // `--update` records the present figures. Each major release of Node.js has its own. Linux only.
 
 import { readFileSync, writeFileSync } from "node:fs";
-import { parseArgs } from "node:util";
+import { programOptions } from "@millrace/tests/options";
 import { countPerRound, heapBytes } from "./rounds/counts.js";
 import { ownCheckout } from "./rounds/options.js";
 import { Rig } from "./rounds/rig.js";
@@ -52,7 +52,10 @@ If the growth is intended, run and commit: node bench/dist/round-guard.js --upda
   process.exitCode = 1;
 }
 
-const { values } = parseArgs({ options: { update: { type: "boolean", default: false } } });
+const about = "Fails if a round allocates a tenth more than bench/round-bytes.json records.";
+const values = programOptions("node bench/dist/round-guard.js", about, {
+  update: { kind: "flag", help: "records the present figures instead" },
+});
 const byRelease = JSON.parse(readFileSync(file, "utf8")) as Record<string, Bytes>;
 const release = Number.parseInt(process.versions.node, 10);
 if (values.update) {

@@ -1,16 +1,10 @@
-// node bench/dist/rounds.js [--checkout DIR] [--workloads single,spread,full] [--rounds N] [--optimized] [--allocators]
+// node bench/dist/rounds.js [--help]
 //
 // Counts the work of a round: allocated bytes, promises and system calls. A round is one `send` that
 // three brokers replicate and a group member receives. The counts hardly depend on the machine's load,
 // so they show a change of a few percent that no timing could show. Linux only.
-//
-//   --checkout    measures another built checkout
-//   --optimized   lets V8's optimizing compilers run, as in production, after a long warm-up. They
-//                 remove some allocations, but not the same ones in every run.
-//   --allocators  lists the functions that allocate most, instead of the counts
 
-import { resolve } from "node:path";
-import { parseArgs } from "node:util";
+import { programOptions } from "@millrace/tests/options";
 import { printAllocators } from "./rounds/allocators.js";
 import {
   type Counter,
@@ -20,20 +14,26 @@ import {
   promises,
   readsAndWrites,
 } from "./rounds/counts.js";
-import { countOption, ownCheckout, workloadsOption } from "./rounds/options.js";
+import { builtCheckout, ownCheckout, workloadsOption } from "./rounds/options.js";
 import { Rig } from "./rounds/rig.js";
 
-const { values } = parseArgs({
-  options: {
-    checkout: { type: "string", default: ownCheckout },
-    workloads: { type: "string", default: "single,spread,full" },
-    rounds: { type: "string", default: "150" },
-    optimized: { type: "boolean", default: false },
-    allocators: { type: "boolean", default: false },
+const about = `Counts the allocated bytes, promises and system calls of one send through three brokers.
+The column "followers" has the sum of both followers.`;
+const values = programOptions("node bench/dist/rounds.js", about, {
+  checkout: { kind: "text", help: "measures another built checkout" },
+  workloads: { ...workloadsOption, default: "single,spread,full" },
+  rounds: { kind: "count", default: 150, help: "the rounds that are counted" },
+  optimized: {
+    kind: "flag",
+    help: "lets V8's optimizing compilers run, which remove other allocations in each run",
+  },
+  allocators: {
+    kind: "flag",
+    help: "lists the functions that allocate most, instead of the counts",
   },
 });
-const rounds = countOption("--rounds", values.rounds);
-const workloads = workloadsOption(values.workloads);
+const { rounds, workloads } = values;
+const checkout = builtCheckout("--checkout", values.checkout ?? ownCheckout);
 
 async function printCounts(rig: Rig): Promise<void> {
   const table: Record<string, Figures> = {};
@@ -49,18 +49,15 @@ async function printCounts(rig: Rig): Promise<void> {
   console.table(table);
 }
 
-await Rig.use(
-  { checkout: resolve(values.checkout), isOptimized: values.optimized },
-  async (rig) => {
+await Rig.use({ checkout, isOptimized: values.optimized }, async (rig) => {
+  for (const workload of workloads) {
+    await rig.warmUp(workload);
+  }
+  if (values.allocators) {
     for (const workload of workloads) {
-      await rig.warmUp(workload);
+      await printAllocators(rig, workload, rounds);
     }
-    if (values.allocators) {
-      for (const workload of workloads) {
-        await printAllocators(rig, workload, rounds);
-      }
-    } else {
-      await printCounts(rig);
-    }
-  },
-);
+  } else {
+    await printCounts(rig);
+  }
+});

@@ -1,22 +1,25 @@
 // The options that the programs on rounds share. A mistake is refused before anything starts.
 
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { refuse } from "@millrace/tests/options";
 import { WORKLOADS, type Workload } from "./commands.js";
 
 export const ownCheckout: string = fileURLToPath(new URL("../../..", import.meta.url));
 
-export function workloadsOption(text: string): Workload[] {
-  return text.split(",").map((name) => {
-    if (!Object.hasOwn(WORKLOADS, name)) {
-      throw new Error(`--workloads: expected single, spread or full, got "${name}"`);
-    }
-    return name as Workload;
-  });
-}
+export const workloadsOption = {
+  kind: "list",
+  of: Object.keys(WORKLOADS) as Workload[],
+  help: "the sizes of a round, with commas between them",
+} as const;
 
-export function countOption(flag: string, text: string): number {
-  if (!/^[1-9]\d*$/.test(text)) {
-    throw new Error(`${flag}: expected a whole number of at least 1, got "${text}"`);
+/** Returns the absolute path. Ends the process if no built checkout is there. */
+export function builtCheckout(flag: string, path: string): string {
+  if (!existsSync(join(path, "packages", "cli", "dist", "main.cjs"))) {
+    refuse(
+      `${flag}: ${path} is not a built checkout. Check the path, or run "npm run setup" there`,
+    );
   }
-  return Number(text);
+  return resolve(path);
 }

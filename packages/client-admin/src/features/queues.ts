@@ -334,8 +334,9 @@ export class QueueAdmin {
   }
 
   /**
-   * Removes all waiting and retrying jobs, and resolves to their number. Running jobs go on. In a
-   * long backlog the number also counts offsets without a job, such as transaction markers.
+   * Removes all waiting and retrying jobs, and resolves to their number. Running jobs go on, and
+   * delayed jobs stay unless `states` names them. In a long backlog the number also counts offsets
+   * without a job, such as transaction markers.
    * @throws MillraceError as `remove`
    */
   async clear(group: string, options: ClearQueueOptions<Duration> = {}): Promise<number> {

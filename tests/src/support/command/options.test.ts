@@ -47,7 +47,7 @@ describe("options of a command", () => {
   });
 
   it("are listed with their texts and defaults", () => {
-    const help = helpOf("storm", "Blows.", options);
+    const help = helpOf("npm run verify -- storm", "Blows.", options);
     expect(help).toContain("npm run verify -- storm [options]\n\nBlows.\n");
     expect(help).toMatch(/--minutes N +how long it lasts \(default 5\)/);
     expect(help).toMatch(/--flush TEXT +the setting: sync, os \(default sync\)/);

@@ -62,10 +62,10 @@ function parseValue(name: string, option: Option, given: string | boolean | unde
   if (kind === "flag") {
     return given === true;
   }
-  if (given === undefined) {
-    return kind === "seed" ? Math.floor(Math.random() * 2 ** 31) : option.default;
+  if (given === undefined && option.default === undefined) {
+    return kind === "seed" ? Math.floor(Math.random() * 2 ** 31) : undefined;
   }
-  const text = String(given);
+  const text = String(given ?? option.default);
   if (kind === "text" || kind === "list") {
     const texts = kind === "list" ? text.split(",") : [text];
     const unknown = texts.find((one) => of?.includes(one) === false);
@@ -81,6 +81,7 @@ function parseValue(name: string, option: Option, given: string | boolean | unde
   return value;
 }
 
+/** @param command the words that start the program */
 export function helpOf(command: string, about: string, options: Options): string {
   const lines = Object.entries(options).map(([name, { default: usual, help, kind, of }]) => {
     const value = kind === "flag" ? "" : kind === "text" || kind === "list" ? " TEXT" : " N";
@@ -88,7 +89,7 @@ export function helpOf(command: string, about: string, options: Options): string
     const otherwise = usual === undefined ? "" : ` (default ${usual})`;
     return `  ${`--${name}${value}`.padEnd(18)} ${help}${texts}${otherwise}`;
   });
-  return [`npm run verify -- ${command} [options]`, "", about, "", ...lines].join("\n");
+  return [`${command} [options]`, "", about, "", ...lines].join("\n");
 }
 
 /** Ends the process. */
@@ -97,8 +98,17 @@ export function refuse(problem: string): never {
   process.exit(1);
 }
 
-/** The options that this process was started with. It ends here if they make no sense, or ask for help. */
+/** Returns the options of a harness that `npm run verify` starts, as `programOptions` reads them. */
 export function commandOptions<const All extends Options>(
+  harness: string,
+  about: string,
+  options: All,
+): Values<All> {
+  return programOptions(`npm run verify -- ${harness}`, about, options);
+}
+
+/** Returns the options that this process was started with. Ends it if they are invalid, or ask for help. */
+export function programOptions<const All extends Options>(
   command: string,
   about: string,
   options: All,
