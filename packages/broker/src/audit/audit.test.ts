@@ -229,6 +229,49 @@ describe("the audit", () => {
       ]);
     }));
 
+  it("names the ACLs that Kafka's filters have removed, and only the filters of a refused request", () =>
+    run(async ({ admin, events, world }) => {
+      const rule = {
+        principal: "shop",
+        effect: "allow",
+        operation: "read",
+        resourceType: "topic",
+        patternType: "literal",
+      } as const;
+      const create = ["a", "b", "c"].map((name) => ({ ...rule, name }));
+      await admin.request("alterAcls", { create, delete: [], isEnforced: null });
+      const any = {
+        resourceTypeFilter: 1,
+        patternTypeFilter: 1,
+        hostFilter: null,
+        operation: 1,
+        permissionType: 1,
+      };
+      const filters = [
+        { ...any, resourceNameFilter: "b", principalFilter: null },
+        { ...any, resourceNameFilter: "unknown", principalFilter: null },
+        { ...any, resourceNameFilter: null, principalFilter: "User:shop" },
+      ];
+      const removedBy = async (user: string) => {
+        const kafka = await KafkaClient.open(world.clientRuntime.network);
+        await logInByKafka(world, kafka, user);
+        const { filterResults } = await kafka.request("deleteAcls", { filters });
+        return filterResults.map(({ matchingAcls }) => matchingAcls.map((acl) => acl.resourceName));
+      };
+      expect(await removedBy("billing")).toEqual([[], [], []]);
+      expect(await removedBy("admin")).toEqual([["b"], [], ["a", "c"]]);
+      const deleted = (await events()).filter(({ request }) => request === "deleteAcls");
+      expect(deleted.map(({ changes, error }) => [error, ...changes])).toEqual([
+        [
+          "CLUSTER_AUTHORIZATION_FAILED",
+          "remove the ACLs of any user on b",
+          "remove the ACLs of any user on unknown",
+          "remove the ACLs of User:shop on any resource",
+        ],
+        ["NONE", ...["b", "a", "c"].map((name) => `remove allow shop read topic:${name}`)],
+      ]);
+    }));
+
   it("is out of reach for who may do everything with topics, but not with the cluster", () =>
     run(async ({ admin, clientOf, running, world }) => {
       await createTopic(admin, "orders");

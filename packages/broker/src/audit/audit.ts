@@ -71,6 +71,7 @@ const pieces = new RegExp(`.{1,${TEXT_LENGTH_MAX}}`, "gsu");
 /** The whole text is kept, because an omission could hide a change. */
 const inPieces = (text: string): readonly string[] =>
   (text.match(pieces) ?? []).map((piece, index) => (index === 0 ? piece : `...${piece}`));
+const isLong = (text: string): boolean => text.length > TEXT_LENGTH_MAX;
 
 export class Audit implements LoginWatch {
   readonly #options: AuditOptions;
@@ -93,6 +94,7 @@ export class Audit implements LoginWatch {
   /**
    * Runs the work of a request, and notes its outcome.
    * @param changes asked before the work: afterwards a deleted topic has no name
+   * @param changesIn replaces `changes` if the work responds
    * @param bodyOf the response's body, where errors stand
    */
   watch<T>(
@@ -101,25 +103,26 @@ export class Audit implements LoginWatch {
       readonly name: string;
       readonly asking: Asking;
       readonly changes: () => readonly string[];
+      readonly changesIn?: ((answer: T) => readonly string[]) | undefined;
       readonly bodyOf: (answer: T) => unknown;
     },
   ): T | Promise<T> {
-    const { asking, bodyOf, name } = request;
+    const { asking, bodyOf, changesIn, name } = request;
     if (!this.#isOn || asking.isNode) {
       return work();
     }
-    const changes = request.changes();
-    const note = (outcomes: readonly WireErrorName[]): void => {
+    const requested = request.changes();
+    const note = (changes: readonly string[], outcomes: readonly WireErrorName[]): void => {
       for (const outcome of byOutcome(changes, outcomes)) {
         this.#note({ name, asking, ...outcome });
       }
     };
     const done = (answer: T): T => {
-      note(outcomesIn(bodyOf(answer)));
+      note(changesIn?.(answer) ?? requested, outcomesIn(bodyOf(answer)));
       return answer;
     };
     const fail = (error: unknown): never => {
-      note([wireErrorOf(error).error]);
+      note(requested, [wireErrorOf(error).error]);
       throw error;
     };
     try {
@@ -178,14 +181,15 @@ export class Audit implements LoginWatch {
     const { nodeId, runtime } = this.#options;
     const { loginName, name: principal } = credentials.user ?? ANONYMOUS;
     const nowMs = runtime.clock.monotonicMs();
-    const texts = changes.flatMap(inPieces);
+    const texts = changes.some(isLong) ? changes.flatMap(inPieces) : changes;
+    const time = new Date(runtime.clock.nowMs()).toISOString();
     for (let first = 0; first < texts.length; first += TEXTS_PER_EVENT_MAX) {
       if (this.#waiting.length >= WAITING_MAX || (isRefused && limit.isExceeded(nowMs))) {
         this.#leftOut += 1;
         continue;
       }
       this.#waiting.push({
-        time: new Date(runtime.clock.nowMs()).toISOString(),
+        time,
         principal,
         token: loginName === principal ? null : loginName,
         address: remoteAddress,

@@ -15,15 +15,30 @@ export interface Outcome {
  * request.
  */
 export function outcomesIn(body: unknown): readonly WireErrorName[] {
+  const outcomes: WireErrorName[] = [];
+  addOutcomes(body, outcomes);
+  return outcomes;
+}
+
+/** Adds to one list, because a response can have 100,000 entries. */
+function addOutcomes(body: unknown, outcomes: WireErrorName[]): void {
   if (typeof body !== "object" || body === null) {
-    return [];
+    return;
   }
   const { errorCode: code } = body as { readonly errorCode?: number };
   if (code !== undefined && code !== 0) {
-    return [errorName(code)];
+    outcomes.push(errorName(code));
+    return;
   }
-  const inner = Object.values(body).filter(Array.isArray).flat().flatMap(outcomesIn);
-  return inner.length === 0 && code === 0 ? ["NONE"] : inner;
+  const countBefore = outcomes.length;
+  for (const list of Object.values(body).filter(Array.isArray)) {
+    for (const entry of list) {
+      addOutcomes(entry, outcomes);
+    }
+  }
+  if (code === 0 && outcomes.length === countBefore) {
+    outcomes.push("NONE");
+  }
 }
 
 /** The changes, sorted by what became of them. */

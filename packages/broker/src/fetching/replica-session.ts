@@ -292,7 +292,7 @@ export class ReplicaSession implements FollowerSession {
       const slice = leader.log.read({
         offset: wanted.fetchOffset,
         maxBytes: Math.min(wanted.maxBytes, bytesLeft),
-        // A full disk may take back what is behind it, and write others in its progress.
+        // Records behind this offset are not written yet, and a full disk can still discard them.
         endOffset: leader.log.writtenOffset,
         minOneBatch: isFirst,
       });

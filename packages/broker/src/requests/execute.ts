@@ -80,6 +80,7 @@ function reply<Request, Response, Reply, Context extends Call, Services extends 
             name: exchange.name,
             asking: exchange.call.caller,
             changes: () => audit(exchange.request, broker.controller.image),
+            changesIn: operation.auditResponse,
             bodyOf,
           });
     if (!(response instanceof Promise)) {

@@ -36,7 +36,10 @@ export interface Call<C extends Caller = Caller> {
   holdUntil(work: Promise<unknown>): void;
 }
 
-/** Describes a request's changes for the audit log. An empty list writes no entry. */
+/**
+ * Describes a request's changes for the audit log. An empty list writes no entry.
+ * It runs in one piece, and before the caller's rights are checked, so it must not search the image.
+ */
 export type ChangesOf<Request> = (request: Request, image: MetadataImage) => readonly string[];
 
 /**
@@ -52,6 +55,8 @@ export interface Operation<Request, Response, Context = Call, Services = unknown
   readonly authorize: Authorization<Request>;
   /** `"none"`: the operation changes nothing but records, offsets and group membership. */
   readonly audit: ChangesOf<Request> | "none";
+  /** Replaces the texts of `audit` if the handler responds. Use it if only the response names the changes. */
+  readonly auditResponse?: (response: Response) => readonly string[];
   readonly quota: QuotaClass;
   /** Decodes nothing and sends nothing. A thrown MillraceError becomes the response's error. */
   readonly handle: (

@@ -5,13 +5,13 @@ import type { AclRule } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import {
+  aclPrincipals,
   aclRecord,
   aclText,
-  administrators,
-  allAcls,
   areAclsEnforced,
   EVERYONE,
   enforcementRecord,
+  isAdministrator,
   operationsOn,
   storedAcls,
 } from "../security/acls.js";
@@ -38,26 +38,31 @@ export function alterAcls(
   if (problem !== undefined) {
     return refusal("INVALID_REQUEST", problem);
   }
-  const before = allAcls(image);
-  const rules = new Map(before.map((rule) => [keyOf(rule), rule]));
-  const records: MetadataRecord[] = [];
+  // Only the principals that the request names are read, so a small change stays cheap.
+  const changed: Changed = new Map();
+  const textsOf = (principal: string): Set<string> => {
+    const texts = changed.get(principal) ?? new Set(storedAcls(image, principal)?.values());
+    changed.set(principal, texts);
+    return texts;
+  };
   for (const rule of gone) {
-    if (rules.delete(keyOf(rule))) {
-      records.push(...removal(image, rule));
-    }
+    textsOf(rule.principal).delete(aclText(rule));
   }
+  const records = [...changed].flatMap(([principal, texts]) => removals(image, principal, texts));
   for (const rule of create) {
-    if (!rules.has(keyOf(rule))) {
-      rules.set(keyOf(rule), rule);
-      records.push(aclRecord(rule.principal, randomUuid(), aclText(rule)));
+    const [texts, text] = [textsOf(rule.principal), aclText(rule)];
+    if (!texts.has(text)) {
+      texts.add(text);
+      records.push(aclRecord(rule.principal, randomUuid(), text));
     }
   }
-  const excess = excessOf([...rules.values()]);
-  if (create.length > 0 && excess !== undefined) {
+  const principals = [...new Set([...aclPrincipals(image), ...changed.keys()])];
+  const excess = create.length > 0 ? excessOf(image, principals, changed) : undefined;
+  if (excess !== undefined) {
     return refusal("POLICY_VIOLATION", excess);
   }
   const willCount = isEnforced ?? areAclsEnforced(image);
-  if (willCount && administrators(image, [...rules.values()]).size === 0) {
+  if (willCount && !principals.some((name) => isAdministrator(image, name, changed.get(name)))) {
     return refusal(
       "POLICY_VIOLATION",
       "this change would leave no superuser; add one first: millrace acls add NAME everything",
@@ -69,25 +74,34 @@ export function alterAcls(
   return { ok: true, records, response: {} };
 }
 
-const keyOf = (rule: AclRule): string => `${aclText(rule)} ${rule.principal}`;
+/** The `aclText` of each rule that a principal will have, for the principals that a request names. */
+type Changed = Map<string, Set<string>>;
 
-function removal(image: MetadataImage, rule: AclRule): MetadataRecord[] {
-  const { principal } = rule;
+/** Returns the records that remove the principal's rules, except those with these texts. */
+function removals(
+  image: MetadataImage,
+  principal: string,
+  kept: ReadonlySet<string>,
+): MetadataRecord[] {
   return [...(storedAcls(image, principal) ?? [])]
-    .filter(([, text]) => text === aclText(rule))
+    .filter(([, text]) => !kept.has(text))
     .map(([key]) => aclRecord(principal, key, null));
 }
 
-function excessOf(rules: readonly AclRule[]): string | undefined {
-  const counts = new Map<string, number>();
-  for (const { principal } of rules) {
-    counts.set(principal, (counts.get(principal) ?? 0) + 1);
+function excessOf(
+  image: MetadataImage,
+  principals: readonly string[],
+  changed: Changed,
+): string | undefined {
+  let total = 0;
+  for (const principal of principals) {
+    const count = (changed.get(principal) ?? storedAcls(image, principal))?.size ?? 0;
+    if (count > PRINCIPAL_RULES_MAX) {
+      return `${principal} would have more than ${PRINCIPAL_RULES_MAX} ACLs: use one ACL with a prefix for similar names`;
+    }
+    total += count;
   }
-  const [most] = [...counts].find(([, count]) => count > PRINCIPAL_RULES_MAX) ?? [];
-  if (most !== undefined) {
-    return `${most} would have more than ${PRINCIPAL_RULES_MAX} ACLs: use one ACL with a prefix for similar names`;
-  }
-  return rules.length > RULES_MAX ? `a cluster has at most ${RULES_MAX} ACLs` : undefined;
+  return total > RULES_MAX ? `a cluster has at most ${RULES_MAX} ACLs` : undefined;
 }
 
 function ruleProblem(rule: AclRule): string | undefined {

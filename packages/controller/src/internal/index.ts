@@ -147,3 +147,4 @@ export {
   restoreMetadata,
   withTopics,
 } from "../restore-metadata.js";
+export { aclPrincipals } from "../security/acls.js";

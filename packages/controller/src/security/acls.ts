@@ -60,27 +60,32 @@ export const parseAcls = (
   stored: ReadonlyMap<string, string> | undefined,
 ): readonly AclRule[] => [...(stored?.values() ?? [])].map((text) => parse(principal, text));
 
+/** Returns the principals that have rules, in alphabetical order. */
+export const aclPrincipals = (image: MetadataImage): string[] => acls.ids(image).sort();
+
 /** By principal, in alphabetical order. */
 export function allAcls(image: MetadataImage): readonly AclRule[] {
-  return acls
-    .ids(image)
-    .sort()
-    .flatMap((name) => parseAcls(name, storedAcls(image, name)));
+  return aclPrincipals(image).flatMap((name) => parseAcls(name, storedAcls(image, name)));
 }
 
 export const isForEverything = ({ resourceType }: Pick<AclRule, "resourceType">): boolean =>
   resourceType === "everything";
 
-/** Users who may do everything. */
-export const administrators = (
+/** Returns whether the principal is a user, and one of these `aclText`s makes it a superuser. */
+export function isAdministrator(
   image: MetadataImage,
-  rules: readonly AclRule[] = allAcls(image),
-): ReadonlySet<string> =>
-  new Set(
-    rules
-      .filter((rule) => isForEverything(rule) && storedVerifier(image, rule.principal))
-      .map(({ principal }) => principal),
-  );
+  principal: string,
+  texts: Iterable<string> = storedAcls(image, principal)?.values() ?? [],
+): boolean {
+  // The search in the text spares parsing thousands of rules.
+  const allowsAll = (text: string): boolean =>
+    text.includes("everything") && isForEverything(parse(principal, text));
+  return Boolean(storedVerifier(image, principal)) && [...texts].some(allowsAll);
+}
+
+/** Users who may do everything. */
+export const administrators = (image: MetadataImage): ReadonlySet<string> =>
+  new Set(aclPrincipals(image).filter((principal) => isAdministrator(image, principal)));
 
 /** Two rules that say the same have the same text. */
 export const aclText = (rule: AclRule): string =>

@@ -6,7 +6,7 @@
 import { scratchFolder } from "../../support/command/scratch.js";
 import { BrokerProcess } from "../../support/process/broker-process.js";
 import { Inspector, withInspector } from "../../support/process/inspector.js";
-import { longRequests } from "../../support/wire/long-requests.js";
+import { enforceAcls, longRequests } from "../../support/wire/long-requests.js";
 
 /** Runs in the broker, and keeps the CPU time of the longest round in `longestRoundMs`. */
 const watchRounds = `{
@@ -25,6 +25,7 @@ const broker = await BrokerProcess.start({
   dataDirectory: scratchFolder("long-lists"),
   environment: withInspector,
 });
+await enforceAcls(broker.url);
 const inspector = new Inspector(broker.log);
 await inspector.evaluate(watchRounds);
 for (const { name, prepare } of longRequests.filter((request) => pattern.test(request.name))) {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
 import { CountedWork, withWorkCounter } from "../../support/process/counted-work.js";
-import { longRequests } from "../../support/wire/long-requests.js";
+import { enforceAcls, longRequests } from "../../support/wire/long-requests.js";
 import { RawClient } from "../../support/wire/raw-client.js";
 import { Scene } from "./scene.js";
 
@@ -18,6 +18,7 @@ let work: CountedWork;
 beforeAll(async () => {
   broker = await scene.broker({ environment: withWorkCounter });
   work = new CountedWork(broker);
+  await enforceAcls(broker.url);
   // The first request for a coordinator creates the topic of the groups.
   const client = await RawClient.greeted(broker.port);
   await client.request("findCoordinator", { groupIds: ["the first"] });

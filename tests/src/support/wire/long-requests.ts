@@ -8,6 +8,7 @@ import {
   type ApiName as KafkaApiName,
   type RequestInput,
 } from "@millrace/kafka-protocol";
+import { Millrace } from "millrace";
 import { type Known, longLists, longRequest } from "./long-lists.js";
 import { RawClient } from "./raw-client.js";
 
@@ -15,6 +16,8 @@ import { RawClient } from "./raw-client.js";
 const FRAME_BYTES = 5_000_000;
 /** The first count is below the limit of most native lists, and the second is Kafka's limit here. */
 const KAFKA_NAME_COUNTS = [9_900, 40_000];
+/** A user has at most 1,000 ACLs, and this many users reach the cluster's limit. */
+const ACL_USERS = 40;
 const BINARY_FRAME = 2;
 
 export interface LongRequest {
@@ -24,6 +27,24 @@ export interface LongRequest {
    * response has arrived. It rejects if the broker closes the connection instead.
    */
   readonly prepare: (port: number) => Promise<() => Promise<void>>;
+}
+
+/**
+ * Enforces ACLs, and allows anonymous clients each operation without making them superusers. The broker
+ * then checks every entry of a list, and describes it for the audit log.
+ */
+export async function enforceAcls(url: string): Promise<void> {
+  await using client = new Millrace(url);
+  const { acls, users } = client.admin();
+  await users.create("admin", "correct-horse-battery-staple");
+  const all = { effect: "allow", operation: "all", patternType: "literal" } as const;
+  const named = ["topic", "group", "transactionalId"] as const;
+  await acls.add([
+    { ...all, principal: "admin", resourceType: "everything", name: "" },
+    { ...all, principal: "ANONYMOUS", resourceType: "cluster", name: "" },
+    ...named.map((resourceType) => ({ ...all, principal: "ANONYMOUS", resourceType, name: "*" })),
+  ]);
+  await acls.enforce();
 }
 
 /** A topic that is there, whatever the requests before did to it. */
@@ -121,9 +142,9 @@ const kafkaRequests: { readonly [N in KafkaApiName]?: (names: string[]) => Reque
     protocols: names.map((name) => ({ name, metadata: new Uint8Array(1) })),
   }),
   createAcls: (names) => ({
-    creations: names.map((resourceName) => ({
+    creations: names.map((resourceName, index) => ({
       ...{ resourceType: 2, resourceName, resourcePatternType: 3 },
-      ...{ principal: "User:x", host: "*", operation: 3, permissionType: 3 },
+      ...{ principal: `User:x${index % ACL_USERS}`, host: "*", operation: 3, permissionType: 3 },
     })),
   }),
   // After the rules were made.
