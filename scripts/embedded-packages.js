@@ -9,6 +9,8 @@ import { minifySync } from "rolldown/utils";
 
 const CODE = /\.([cm]?js|d\.c?ts)$/;
 const DECLARATIONS = /\.d\.c?ts$/;
+/** The outer package has its own README and the same licence, and users cannot import the rest. */
+const DOCUMENTS = /^(README\.md$|LICENSE$|millrace\.cddl$|vectors\/)/;
 /** Any quoted relative path counts, because workers and child processes are started by path. */
 const RELATIVE = /["'`](\.\.?\/[\w./-]+)["'`]/g;
 const IMPORTED = /(?:from |import ?\(?|require\()"((?:@[\w-]+\/)?[\w-]+)(\/[\w./-]+)?"/g;
@@ -88,14 +90,14 @@ function removeComments(file) {
 }
 
 /**
- * Copies the reached code of a package, and its other files except the protocol's test vectors.
+ * Copies the reached code of a package, and its other files except the documents.
  * @param {Built} built @param {Set<string>} reached @param {string} destination
  */
 export function copyReached({ files, folder, manifest }, reached, destination) {
   for (const path of files) {
     // The dashboard's scripts have compressed copies. The broker serves them, and imports none.
     const isAsset = !CODE.test(path) || files.has(`${path}.gz`);
-    if (reached.has(path) || (isAsset && !path.startsWith("vectors/"))) {
+    if (reached.has(path) || (isAsset && !DOCUMENTS.test(path))) {
       cpSync(join(folder, path), join(destination, path));
     }
     if (reached.has(path) && /\.[cm]?js$/.test(path)) {

@@ -137,6 +137,8 @@ function stageSdk(staging, packages) {
       name === SDK ? staging : join(staging, "dist/node_modules", name),
     );
   }
+  copyFileSync(join(root, "LICENSE"), join(staging, "LICENSE"));
+  copyFileSync(join(built.get(SDK).folder, "README.md"), join(staging, "README.md"));
   const thirdParty = [...reached.keys()]
     .flatMap((name) => Object.entries(built.get(name).manifest.dependencies ?? {}))
     .filter(([name]) => !built.has(name));
