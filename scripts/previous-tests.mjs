@@ -15,7 +15,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { setPriority, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -149,6 +149,5 @@ if (!versions.includes(version)) {
 }
 /** @type {Plan} */
 const plan = JSON.parse(readFileSync(join(releases, version, "tests.json"), "utf8"));
-setPriority(19);
 console.log(`The tests of ${version} (${plan.commit}) against today's build:`);
 process.exitCode = judge(runTests(prepare(plan), filters), plan.differences) ? 0 : 1;
