@@ -66,22 +66,37 @@ function jobOf(
   return job;
 }
 
-/** Looks up the leader of a partition, and the id of its topic. */
-export async function leaderOfJobs(
+interface JobsLeader {
+  readonly nodeId: NodeId;
+  readonly topicId: string;
+}
+
+/** Looks up a partition that must exist. `nodeId` is negative while it has no leader. */
+export async function partitionOfJobs(
   context: AdminContext,
   { partition, topic }: Pick<JobPosition, "partition" | "topic">,
   attempt: Attempt,
-): Promise<{ readonly nodeId: NodeId; readonly topicId: string }> {
+): Promise<JobsLeader> {
   const { partitions, topicId } = await currentTopic(context, topic, attempt);
   const nodeId = partitions[partition]?.leaderId;
   if (nodeId === undefined) {
     const message = `topic ${topic} has no partition ${partition}`;
     throw new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", message, { retriable: false });
   }
-  if (nodeId < 0) {
+  return { nodeId, topicId };
+}
+
+/** Looks up the leader of a partition, and the id of its topic. */
+export async function leaderOfJobs(
+  context: AdminContext,
+  { partition, topic }: Pick<JobPosition, "partition" | "topic">,
+  attempt: Attempt,
+): Promise<JobsLeader> {
+  const leader = await partitionOfJobs(context, { partition, topic }, attempt);
+  if (leader.nodeId < 0) {
     throw new MillraceError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);
   }
-  return { nodeId, topicId };
+  return leader;
 }
 
 /** Returns the queue's partitions, or those of one topic. */

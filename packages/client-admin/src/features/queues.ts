@@ -10,6 +10,7 @@ import {
   optional,
   type Rule,
   readArgument,
+  rule,
   textOf,
   withDefault,
 } from "@millrace/client-core";
@@ -46,7 +47,7 @@ import type {
   StoredResult,
 } from "./queue-types.js";
 import { ownId } from "./schedule-leaders.js";
-import { scheduleId } from "./scheduled-changes.js";
+import { isId } from "./scheduled-changes.js";
 
 const INT32_MAX = 0x7fffffff;
 
@@ -92,10 +93,16 @@ const chosenJob: Rule<ChosenJob> = (value, name) => ({
   ),
 });
 
+const listedJob = rule<Partial<ChosenJob & ChosenDelayedJob>>(
+  "a job of queues.jobs(), or one of the records of scheduled.list()",
+  (value) => "topic" in Object(value),
+);
+const delayedId = rule<string>('the id of a delayed record, such as "2-17-9f86d081884c7d65"', isId);
+
 const storedOrDelayedJob: Rule<ChosenJob | ChosenDelayedJob> = (value, name) => {
-  const { id, offset, topic } = Object(value);
+  const { id, offset, topic } = listedJob(value, name);
   return id !== undefined && offset === undefined
-    ? { topic: topicName(topic, `${name}.topic`), id: scheduleId(id, `${name}.id`) }
+    ? { topic: topicName(topic, `${name}.topic`), id: delayedId(id, `${name}.id`) }
     : chosenJob(value, name);
 };
 

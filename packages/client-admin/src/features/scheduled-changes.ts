@@ -50,7 +50,7 @@ interface Change {
 
 export const isId = (value: unknown): boolean =>
   typeof value === "string" && parseScheduleId(value) !== undefined;
-export const scheduleId = rule<string>(
+const scheduleId = rule<string>(
   'the id of a delayed record, such as "2-17-9f86d081884c7d65", or { topic, recordId }',
   isId,
 );

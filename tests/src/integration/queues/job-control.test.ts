@@ -118,12 +118,18 @@ describe("remove", () => {
     await expect(queues.remove("hooks", [{ topic: "hooks", id: "a" }])).rejects.toThrow(
       "jobs[0].id",
     );
+    await expect(queues.remove("hooks", [first, { ...waiting[0], partition: 9 }])).rejects.toThrow(
+      "topic hooks has no partition 9",
+    );
+    await expect(queues.remove("hooks", [first.id])).rejects.toThrow(
+      "expected a job of queues.jobs()",
+    );
     expect(await queues.remove("hooks", [first, ...waiting, second])).toBe(3);
     expect(await queues.remove("hooks", first)).toBe(false);
     for (const { jobId } of added) {
       await until(jobId, { state: "removed" });
     }
-    expect(await queues.retryNow("hooks", [first, third])).toBe(1);
+    expect(await queues.retryNow("hooks", [first, ...Array(300).fill(third)])).toBe(1);
     await until(kept.jobId, { state: "waiting" });
   });
 

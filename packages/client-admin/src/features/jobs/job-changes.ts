@@ -10,7 +10,7 @@ import {
   parseScheduleId,
 } from "@millrace/protocol/internal";
 import { type AdminContext, type CallOptions, call } from "../../calls/call.js";
-import { leaderOfJobs, partitionsOfQueue } from "../queue-jobs.js";
+import { leaderOfJobs, partitionOfJobs, partitionsOfQueue } from "../queue-jobs.js";
 import type {
   ChosenDelayedJob,
   ChosenJob,
@@ -41,12 +41,33 @@ export async function changeJobs(
 ): Promise<number> {
   const stored = jobs.filter((job) => "offset" in job);
   const delayed = jobs.filter((job): job is ChosenDelayedJob => !("offset" in job));
+  // A list with a mistake is refused before any of its jobs has changed.
+  await checkPartitions(jobChange.newContext, stored, options);
   // The schedule knows no queues, so it would not notice a misspelt name or another queue's topic.
   for (const topic of new Set(delayed.map((job) => job.topic))) {
     await partitionsOfQueue(jobChange.newContext(), jobChange.groupId, { ...options, topic });
   }
-  const delayedCount = await changeAllDelayed(jobChange, delayed, options);
+  const eachOnce = [...new Map(delayed.map((job) => [`${job.id} ${job.topic}`, job])).values()];
+  const delayedCount = await changeAllDelayed(jobChange, eachOnce, options);
   return delayedCount + (await changeStored(jobChange, stored, options));
+}
+
+/** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` if a job's partition does not exist */
+async function checkPartitions(
+  newContext: JobChange["newContext"],
+  jobs: readonly ChosenJob[],
+  options: CallOptions<Duration>,
+): Promise<void> {
+  const highest = new Map<string, number>();
+  for (const { partition, topic } of jobs) {
+    highest.set(topic, Math.max(partition, highest.get(topic) ?? 0));
+  }
+  for (const [topic, partition] of highest) {
+    const context = newContext();
+    await call(context, options, (attempt) =>
+      partitionOfJobs(context, { partition, topic }, attempt),
+    );
+  }
 }
 
 /** Changes jobs that are in their topic, and resolves to the number of those that have changed. */
