@@ -3,6 +3,7 @@
 import { Producer } from "@millrace/client-producer";
 import { describe, expect, it } from "vitest";
 import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
+import { openTransaction } from "../backups/open-transaction.js";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";
@@ -191,14 +192,14 @@ describe("clear", () => {
       expect(crew.runs[1].signal.aborted).toBe(false);
     }));
 
-  it("spares the jobs of a transaction that commits afterwards", () =>
+  it("spares the jobs from an open transaction on, which do not wait yet", () =>
     withJobs(2, {}, async ({ queues, site }) => {
-      await clientOf(site).transaction(async (transaction) => {
-        await transaction.send({ topic: TOPIC, value: "job" });
-        expect(await queues.clear(GROUP)).toBe(2);
-      });
-      expect(await statesOf(site, [0, 1, 2])).toEqual(["removed", "removed", "waiting"]);
-      expect(await drain(site)).toEqual([2]);
+      const end = await openTransaction(site, TOPIC, "job");
+      await sendKeys(site, [null]);
+      expect(await queues.clear(GROUP)).toBe(2);
+      await end(true);
+      expect(await drain(site)).toEqual([2, 3]);
+      expect(await statesOf(site, [0, 1, 2])).toEqual(["removed", "removed", "done"]);
     }));
 
   it("takes only the chosen states, and counts no marker of a transaction", () =>
