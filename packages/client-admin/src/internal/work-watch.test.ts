@@ -38,7 +38,7 @@ function setUp(change = {}) {
               ok: true,
               name: resource?.topic,
               entries: [
-                { value: String(state.retentionMs) },
+                { key: "retention.ms", value: String(state.retentionMs) },
                 ...Object.entries(state.cleanup).map(([key, value]) => ({ key, value })),
               ],
             },

@@ -1,4 +1,4 @@
-// What the leader shows about an unfinished job, and who may see or change it. In virtual time.
+// The leader's notes on an unfinished job, and the rights to see or change them. In virtual time.
 
 import { defineQueue } from "millrace";
 import { expect, it } from "vitest";
