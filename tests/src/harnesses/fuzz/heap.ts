@@ -6,6 +6,9 @@ import { readFileSync } from "node:fs";
 import type { Inspector } from "../../support/process/inspector.js";
 
 const CACHE_CLASSES = ["TailCache", "LogTail"];
+/** Node.js keeps one such object for each CommonJS module and for each ES module. */
+const MODULE_CLASSES = ["Module", "ModuleJob"];
+const GROWTH_SHARE_MAX = 0.1;
 
 /** V8's heap snapshot. Each node's edges follow those of the node before it. */
 interface Snapshot {
@@ -23,7 +26,12 @@ export interface Heap {
   readonly totalBytes: number;
   /** Without compiled code and the tail cache. */
   readonly dataBytes: number;
+  readonly moduleCount: number;
 }
+
+/** Returns whether the data has grown by more than a tenth of the heap. */
+export const hasGrown = (before: Heap, after: Heap): boolean =>
+  after.dataBytes - before.dataBytes > before.totalBytes * GROWTH_SHARE_MAX;
 
 /** @param path the file for the heap snapshot */
 export async function measureHeap(inspector: Inspector, path: string): Promise<Heap> {
@@ -32,10 +40,10 @@ export async function measureHeap(inspector: Inspector, path: string): Promise<H
     `process.getBuiltinModule("node:v8").writeHeapSnapshot(${JSON.stringify(path)})`,
   );
   const snapshot = JSON.parse(readFileSync(path, "utf8")) as Snapshot;
-  return { totalBytes: heapUsed, dataBytes: dataBytesOf(snapshot) };
+  return { totalBytes: heapUsed, ...dataOf(snapshot) };
 }
 
-function dataBytesOf({ edges, nodes, snapshot: { meta }, strings }: Snapshot): number {
+function dataOf({ edges, nodes, snapshot: { meta }, strings }: Snapshot): Omit<Heap, "totalBytes"> {
   assert(
     CACHE_CLASSES.every((name) => strings.includes(name)),
     "the tail cache's classes have other names",
@@ -49,14 +57,17 @@ function dataBytesOf({ edges, nodes, snapshot: { meta }, strings }: Snapshot): n
     firstEdges[node] = edge;
     edge += ofNode(node, "edge_count") * meta.edge_fields.length;
   }
-  let bytes = 0;
+  let dataBytes = 0;
+  let moduleCount = 0;
   const reached = new Set([0]);
   for (const node of reached) {
     const type = meta.node_types[0][ofNode(node, "type")];
-    if (type === "object" && CACHE_CLASSES.includes(strings[ofNode(node, "name")] ?? "")) {
+    const className = type === "object" ? (strings[ofNode(node, "name")] ?? "") : "";
+    if (CACHE_CLASSES.includes(className)) {
       continue;
     }
-    bytes += type === "code" || type === "native" ? 0 : ofNode(node, "self_size");
+    moduleCount += MODULE_CLASSES.includes(className) ? 1 : 0;
+    dataBytes += type === "code" || type === "native" ? 0 : ofNode(node, "self_size");
     for (let index = 0; index < ofNode(node, "edge_count"); index++) {
       const edge = (firstEdges[node] ?? 0) + index * meta.edge_fields.length;
       if (meta.edge_types[0][ofEdge(edge, "type")] !== "weak") {
@@ -64,5 +75,5 @@ function dataBytesOf({ edges, nodes, snapshot: { meta }, strings }: Snapshot): n
       }
     }
   }
-  return bytes;
+  return { dataBytes, moduleCount };
 }

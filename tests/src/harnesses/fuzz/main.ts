@@ -16,7 +16,7 @@ import { Inspector, withInspector } from "../../support/process/inspector.js";
 import { createStore } from "../feature-load/object-store.js";
 import { Attack, CPU_MS_MAX } from "./attack.js";
 import { NativeCorpus } from "./corpus.js";
-import { type Heap, measureHeap } from "./heap.js";
+import { type Heap, hasGrown, measureHeap } from "./heap.js";
 
 const about = "Sends frames that are nearly right to a broker, while an honest client goes on.";
 const values = commandOptions("fuzz", about, {
@@ -30,7 +30,6 @@ const values = commandOptions("fuzz", about, {
 const START_MS = 300_000;
 /** A dying broker closes its connections before its log is complete. */
 const EXIT_MS = 2_000;
-const HEAP_GROWTH_SHARE_MAX = 0.1;
 const PASSWORD = "correct-horse-battery-staple";
 const HONEST = "honest";
 const FUZZED = "fuzzed";
@@ -160,10 +159,15 @@ async function attack(isLocked: boolean, directory: string, random: Prng): Promi
       acknowledged += await honest.verify();
       return await measureHeap(inspector, snapshotPath);
     };
-    const heaps = [await runHalf(), await runHalf()] as const;
+    let [before, after] = [await runHalf(), await runHalf()];
+    // The broker loads some libraries at their first use, such as those of the schema formats. They
+    // take megabytes once. A leak would go on, so it shows in a further half that loads nothing.
+    while (hasGrown(before, after) && after.moduleCount > before.moduleCount) {
+      [before, after] = [after, await runHalf()];
+    }
     return {
       acknowledged,
-      heaps,
+      heaps: [before, after],
       tallies: attackers.tallies,
       unexpected: [...unexpected, ...attackers.serverErrors],
     };
@@ -189,12 +193,11 @@ for (const isLocked of [false, true]) {
     directory,
     random.fork(broker),
   );
-  const [half, end] = heaps;
   const mib = heaps.map(({ dataBytes }) => (dataBytes / 2 ** 20).toFixed(1));
   console.error(
     `${broker}: ${acknowledged} honest records, all there; data on the heap ${mib.join(", then ")} MiB`,
   );
-  if (end.dataBytes - half.dataBytes > half.totalBytes * HEAP_GROWTH_SHARE_MAX) {
+  if (hasGrown(...heaps)) {
     failures.push(`the heap of the broker (${broker}) grew from ${mib.join(" to ")} MiB`);
   }
   failures.push(...unexpected);
