@@ -107,7 +107,7 @@ spec:
               app: millrace
       containers:
         - name: millrace
-          image: "registry.invalid/millrace:0.5.0"
+          image: "registry.invalid/millrace:0.6.0"
           ports:
             - { name: ws, containerPort: 9092 }
           env:
