@@ -5,6 +5,7 @@ import { aclPrincipals } from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { type AclRule, aclOperations, MillraceError } from "@millrace/protocol";
 import type { Steps } from "../../requests/caller.js";
+import { groupBy } from "../../util/group-by.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "../translation/text-limits.js";
 
 /** "Any" in filters, in all of Kafka's enumerations. */
@@ -94,7 +95,7 @@ export function ruleOf({ principal, resourceName, ...creation }: Creation): AclR
 
 export type Filter = RequestOf<"describeAcls">;
 
-function matches(filter: Filter, rule: KafkaRule): boolean {
+export function matches(filter: Filter, rule: KafkaRule): boolean {
   const { patternTypeFilter: pattern, resourceNameFilter: name } = filter;
   const isNamed = name === null || name === rule.resourceName;
   const concerns =
@@ -115,31 +116,31 @@ function matches(filter: Filter, rule: KafkaRule): boolean {
 const isKafkaRule = ({ resourceType }: AclRule): boolean =>
   resourceTypes.some((type) => type === resourceType);
 
-/** The cluster's rules at one moment, ready for many searches. */
-export class RuleSearch {
-  readonly #all: KafkaRule[] = [];
-  readonly #byName = new Map<string, KafkaRule[]>();
-  readonly #byPrincipal = new Map<string, KafkaRule[]>();
-
-  /** Reads the rules of one principal after the other, and lets other requests run in between. */
-  static async of(image: MetadataImage, steps: Steps): Promise<RuleSearch> {
-    const search = new RuleSearch();
-    for (const principal of aclPrincipals(image)) {
-      const rules = parseAcls(principal, storedAcls(image, principal));
-      search.#add(USER + principal, rules.filter(isKafkaRule).map(kafkaRule));
-      await steps.next();
-    }
-    return search;
+/**
+ * Returns the rules that Kafka's protocol can express, as they are at the time of the call. Other
+ * requests run between two principals.
+ */
+export async function kafkaRules(image: MetadataImage, steps: Steps): Promise<KafkaRule[]> {
+  // The image changes during a pause, but an entry that was taken from it does not.
+  const entries = aclPrincipals(image).map((name) => [name, storedAcls(image, name)] as const);
+  const all: KafkaRule[] = [];
+  for (const [principal, stored] of entries) {
+    all.push(...parseAcls(principal, stored).filter(isKafkaRule).map(kafkaRule));
+    await steps.next();
   }
+  return all;
+}
 
-  #add(principal: string, rules: KafkaRule[]): void {
-    this.#byPrincipal.set(principal, rules);
-    for (const rule of rules) {
-      this.#all.push(rule);
-      const named = this.#byName.get(rule.resourceName) ?? [];
-      named.push(rule);
-      this.#byName.set(rule.resourceName, named);
-    }
+/** An index of rules, so that each of many filters need not be compared with all of them. */
+export class RuleIndex {
+  readonly #all: readonly KafkaRule[];
+  readonly #byName: ReadonlyMap<string, readonly KafkaRule[]>;
+  readonly #byPrincipal: ReadonlyMap<string, readonly KafkaRule[]>;
+
+  constructor(rules: readonly KafkaRule[]) {
+    this.#all = rules;
+    this.#byName = new Map(groupBy(rules, (rule) => rule.resourceName));
+    this.#byPrincipal = new Map(groupBy(rules, (rule) => rule.principal));
   }
 
   /** Returns the matching rules. A rule is the same object in the results of all searches. */

@@ -11,7 +11,15 @@ import { onCluster } from "../../requests/authorization.js";
 import { groupBy } from "../../util/group-by.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation, Problem } from "../translation/handler.js";
-import { type Creation, type Filter, type KafkaRule, RuleSearch, ruleOf } from "./acl-rules.js";
+import {
+  type Creation,
+  type Filter,
+  type KafkaRule,
+  kafkaRules,
+  matches,
+  RuleIndex,
+  ruleOf,
+} from "./acl-rules.js";
 
 type Services = Needs<"controller">;
 
@@ -22,8 +30,9 @@ export const describeAcls: KafkaOperation<"describeAcls", Services> = {
   audit: "none",
   quota: "time",
   async handle({ controller }, filter, { caller }) {
-    const search = await RuleSearch.of(controller.image, caller.steps());
-    const byResource = groupBy(search.find(filter), (rule) =>
+    const rules = await kafkaRules(controller.image, caller.steps());
+    const matching = rules.filter((rule) => matches(filter, rule));
+    const byResource = groupBy(matching, (rule) =>
       [rule.resourceType, rule.patternType, rule.resourceName].join(" "),
     );
     const resources = byResource.map(([, acls]) => {
@@ -83,8 +92,8 @@ export const createAcls: KafkaOperation<"createAcls", Services> = {
 };
 
 /** Removes the rules of several filters with one command, and returns each filter's result. */
-async function remove({ controller }: Services, matches: readonly (readonly KafkaRule[])[]) {
-  const rules = matches.flat().map(({ stored }) => stored);
+async function remove({ controller }: Services, byFilter: readonly (readonly KafkaRule[])[]) {
+  const rules = byFilter.flat().map(({ stored }) => stored);
   let outcome: Outcome = noProblem;
   try {
     if (rules.length > 0) {
@@ -93,7 +102,7 @@ async function remove({ controller }: Services, matches: readonly (readonly Kafk
   } catch (error) {
     outcome = problemOf(error);
   }
-  return matches.map((matching) => ({
+  return byFilter.map((matching) => ({
     ...noProblem,
     matchingAcls: matching.map((rule) => ({ ...outcome, ...rule })),
   }));
@@ -115,19 +124,19 @@ export const deleteAcls: KafkaOperation<"deleteAcls", Services> = {
   async handle(broker, { filters }, { caller }) {
     assertNoToken(caller);
     const steps = caller.steps();
-    const search = await RuleSearch.of(broker.controller.image, steps);
+    const index = new RuleIndex(await kafkaRules(broker.controller.image, steps));
     // A rule that several filters match is reported for the first one.
     const taken = new Set<KafkaRule>();
-    const matches: KafkaRule[][] = [];
+    const byFilter: KafkaRule[][] = [];
     for (const filter of filters) {
-      const matching = search.find(filter).filter((rule) => !taken.has(rule));
+      const matching = index.find(filter).filter((rule) => !taken.has(rule));
       for (const rule of matching) {
         taken.add(rule);
       }
-      matches.push(matching);
+      byFilter.push(matching);
       await steps.next();
     }
-    return { filterResults: await inParts(matches, caller, (part) => remove(broker, part)) };
+    return { filterResults: await inParts(byFilter, caller, (part) => remove(broker, part)) };
   },
   refuse: ({ filters }, problem) => ({
     filterResults: filters.map(() => ({ ...problem, matchingAcls: [] })),

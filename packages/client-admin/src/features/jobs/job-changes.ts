@@ -42,7 +42,9 @@ export async function changeJobs(
   const stored = jobs.filter((job) => "offset" in job);
   const delayed = jobs.filter((job): job is ChosenDelayedJob => !("offset" in job));
   // A list with a mistake is refused before any of its jobs has changed.
-  await checkPartitions(jobChange.newContext, stored, options);
+  if (jobs.length > 1) {
+    await checkPartitions(jobChange.newContext, stored, options);
+  }
   // The schedule knows no queues, so it would not notice a misspelt name or another queue's topic.
   for (const topic of new Set(delayed.map((job) => job.topic))) {
     await partitionsOfQueue(jobChange.newContext(), jobChange.groupId, { ...options, topic });
