@@ -29,7 +29,7 @@ const LANES = 16;
 const MEMBERS = 2;
 /** While it is found out what the broker can do, the group is at most this many records behind: far less than retention keeps. */
 const BEHIND_MAX = 50_000;
-const WARMUP_MS = 5_000;
+const WARMUP_MS = 10_000;
 
 export class Load {
   readonly #client: Millrace;
@@ -39,6 +39,7 @@ export class Load {
   /** Undefined: as fast as it goes. */
   #recordsPerSecond: number | undefined;
   #sent = 0;
+  /** After a partition has moved, some records are read twice. */
   #read = 0;
 
   constructor(client: Millrace) {
@@ -50,17 +51,23 @@ export class Load {
     this.#work.catch(() => {});
   }
 
-  /** Records that these members got. After a partition moved some come twice. */
-  get read(): number {
-    return this.#read;
+  /** The number of records that the broker has acknowledged. */
+  get sent(): number {
+    return this.#sent;
+  }
+
+  /** Adds a member to the group for some time, so that partitions move to it and back. */
+  async addMember(forMs: number): Promise<void> {
+    const member = openMember(this.#client);
+    await Promise.all([this.#consume(member), sleep(forMs).then(() => member.close())]);
   }
 
   /** Resolves to how many records per second get from the producers to the group while nothing holds them back. */
   async measureLimit(forMs: number): Promise<number> {
     await sleep(WARMUP_MS);
-    const [before, startedAtMs] = [this.#read, performance.now()];
+    const [before, startedAtMs] = [this.#sent, performance.now()];
     await Promise.race([sleep(forMs), this.#work]);
-    return ((this.#read - before) / (performance.now() - startedAtMs)) * 1_000;
+    return ((this.#sent - before) / (performance.now() - startedAtMs)) * 1_000;
   }
 
   goOnAt(recordsPerSecond: number | undefined): void {
@@ -107,6 +114,6 @@ export class Load {
   }
 }
 
-export function openMember(client: Millrace): Consumer {
+function openMember(client: Millrace): Consumer {
   return client.consumer({ group: groupId, topics: events.name, from: "earliest" });
 }

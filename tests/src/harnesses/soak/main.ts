@@ -1,8 +1,11 @@
 // npm run verify -- soak
 //
-// A broker at half of what it can do here, with small topics whose segments are deleted all the time, while clients, topics, transactions
-// and members come and go, and every feature has a light client. Exit code 1 when the broker's memory, its open files, its disk use or its
-// object store grow, when the group falls behind, or when a visit fails.
+// Runs a broker at half of the rate that this machine can reach, with small topics whose segments
+// are deleted all the time. Meanwhile clients, topics, transactions and group members come and go,
+// and every feature has a light client.
+//
+// The exit code is 1 if the broker's memory, open files, disk use or object store grow, if the group
+// falls behind, if a visit fails, or if the producers cannot hold the rate.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
@@ -36,6 +39,8 @@ const WARMUP_SHARE = 1 / 6;
 /** How often garbage is collected for a look at what stays, if the run is long enough. */
 const COLLECTION_MS = MINUTE_MS;
 const COLLECTIONS_MIN = 12;
+/** Below this share of the rate the machine was saturated, and the figures follow its speed. */
+const HELD_SHARE_MIN = 0.95;
 
 const settings = {
   "log.retention.check.interval.ms": 5_000,
@@ -113,17 +118,19 @@ try {
   const gauges = new Gauges(cluster, directory, store);
   const load = new Load(client);
   load.goOnAt(values.rate);
+  const features = await startFeatures({ client, store, source });
+  const visitors = new Visitors({ client, load, url: new URL(broker.url) }, features);
+  // The visitors need much of a small machine, so they already run while its limit is measured.
+  await visitors.start();
   // With a given rate, this time only lets the group settle.
   const limit = await load.measureLimit(CALIBRATION_MS);
   const rate = values.rate ?? limit / 2;
   load.goOnAt(rate);
   say(`the soak runs at ${Math.round(rate)} records/s`);
-  const visitors = new Visitors(client, broker.url, await startFeatures({ client, store, source }));
-  await visitors.start();
   await gauges.start();
-  const [before, startedAtMs] = [load.read, performance.now()];
+  const [before, startedAtMs] = [load.sent, performance.now()];
   const seen = await watch(broker, gauges);
-  const recordsPerSecond = ((load.read - before) / (performance.now() - startedAtMs)) * 1_000;
+  const recordsPerSecond = ((load.sent - before) / (performance.now() - startedAtMs)) * 1_000;
   await visitors.stop();
   await load.stop();
 
@@ -141,7 +148,14 @@ try {
     };
   });
   const visits = Object.fromEntries(visitors.tallies);
+  const isRateHeld = recordsPerSecond >= rate * HELD_SHARE_MIN;
+  if (!isRateHeld) {
+    say(
+      `The producers held only ${Math.round(recordsPerSecond)} of ${Math.round(rate)} records/s, so the figures say little about growth. Use an idle machine, or a lower --rate.`,
+    );
+  }
   const isSound =
+    isRateHeld &&
     table.every(({ verdict }) => verdict !== "GROWS") &&
     [...visitors.tallies.values()].every(({ failed }) => failed === 0);
   const verdict = isJudged

@@ -7,12 +7,13 @@ import { silentLogger } from "@millrace/runtime";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { Millrace } from "millrace";
 import { getText } from "./figures.js";
-import { events, groupId, openMember } from "./load.js";
+import { events, groupId, type Load } from "./load.js";
 
 interface Visit {
   readonly url: URL;
   /** Of a client that stays. */
   readonly client: Millrace;
+  readonly load: Load;
   /** From 0 on, for each kind of visit. */
   readonly number: number;
 }
@@ -64,14 +65,7 @@ const visitors: Readonly<Record<string, Visitor>> = {
   },
   "members of the group": {
     restMs: 20_000,
-    async visit({ client }) {
-      const member = openMember(client);
-      const leaving = sleep(MEMBER_STAYS_MS).then(() => member.close());
-      for await (const _ of member.batches()) {
-        // What it reads is read for the group.
-      }
-      await leaving;
-    },
+    visit: ({ load }) => load.addMember(MEMBER_STAYS_MS),
   },
   "kafkajs in transactions and groups": {
     restMs: 2_000,
@@ -124,16 +118,14 @@ export interface VisitTally {
 
 export class Visitors {
   readonly tallies: ReadonlyMap<string, VisitTally>;
-  readonly #client: Millrace;
-  readonly #url: URL;
+  readonly #target: Omit<Visit, "number">;
   readonly #visitors: Readonly<Record<string, Visitor>>;
   readonly #stop = new AbortController();
   #work: Promise<unknown> = Promise.resolve();
 
-  constructor(client: Millrace, url: string, more: Readonly<Record<string, Visitor>>) {
+  constructor(target: Omit<Visit, "number">, more: Readonly<Record<string, Visitor>>) {
+    this.#target = target;
     this.#visitors = { ...visitors, ...more };
-    this.#client = client;
-    this.#url = new URL(url);
     this.tallies = new Map(
       Object.keys(this.#visitors).map((name) => [name, { done: 0, failed: 0, failure: "" }]),
     );
@@ -141,7 +133,7 @@ export class Visitors {
 
   async start(): Promise<void> {
     const config = { "segment.bytes": 65_536, "retention.bytes": 65_536 };
-    await this.#client.admin().createTopic(orders, { config });
+    await this.#target.client.admin().createTopic(orders, { config });
     setMaxListeners(this.tallies.size, this.#stop.signal);
     this.#work = Promise.all([...this.tallies].map(([name, tally]) => this.#repeat(name, tally)));
   }
@@ -156,7 +148,7 @@ export class Visitors {
     const { signal } = this.#stop;
     for (let number = 0; !signal.aborted; number++) {
       try {
-        await visit({ url: this.#url, client: this.#client, number });
+        await visit({ ...this.#target, number });
         tally.done++;
       } catch (error) {
         tally.failed++;
