@@ -59,6 +59,36 @@ describe("tiered records", () => {
       expect(valuesOf(await copy.read(TOPIC))).toEqual(values(60));
     }, quick()));
 
+  it("are removed from a queue that is cleared, and stay removed after a restart", () =>
+    World.run(async (world) => {
+      const { admin, client, host } = world.prod;
+      await withHistory(world);
+      const open = () =>
+        new QueueConsumer({
+          client,
+          topics: TOPIC,
+          group: "workers",
+          mode: "queue",
+          from: "earliest",
+        });
+      const nextJob = async () => {
+        await using queue = open();
+        for await (const record of queue) {
+          await record.accept();
+          return record.text();
+        }
+      };
+      expect(await nextJob()).toBe(values(1)[0]);
+
+      host.hosts[0]?.crash({}, 10);
+      await stateOf(world);
+      expect(await admin.queues.clear("workers")).toBe(59);
+
+      host.hosts[0]?.crash({}, 10);
+      await new Producer({ client }).send({ topic: TOPIC, value: "after the clearing" });
+      expect(await nextJob()).toBe("after the clearing");
+    }, quick()));
+
   it("are found by time, also if timestamps are out of order or deleted", () =>
     World.run(async (world) => {
       const { admin, client } = world.prod;
