@@ -204,6 +204,21 @@ describe("a fetch session", () => {
     expect(resolve(request(first.id, 2), { nowMs: 120 }).ok).toBe(true);
   });
 
+  it("takes the room of unused sessions when the limit of partitions is reached", () => {
+    const { cache, open, resolve } = sessions(10, 4);
+    open(0, 1);
+    open(2, 3);
+    const opening = request(0, 0, { partitions: [wanted(0), wanted(1)] });
+    expect(resolve(opening, { nowMs: 99 }).session).toBeUndefined();
+
+    const { session } = resolve(opening, { nowMs: 100 });
+    expect([session.size, cache.size]).toEqual([2, 2]);
+
+    const growing = request(session.id, 1, { partitions: [wanted(2), wanted(3)] });
+    expect(resolve(growing, { nowMs: 100 }).ok).toBe(true);
+    expect([session.size, cache.size]).toEqual([4, 1]);
+  });
+
   it("gets an id no other session has", () => {
     const cache = new FetchSessions({ maxSessions: 10, maxPartitions: 10, evictionMs: 1 });
     const ids = [5, 5, 5, 6];

@@ -131,14 +131,23 @@ export interface FetchSessionLimits {
   readonly maxSessions: number;
   /** The limit for all sessions together; beyond it, fetches are served without a session. */
   readonly maxPartitions: number;
-  /** A session unused for this long may lose its slot. */
+  /** A session unused for this long may be ended, to make room for others. */
   readonly evictionMs: number;
 }
+
+interface Room {
+  readonly sessions: number;
+  readonly partitions: number;
+}
+
+const NOTHING_MORE: Room = { sessions: 0, partitions: 0 };
 
 export class FetchSessions {
   readonly #limits: FetchSessionLimits;
   /** In order of use, the longest unused first. */
   readonly #sessions = new YoungMap<number, FetchSession>();
+  /** The partitions of all sessions together. */
+  #partitionCount = 0;
 
   constructor(limits: FetchSessionLimits) {
     this.#limits = limits;
@@ -146,15 +155,6 @@ export class FetchSessions {
 
   get size(): number {
     return this.#sessions.size;
-  }
-
-  /** Over all sessions. */
-  get #partitionCount(): number {
-    let count = 0;
-    for (const session of this.#sessions.values()) {
-      count += session.size;
-    }
-    return count;
   }
 
   /**
@@ -182,12 +182,12 @@ export class FetchSessions {
     session.lastUsedMs = call.nowMs;
     this.#sessions.delete(session.id);
     this.#sessions.set(session.id, session);
-    session.update(request);
+    this.#update(session, request);
     if (session.size > SESSION_PARTITIONS_MAX) {
       this.#end(session);
       return { ok: false, error: "INVALID_REQUEST" };
     }
-    if (request.partitions.length > 0 && this.#partitionCount > this.#limits.maxPartitions) {
+    if (request.partitions.length > 0 && !this.#makeRoom(NOTHING_MORE, call.nowMs)) {
       // The reader begins again, and is answered without a session.
       this.#end(session);
       return { ok: false, error: "FETCH_SESSION_ID_NOT_FOUND" };
@@ -208,8 +208,7 @@ export class FetchSessions {
     request: FetchRequest,
     call: { owner: object; nowMs: number; newId: () => number },
   ): SessionOutcome {
-    const partitionCount = this.#partitionCount + request.partitions.length;
-    if (partitionCount > this.#limits.maxPartitions || !this.#hasRoom(call.nowMs)) {
+    if (!this.#makeRoom({ sessions: 1, partitions: request.partitions.length }, call.nowMs)) {
       return full;
     }
     let id = call.newId();
@@ -217,27 +216,40 @@ export class FetchSessions {
       id = call.newId();
     }
     const session = new FetchSession({ id, owner: call.owner, nowMs: call.nowMs });
-    session.update(request);
+    this.#update(session, request);
     this.#sessions.set(id, session);
     return { ok: true, session, isNew: true };
   }
 
-  /** A free slot, or one whose session was not used for long. */
-  #hasRoom(nowMs: number): boolean {
-    if (this.#sessions.size < this.#limits.maxSessions) {
-      return true;
+  #update(session: FetchSession, request: FetchRequest): void {
+    const sizeBefore = session.size;
+    session.update(request);
+    this.#partitionCount += session.size - sizeBefore;
+  }
+
+  /**
+   * Ends sessions that were not used for long, until both limits leave this much room. Returns
+   * whether they do. A consumer that closes leaves its session behind if its client stays connected.
+   */
+  #makeRoom(room: Room, nowMs: number): boolean {
+    const { evictionMs, maxPartitions, maxSessions } = this.#limits;
+    while (
+      this.#sessions.size + room.sessions > maxSessions ||
+      this.#partitionCount + room.partitions > maxPartitions
+    ) {
+      const [oldest] = this.#sessions.values();
+      if (oldest === undefined || nowMs - oldest.lastUsedMs < evictionMs) {
+        return false;
+      }
+      this.#end(oldest);
     }
-    const [oldest] = this.#sessions.values();
-    if (oldest === undefined || nowMs - oldest.lastUsedMs < this.#limits.evictionMs) {
-      return false;
-    }
-    this.#end(oldest);
     return true;
   }
 
   #end(session: FetchSession | undefined): void {
     if (session !== undefined) {
       this.#sessions.delete(session.id);
+      this.#partitionCount -= session.size;
       session.idle.clear();
       session.supersede?.();
     }
