@@ -19,6 +19,8 @@ export const figures = {
   "resident memory (MB)": 32,
   "open files": 10,
   "disk (MB)": 64,
+  /** It grows until it fills a segment of 32 MiB, whose size no setting changes. */
+  "metadata log (MB)": 34,
   "object store (MB)": 64,
   "group lag (records)": 50_000,
   "clients' heap and buffers (MB)": 8,
@@ -30,6 +32,7 @@ export type FigureName = keyof typeof figures;
 export type Readings = Partial<Record<FigureName, number>>;
 
 const MEGABYTE = 1_000_000;
+const METADATA_LOG = "__cluster_metadata-0";
 /** How often the loop's delay is measured. Node counts this interval as part of the delay. */
 const RESOLUTION_MS = 10;
 
@@ -70,7 +73,8 @@ export class Gauges {
     return {
       "resident memory (MB)": metric("process_resident_memory_bytes") / MEGABYTE,
       "open files": metric("process_open_fds"),
-      "disk (MB)": bytesIn(this.#directory) / MEGABYTE,
+      "disk (MB)": bytesIn(this.#directory, METADATA_LOG) / MEGABYTE,
+      "metadata log (MB)": bytesIn(join(this.#directory, "broker-1", METADATA_LOG)) / MEGABYTE,
       "object store (MB)": bytesIn(this.#store) / MEGABYTE,
       "group lag (records)": metric(
         `millrace_group_lag_records{group="${groupId}",topic="events"}`,
@@ -108,14 +112,17 @@ export async function getText(brokerUrl: string, path: string): Promise<string> 
   return await (await fetch(url, { headers: { connection: "close" } })).text();
 }
 
-/** On disk. */
-function bytesIn(directory: string): number {
+/** Returns the disk use of a directory, without the subdirectories that have the name `skipped`. */
+function bytesIn(directory: string, skipped?: string): number {
   try {
-    return readdirSync(directory, { withFileTypes: true }).reduce((sum, entry) => {
-      const path = join(directory, entry.name);
-      const file = lstatSync(path, { throwIfNoEntry: false });
-      return sum + (entry.isDirectory() ? bytesIn(path) : (file?.blocks ?? 0) * 512);
-    }, 0);
+    const entries = readdirSync(directory, { withFileTypes: true });
+    return entries
+      .filter(({ name }) => name !== skipped)
+      .reduce((sum, entry) => {
+        const path = join(directory, entry.name);
+        const file = lstatSync(path, { throwIfNoEntry: false });
+        return sum + (entry.isDirectory() ? bytesIn(path, skipped) : (file?.blocks ?? 0) * 512);
+      }, 0);
   } catch {
     // Its topic was deleted meanwhile.
     return 0;

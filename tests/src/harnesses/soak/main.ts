@@ -46,6 +46,8 @@ const settings = {
   "log.retention.check.interval.ms": 5_000,
   "log.segment.delete.delay.ms": 5_000,
   "log.cleaner.backoff.ms": 5_000,
+  // Only a sealed segment is compacted, and the internal topics would take hours to fill one.
+  "log.roll.ms": 60_000,
   "metadata.log.max.record.bytes.between.snapshots": 1_048_576,
 };
 
