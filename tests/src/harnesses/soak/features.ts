@@ -116,6 +116,10 @@ async function streamAndTable({ admin, client, producer }: Context): Promise<Vis
       await producer.send(pages.map((value) => ({ topic: "clicks", key: value, value })));
       const expected = new Map(pages.map((page) => [page, number + 1]));
       await eventually(() => assert.deepEqual(new Map(totals), expected));
+      if (number === 0) {
+        // This topic is purged once an hour. Until then, each of its segments keeps a file open.
+        await admin.alterConfig({ topic: "counting.by-page" }, { set: { "segment.ms": "1h" } });
+      }
     },
   };
 }
