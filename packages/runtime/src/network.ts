@@ -28,6 +28,8 @@ export interface ConnectionEvents {
   onClose(reason: CloseReason): void;
   /** Output went from above to below the low mark (`bufferedBytes` small again). */
   onDrain?(): void;
+  /** More bytes of an unfinished message have arrived. See `Connection.reportsPartials`. */
+  onPartial?(): void;
 }
 
 export interface Connection {
@@ -35,6 +37,8 @@ export interface Connection {
   readonly remoteAddress: string;
   /** Undefined when it is not encrypted, and in browsers, which do not tell. */
   readonly security?: ConnectionSecurity | undefined;
+  /** Whether it calls `onPartial`. A browser shows only whole messages. */
+  readonly reportsPartials?: boolean | undefined;
   /** False once it is closing or closed; sends are then dropped. */
   readonly isOpen: boolean;
   /** Bytes accepted by `send` that have not left this process. */

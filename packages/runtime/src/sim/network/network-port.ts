@@ -127,6 +127,7 @@ function dialAddress(context: NetworkPortContext, dial: Dial): Promise<Connectio
     remoteAddress: `${address.host}:${address.port}`,
     maxFrameBytes: frameLimitOf(options),
     lends: options.lendsMessages,
+    reportsPartials: context.origin === undefined,
   });
   return new Promise((resolve, reject) => {
     let isOver = false;

@@ -4,6 +4,7 @@
 
 import type { EventOwner, SimEvent } from "../core/event-queue.js";
 import { countFault, type World } from "../core/world.js";
+import type { Flow } from "./line.js";
 import type { Topology } from "./topology.js";
 
 /** A unit in transit. The first of a pipe answers the dial. */
@@ -11,6 +12,8 @@ export type Segment =
   | { readonly kind: "accepted" }
   | { readonly kind: "rejected"; readonly status: number; readonly reason: string }
   | { readonly kind: "message"; readonly bytes: Uint8Array }
+  /** Some bytes of a message whose end is still on a slow line. */
+  | { readonly kind: "partial" }
   | { readonly kind: "close"; readonly code: number; readonly reason: string }
   /** The kernel's word that the peer is gone. */
   | { readonly kind: "reset" };
@@ -46,11 +49,13 @@ const windowBytes = 256 * 1024;
 /** The next turn of the sender's loop hands the bytes to the kernel. */
 const leaveDelayMs = 0.01;
 
-export class Pipe {
+export class Pipe implements Flow {
   readonly #world: World;
   readonly #topology: Topology;
   readonly #ends: PipeEnds;
   readonly #outgoing: Outgoing[] = [];
+  /** The segments that have left the sender, and wait for a slow line. */
+  readonly #onLine: { readonly segment: Segment; leftBytes: number }[] = [];
   readonly #travelling: Segment[] = [];
   #bufferedBytes = 0;
   #windowUsed = 0;
@@ -103,6 +108,7 @@ export class Pipe {
       return;
     }
     this.#isCut = true;
+    this.#onLine.length = 0;
     const unsent = this.#outgoing.splice(0);
     this.#bufferedBytes = 0;
     if (options.losesTravelling) {
@@ -154,6 +160,24 @@ export class Pipe {
   /** Frees the `bytes` that the receiving process has read from its kernel. */
   consume(bytes: number): void {
     this.#acknowledge(bytes);
+  }
+
+  nextBytes(): number | undefined {
+    return this.#onLine[0]?.leftBytes;
+  }
+
+  pass(bytes: number): void {
+    const [first] = this.#onLine;
+    if (first === undefined) {
+      return;
+    }
+    first.leftBytes -= bytes;
+    if (first.leftBytes > 0) {
+      this.#propagate({ kind: "partial" });
+    } else {
+      this.#onLine.shift();
+      this.#propagate(first.segment);
+    }
   }
 
   #acknowledge(bytes: number): void {
@@ -231,6 +255,21 @@ export class Pipe {
   }
 
   #travel(segment: Segment): void {
+    const line = this.#topology.lineOf(this.#ends.fromMachine, this.#ends.toMachine);
+    if (line === undefined) {
+      this.#propagate(segment);
+      return;
+    }
+    this.#onLine.push({
+      segment,
+      leftBytes: segment.kind === "message" ? segment.bytes.length : 0,
+    });
+    if (this.#onLine.length === 1) {
+      line.carry(this);
+    }
+  }
+
+  #propagate(segment: Segment): void {
     this.#travelling.push(segment);
     const { fromMachine, toMachine } = this.#ends;
     const latencyMs = this.#topology.drawLatencyMs(fromMachine, toMachine);

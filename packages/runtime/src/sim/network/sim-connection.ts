@@ -46,6 +46,8 @@ export interface SimConnectionOptions {
    * given back.
    */
   readonly lends?: boolean | undefined;
+  /** False for a browser. Default true. */
+  readonly reportsPartials?: boolean | undefined;
 }
 
 /** The callbacks for the outcome of a dial. */
@@ -60,6 +62,7 @@ export class SimConnection implements Connection, AcceptedConnection {
   readonly remoteAddress: string;
   readonly origin: string | undefined;
   readonly host: string | undefined;
+  readonly reportsPartials: boolean;
   readonly process: SimProcess;
   readonly #world: World;
   readonly #lends: boolean;
@@ -80,6 +83,7 @@ export class SimConnection implements Connection, AcceptedConnection {
     this.process = options.process;
     this.remoteAddress = options.remoteAddress;
     this.#lends = options.lends ?? false;
+    this.reportsPartials = options.reportsPartials ?? true;
     this.origin = options.origin;
     this.host = options.host;
     this.#maxFrameBytes = options.maxFrameBytes;
@@ -229,6 +233,11 @@ export class SimConnection implements Connection, AcceptedConnection {
         break;
       case "message":
         this.#onMessage(segment.bytes);
+        break;
+      case "partial":
+        if (this.reportsPartials) {
+          this.#guard(() => this.#handlers?.onPartial?.());
+        }
         break;
       case "close":
         this.#onClose(segment.code, segment.reason);

@@ -245,6 +245,22 @@ describe("a connection", () => {
       expect(far.messages.length).toBe(2);
     }));
 
+  it("crosses a slow line in order, unseen by its sender, until the limit is lifted", () =>
+    withScene(async ({ simulation, near, far }) => {
+      simulation.network.setLine("client", { bytesPerMs: 100 });
+      near.connection?.send([new Uint8Array(100_000).fill(1)]);
+      near.connection?.send([new Uint8Array(100_000).fill(2)]);
+      near.send(3);
+      await simulation.sleep(900);
+      expect(near.connection?.bufferedBytes).toBe(0);
+      expect(far.firsts).toEqual([]);
+      await simulation.sleep(200);
+      expect(far.firsts).toEqual([1]);
+      simulation.network.setLine("client", undefined);
+      await simulation.sleep(50);
+      expect(far.firsts).toEqual([1, 2, 3]);
+    }));
+
   it("stays in order through delay spikes", () =>
     withScene(
       async ({ simulation, near, far }) => {

@@ -129,6 +129,21 @@ export class SimNetwork {
   }
 
   /**
+   * Puts a machine behind a line with this bandwidth in each direction, which all its connections
+   * share. A sender cannot see how far a message has come. Undefined lifts the limit.
+   */
+  setLine(machine: MachineName, line: { readonly bytesPerMs: number } | undefined): void {
+    const bytesPerMs = line?.bytesPerMs ?? Number.POSITIVE_INFINITY;
+    if (!(bytesPerMs > 0)) {
+      throw new RangeError(`bytesPerMs: expected a positive number, got ${bytesPerMs}`);
+    }
+    this.topology.setLine(nameOf(machine), bytesPerMs);
+    if (line !== undefined) {
+      countFault(this.#world, "net.slowLine");
+    }
+  }
+
+  /**
    * Breaks all connections between two machines: what is on the way is lost, both ends see 1006.
    */
   reset(one: MachineName, other: MachineName): void {

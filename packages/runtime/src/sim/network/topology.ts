@@ -3,6 +3,7 @@
 
 import type { Prng } from "../core/prng.js";
 import { countFault, type World } from "../core/world.js";
+import { Line } from "./line.js";
 
 /** The overrides of the fault model for the link from one machine to another. */
 export interface LinkOptions {
@@ -23,6 +24,7 @@ export class Topology {
   /** Until when one machine resolves the name of another to an address that it has left. */
   readonly #staleUntilMs = new Map<string, number>();
   readonly #links = new Map<string, LinkOptions>();
+  readonly #lines = new Map<string, { readonly up: Line; readonly down: Line }>();
 
   constructor(world: World) {
     this.#world = world;
@@ -73,6 +75,24 @@ export class Topology {
     } else {
       this.#links.set(way(from, to), options);
     }
+  }
+
+  setLine(machine: string, bytesPerMs: number): void {
+    const world = this.#world;
+    const lines = this.#lines.get(machine) ?? { up: new Line(world), down: new Line(world) };
+    lines.up.bytesPerMs = bytesPerMs;
+    lines.down.bytesPerMs = bytesPerMs;
+    this.#lines.set(machine, lines);
+  }
+
+  /** Returns the slower of the two machines' lines; undefined when neither has one. */
+  lineOf(from: string, to: string): Line | undefined {
+    if (this.#lines.size === 0 || from === to) {
+      return undefined;
+    }
+    const up = this.#lines.get(from)?.up;
+    const down = this.#lines.get(to)?.down;
+    return up === undefined || (down !== undefined && down.bytesPerMs < up.bytesPerMs) ? down : up;
   }
 
   bytesPerMs(from: string, to: string): number {
