@@ -15,3 +15,4 @@ export { DiskWatch } from "../fitness/disk-watch.js";
 export { verifierToKeep } from "../handlers/security/users.js";
 export { NodeAddresses } from "../nodes/node-addresses.js";
 export { InternalProducer } from "../partitions/internal-producer.js";
+export { KEYRING_FILE } from "../security/keyring.js";

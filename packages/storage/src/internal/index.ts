@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 export { KeyHash } from "../compaction/key-hash.js";
+export { clearDataDirectory } from "../directory/clear-directory.js";
 export { replaceFile } from "../files/files.js";
 export { assertInvariant } from "../files/invariant.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";

@@ -2,18 +2,21 @@
 
 import { Admin, type GroupLag } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
+import { AbortSource } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import {
   changelogOf,
   ifExists,
-  isInternal,
+  MANIFEST_VERSION,
   type Manifest,
   readManifest,
   TOPOLOGY_SUFFIX,
   topologyOf,
   unless,
 } from "./manifest.js";
+import { withOwnIds } from "./provision.js";
+import { TopicCatalog } from "./topic-catalog.js";
 
 export interface ApplicationDescription extends Omit<Manifest, "version"> {
   readonly name: string;
@@ -72,6 +75,35 @@ export async function describeApplication(
 }
 
 /**
+ * Finds the internal topics that the application has created. A topic of such a name that has
+ * another id is `foreign`: somebody has created it since.
+ */
+export async function internalTopicsOf(
+  client: ClusterClient,
+  { name, topics }: Pick<ApplicationDescription, "name" | "topics">,
+  { signal = new AbortSource().signal }: Cancellable = {},
+): Promise<{ readonly own: string[]; readonly foreign: string[] }> {
+  // A copy of a manifest under another name still names the topics of the original.
+  const internal = [
+    ...topics
+      .filter(({ role }) => role === "changelog")
+      .map((topic) => ({ ...topic, name: changelogOf(name) })),
+    ...topics.filter((topic) => topic.role === "keyBy" && topic.name.startsWith(`${name}.`)),
+  ];
+  const catalog = new TopicCatalog(client, signal);
+  await Promise.all(internal.map((topic) => ifExists(catalog.describe(topic.name))));
+  const manifest = { version: MANIFEST_VERSION, topics: internal, stores: [] };
+  const own: string[] = [];
+  const foreign: string[] = [];
+  for (const topic of (await withOwnIds(client, manifest, catalog, signal)).topics) {
+    const found = catalog.found.get(topic.name);
+    const isOwn = found === undefined || found.topicId === topic.topicId;
+    (isOwn ? own : foreign).push(topic.name);
+  }
+  return { own, foreign };
+}
+
+/**
  * Deletes an application's internal topics, and its group unless `keepOffsets` is set. Returns the
  * deleted topics. After an interrupted reset, the application refuses to start until another one.
  * @throws MillraceError `NON_EMPTY_GROUP` while a process runs; as `describeApplication`
@@ -90,8 +122,7 @@ export async function resetApplication(
     throw new MillraceError("NON_EMPTY_GROUP", message);
   }
   const admin = new Admin({ client });
-  const others = topics.filter(isInternal).map((topic) => topic.name);
-  const internal = [...new Set([changelogOf(name), ...others])];
+  const { own: internal } = await internalTopicsOf(client, { name, topics }, { signal });
   for (const topic of internal) {
     await ifExists(admin.deleteTopic(topic, { signal }));
   }

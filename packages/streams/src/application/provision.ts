@@ -153,7 +153,7 @@ function checkEventTimes(topics: readonly ManifestTopic[], { found }: TopicCatal
 }
 
 /** Returns the manifest with this cluster's ids for the topics that a mirror gave new ones. */
-async function withOwnIds(
+export async function withOwnIds(
   client: ClusterClient,
   manifest: Manifest,
   { found }: TopicCatalog,

@@ -184,3 +184,23 @@ it("names the delayed jobs, schedules and other groups of a deleted queue", asyn
   );
   await expect.poll(() => client.admin().schedules.list()).toMatchObject([{ id: "hooks:ping" }]);
 });
+
+it("deletes an empty side topic only if the queue made it, and never a shared one", async () => {
+  await using broker = await createTestBroker({ topics: [{ name: "exam-results" }] });
+  const client = broker.client();
+  const topics = async () => (await client.admin().listTopics()).map(({ name }) => name).sort();
+  const worker = client.queue(defineQueue("sums", { result: json() })).worker();
+  void worker.run(() => 1);
+  await expect.poll(topics).toEqual(["exam-results", "sums", "sums-dead", "sums-results"]);
+  await worker.close();
+  await client.queue(defineQueue("exam")).ready();
+  await client.admin().createTopic("exam-dead", { partitions: 1 });
+  for (const source of ["exam", "orders"]) {
+    const headers = [{ key: "__dlq.errors.topic", value: source }];
+    await client.producer().send({ topic: "exam-dead", value: "failed", headers });
+  }
+  for (const queue of ["sums", "exam"]) {
+    expect((await millrace(["queues", "delete", queue, "--yes", "-b", broker.url])).code).toBe(0);
+  }
+  expect(await topics()).toEqual(["exam-dead", "exam-results"]);
+});

@@ -213,6 +213,11 @@ it("refuses a changed topology, more partitions and a deleted changelog", async 
   await expect(counter().run()).rejects.toMatchObject(refused("topic in"));
   await client.admin().deleteTopic("app.changelog");
   await expect(counter().run()).rejects.toMatchObject(refused("app.changelog was deleted"));
+
+  await broker.createTopic("app.changelog");
+  expect((await millrace(["streams", "reset", "app", "--yes", "-b", broker.url])).code).toBe(0);
+  const names = (await client.admin().listTopics()).map(({ name }) => name);
+  expect(names.sort()).toEqual(["app.changelog", "in", "out"]);
 });
 
 it("refuses unequal partition counts in a join, a missing topic, and a foreign internal topic", async () => {

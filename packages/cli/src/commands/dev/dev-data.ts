@@ -1,17 +1,71 @@
-// Where `millrace dev` keeps its data: in the project's folder, out of its repository.
+// Where `millrace dev` keeps its data: in the project's folder, out of its repository. The folder
+// may hold the user's own files, which are neither deleted nor changed nor hidden from git.
 
-import { mkdir, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { existsSync } from "node:fs";
+import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { KEYRING_FILE, RESTORE_PLAN_FILE } from "@millrace/broker/internal";
+import { FileError } from "@millrace/runtime";
+import { createNodeRuntime } from "@millrace/runtime/node";
+import { clearDataDirectory } from "@millrace/storage/internal";
+import { CliError } from "../../cli-error.js";
 
-/**
- * Makes the folder, with a `.gitignore` that leaves out all of it. `isFresh`: what was there is
- * deleted.
- */
-export async function prepareData(folder: string, isFresh: boolean): Promise<string> {
-  if (isFresh) {
-    await rm(folder, { recursive: true, force: true });
+const IGNORE_FILE = ".gitignore";
+
+/** Kafka's data directories have the same layout, so only the content of this file tells. */
+async function isMillraces(directory: string): Promise<boolean> {
+  const path = join(directory, "meta.properties");
+  return existsSync(path) && (await readFile(path, "utf8")).includes("millrace.");
+}
+
+/** @throws CliError while a broker uses the directory */
+async function clear(directory: string): Promise<void> {
+  const { fileSystem } = createNodeRuntime();
+  const lock = await fileSystem.lockDirectory(directory).catch((error: unknown) => {
+    if (error instanceof FileError && error.code === "LOCKED") {
+      throw new CliError(`--fresh deleted nothing, because a broker is using ${directory}.`, {
+        hint: "Stop that broker, or name another folder with --data-dir.",
+      });
+    }
+    throw error;
+  });
+  try {
+    await clearDataDirectory(fileSystem, directory, [KEYRING_FILE, RESTORE_PLAN_FILE]);
+  } finally {
+    await lock.release();
   }
+}
+
+/** Creates the folder, and hides it from git if it is empty. Returns whether it has hidden it. */
+async function hideIfEmpty(folder: string): Promise<boolean> {
   await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, ".gitignore"), "*\n");
-  return join(folder, "data");
+  const isEmpty = (await readdir(folder)).length === 0;
+  if (isEmpty) {
+    await writeFile(join(folder, IGNORE_FILE), "*\n");
+  }
+  return isEmpty;
+}
+
+/** Returns the broker's data directory in `folder`. `isFresh` deletes the data of earlier runs. */
+export async function prepareData(
+  folder: string,
+  isFresh: boolean,
+  note: (text: string) => void,
+): Promise<string> {
+  const directory = join(folder, "data");
+  // The current folder is the project's, even while it is empty.
+  if (resolve(folder) === process.cwd() || !(await hideIfEmpty(folder))) {
+    await hideIfEmpty(directory);
+  }
+  if (isFresh && existsSync(directory)) {
+    if (await isMillraces(directory)) {
+      await clear(directory);
+    }
+    const kept = (await readdir(directory)).filter((name) => !name.startsWith("."));
+    if (kept.length > 0) {
+      const names = kept.length === 1 ? kept[0] : `${kept[0]} and ${kept.length - 1} more`;
+      note(`--fresh deletes only the data of earlier runs, and leaves ${names} in ${directory}.`);
+    }
+  }
+  return directory;
 }

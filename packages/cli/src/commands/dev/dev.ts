@@ -36,13 +36,18 @@ async function dev(
   let server: RunningServer | undefined;
   if (place.isMillrace) {
     terminal.note(`A Millrace runs at port ${place.port} already: it is used, with its own data.`);
+    if (options.fresh === true) {
+      terminal.note("--fresh deleted nothing. Stop that broker first to start empty.");
+    }
   } else {
     if (place.port !== options.port) {
       terminal.note(`Port ${options.port} is taken, so this one listens on ${place.port}.`);
     }
     server = await startServer({
       port: place.port,
-      dataDirectory: await prepareData(options.dataDir, options.fresh === true),
+      dataDirectory: await prepareData(options.dataDir, options.fresh === true, (text) =>
+        terminal.note(text),
+      ),
       config: developmentConfig,
       logger: createPinoLogger({ level: "warn" }),
     });

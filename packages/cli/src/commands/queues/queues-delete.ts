@@ -86,7 +86,7 @@ async function deleteQueue(
     );
     for (const topic of foreign) {
       terminal.note(
-        `The topic ${topic} stays, because its first record is not the queue's, or cannot be read. To delete it: ${pasteable`millrace topics delete ${topic}`}`,
+        `The topic ${topic} stays, because it may have another purpose, or cannot be read. To delete it: ${pasteable`millrace topics delete ${topic}`}`,
       );
     }
   });

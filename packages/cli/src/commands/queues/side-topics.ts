@@ -1,60 +1,107 @@
 // Finds the topics that a defined queue keeps beside its own: its results and its dead letters. A topic
-// of that name may have another purpose, so its first record must show that the queue wrote it.
+// of that name may have another purpose, so its records, or else its settings, must show that it is the queue's.
 
 import type { Admin } from "@millrace/client-admin";
 import { Consumer, type ConsumerRecord, deadLetterHeaders } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import { JOB_RECORD_HEADER, resultsTopicOf } from "@millrace/protocol/internal";
+import { dependentsOf } from "./topic-dependents.js";
 
 export interface SideTopics {
-  /** The topics that the queue has written, or that are empty. */
+  /** The topics that only the queue has used. */
   readonly own: readonly string[];
-  /** The topics with such a name that hold other records, or that the user may not read. */
+  /** The topics with such a name that may have another purpose, or that the user may not read. */
   readonly foreign: readonly string[];
 }
 
-type IsOwn = (record: ConsumerRecord) => boolean;
+/** The marks that a queue leaves on one of its topics. */
+interface Marks {
+  isOwn(record: ConsumerRecord): boolean;
+  /** The settings that the SDK gives the topic when it creates it, besides `cleanup.policy=delete`. */
+  readonly settings: readonly string[];
+}
 
-async function startsWithOwn(
-  client: ClusterClient,
+interface Clients {
+  readonly admin: Admin;
+  readonly client: ClusterClient;
+}
+
+async function belongsToQueue(
+  { admin, client }: Clients,
   topic: string,
-  isOwn: IsOwn,
+  marks: Marks,
   signal: AbortSignal,
 ): Promise<boolean> {
-  await using consumer = new Consumer({ client, topics: topic, from: "earliest" });
-  try {
-    for await (const record of consumer.records({ until: "end", signal })) {
-      return isOwn(record);
-    }
-  } catch (error) {
-    if (isMillraceError(error) && error.code === "TOPIC_AUTHORIZATION_FAILED") {
+  // A queue schedules nothing for these topics.
+  const { delayedJobs, schedules } = await dependentsOf(admin, topic, signal);
+  if ((delayedJobs ?? 0) > 0 || (schedules?.length ?? 0) > 0) {
+    return false;
+  }
+  await using consumer = new Consumer({
+    client,
+    topics: topic,
+    from: "earliest",
+    isolation: "uncommitted",
+    onExpired: "deliver",
+  });
+  let isEmpty = true;
+  for await (const record of consumer.records({ until: "end", signal })) {
+    if (!marks.isOwn(record)) {
       return false;
     }
-    throw error;
+    isEmpty = false;
   }
   signal.throwIfAborted();
-  return true;
+  if (!isEmpty) {
+    return true;
+  }
+  const { config } = await admin.describeTopic(topic, { signal });
+  const own = config.filter(({ source }) => source === "topic");
+  const values = new Map(own.map(({ key, value }) => [key, String(value)]));
+  return (
+    values.get("cleanup.policy") === "delete" && marks.settings.every((key) => values.has(key))
+  );
+}
+
+function falseIfUnreadable(error: unknown): false {
+  if (
+    isMillraceError(error) &&
+    ["TOPIC_AUTHORIZATION_FAILED", "CORRUPT_RECORD"].includes(error.code)
+  ) {
+    return false;
+  }
+  throw error;
 }
 
 export async function sideTopicsOf(
-  { admin, client }: { readonly admin: Admin; readonly client: ClusterClient },
+  clients: Clients,
   queue: string,
   {
     keepsDeadLetters,
     signal,
   }: { readonly keepsDeadLetters: boolean; readonly signal: AbortSignal },
 ): Promise<SideTopics> {
-  const tests = new Map<string, IsOwn>();
-  tests.set(resultsTopicOf(queue), (record) => record.header(JOB_RECORD_HEADER) !== null);
+  const tests = new Map<string, Marks>();
+  tests.set(resultsTopicOf(queue), {
+    isOwn: (record) => record.header(JOB_RECORD_HEADER) !== null,
+    settings: ["message.timestamp.type", "retention.ms", "retention.bytes", "segment.ms"],
+  });
   if (!keepsDeadLetters) {
-    tests.set(`${queue}-dead`, (record) => record.header(deadLetterHeaders.topic) === queue);
+    tests.set(`${queue}-dead`, {
+      // Another group that reads the queue's topic may keep its letters here too.
+      isOwn: (record) =>
+        record.header(deadLetterHeaders.topic) === queue &&
+        (record.header(deadLetterHeaders.group) ?? queue) === queue,
+      settings: ["max.message.bytes"],
+    });
   }
-  const existing = new Set((await admin.listTopics({ signal })).map(({ name }) => name));
+  const existing = new Set((await clients.admin.listTopics({ signal })).map(({ name }) => name));
   const own: string[] = [];
   const foreign: string[] = [];
-  for (const [topic, isOwn] of [...tests].filter(([name]) => existing.has(name))) {
-    ((await startsWithOwn(client, topic, isOwn, signal)) ? own : foreign).push(topic);
+  for (const [topic, marks] of [...tests].filter(([name]) => existing.has(name))) {
+    const isOwn = await belongsToQueue(clients, topic, marks, signal).catch(falseIfUnreadable);
+    (isOwn ? own : foreign).push(topic);
   }
   return { own, foreign };
 }

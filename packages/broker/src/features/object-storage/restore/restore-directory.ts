@@ -3,6 +3,8 @@
 
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import { createTextDecoder, createTextEncoder, type FileSystem, joinPath } from "@millrace/runtime";
+import { clearDataDirectory } from "@millrace/storage/internal";
+import { KEYRING_FILE } from "../../../security/keyring.js";
 import { type Backup, openBackup } from "../backups/backups.js";
 import { RESTORE_PLAN_FILE } from "./plan-file.js";
 
@@ -91,8 +93,7 @@ export class RestoreDirectory {
   }
 
   async finish(): Promise<void> {
-    const marks = [...this.#names].filter((name) => name.startsWith(DAMAGED_PREFIX));
-    for (const name of [RESTORE_PLAN_FILE, ...marks]) {
+    for (const name of [RESTORE_PLAN_FILE, ...this.#marks]) {
       await this.#files.removeFile(joinPath(this.#path, name));
       await this.#files.syncDirectory(this.#path);
     }
@@ -108,17 +109,13 @@ export class RestoreDirectory {
     }
   }
 
+  get #marks(): string[] {
+    return [...this.#names].filter((name) => name.startsWith(DAMAGED_PREFIX));
+  }
+
   async #clear(): Promise<void> {
-    for (const { kind, name } of await this.#files.readDirectory(this.#path)) {
-      const path = joinPath(this.#path, name);
-      if (name !== RESTORE_PLAN_FILE && name !== "lost+found") {
-        await (kind === "directory"
-          ? this.#files.removeDirectory(path)
-          : this.#files.removeFile(path));
-        this.#names.delete(name);
-      }
-    }
-    await this.#files.syncDirectory(this.#path);
+    await clearDataDirectory(this.#files, this.#path, [KEYRING_FILE, ...this.#marks]);
+    this.#names = new Set([RESTORE_PLAN_FILE]);
   }
 
   async #write(name: string, text: string): Promise<void> {
