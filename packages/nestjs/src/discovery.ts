@@ -14,7 +14,6 @@ type Instance = Record<string, Method>;
 export interface FoundHandler {
   readonly name: string;
   readonly client: Millrace;
-  readonly provider: Provider;
   readonly method: Method;
   readonly start: StartHandler;
 }
@@ -40,7 +39,7 @@ export function findHandlers(modules: ModulesContainer): FoundHandler[] {
   return found;
 }
 
-export const isShared = (provider: Provider): boolean =>
+const isShared = (provider: Provider): boolean =>
   provider.isDependencyTreeStatic() && !provider.isTransient;
 
 /** A scoped factory has made no instance yet, so only its token can name its class. */
@@ -67,7 +66,7 @@ function handlersOf(module: Module, provider: Provider, prototype: Instance): Fo
         const call = clientName === undefined ? "forRoot(...)" : `forClient("${clientName}", ...)`;
         throw new Error(`${name} has no client: import MillraceModule.${call}`);
       }
-      return { name, client, provider, start, method: methodOf(module, provider, key) };
+      return { name, client, start, method: methodOf(module, provider, key) };
     });
   });
 }

@@ -4,7 +4,7 @@
 
 import { type ModulesContainer, NestApplication, NestApplicationContext } from "@nestjs/core";
 import { logger } from "./create-client.js";
-import { HOOK_PATIENCE_MS } from "./waiting-hooks.js";
+import { warnIfSlow } from "./waiting-hooks.js";
 import { type Class, wrapMethod } from "./wrap-method.js";
 
 /** A hybrid application may start its transports, and never call `init()` or `listen()`. */
@@ -25,8 +25,6 @@ export const idleStrategies: WeakSet<object> = new WeakSet();
 
 /** Something that runs handlers. A start that is repeated after a failure starts it again. */
 export interface Member {
-  /** It has handlers that wait for the hooks, although no option has asked for that. */
-  readonly isUndecided: boolean;
   start(): void | Promise<void>;
   /** Resolves when the running handlers have finished. It may precede `start`. */
   stop(): Promise<void>;
@@ -45,6 +43,8 @@ export interface Application {
 export class Lifetime {
   /** The strategies of the application's microservices, whatever their transport. */
   readonly servers: Set<object> = new Set();
+  /** Each returns whether handlers wait for the hooks, although no option has asked for that. */
+  readonly waiters: Set<() => boolean> = new Set();
   #state: "starting" | "failed" | "running" | "ended" = "starting";
   readonly #members = new Set<Member>();
   /** The application of each step of the start that is in progress. */
@@ -86,14 +86,7 @@ export class Lifetime {
 
   /** Runs the `onApplicationBootstrap` hooks, and warns if they may be waiting for a handler. */
   async runHooks(app: Application, hooks: () => Promise<void>): Promise<void> {
-    const timer = setTimeout(() => {
-      if ([...this.#members].some(({ isUndecided }) => isUndecided)) {
-        logger.warn(
-          'the handlers wait for a start-up hook. If that hook waits for a handler, give MillraceModule or MillraceTransport the option startHandlers: "beforeHooks"; "afterHooks" ends this warning',
-        );
-      }
-    }, 1.5 * HOOK_PATIENCE_MS).unref();
-    await hooks().finally(() => clearTimeout(timer));
+    await warnIfSlow("onApplicationBootstrap", this.waiters, hooks);
     this.#initialized = app;
   }
 
@@ -182,6 +175,9 @@ function endHandlersBefore(type: Class, name: string): void {
 
 wrapMethod<Application, Promise<void>>(NestApplicationContext, "callBootstrapHook", (app, call) =>
   lifetimeOfApp(app).step(app, () => lifetimeOfApp(app).runHooks(app, call)),
+);
+wrapMethod<Application, Promise<void>>(NestApplicationContext, "callInitHook", (app, call) =>
+  warnIfSlow("onModuleInit", lifetimeOfApp(app).waiters, call),
 );
 wrapAsStep(NestApplication, "init");
 wrapAsStep(NestApplication, "listen");

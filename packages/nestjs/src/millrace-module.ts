@@ -10,8 +10,8 @@ import { MillraceHealth } from "./millrace-health.js";
 /** The client's options, and when the decorated handlers start. */
 export interface MillraceModuleOptions extends ClientOptions {
   /**
-   * Default: after the start-up hooks, unless a hook seems to wait for a handler. `"afterHooks"`
-   * makes no such exception. `"beforeHooks"` starts them before `onApplicationBootstrap`.
+   * Default: after the start-up hooks, with a warning if they take long. `"afterHooks"` waits
+   * without that warning. `"beforeHooks"` starts the handlers before `onApplicationBootstrap`.
    */
   readonly startHandlers?: HandlerStart | undefined;
 }

@@ -1,46 +1,29 @@
-// Finds the start-up hooks that seem to wait for a handler, as one does that awaits a cache which the
-// handler fills. Such a start would never end, because handlers start after the hooks. A waiting
-// hook looks like a slow one, so only the handlers of the hook's own provider, and of the providers
-// that it injects, count as awaited.
+// Handlers start after the start-up hooks, so a hook that waits for a handler never ends. Such a hook
+// looks like a slow one, whose handlers must not run yet. The start therefore only warns.
 
-import type { OnApplicationBootstrap } from "@nestjs/common";
-import type { ModulesContainer } from "@nestjs/core";
-import { type FoundHandler, isShared, type Provider } from "./discovery.js";
+import { logger } from "./create-client.js";
 
-/** A hook that takes this long may be waiting for a handler. */
-export const HOOK_PATIENCE_MS = 10_000;
+const PATIENCE_MS = 10_000;
 
-const dependenciesOf = (provider: Provider): Provider[] => [
-  ...(provider.getCtorMetadata() ?? []),
-  ...(provider.getPropertiesMetadata() ?? []).map(({ wrapper }) => wrapper),
-];
+const OPTION = 'give MillraceModule or MillraceTransport the option startHandlers: "beforeHooks"';
+const REMEDIES = {
+  onModuleInit: `move that wait to onApplicationBootstrap, and ${OPTION}`,
+  onApplicationBootstrap: OPTION,
+};
 
-/** Watches the next call of each hook that can reach a handler, and reports those that take long. */
-export function watchHooks(
-  modules: ModulesContainer,
-  handlers: readonly FoundHandler[],
-  onWaiting: (hook: string, awaited: readonly FoundHandler[]) => void,
-): void {
-  const providers = [...modules.values()].flatMap((module) => [
-    ...module.providers.values(),
-    ...module.controllers.values(),
-  ]);
-  for (const provider of providers.filter((each) => isShared(each) && !each.isAlias)) {
-    const instance: Partial<OnApplicationBootstrap> = Object(provider.instance);
-    const reached = new Set([provider, ...dependenciesOf(provider)].map((each) => each?.instance));
-    const awaited = handlers.filter((handler) => reached.has(handler.provider.instance));
-    const hook = awaited.length > 0 ? instance.onApplicationBootstrap : undefined;
-    if (typeof hook === "function") {
-      Reflect.set(instance, "onApplicationBootstrap", async () => {
-        Reflect.set(instance, "onApplicationBootstrap", hook);
-        const name = `${instance.constructor.name}.onApplicationBootstrap`;
-        const timer = setTimeout(() => onWaiting(name, awaited), HOOK_PATIENCE_MS);
-        try {
-          await hook.call(instance);
-        } finally {
-          clearTimeout(timer);
-        }
-      });
+/** Runs all hooks of one name, and warns if they take long while one of `waiters` returns true. */
+export async function warnIfSlow(
+  hook: "onModuleInit" | "onApplicationBootstrap",
+  waiters: ReadonlySet<() => boolean>,
+  runHooks: () => Promise<void>,
+): Promise<void> {
+  // The timer keeps the process alive, which could otherwise end in silence while a hook waits.
+  const timer = setTimeout(() => {
+    if ([...waiters].some((isWaiting) => isWaiting())) {
+      logger.warn(
+        `the handlers have waited ${PATIENCE_MS / 1000} s for the ${hook} hooks. If a hook waits for a handler, ${REMEDIES[hook]}. If it is merely slow, "afterHooks" ends this warning`,
+      );
     }
-  }
+  }, PATIENCE_MS);
+  await runHooks().finally(() => clearTimeout(timer));
 }

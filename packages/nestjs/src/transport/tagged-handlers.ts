@@ -51,13 +51,13 @@ const tagText = (tag: Tag | undefined): string =>
 
 /**
  * Returns the handlers that the strategy serves beside those that NestJS has given it, and warns of
- * each that no server of the application serves. Without the option `tags`, it takes a handler with
- * an unclaimed symbol if the handler's topics exist. Such a symbol is the usual way to keep a
- * handler off the other servers of a hybrid application.
+ * each that no server of the application serves. An unclaimed symbol may keep a handler off the other
+ * servers of a hybrid application, or belong to another process. So without the option `tags`, only a
+ * strategy that would serve nothing takes such a handler, and only if the handler's topics exist.
  */
 export async function furtherHandlers(
   app: Application,
-  strategy: { readonly transportId: Tag },
+  strategy: { readonly transportId: Tag; getHandlers(): ReadonlyMap<string, unknown> },
   client: Millrace,
 ): Promise<EventHandler[]> {
   const modules = [...app.container.getModules().values()];
@@ -77,11 +77,12 @@ export async function furtherHandlers(
     return tagged.filter(({ tag }) => named.includes(tag as Tag));
   }
   const unclaimed = tagged.filter(({ tag }) => !claimed.includes(tag));
-  const topics = unclaimed.length === 0 ? [] : await client.admin().listTopics();
+  const isIdle = strategy.getHandlers().size === 0;
+  const topics = isIdle && unclaimed.length > 0 ? await client.admin().listTopics() : [];
   const isTopic = (pattern: unknown): boolean =>
     pattern instanceof RegExp || topics.some(({ name }) => name === pattern);
   return unclaimed.filter(({ name, patterns, tag }) => {
-    const isServed = typeof tag === "symbol" && patterns.every(isTopic);
+    const isServed = isIdle && typeof tag === "symbol" && patterns.every(isTopic);
     const outcome = isServed
       ? "so the Millrace transport serves it"
       : "and Millrace does not serve it";

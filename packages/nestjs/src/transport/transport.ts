@@ -38,8 +38,9 @@ export interface MillraceTransportOptions {
   /** With `keepBinary`, a payload is a `Buffer`. */
   readonly parser?: { readonly keepBinary?: boolean };
   /**
-   * The tags of `@EventPattern(topic, tag)` to serve, beside `Transport.KAFKA`. Default: each symbol
-   * that no other server of the application has, if the handler's topics exist.
+   * The tags of `@EventPattern(topic, tag)` to serve, beside `Transport.KAFKA`. Default: none,
+   * unless the transport would serve nothing. It then takes each symbol that no other server of the
+   * application has, if the handler's topics exist.
    */
   readonly tags?: readonly (Transport | symbol)[];
   /** With `"beforeHooks"`, the handlers of a hybrid application do not wait for its start. */
@@ -168,7 +169,6 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       return;
     }
     const member: Member = {
-      isUndecided: startHandlers === undefined,
       start: () => (this.#isRunning ? undefined : this.#run()),
       stop: () => this.#leave(),
     };
@@ -176,6 +176,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       // The start fails here for a missing topic or permission.
       await this.#joined().ready();
       if (app !== undefined) {
+        lifetimeOfApp(app).waiters.add(() => startHandlers === undefined && !this.#isRunning);
         await lifetimeOfApp(app).join(member);
       }
       if (app === undefined || startHandlers === "beforeHooks") {

@@ -176,18 +176,18 @@ describe("MillraceModule", () => {
 
   describe("a start-up hook that waits", () => {
     /** Starts a handler's class and a provider that injects it, whose hook has run out of time. */
-    async function startWaiting(work, startHandlers) {
+    async function startWaiting(work, startHandlers, name = "onApplicationBootstrap") {
       const Handler = classWith([GroupHandler(billing)], work);
       const events = new EventEmitter();
       const begun = once(events, "begin");
-      const onApplicationBootstrap = async () => {
+      const wait = async () => {
         events.emit("begin");
         await once(events, "end");
       };
       const hook = {
         provide: "a",
         inject: [Handler],
-        useFactory: () => ({ onApplicationBootstrap }),
+        useFactory: () => ({ [name]: wait }),
       };
       await send("tea");
       using timers = vi.spyOn(globalThis, "setTimeout");
@@ -195,7 +195,7 @@ describe("MillraceModule", () => {
       const started = start([Handler, hook], root);
       await begun;
       // The hook's timer is set just before the hook begins.
-      if (startHandlers === undefined) {
+      if (startHandlers !== "beforeHooks") {
         timers.mock.calls.findLast(([, ms]) => ms === 10_000)[0]();
       }
       return () => {
@@ -204,26 +204,25 @@ describe("MillraceModule", () => {
       };
     }
 
-    it.each([undefined, "beforeHooks"])("gets its handler's records with %s", async (when) => {
+    it("gets its handler's records with beforeHooks", async () => {
       const work = vi.fn();
-      const endHook = await startWaiting(work, when);
+      const endHook = await startWaiting(work, "beforeHooks");
       await expect.poll(() => work).toHaveBeenCalledOnce();
       await endHook();
       expect(await health()).toMatchObject({ status: "up" });
     });
 
-    it("costs no attempt if it is merely slow", async () => {
-      const work = vi.fn().mockRejectedValueOnce(new Error("no database yet"));
-      const endHook = await startWaiting(work, undefined);
-      await expect.poll(() => work).toHaveBeenCalledOnce();
-      await endHook();
-      await expect.poll(() => work).toHaveBeenCalledTimes(2);
-      expect(await health()).toMatchObject({ status: "up" });
-    });
-
-    it("holds all handlers back with afterHooks", async () => {
+    it.each([
+      ["onApplicationBootstrap", undefined, 1],
+      ["onModuleInit", undefined, 1],
+      ["onApplicationBootstrap", "afterHooks", 0],
+    ])("holds all handlers back in %s with %s", async (name, when, warnings) => {
       using consumer = vi.spyOn(Millrace.prototype, "consumer");
-      const endHook = await startWaiting(() => {}, "afterHooks");
+      using warn = vi.spyOn(Logger.prototype, "warn");
+      const endHook = await startWaiting(() => {}, when, name);
+      expect(warn.mock.calls.flat().filter((text) => text.includes("startHandlers"))).toEqual(
+        Array(warnings).fill(expect.stringContaining(name)),
+      );
       expect(consumer).not.toHaveBeenCalled();
       await endHook();
       expect(consumer).toHaveBeenCalledOnce();
@@ -481,7 +480,8 @@ describe("MillraceTransport", () => {
 
   const tag = Symbol("events");
   it.each([
-    ["a symbol of no server", tag, undefined, true],
+    ["a symbol of no server", tag, undefined, false],
+    ["a listed symbol", tag, [tag], true],
     ["a listed tag", Transport.TCP, [Transport.TCP], true],
     ["a symbol that is not listed", tag, [], false],
     ["another transport's tag", Transport.TCP, undefined, false],
@@ -500,6 +500,13 @@ describe("MillraceTransport", () => {
     await expect.poll(() => seen.toSorted()).toEqual(isServed ? ["plain", "tagged"] : ["plain"]);
     const warnings = warn.mock.calls.filter(([text]) => text.includes("Orders.handle"));
     expect(warnings).toHaveLength(tags === undefined ? 1 : 0);
+  });
+
+  it("takes a symbol of no server if it would otherwise serve nothing", async () => {
+    const work = vi.fn();
+    await listen(classWith([EventPattern("orders", tag)], work));
+    await send("tea");
+    await expect.poll(() => work).toHaveBeenCalledOnce();
   });
 
   it("warns of an @EventPattern outside a controller, and of having nothing to read", async () => {
