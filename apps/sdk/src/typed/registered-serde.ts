@@ -54,7 +54,9 @@ export class SchemaNeeded extends Error {
   }
 }
 
-const invalid = (message: string): InvalidDataError => new InvalidDataError([{ message }]);
+/** The cause tells a run that the bytes could not be decoded at all. */
+const invalid = (message: string): InvalidDataError =>
+  new InvalidDataError([{ message }], { cause: new DataError(message) });
 
 function converting<T>(work: () => T): T {
   try {

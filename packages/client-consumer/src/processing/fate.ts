@@ -8,6 +8,7 @@
 //   interrupted  attempts are left, or deliveries are              retry at once
 //   interrupted                                                    dead: no worker finished it
 //   threw        this was the last of `attempts`                   dead, with the error
+//   threw        undecodable bytes hold up their partition         dead, with the error
 //   threw        `isRetriable` returns false                       dead, with the error
 //   threw        no `isRetriable`, and the record's data is unfit  dead, with the error
 //   threw                                                          retry after the backoff
@@ -29,8 +30,14 @@ import { BACKOFF_MAX_MS, BACKOFF_MS, type RetryConfig, TIME_MAX } from "./run-op
 /** How an attempt ended. */
 export type Outcome =
   | { readonly kind: "returned" }
-  /** `isUnfit`: the error says that this very record cannot be decoded. */
-  | { readonly kind: "threw"; readonly error: unknown; readonly isUnfit: boolean }
+  | {
+      readonly kind: "threw";
+      readonly error: unknown;
+      /** The error says that this very record cannot be decoded, or misses its schema. */
+      readonly isUnfit: boolean;
+      /** Later records would wait for a retry, as they do in a group. */
+      readonly holdsPartition?: boolean;
+    }
   | { readonly kind: "released"; readonly delayMs: number; readonly error?: unknown }
   | { readonly kind: "rejected"; readonly error?: unknown }
   /**
@@ -74,10 +81,12 @@ export function fateOf(outcome: Outcome, attempts: number, policy: RetryPolicy):
             new Error("no worker finished the record, because each one crashed or lost its lock"),
           )
         : { kind: "retry", delayMs: 0 };
-    case "threw":
-      return isLast || retry === undefined
+    case "threw": {
+      const isHopeless = outcome.isUnfit && outcome.holdsPartition && !missesSchema(outcome.error);
+      return isLast || retry === undefined || isHopeless
         ? dead(outcome.error)
         : afterError(outcome, retry, () => backoffOf(attempts, outcome.error, policy));
+    }
     case "released": {
       const { delayMs, error } = outcome;
       if (retry !== undefined && isLast) {
@@ -102,6 +111,15 @@ export function isUnfit(error: unknown, { offset, partition, topic }: ConsumerRe
   return (
     details["topic"] === topic && details["partition"] === partition && details["offset"] === offset
   );
+}
+
+/**
+ * Returns whether unfit data was decoded, and then refused by its schema, so that a newer program may
+ * accept it. A serde reports both kinds with `issues`, and adds a `cause` if its decoder has failed.
+ */
+function missesSchema(error: unknown): boolean {
+  const { cause, issues } = Object(Object(error).cause);
+  return issues !== undefined && cause === undefined;
 }
 
 type Delay = Omit<Extract<Fate, { kind: "retry" }>, "kind">;

@@ -365,7 +365,12 @@ export class Run implements LoopOwner {
       // Another member gets the record.
       return this.#schedule.fail(task);
     }
-    const outcome = { kind: "threw", error, isUnfit: isUnfit(error, record) } as const;
+    const outcome = {
+      kind: "threw",
+      error,
+      isUnfit: isUnfit(error, record),
+      holdsPartition: true,
+    } as const;
     const fate = fateOf(outcome, attempts, this.#policy);
     this.#context.onFailed(this.#failures.report({ record, attempts, error, fate }));
     if (fate.kind === "retry") {

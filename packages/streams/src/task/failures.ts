@@ -104,7 +104,12 @@ export class Failures {
       attempts,
       error: describeError(error),
     };
-    const outcome = { kind: "threw", error, isUnfit: isUnfit(error) } as const;
+    const outcome = {
+      kind: "threw",
+      error,
+      isUnfit: isUnfit(error),
+      holdsPartition: true,
+    } as const;
     const fate = fateOf(outcome, attempts, { retry, backoff: this.#backoff });
     const isFinal = fate.kind !== "retry";
     this.#onFailed?.({ ...place, partition, attempts, isFinal, error });

@@ -111,6 +111,26 @@ it.each([
   },
 );
 
+it.each([
+  { mode: "group", value: "{ cut off", isTyped: false, attempts: 1 },
+  { mode: "group", value: "{ cut off", isTyped: true, attempts: 1 },
+  { mode: "group", value: '"no number"', isTyped: true, attempts: 3 },
+  { mode: "queue", value: "{ cut off", isTyped: false, attempts: 3 },
+])("lets no isRetriable hold a partition for undecodable bytes: %j", async (row) => {
+  const { client, definition, letters } = setUp();
+  const { deadLetter, name } = definition;
+  await client.admin().createTopic(name);
+  await client.admin().createTopic(deadLetter);
+  await client.producer().send({ topic: name, value: row.value });
+  const options = { group: name, from: "earliest", ...(row.mode === "queue" && { mode: "queue" }) };
+  const consumer = row.isTyped
+    ? client.topic(name, { value: z.number() }).consumer(options)
+    : client.consumer({ ...options, topics: name });
+  const retry = { attempts: 3, backoffMs: 1, isRetriable: () => true };
+  void consumer.run((record) => record.json(), { retry, deadLetter });
+  await expect.poll(letters).toMatchObject([{ attempts: row.attempts }]);
+});
+
 it("waits as long as a backoff function says", async () => {
   const backoffMs = vi.fn(() => "2h");
   const { ends, queue } = setUp({ retry: { attempts: 3, backoffMs } });
