@@ -33,7 +33,7 @@ export interface StreamsOptions<Time = number> {
    * The retry policy for an operator that throws. The record's task waits during the backoff, and
    * each process counts its own attempts. Default: one attempt.
    */
-  readonly retry?: RetryOptions | undefined;
+  readonly retry?: RetryOptions<Time> | undefined;
   /**
    * The topic for records that failed for the last time. It is created if it does not exist.
    * Default: none, and such a record ends the run.
@@ -70,7 +70,7 @@ const streamsOptions = {
   name: simpleName,
   client: optional(objectWith<Millrace>("a Millrace client", "consumer", "admin")),
   store: optional(objectWith<StoreProvider>("memoryStore() or diskStore()", "open")),
-  retry: optional(retryOption<number>()),
+  retry: optional(retryOption<Duration>()),
   deadLetter: optional(topicName),
   idleMs: withDefault(
     duration(

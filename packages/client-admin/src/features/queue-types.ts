@@ -78,11 +78,8 @@ export interface JobIdentifier {
   readonly jobId: string;
 }
 
-/** A job's `jobId`, record id or position. */
-export type JobName =
-  | JobIdentifier
-  | { readonly topic: string; readonly recordId: string }
-  | JobPosition;
+/** A job's record id or position. */
+export type JobName = { readonly topic: string; readonly recordId: string } | JobPosition;
 
 /** The result of `queues.result()`. */
 export interface StoredResult {

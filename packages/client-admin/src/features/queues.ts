@@ -71,7 +71,7 @@ const jobIdentifier: Rule<JobIdentifier> = (value, name) => {
   return { topic: topicName(topic, `${name}.topic`), jobId: ownId(jobId, `${name}.jobId`) };
 };
 
-const jobName: Rule<JobName> = (value, name) => {
+const jobName: Rule<JobName | JobIdentifier> = (value, name) => {
   const { jobId, offset, recordId, topic } = Object(value);
   if (offset !== undefined && offset !== null) {
     return jobPosition(value, name);
@@ -232,7 +232,11 @@ export class QueueAdmin {
    * @throws MillraceError `GROUP_ID_NOT_FOUND` before the queue's first worker,
    *   `UNKNOWN_TOPIC_OR_PARTITION`, `TOPIC_AUTHORIZATION_FAILED` without the permission to read
    */
-  async job(group: string, job: JobName, options: CallOptions<Duration> = {}): Promise<JobStatus> {
+  async job(
+    group: string,
+    job: JobName | JobIdentifier,
+    options: CallOptions<Duration> = {},
+  ): Promise<JobStatus> {
     const groupId = readArgument(group, "group", groupName);
     const name = readArgument(job, "job", jobName);
     const context = this.#context();

@@ -30,17 +30,20 @@ export interface RetryOptions<Time = number> {
   /**
    * The time before the second attempt, in milliseconds. It doubles with each further attempt, up
    * to `backoffMaxMs`. Default 1,000. A function gets the number of the failed attempt and its
-   * error, and returns the exact time.
+   * error, and returns the exact time. Like a time with a unit, it needs `RetryOptions<Duration>`.
    */
-  readonly backoffMs?: Time | ((attempt: number, error: unknown) => Duration) | undefined;
+  readonly backoffMs?:
+    | Time
+    | (Time extends string ? (attempt: number, error: unknown) => Duration : never)
+    | undefined;
   /**
    * The longest time between two attempts, in milliseconds. Stay far below the topic's retention.
    * Default 60,000. If `backoffMs` is a function, the default is the longest possible wait, 24.8 days.
    */
   readonly backoffMaxMs?: Time | undefined;
   /**
-   * Decides whether an error is worth another attempt. It is asked about every error. Default: all
-   * errors are, unless the record's own data cannot be decoded.
+   * Decides whether an error is worth another attempt. Default: all errors are, unless the record's
+   * own data cannot be decoded or misses its schema. A group never retries bytes that cannot be decoded.
    */
   readonly isRetriable?: ((error: unknown) => boolean) | undefined;
 }

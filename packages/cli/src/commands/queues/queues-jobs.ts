@@ -1,6 +1,7 @@
 // `millrace queues jobs` and `job`.
 
 import type {
+  JobIdentifier,
   JobName,
   JobStatus,
   ListJobsOptions,
@@ -121,7 +122,7 @@ function nameOf(
   topic: string,
   jobId: string | undefined,
   { offset, partition }: JobOptions,
-): JobName {
+): JobName | JobIdentifier {
   if (jobId === undefined && partition !== undefined && offset !== undefined) {
     return { topic, partition, offset };
   }
@@ -157,7 +158,7 @@ async function resultOf(
 async function showJob(
   context: CommandContext,
   queue: string,
-  name: JobName,
+  name: JobName | JobIdentifier,
   options: JobOptions,
 ): Promise<void> {
   const { signal, terminal } = context;

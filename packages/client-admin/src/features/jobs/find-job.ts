@@ -15,7 +15,7 @@ import {
 import { type AdminContext, type CallOptions, call, knownTopic } from "../../calls/call.js";
 import { findRecord } from "../../topics/find-record.js";
 import { askLeader, tokenOfJob } from "../queue-jobs.js";
-import type { DelayedJob, JobName, JobPosition, QueueJob } from "../queue-types.js";
+import type { DelayedJob, JobIdentifier, JobName, JobPosition, QueueJob } from "../queue-types.js";
 import { findScheduled, type ScheduledRecord, type ScheduledState } from "../scheduled.js";
 
 /** The queue that a look-up is about, and the options of its call. */
@@ -41,7 +41,7 @@ export interface JobsOfId {
 /** The clocks of senders, workers and brokers are taken to agree within this time. */
 export const SKEW_MS = 600_000;
 
-type Named = Exclude<JobName, JobPosition>;
+type Named = Exclude<JobName, JobPosition> | JobIdentifier;
 
 export const isUnfinished = ({ state }: { readonly state: string }): boolean =>
   state === "waiting" || state === "running" || state === "retrying";

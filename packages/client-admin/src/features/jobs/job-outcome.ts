@@ -47,7 +47,10 @@ const unknownAt = (topic: string, position?: Omit<JobRecord, "timestamp">): Unkn
 });
 
 /** Resolves to the state that `queues.job` shows. */
-export async function jobStatus(query: JobQuery, name: JobName): Promise<JobStatus> {
+export async function jobStatus(
+  query: JobQuery,
+  name: JobName | JobIdentifier,
+): Promise<JobStatus> {
   if ("offset" in name) {
     const job = await jobAt(query, name);
     return job === undefined ? unknownAt(name.topic, name) : await withError(query, job);
@@ -58,7 +61,7 @@ export async function jobStatus(query: JobQuery, name: JobName): Promise<JobStat
 /** Resolves to an unfinished job of the id if it has any, and else to its newest job. */
 export async function currentOutcome(
   query: JobQuery,
-  name: Exclude<JobName, { readonly offset: number }>,
+  name: Exclude<JobName | JobIdentifier, { readonly offset: number }>,
   wishes: Wishes,
 ): Promise<JobOutcome> {
   const found = await jobsOfId(query, name);
