@@ -47,3 +47,10 @@ export {
   type StartPosition,
 } from "./start-position.js";
 export { zoneDoubt } from "./time-zone.js";
+export {
+  CALLBACK_PATIENCE_MS,
+  isThenable,
+  slowCallback,
+  synchronous,
+  watchCallback,
+} from "./user-callbacks.js";
