@@ -11,7 +11,7 @@ import {
 } from "@millrace/protocol";
 import { ConsumerRecord } from "./consumer-record.js";
 import type { Expiry } from "./expiry.js";
-import { isForOtherGroup } from "./replay-target.js";
+import { isSkippedReplay, type OwnReplays } from "./replay-target.js";
 
 /** Records that cannot be read: from `offset` to the end of their batch. */
 export interface CorruptRange extends TopicPartition {
@@ -24,8 +24,8 @@ export type OnCorrupt = (range: CorruptRange, cause: unknown) => void;
 
 /** The records that a batch leaves out. */
 export interface RecordFilter {
-  /** The consumer's group. Records that were replayed for another group are left out. */
-  readonly groupId?: string | undefined;
+  /** Undefined: the replays for any group are handed out. */
+  readonly replays?: OwnReplays | undefined;
   /** Undefined: expired records are handed out. */
   readonly expiry?: Expiry | undefined;
 }
@@ -90,7 +90,17 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
 
   /** @internal A run checks each record's expiry when its turn comes. */
   withExpired(): IterableIterator<ConsumerRecord> {
-    return this.#records({ groupId: this.#filter.groupId });
+    return this.#records({ replays: this.#filter.replays });
+  }
+
+  /** @internal Whether a replay for one group is left out. */
+  skipsReplays(): boolean {
+    const count = (filter: RecordFilter): number => {
+      const walker = new RecordWalker(this.#batch.header, this.#batch.payload);
+      // The reader's own iteration reports what is corrupt.
+      return [...new BatchRecords(this, walker, () => {}, filter)].length;
+    };
+    return count({ replays: this.#filter.replays }) < count({});
   }
 
   #records(filter: RecordFilter): IterableIterator<ConsumerRecord> {
@@ -103,7 +113,7 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
   readonly #batch: ConsumerBatch;
   readonly #walker: RecordWalker;
   readonly #onCorrupt: OnCorrupt;
-  readonly #groupId: string | undefined;
+  readonly #replays: OwnReplays | undefined;
   readonly #expiry: Expiry | undefined;
   #isSkipped = false;
 
@@ -111,12 +121,12 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
     batch: ConsumerBatch,
     walker: RecordWalker,
     onCorrupt: OnCorrupt,
-    { expiry, groupId }: RecordFilter,
+    { expiry, replays }: RecordFilter,
   ) {
     this.#batch = batch;
     this.#walker = walker;
     this.#onCorrupt = onCorrupt;
-    this.#groupId = groupId;
+    this.#replays = replays;
     this.#expiry = expiry;
   }
 
@@ -133,7 +143,7 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
           break;
         }
         const isForOthers =
-          this.#groupId !== undefined && isForOtherGroup(walker, batch.topic, this.#groupId);
+          this.#replays !== undefined && isSkippedReplay(walker, batch.topic, this.#replays);
         if (walker.offset >= batch.firstOffset && !isForOthers) {
           const record = new ConsumerRecord(batch, walker);
           if (this.#expiry?.hasExpired(record) !== true) {

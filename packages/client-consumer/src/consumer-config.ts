@@ -84,6 +84,12 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
    * deliver it like any other. Default `"skip"`.
    */
   readonly onExpired?: "skip" | "deliver" | undefined;
+  /**
+   * The response to a dead letter that was replayed for one group. With `"skip"`, only that group
+   * gets it, on its first pass. `"deliver"` is for tools that must see every stored record. Default
+   * `"skip"`.
+   */
+  readonly onReplay?: "skip" | "deliver" | undefined;
   /** Whether every batch's CRC is checked. Default true. */
   readonly checkCrcs?: boolean | undefined;
   /** Time that the broker may hold a fetch while it waits for records. Default 500. */
@@ -165,6 +171,7 @@ export const consumerOptions = {
   isolation: withDefault(oneOf("committed", "uncommitted"), "committed"),
   onCorrupt: withDefault(oneOf("fail", "skip"), "fail"),
   onExpired: withDefault(oneOf("skip", "deliver"), "skip"),
+  onReplay: withDefault(oneOf("skip", "deliver"), "skip"),
   checkCrcs: withDefault(trueOrFalse, true),
   maxWaitMs: withDefault(duration(integerFrom(0, 600_000)), 500),
   minBytes: withDefault(integerFrom(0, SIZE_MAX), 1),

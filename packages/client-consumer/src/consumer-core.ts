@@ -89,6 +89,7 @@ export class ConsumerCore {
       compute: runtime.compute,
       buffer: this.#buffer,
       groupId: config.group?.id,
+      firstPassOf: (state) => this.group?.positions.firstPassOf(state),
       expiry: this.expiry,
       tombstones: new TombstoneWatch({
         client,

@@ -114,6 +114,7 @@ interface LetterTopic {
 const consumerOf = ({ client, topic }: LetterTopic): Consumer =>
   new Consumer({
     onExpired: "deliver",
+    onReplay: "deliver",
     client,
     topics: topic,
     from: "earliest",

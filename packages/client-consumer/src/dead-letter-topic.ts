@@ -19,8 +19,8 @@ export type { FailedRecord };
  * one, the retention of a quiet topic would take it at once. Send it with a producer that has
  * `compressToFit`.
  *
- * With `options.group`, members of other groups pass over the record. Consumers without a group and
- * Kafka's clients still get it.
+ * With `options.group`, all other readers pass over the record, and it replaces no value in a
+ * compacted topic. Kafka's clients still get it, and so do consumers without a group up to 0.6.0.
  */
 export function originalOf(
   { record }: FailedRecord,

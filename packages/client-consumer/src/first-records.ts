@@ -28,6 +28,7 @@ export async function firstRecords(
   }
   await using consumer = new Consumer({
     onExpired: "deliver",
+    onReplay: "deliver",
     client,
     partitions: places.map(({ offset, partition, topic }) => ({ topic, partition, offset })),
     maxPartitionBytes: 1,

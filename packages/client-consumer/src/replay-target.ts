@@ -1,32 +1,26 @@
-// Recognizes the dead letters that were replayed for another group, in encoded records.
+// Decides which readers get a dead letter that was replayed for one group.
 
-import { type RecordWalker, readRecordHeaders } from "@millrace/protocol";
-import { isReplayForOthers } from "@millrace/protocol/internal";
+import type { RecordWalker } from "@millrace/protocol";
+import { replayGroupOf } from "@millrace/protocol/internal";
 
-export { REPLAY_TARGET_HEADER, replayTargetHeader } from "@millrace/protocol/internal";
-
-const UNDERSCORE = 0x5f;
-const OWN_HEADER_BYTES_MIN = 12;
+export {
+  mayHaveOwnHeader,
+  REPLAY_TARGET_HEADER,
+  replayTargetHeader,
+} from "@millrace/protocol/internal";
 
 /** Whether the walker's record was replayed to this topic for another group. */
 export function isForOtherGroup(record: RecordWalker, topic: string, groupId: string): boolean {
-  const { bytes, end, offset } = record;
-  const start = record.valueStart + Math.max(0, record.valueLength);
-  if (!mayHaveOwnHeader(bytes, start, end)) {
-    return false;
-  }
-  return isReplayForOthers(readRecordHeaders({ bytes, start, end, offset }), topic, groupId);
+  return (replayGroupOf(record, topic) ?? groupId) !== groupId;
 }
 
-/**
- * Looks for the two underscores with which Millrace's own headers begin. That spares nearly all
- * records the parsing.
- */
-export function mayHaveOwnHeader(bytes: Uint8Array, start: number, end: number): boolean {
-  for (let at = start; at < end - OWN_HEADER_BYTES_MIN; at++) {
-    if (bytes[at] === UNDERSCORE && bytes[at + 1] === UNDERSCORE) {
-      return true;
-    }
-  }
-  return false;
+/** The replays of a batch that its reader gets: those for its group, from an offset on. */
+export interface OwnReplays {
+  readonly groupId: string | undefined;
+  readonly fromOffset: number;
+}
+
+export function isSkippedReplay(record: RecordWalker, topic: string, own: OwnReplays): boolean {
+  const groupId = replayGroupOf(record, topic);
+  return groupId !== undefined && (groupId !== own.groupId || record.offset < own.fromOffset);
 }

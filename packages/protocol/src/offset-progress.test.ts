@@ -30,6 +30,11 @@ describe("what is committed beside an offset", () => {
     });
   });
 
+  it("stores the end of the first pass", () => {
+    const bytes = fromHex("a264646f6e658069666972737450617373820701");
+    expect(decodeOffsetProgress(bytes).firstPass).toEqual({ offset: 7, leaderEpoch: 1 });
+  });
+
   it("refuses anything else", () => {
     expect(() => decodeOffsetProgress(fromHex("80"))).toThrow(/INVALID_REQUEST/);
     expect(() => decodeOffsetProgress(fromHex("a1"))).toThrow(/INVALID_REQUEST/);

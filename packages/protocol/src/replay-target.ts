@@ -1,11 +1,16 @@
 // A replayed dead letter can address one consumer group. A header names the topic and the group,
-// and members of other groups pass over the record. The topic is part of it so that the header
+// and all other readers pass over the record. The topic is part of it so that the header
 // means nothing when a handler copies it to a record of another topic.
 
 import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
+import { readRecordHeaders } from "./record-batch/decode.js";
 import type { RecordHeader } from "./record-batch/record.js";
+import type { RecordWalker } from "./record-batch/record-walker.js";
 
 export const REPLAY_TARGET_HEADER = "__dlq.replay.for";
+
+const UNDERSCORE = 0x5f;
+const OWN_HEADER_BYTES_MIN = 12;
 
 const encoder = createTextEncoder();
 const decoder = createTextDecoder();
@@ -14,13 +19,46 @@ export function replayTargetHeader(topic: string, groupId: string): RecordHeader
   return { key: REPLAY_TARGET_HEADER, value: encoder.encode(`${topic}/${groupId}`) };
 }
 
+/** Returns the one group for which a record was replayed to this topic; undefined for other records. */
+export function replayGroupIn(headers: readonly RecordHeader[], topic: string): string | undefined {
+  const value = headers.findLast(({ key }) => key === REPLAY_TARGET_HEADER)?.value;
+  const target = value === null || value === undefined ? "" : decoder.decode(value);
+  return target.startsWith(`${topic}/`) ? target.slice(topic.length + 1) : undefined;
+}
+
+/** As `replayGroupIn`, for the walker's record. */
+export function replayGroupOf(record: RecordWalker, topic: string): string | undefined {
+  const { bytes, end, offset } = record;
+  const start = record.valueStart + Math.max(0, record.valueLength);
+  if (!mayHaveOwnHeader(bytes, start, end)) {
+    return undefined;
+  }
+  try {
+    return replayGroupIn(readRecordHeaders({ bytes, start, end, offset }), topic);
+  } catch {
+    // Malformed headers fail the reader that asks for them, and must not stop compaction.
+    return undefined;
+  }
+}
+
 /** Whether the record was replayed to this topic for another group. */
 export function isReplayForOthers(
   headers: readonly RecordHeader[],
   topic: string,
   groupId: string,
 ): boolean {
-  const value = headers.findLast(({ key }) => key === REPLAY_TARGET_HEADER)?.value;
-  const target = value === null || value === undefined ? "" : decoder.decode(value);
-  return target.startsWith(`${topic}/`) && target !== `${topic}/${groupId}`;
+  return (replayGroupIn(headers, topic) ?? groupId) !== groupId;
+}
+
+/**
+ * Looks for the two underscores with which Millrace's own headers begin. That spares nearly all
+ * records the parsing.
+ */
+export function mayHaveOwnHeader(bytes: Uint8Array, start: number, end: number): boolean {
+  for (let at = start; at < end - OWN_HEADER_BYTES_MIN; at++) {
+    if (bytes[at] === UNDERSCORE && bytes[at + 1] === UNDERSCORE) {
+      return true;
+    }
+  }
+  return false;
 }

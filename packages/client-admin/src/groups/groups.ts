@@ -3,7 +3,8 @@
 
 import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
-import type { NodeId, Offset, TimestampMs } from "@millrace/protocol";
+import { isMillraceError, type NodeId, type Offset, type TimestampMs } from "@millrace/protocol";
+import { firstPassOf, withFirstPass } from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type Attempt,
@@ -182,7 +183,20 @@ export async function alterGroupOffsets(
       metadata,
       progress: null,
     }));
-    const body = { groupId, memberId: null, partitions };
+    const places = partitions.map(({ partition, topicId }) => ({ topicId, partition }));
+    const lookUp = { groupId, partitions: places, withProgress: true };
+    const before = await context.client.request({ nodeId }, "offsetFetch", lookUp, attempt).then(
+      (found) => found.body.partitions,
+      // The commit decides whether the caller may do this, and names what is wrong.
+      (error: unknown) => (isMillraceError(error) && !error.retriable ? [] : Promise.reject(error)),
+    );
+    const passes = new Map(
+      before.map((each) => [`${each.topicId} ${each.partition}`, firstPassOf(each)]),
+    );
+    const moved = partitions.map((each) =>
+      withFirstPass(each, passes.get(`${each.topicId} ${each.partition}`)),
+    );
+    const body = { groupId, memberId: null, partitions: moved };
     const answer = await context.client.request({ nodeId }, "offsetCommit", body, attempt);
     for (const item of answer.body.partitions) {
       throwError(item);

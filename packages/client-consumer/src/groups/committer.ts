@@ -9,6 +9,7 @@ import {
   type Offset,
   type RequestOf,
 } from "@millrace/protocol";
+import { type FirstPass, firstPassOf, withFirstPass } from "@millrace/protocol/internal";
 import { Mutex } from "@millrace/runtime/internal";
 import type { Result } from "../partitions/held-results.js";
 import { partitionKey } from "../partitions/partition-state.js";
@@ -46,6 +47,8 @@ export interface Commit {
   readonly onStored?: (() => void) | undefined;
 }
 
+type KnownCommit = Commit & { readonly firstPass: FirstPass | undefined };
+
 /** Throws the error of `commit` without a group. */
 export function noGroup(): never {
   throw new MillraceError("INVALID_ARGUMENT", 'the consumer is in no group; give it group: "..."', {
@@ -75,7 +78,7 @@ export class Committer {
   /** The error that leaves the group's committed offsets unknown. */
   #doubt: MillraceError | undefined;
   /** By partition and the epoch of its assignment. */
-  readonly #committed = new Map<string, Commit>();
+  readonly #committed = new Map<string, KnownCommit>();
   readonly #mutex = new Mutex();
 
   constructor(options: CommitterOptions) {
@@ -87,8 +90,14 @@ export class Committer {
     return this.#known(owned)?.offset;
   }
 
+  /** Returns how far the group has ever read; undefined if that is not known. */
+  firstPassOf(owned: OwnedPartition): FirstPass | undefined {
+    return this.#known(owned)?.firstPass;
+  }
+
   /** Whether the group does not have this yet. */
-  isNews({ owned, offset, progress = null }: Commit): boolean {
+  isNews(commit: Commit): boolean {
+    const { owned, offset, progress = null } = this.#asStored(commit);
     const known = this.#known(owned);
     return known?.offset !== offset || !isSame(known.progress ?? null, progress);
   }
@@ -96,7 +105,10 @@ export class Committer {
   /** The group has this. */
   found(commit: Commit): void {
     const { topicId, partition } = commit.owned;
-    this.#committed.set(partitionKey(topicId, partition), commit);
+    this.#committed.set(partitionKey(topicId, partition), {
+      ...commit,
+      firstPass: firstPassOf(commit),
+    });
   }
 
   /**
@@ -106,10 +118,14 @@ export class Committer {
    *   The others are stored.
    */
   commit(commits: () => readonly Commit[]): Promise<void> {
-    return this.#mutex.run(() => this.#send(commits()));
+    return this.#mutex.run(() => this.#send(commits().map((each) => this.#asStored(each))));
   }
 
-  #known({ topicId, partition, epoch }: OwnedPartition): Commit | undefined {
+  #asStored(commit: Commit): Commit {
+    return withFirstPass(commit, this.firstPassOf(commit.owned));
+  }
+
+  #known({ topicId, partition, epoch }: OwnedPartition): KnownCommit | undefined {
     const known = this.#committed.get(partitionKey(topicId, partition));
     return known?.owned.epoch === epoch ? known : undefined;
   }

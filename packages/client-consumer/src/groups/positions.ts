@@ -13,6 +13,7 @@ import {
   type OffsetProgress,
   type TopicPartition,
 } from "@millrace/protocol";
+import type { FirstPass } from "@millrace/protocol/internal";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import type { GroupConfig } from "../group-options.js";
@@ -80,6 +81,11 @@ export class Positions implements GroupJournal {
 
   get groupId(): string {
     return this.#options.member.groupId;
+  }
+
+  firstPassOf(state: PartitionState): FirstPass | undefined {
+    const owned = this.#options.taken.of(state)?.owned;
+    return owned && this.#committer.firstPassOf(owned);
   }
 
   /** Returns why commits have been failing for some seconds; undefined when they have not. */

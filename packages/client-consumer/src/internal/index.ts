@@ -19,4 +19,4 @@ export { type Claim, claimOf } from "./claims.js";
 export { onMissedTombstones, onPassedOffsets } from "./passed-offsets.js";
 export { epochBefore } from "./read-epoch.js";
 export { recordProbeOf } from "./record-probe.js";
-export { unprovenSource } from "./replay-sources.js";
+export { describeReplay, planReplay, type ReplayVerdict } from "./replay-plan.js";

@@ -11,6 +11,7 @@ import {
   type RecordBatch,
   readBatchHeader,
 } from "@millrace/protocol";
+import type { FirstPass } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 import { ConsumerBatch, type CorruptRange, type RecordFilter } from "../consumer-batch.js";
 import type { Gap } from "../consumer-events.js";
@@ -20,7 +21,10 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import { DecompressAhead, isWorthDecompressingAhead } from "./decompress-ahead.js";
 import type { TombstoneWatch } from "./tombstone-watch.js";
 
-export interface BatchReaderOptions extends RecordFilter {
+export interface BatchReaderOptions extends Pick<RecordFilter, "expiry"> {
+  readonly groupId: string | undefined;
+  readonly onReplay: "skip" | "deliver";
+  firstPassOf(state: PartitionState): FirstPass | undefined;
   readonly compute: Compute;
   readonly buffer: PrefetchBuffer;
   readonly checkCrcs: boolean;
@@ -167,9 +171,21 @@ export class BatchReader {
       state,
       whole,
       (range, cause) => this.#skipOrThrow(range, cause),
-      this.#options,
+      this.#filterFor(state, whole.header),
     );
     return { state, generation: state.generation, batch, sizeBytes: whole.payload.length };
+  }
+
+  #filterFor(state: PartitionState, { leaderEpoch }: BatchHeader): RecordFilter {
+    const { expiry, groupId, onReplay } = this.#options;
+    if (onReplay === "deliver") {
+      return { expiry };
+    }
+    const pass = this.#options.firstPassOf(state);
+    // A log that has lost records gives their offsets to new ones, which the group has not read.
+    const isSameLog =
+      pass !== undefined && leaderEpoch <= pass.leaderEpoch && pass.offset <= state.highWatermark;
+    return { expiry, replays: { groupId, fromOffset: isSameLog ? pass.offset : 0 } };
   }
 
   #corrupt(state: PartitionState, header: BatchHeader, cause: unknown): void {

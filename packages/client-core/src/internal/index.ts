@@ -2,6 +2,8 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+
+export { SOFTWARE_VERSION } from "../connection/software.js";
 export { describeCauses, describeError } from "../error-text.js";
 export {
   checkUnknown,

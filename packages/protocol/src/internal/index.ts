@@ -27,6 +27,7 @@ export {
   SCHEDULE_TIME_HEADER,
   SKIPPED_PERIODS_MAX,
 } from "../envelope-label.js";
+export { type FirstPass, firstPassOf, withFirstPass } from "../first-pass.js";
 export { checkRequestSliced, encodeResponseSliced, readRequestSliced } from "../frame.js";
 export { formatIdMark, type IdMark, parseIdMark } from "../id-mark.js";
 export {
@@ -96,7 +97,14 @@ export {
   recordIdProblem,
   withoutRecordId,
 } from "../record-id.js";
-export { isReplayForOthers, REPLAY_TARGET_HEADER, replayTargetHeader } from "../replay-target.js";
+export {
+  isReplayForOthers,
+  mayHaveOwnHeader,
+  REPLAY_TARGET_HEADER,
+  replayGroupIn,
+  replayGroupOf,
+  replayTargetHeader,
+} from "../replay-target.js";
 export {
   type CopyOrigin,
   copyKey,

@@ -136,17 +136,25 @@ export const leaveGroupResponse = map({
  * A consumer's progress in a partition beyond its committed offset. It travels and is stored as a
  * byte string that holds this as one CBOR item; the broker does not read it.
  */
-export const offsetProgress = map({
-  /**
-   * `[open, done]`: behind the committed offset, or behind the pair before, come `open` records that are not
-   * processed, then `done` records that are.
-   */
-  done: array(tuple({ open: count, done: count })),
-  /** `[distance, attempts]`: how often the record at committed offset + `distance` was tried without success. */
-  attempts: optional(array(tuple({ distance: count, attempts: count })), []),
-  /** True while a member is at work. A successor that finds it true follows a member that vanished. */
-  isRunning: optional(boolean, false),
-});
+export const offsetProgress = withOptional(
+  map({
+    /**
+     * `[open, done]`: behind the committed offset, or behind the pair before, come `open` records that are not
+     * processed, then `done` records that are.
+     */
+    done: array(tuple({ open: count, done: count })),
+    /** `[distance, attempts]`: how often the record at committed offset + `distance` was tried without success. */
+    attempts: optional(array(tuple({ distance: count, attempts: count })), []),
+    /** True while a member is at work. A successor that finds it true follows a member that vanished. */
+    isRunning: optional(boolean, false),
+    /** `[offset, leaderEpoch]`: how far the group had read before it was moved back. */
+    firstPass: sparse<{ readonly offset: number; readonly leaderEpoch: number } | undefined>(
+      tuple({ offset: integer(0), leaderEpoch: int32 }),
+      undefined,
+    ),
+  }),
+  "firstPass",
+);
 
 const offsetProgressBytes = optional(nullable(bytes(65536)), null);
 

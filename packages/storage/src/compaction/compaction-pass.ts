@@ -11,6 +11,7 @@ import {
   RecordWalker,
   rebaseTimestamps,
 } from "@millrace/protocol";
+import { replayGroupOf } from "@millrace/protocol/internal";
 import type { LogWriter } from "../append/log-writer.js";
 import { CHUNK_BYTES } from "../files/files.js";
 import { isCompacted } from "../log-config.js";
@@ -169,7 +170,10 @@ export class CompactionPass {
     const key = { start: 0, length: 0 };
     for (let count = 1; record.next(); count++) {
       const { offset } = record;
-      if (record.keyLength >= 0 && offset >= firstDirtyOffset && offset < endOffset) {
+      // A replay for one group repeats an old value, which must not replace the key's newest one.
+      const isValue =
+        record.keyLength >= 0 && replayGroupOf(record, this.#log.id.topic) === undefined;
+      if (isValue && offset >= firstDirtyOffset && offset < endOffset) {
         key.start = record.keyStart;
         key.length = record.keyLength;
         if (!this.#map.put(record.bytes, key, offset)) {

@@ -1,3 +1,4 @@
+import { replayTargetHeader } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
@@ -73,6 +74,25 @@ describe("cleaning a compacted log", () => {
       expect(brief(seen)).toBe("1:b=b1 3:c=c1 5:a=a4 6:a=a5");
       expect(activeFrom).toBe(6);
       expect(seen.map(({ timestamp }) => timestamp)).toEqual([1_001, 1_003, 1_005, 1_006]);
+    });
+  });
+
+  it("lets no replay for one group replace a value, and removes it with its key's next value", async () => {
+    await inWorld(async ({ put, clean, log, runtime }) => {
+      const header = replayTargetHeader(log.topic, "mailer");
+      const cleaned = async (): Promise<string> => {
+        for (const value of "123") {
+          await put("other", value);
+        }
+        await clean();
+        return brief((await recordsOf(log, runtime.compute)).filter(({ key }) => key === "a"));
+      };
+      await put("a", "old");
+      await put("a", "new");
+      await appendKeyed(log, { records: [{ key: "a", value: "old", header }] }, runtime.compute);
+      expect(await cleaned()).toBe("1:a=new 2:a=old");
+      await put("a", "newer");
+      expect(await cleaned()).toBe("6:a=newer");
     });
   });
 

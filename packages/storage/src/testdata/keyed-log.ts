@@ -8,6 +8,7 @@ import {
   isBatchCrcValid,
   readBatch,
   RecordBatchBuilder,
+  type RecordHeader,
 } from "@millrace/protocol";
 import type { CompressionCodec, Compute } from "@millrace/runtime";
 import type { Log } from "../index.js";
@@ -18,6 +19,7 @@ export interface KeyedRecord {
   /** null: a tombstone. */
   readonly value: string | null;
   readonly timestamp?: number | undefined;
+  readonly header?: RecordHeader | undefined;
 }
 
 export interface KeyedBatch {
@@ -38,8 +40,8 @@ export const TIMESTAMP = 1_000;
 
 export async function keyedBatch(batch: KeyedBatch, compute: Compute): Promise<Uint8Array> {
   const builder = new RecordBatchBuilder();
-  for (const { key, value, timestamp } of batch.records) {
-    const headers = value === null ? [] : [{ key: "h", value: new Uint8Array([1]) }];
+  for (const { key, value, timestamp, header } of batch.records) {
+    const headers = value === null ? [] : [header ?? { key: "h", value: new Uint8Array([1]) }];
     builder.append({ key, value, timestamp: timestamp ?? TIMESTAMP, headers });
   }
   const { producerId = -1, baseSequence = -1, codec = "none" } = batch;

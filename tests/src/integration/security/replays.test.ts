@@ -3,7 +3,7 @@
 import { deadLetterHeaders } from "millrace";
 import { expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
-import { alice, clientOf, PASSWORD, startWithAlice, useScene } from "./scene.js";
+import { alice, clientOf, enforceAcls, PASSWORD, startWithAlice, useScene } from "./scene.js";
 
 useScene();
 
@@ -66,4 +66,48 @@ it("lists a record without a source, leaves it open, and replays the others", as
   expect(await ends()).toEqual([1, 1]);
   expect((await client.deadLetters("orders-dead")).open).toHaveLength(1);
   expect((await replay()).stderr).toContain("none of its open records");
+});
+
+it("sends a letter that its source confirms to its own group, if its writers could repeat it anyway", async () => {
+  const { client, ends, replay } = await scene("failures");
+  await enforceAcls(client);
+  const topic = "payments";
+  await client.producer().send({ topic, value: "paid" });
+  const letter = (value: string, offset: number, recordTimestamp: number) => {
+    const story = { topic, partition: 0, offset, group: "shop", recordTimestamp };
+    const headers = Object.entries(story).map(([name, fact]) => ({
+      key: deadLetterHeaders[name as keyof typeof story],
+      value: String(fact),
+    }));
+    return { topic: "failures", value, headers };
+  };
+  await client
+    .producer()
+    .send([letter("paid", 0, 1), letter("forged", 0, 2), letter("paid", 99_999, 3)]);
+  for (const [operation, resourceType, name] of [
+    ["write", "topic", "failures"],
+    ["read", "topic", topic],
+    ["read", "group", "shop"],
+  ] as const) {
+    expect(await ends()).toEqual([0, 1]);
+    await client.admin().acls.add([
+      {
+        principal: "bob",
+        effect: "allow",
+        operation,
+        resourceType,
+        name,
+        patternType: "literal",
+      },
+    ]);
+    expect((await replay()).stderr).toContain("--allow");
+  }
+  expect(await ends()).toEqual([0, 2]);
+  await using consumer = client.consumer({
+    topics: topic,
+    from: { offset: 1 },
+    onReplay: "deliver",
+  });
+  const { value: record } = await consumer.records().next();
+  expect([record?.text(), record?.header("__dlq.replay.for")]).toEqual(["paid", "payments/shop"]);
 });

@@ -58,3 +58,11 @@ export const outcome = (work: Promise<unknown>): Promise<unknown> =>
     () => "served",
     (error: { code?: string }) => error.code ?? String(error),
   );
+
+/** Enforces the ACLs, under which alice may do everything. */
+export async function enforceAcls(client: Millrace): Promise<void> {
+  const { acls } = client.admin();
+  const everything = { resourceType: "everything", patternType: "literal", name: "" } as const;
+  await acls.add([{ ...everything, principal: "alice", effect: "allow", operation: "all" }]);
+  await acls.enforce();
+}

@@ -9,6 +9,7 @@ import {
   MillraceError,
   RecordWalker,
 } from "@millrace/protocol";
+import { replayGroupOf } from "@millrace/protocol/internal";
 import { inChunks } from "./chunks.js";
 import type { Position } from "./cursor.js";
 import { type Encoding, encodeLine, type RecordAt } from "./encode-line.js";
@@ -195,6 +196,7 @@ export class SharedReads {
     if (errorCode !== 0) {
       return failed([], from, new MillraceError(errorName(errorCode), errorMessage ?? undefined));
     }
+    const topic = this.#broker.controller.image.topicsById.get(topicId)?.name ?? "";
     const records: EncodedRecord[] = [];
     const isFull = (): boolean => room.bytes <= 0 || room.records <= 0;
     let next = from;
@@ -209,7 +211,7 @@ export class SharedReads {
           if (isFull()) {
             return { records, next, isAtEnd: false };
           }
-          if (record.offset >= from.offset) {
+          if (record.offset >= from.offset && replayGroupOf(record, topic) === undefined) {
             const line = this.#line(record, { topicId, at: next, encoding });
             next = { partition, offset: record.offset + 1, epoch };
             records.push({ ...line, next });

@@ -76,6 +76,9 @@ async function consume(
   }
   const format = chooseFormat(context, options);
   const raw = options.raw === true || isBare(options);
+  const isExport =
+    options.out !== undefined && options.group === undefined && formatName(options) === "json";
+  const replays = options.replays === true || isExport;
   const files = await openFiles(options, format);
   const sink = files ?? createPrinter(context, format);
   const progress = new Progress({ terminal, label: "writing", format: formatCount });
@@ -88,7 +91,7 @@ async function consume(
     await withClient(context, options, (client, waiting) =>
       (options.queue ? readQueue : readRecords)(context, client, {
         topic,
-        options: { ...options, raw },
+        options: { ...options, raw, replays },
         sink,
         waiting,
         onBatch,
@@ -128,7 +131,7 @@ export const consumeCommand: Definition = (command) =>
         "take and accept records as a worker of the queue --group; implies --from earliest",
       )
         .implies({ from: "earliest" })
-        .conflicts("skipCorrupt"),
+        .conflicts(["skipCorrupt", "replays"]),
     )
     .option("-p, --partition <list>", "only these partitions: 0 or 0,2,5-7", parsePartitions)
     .addOption(
@@ -139,6 +142,10 @@ export const consumeCommand: Definition = (command) =>
     .option("-n, --max <n>", "stop after this many records", parsePositiveCount)
     .option("--until-end", "stop at the end of the topic as it is now")
     .option("--skip-corrupt", "leave out what cannot be read, instead of ending there")
+    .option(
+      "--replays",
+      "include dead letters that were replayed for one group, as --out with --json does",
+    )
     .option("--raw", "do not decode records that have a registered schema")
     .option("-f, --format <format>", `${formatNames}, or a template: ${templateHelp}`)
     .option("-o, --out <dir>", "write files there instead of printing; nothing is overwritten")

@@ -19,6 +19,7 @@ export interface ReadOptions {
   readonly untilEnd?: boolean;
   readonly skipCorrupt?: boolean;
   readonly raw?: boolean;
+  readonly replays?: boolean;
 }
 
 export interface ReadRequest {
@@ -69,8 +70,15 @@ async function readInto(
   const { signal } = context;
   const quota = new RecordQuota(options.max);
   const until = options.untilEnd ? "end" : undefined;
+  let tellsOfReplays = options.group === undefined && options.replays !== true;
   for await (const batch of consumer.batches({ signal, until })) {
     const records = [...quota.take(batch)];
+    if (tellsOfReplays && records.length < batch.recordCount && batch.skipsReplays()) {
+      tellsOfReplays = false;
+      context.terminal.note(
+        "Dead letters that were replayed for one group are left out; --replays includes them.",
+      );
+    }
     await sink.write((await decoding?.decode(records)) ?? records);
     const written = records.at(-1)?.offset ?? -1;
     onBatch();
@@ -124,6 +132,7 @@ export async function readRecords(
     isolation,
     onCorrupt,
     onExpired,
+    onReplay: options.replays ? "deliver" : "skip",
     group,
   });
   consumer.on("gap", ({ message }) => terminal.note(terminal.noteColors.yellow(message)));

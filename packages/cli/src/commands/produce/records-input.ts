@@ -1,7 +1,17 @@
 // `produce --input-format records`: the lines that `consume --json` and the dashboard write.
 
 import { isUtf8 } from "node:buffer";
-import { type DecodedRecord, decodeRecordLine, InputError } from "@millrace/client-core/internal";
+import {
+  type DecodedRecord,
+  decodeRecordObject,
+  InputError,
+  parseRecordLine,
+} from "@millrace/client-core/internal";
+import {
+  REPLAY_TARGET_HEADER,
+  replayGroupIn,
+  replayTargetHeader,
+} from "@millrace/protocol/internal";
 import { encodingError, type InputRecord, lineError } from "./input-line.js";
 import { encodeHeaders, type LineRecordOptions } from "./line-record.js";
 import { splitLines } from "./line-splitter.js";
@@ -15,13 +25,25 @@ export interface RecordsOptions extends LineRecordOptions {
 /** JSON takes six characters for a control character, and a record may have 64 MiB. */
 const LINE_BYTES_MAX = 400 * 1024 * 1024;
 
-function decode(line: number, bytes: Buffer): DecodedRecord {
+/** A replay for one group names its topic. In a copy under another name it must stay such a replay. */
+function readdressed(record: DecodedRecord, from: unknown, to: string): DecodedRecord {
+  const group = typeof from === "string" ? replayGroupIn(record.headers, from) : undefined;
+  if (group === undefined) {
+    return record;
+  }
+  const others = record.headers.filter(({ key }) => key !== REPLAY_TARGET_HEADER);
+  return { ...record, headers: [...others, replayTargetHeader(to, group)] };
+}
+
+function decode(line: number, bytes: Buffer, topic: string): DecodedRecord {
   if (!isUtf8(bytes)) {
     throw encodingError(line);
   }
   try {
     // Files that were joined keep their byte-order marks.
-    return decodeRecordLine(bytes.toString().trim());
+    const text = bytes.toString().trim();
+    const json = parseRecordLine(text);
+    return readdressed(decodeRecordObject(json, text), json["topic"], topic);
   } catch (error) {
     throw error instanceof InputError ? lineError(line, error.message) : error;
   }
@@ -37,7 +59,7 @@ export async function* readRecordLines(
   for await (const bytes of splitLines(chunks, { maxLineBytes: LINE_BYTES_MAX })) {
     line += 1;
     if (!isBlank(bytes)) {
-      const record = decode(line, bytes);
+      const record = decode(line, bytes, topic);
       const partition = options.partition ?? (repartition ? undefined : record.partition);
       const headers = [...common, ...record.headers];
       yield { line, record: { ...record, topic, partition, headers } };

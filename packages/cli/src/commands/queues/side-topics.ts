@@ -44,6 +44,7 @@ async function belongsToQueue(
     from: "earliest",
     isolation: "uncommitted",
     onExpired: "deliver",
+    onReplay: "deliver",
   });
   let isEmpty = true;
   for await (const record of consumer.records({ until: "end", signal })) {

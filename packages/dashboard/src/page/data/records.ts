@@ -6,11 +6,14 @@ import { type Millrace, Producer } from "millrace";
 import type { RecordSource } from "../records/read-ranges.js";
 import { cluster } from "./cluster.js";
 
+export { describeReplay, planReplay, type ReplayVerdict } from "@millrace/client-consumer/internal";
+
 /** One for each login. */
 const producers = new WeakMap<object, Producer>();
 
 export const client: Pick<Millrace, "deadLetters"> & RecordSource = {
-  consumer: (options) => new Consumer({ ...options, onExpired: "deliver", client: cluster() }),
+  consumer: (options) =>
+    new Consumer({ ...options, onExpired: "deliver", onReplay: "deliver", client: cluster() }),
   deadLetters: (topic) => readDeadLetters(cluster(), topic),
 };
 

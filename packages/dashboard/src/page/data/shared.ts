@@ -12,7 +12,6 @@ export {
   trafficProblems,
   type WorkProblem,
 } from "@millrace/client-admin/internal";
-export { unprovenSource } from "@millrace/client-consumer/internal";
 export {
   encodeRecordLine,
   jsonBytes,

@@ -3,11 +3,11 @@
 import { type DeadLetterTopic, type FailedRecord, originalOf } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { admin } from "../data/cluster.js";
+import { admin, cluster } from "../data/cluster.js";
 import { count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { sharedProducer } from "../data/records.js";
-import { hasLogin, unprovenSource } from "../data/shared.js";
+import { describeReplay, planReplay, type ReplayVerdict, sharedProducer } from "../data/records.js";
+import { hasLogin } from "../data/shared.js";
 import { Button, notify } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 
@@ -26,13 +26,17 @@ async function replay(
   letters: DeadLetterTopic,
   open: Set<FailedRecord>,
   {
-    isForAll,
+    verdicts,
     permitted,
-  }: { readonly isForAll: boolean; readonly permitted: readonly FailedRecord[] },
+  }: {
+    readonly verdicts: ReadonlyMap<FailedRecord, ReplayVerdict>;
+    readonly permitted: readonly FailedRecord[];
+  },
 ): Promise<void> {
   const all = permitted.filter((letter) => open.has(letter));
   const send = async (letter: FailedRecord): Promise<void> => {
-    const group = isForAll ? undefined : (letter.group ?? undefined);
+    const group =
+      verdicts.get(letter)?.audience === "all" ? undefined : (letter.group ?? undefined);
     await sharedProducer().send(originalOf(letter, letter.origin?.topic ?? "", { group }));
     open.delete(letter);
   };
@@ -90,18 +94,29 @@ function ReplayDialog({
   const [isForAll, setForAll] = useState(false);
   const [open] = useState(() => new Set(chosen));
   const [allowed, setAllowed] = useState<readonly string[]>([]);
-  const { data: isLoggedIn = true } = usePolling(() => hasLogin(admin), 0, "login");
-  const claimOf = (letter: FailedRecord): string | undefined => unprovenSource(letter, isLoggedIn);
-  const permitted = chosen.filter((letter) => {
-    const claimed = claimOf(letter);
-    return claimed === undefined || allowed.includes(claimed);
-  });
+  const plan = usePolling(
+    async () =>
+      planReplay(cluster(), chosen, { allowed, isForAll, isLoggedIn: await hasLogin(admin) }),
+    0,
+    JSON.stringify([isForAll, allowed]),
+  );
+  const verdicts = plan.data ?? new Map<FailedRecord, ReplayVerdict>();
+  const notes = new Set([...verdicts.values()].flatMap(describeReplay));
+  const claimOf = (letter: FailedRecord): string | undefined => {
+    const source = letter.origin?.topic ?? "";
+    const { audience, doubt } = verdicts.get(letter) ?? {};
+    const needsConsent = doubt === "unproven" && (isForAll || audience === "nobody");
+    return needsConsent || allowed.includes(source) ? source : undefined;
+  };
+  const permitted = chosen.filter(
+    (letter) => (verdicts.get(letter)?.audience ?? "nobody") !== "nobody",
+  );
   const topics = [...new Set(permitted.flatMap(({ origin }) => origin?.topic ?? []))];
-  const groups = [...new Set(permitted.flatMap(({ group }) => group ?? []))];
+  const groups = [...new Set((plan.data ? permitted : chosen).flatMap(({ group }) => group ?? []))];
   const withoutGroup = permitted.filter(({ group }) => group === null).length;
   const records = plural(permitted.length, "record");
   const submit = async (): Promise<void> => {
-    await replay(letters, open, { isForAll, permitted });
+    await replay(letters, open, { verdicts, permitted });
     notify(`${records} went back to the source topic.`);
     onClose();
   };
@@ -117,8 +132,14 @@ function ReplayDialog({
           Each record goes back to its topic{topics.length > 0 && ` (${topics.join(", ")})`},{" "}
           {isForAll || groups.length === 0
             ? "for every group that reads it."
-            : `for the group that failed: ${groups.join(", ")}. Kafka's clients and consumers without a group get it too.`}
+            : `for the group that failed: ${groups.join(", ")}.`}
         </p>
+        {Array.from(notes, (note) => (
+          <p key={note}>{note}</p>
+        ))}
+        {plan.error !== undefined && (
+          <p role="alert">The replay cannot be planned: {String(plan.error)}</p>
+        )}
         {groups.length > 0 && withoutGroup > 0 && (
           <p>Every group gets the {plural(withoutGroup, "record")} that failed without a group.</p>
         )}

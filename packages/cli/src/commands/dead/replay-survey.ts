@@ -1,0 +1,169 @@
+// Plans a replay before its first letter is sent, and reports the letters that stay open.
+
+import { Admin } from "@millrace/client-admin";
+import { hasLogin } from "@millrace/client-admin/internal";
+import type { FailedRecord } from "@millrace/client-consumer";
+import { describeReplay, planReplay, type ReplayVerdict } from "@millrace/client-consumer/internal";
+import type { ClusterClient } from "@millrace/client-core";
+import { pasteable } from "@millrace/protocol/internal";
+import { printable } from "@millrace/runtime";
+import { CliError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
+import { counted } from "../../terminal/numbers.js";
+import type { ChosenPage } from "./letter-filter.js";
+
+export interface ReplayTargets {
+  readonly allow?: readonly string[];
+  readonly group?: string;
+  readonly to?: string;
+}
+
+export interface PlannedPage extends ChosenPage {
+  /** A record without a target has no verdict. */
+  readonly verdicts: ReadonlyMap<FailedRecord, ReplayVerdict>;
+}
+
+export interface Survey {
+  /** The number of letters to send. */
+  count: number;
+  readonly topics: Set<string>;
+  readonly notes: Set<string>;
+  /** The letters with an unproven source, counted by the source that they claim. */
+  readonly withheld: Map<string, number>;
+  /** The number of letters that would replace a newer value. */
+  outdated: number;
+  /** The records that name no source, with the first few places. */
+  readonly sourceless: { count: number; readonly places: string[] };
+}
+
+const LISTED_MAX = 20;
+
+export const topicFor = ({ origin }: FailedRecord, { to }: ReplayTargets): string =>
+  to ?? origin?.topic ?? "";
+
+export const lettersToSend = ({ chosen, verdicts }: PlannedPage): FailedRecord[] =>
+  chosen.filter((letter) => (verdicts.get(letter)?.audience ?? "nobody") !== "nobody");
+
+export async function* planned(
+  client: ClusterClient,
+  pages: AsyncIterable<ChosenPage>,
+  { allow: allowed = [], group, to }: ReplayTargets,
+  signal: AbortSignal,
+): AsyncGenerator<PlannedPage> {
+  const isLoggedIn = await hasLogin(new Admin({ client }), signal);
+  const request = { allowed, isForAll: group === undefined, isLoggedIn, signal };
+  for await (const page of pages) {
+    // Another topic has other readers, and all of them shall get the records.
+    const verdicts =
+      to === undefined
+        ? await planReplay(client, page.chosen, request)
+        : new Map(page.chosen.map((letter) => [letter, { audience: "all" } as const]));
+    yield { ...page, verdicts };
+  }
+}
+
+function tally(
+  survey: Survey,
+  letter: FailedRecord,
+  verdict: ReplayVerdict | undefined,
+  targets: ReplayTargets,
+): void {
+  const { notes, sourceless, topics, withheld } = survey;
+  const topic = topicFor(letter, targets);
+  if (verdict === undefined) {
+    sourceless.count += 1;
+    if (sourceless.places.length < LISTED_MAX) {
+      sourceless.places.push(`${letter.record.partition}@${letter.record.offset}`);
+    }
+  } else if (verdict.audience !== "nobody") {
+    survey.count += 1;
+    topics.add(topic);
+    if (verdict.audience === "all" && targets.to === undefined) {
+      notes.add(
+        `Every group that reads ${topic} gets them, not only the one that failed. --group addresses one group; --to sends them elsewhere.`,
+      );
+    }
+    for (const sentence of describeReplay(verdict)) {
+      notes.add(sentence);
+    }
+  } else if (verdict.doubt === "outdated") {
+    survey.outdated += 1;
+  } else {
+    withheld.set(topic, (withheld.get(topic) ?? 0) + 1);
+  }
+}
+
+export async function surveyOf(
+  pages: AsyncIterable<PlannedPage>,
+  targets: ReplayTargets,
+): Promise<Survey> {
+  const survey: Survey = {
+    count: 0,
+    topics: new Set(),
+    notes: new Set(),
+    withheld: new Map(),
+    outdated: 0,
+    sourceless: { count: 0, places: [] },
+  };
+  for await (const page of pages) {
+    for (const letter of page.chosen) {
+      tally(survey, letter, page.verdicts.get(letter), targets);
+    }
+    page.letters.checkFinish(lettersToSend(page));
+  }
+  return survey;
+}
+
+function sourcelessError(topic: string, { count, places }: Survey["sourceless"]): CliError {
+  const more = count > places.length ? ", and more" : "";
+  return new CliError(
+    `Not sent: ${counted(count, "record")} without a source topic (${places.join(", ")}${more}).`,
+    {
+      hint: `They are still open. \`${pasteable`millrace consume ${topic} --from earliest`}\` shows them.`,
+    },
+  );
+}
+
+function withheldError(topic: string, withheld: ReadonlyMap<string, number>): CliError {
+  const listed = [...withheld]
+    .slice(0, LISTED_MAX)
+    .map(([source, count]) => `${counted(count, "letter")} for ${printable(source, 249)}`);
+  const more = withheld.size > listed.length ? ", and more" : "";
+  return new CliError(
+    `Not sent, because ${topic} is not named after their source: ${listed.join(", ")}${more}.`,
+    {
+      code: "UNPROVEN_SOURCE",
+      hint: `They are still open. Every writer of ${topic} can claim any source. If a topic's letters do belong here, repeat the command with --allow TOPIC.`,
+    },
+  );
+}
+
+function outdatedError(count: number): CliError {
+  return new CliError(
+    `Not sent: ${counted(count, "letter")} that would replace a newer value in a compacted topic.`,
+    {
+      code: "NEWER_VALUE",
+      hint: "They are still open. `millrace dead drop` closes them. To replace the newer values, name the source topic with --to.",
+    },
+  );
+}
+
+/** @throws CliError if some records were left out */
+export function reportLeftOut(
+  { terminal }: CommandContext,
+  topic: string,
+  { outdated, sourceless, withheld }: Survey,
+): void {
+  const errors = [
+    ...(sourceless.count > 0 ? [sourcelessError(topic, sourceless)] : []),
+    ...(outdated > 0 ? [outdatedError(outdated)] : []),
+    ...(withheld.size > 0 ? [withheldError(topic, withheld)] : []),
+  ];
+  const last = errors.pop();
+  for (const { message } of errors) {
+    terminal.note(message);
+  }
+  if (last !== undefined) {
+    throw last;
+  }
+}

@@ -1,0 +1,149 @@
+// Decides for whom each dead letter returns to its source topic. The command line and the dashboard
+// both follow this plan.
+
+import type { ClusterClient } from "@millrace/client-core";
+import { SOFTWARE_VERSION } from "@millrace/client-core/internal";
+import { isMillraceError } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { FailedRecord } from "../dead-letter-source.js";
+import { findGenuine, findOutdated, mayWritersRepeat, type Source } from "./replay-evidence.js";
+import { unprovenSource } from "./replay-sources.js";
+
+export interface ReplayRequest {
+  /** Whether the letters are meant for all readers, or each for the group that failed. */
+  readonly isForAll: boolean;
+  readonly isLoggedIn: boolean;
+  /** The sources that the operator has confirmed. */
+  readonly allowed: readonly string[];
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+export interface ReplayVerdict {
+  /** Who gets the record. With `"nobody"`, the letter stays open. */
+  readonly audience: "all" | "group" | "nobody";
+  /**
+   * `"unproven"`: only the letter names its source. `"outdated"`: its key has a newer value in a
+   * compacted topic. `"unchecked"`: that may be so, but the caller may not read the topic.
+   */
+  readonly doubt?: "unproven" | "outdated" | "unchecked";
+}
+
+type Verdicts = Map<FailedRecord, ReplayVerdict>;
+
+/** A letter can claim any name, and the caller needs no right to look at it. */
+function undefinedIfRefused(error: unknown): undefined {
+  if (isMillraceError(error) && /AUTHORIZATION_FAILED$|^UNKNOWN_TOPIC|^INVALID_/.test(error.code)) {
+    return undefined;
+  }
+  throw error;
+}
+
+/** The compaction of brokers up to 0.6.0 takes a replay for one group as its key's newest value. */
+async function hasOlderBrokers({ client, signal }: Source): Promise<boolean> {
+  const { body } = await client.request("any", "describeCluster", {}, { signal });
+  return [body, ...body.brokers].some(
+    ({ softwareVersion }) =>
+      softwareVersion !== SOFTWARE_VERSION && /^0\.([0-5]\.|6\.0$)/.test(softwareVersion),
+  );
+}
+
+/** Returns the letters that may go to their own group, although no name vouches for their source. */
+async function prove(source: Source, letters: readonly FailedRecord[]): Promise<FailedRecord[]> {
+  const isHarmless = new Map<string | null, boolean>();
+  const genuine = await findGenuine(
+    source,
+    letters.filter(({ group }) => group !== null),
+  );
+  for (const { group, record } of genuine) {
+    if (group !== null && !isHarmless.has(group)) {
+      isHarmless.set(group, await mayWritersRepeat(source, record.topic, group));
+    }
+  }
+  return genuine.filter(({ group }) => isHarmless.get(group));
+}
+
+async function protectNewerValues(source: Source, verdicts: Verdicts): Promise<void> {
+  const { client, signal, topic } = source;
+  const metadata = await client.metadata.topic(topic, { signal }).catch(undefinedIfRefused);
+  if (metadata?.deleteRetentionMs === undefined) {
+    return;
+  }
+  const isGroupSafe = (await hasOlderBrokers(source).catch(undefinedIfRefused)) !== true;
+  const risky = [...verdicts].filter(
+    ([, { audience }]) => audience === "all" || (audience === "group" && !isGroupSafe),
+  );
+  if (risky.length === 0) {
+    return;
+  }
+  const outdated = await findOutdated(
+    source,
+    risky.map(([letter]) => letter),
+  ).catch(undefinedIfRefused);
+  if (outdated === undefined) {
+    for (const [letter, { audience }] of risky) {
+      verdicts.set(letter, { audience, doubt: "unchecked" });
+    }
+    return;
+  }
+  for (const letter of outdated) {
+    const audience = isGroupSafe && letter.group !== null ? "group" : "nobody";
+    verdicts.set(letter, { audience, doubt: "outdated" });
+  }
+}
+
+async function planSource(
+  source: Source,
+  letters: readonly FailedRecord[],
+  request: ReplayRequest,
+): Promise<Verdicts> {
+  const isClaim =
+    !request.allowed.includes(source.topic) &&
+    letters.some((letter) => unprovenSource(letter, request.isLoggedIn) !== undefined);
+  const proven = new Set(isClaim ? await prove(source, letters).catch(undefinedIfRefused) : []);
+  const verdictOf = (letter: FailedRecord): ReplayVerdict =>
+    isClaim
+      ? { audience: proven.has(letter) ? "group" : "nobody", doubt: "unproven" }
+      : { audience: request.isForAll || letter.group === null ? "all" : "group" };
+  const verdicts = new Map(letters.map((letter) => [letter, verdictOf(letter)]));
+  await protectNewerValues(source, verdicts);
+  return verdicts;
+}
+
+/** Returns a verdict for each letter that names a source. */
+export async function planReplay(
+  client: ClusterClient,
+  letters: readonly FailedRecord[],
+  request: ReplayRequest,
+): Promise<ReadonlyMap<FailedRecord, ReplayVerdict>> {
+  const plans: Verdicts[] = [];
+  for (const topic of new Set(letters.flatMap(({ origin }) => origin?.topic ?? []))) {
+    const own = letters.filter(({ origin }) => origin?.topic === topic);
+    plans.push(await planSource({ client, topic, signal: request.signal }, own, request));
+  }
+  return new Map(plans.flatMap((plan) => [...plan]));
+}
+
+/** Returns what the operator should know about letters with this verdict. */
+export function describeReplay({ audience, doubt }: ReplayVerdict): string[] {
+  const sentences: string[] = [];
+  if (doubt === "outdated") {
+    const fate = audience === "group" ? "go only to the group that failed" : "stay open";
+    sentences.push(
+      `Letters whose key has a newer value in a compacted topic ${fate}, so that this value stays.`,
+    );
+  } else if (doubt === "unchecked") {
+    sentences.push(
+      "A source topic is compacted, and you may not read it. The records replace any newer values of their keys.",
+    );
+  } else if (doubt === "unproven" && audience === "group") {
+    sentences.push(
+      "Letters whose dead-letter topic is not named after their source go only to the group that failed.",
+    );
+  }
+  if (audience === "group") {
+    sentences.push(
+      "Other readers skip a replay for one group. Kafka's clients still see it, and so do older SDKs (up to 0.6.0) outside a group.",
+    );
+  }
+  return sentences;
+}
