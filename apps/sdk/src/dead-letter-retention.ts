@@ -2,6 +2,7 @@
 // as the topics that they come from.
 
 import type { Admin, ConfigEntry } from "@millrace/client-admin";
+import { readableConfigs } from "@millrace/client-admin/internal";
 
 /** The broker's own defaults. They stand in for the cluster's if the client may not read those. */
 const builtIn = { "retention.ms": 7 * 24 * 3_600_000, "retention.bytes": Number.POSITIVE_INFINITY };
@@ -27,8 +28,8 @@ export async function letterRetention(
   const entriesOf = async (
     resource: "cluster" | { topic: string },
   ): Promise<readonly ConfigEntry[]> => {
-    const [config] = await admin.describeConfigs([resource], { timeoutMs });
-    return config?.ok ? config.entries : [];
+    const [entries = []] = await readableConfigs(admin, [resource], { timeoutMs });
+    return entries;
   };
   const topics = await Promise.all(sources.map((topic) => entriesOf({ topic })));
   const retention: Record<string, number> = {};

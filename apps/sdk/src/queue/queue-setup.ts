@@ -1,6 +1,7 @@
 // Creates what a queue lacks in the cluster.
 
 import type { Admin } from "@millrace/client-admin";
+import { readableConfigs } from "@millrace/client-admin/internal";
 import { createQueueGroup } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { type ErrorName, isMillraceError } from "@millrace/protocol";
@@ -142,8 +143,8 @@ export async function applyLimits(
 
 /** Returns a topic's settings by their keys; none if the client may not read them. */
 export async function settingsOf(admin: Admin, topic: string): Promise<Map<string, string>> {
-  const [config] = await admin.describeConfigs([{ topic }]);
-  return new Map(config?.ok ? config.entries.map(({ key, value }) => [key, String(value)]) : []);
+  const [entries = []] = await readableConfigs(admin, [{ topic }]);
+  return new Map(entries.map(({ key, value }) => [key, String(value)]));
 }
 
 /** Returns the warning for a topic that existed before its definition asked for this retention. */

@@ -3,6 +3,7 @@
 // has passed.
 
 import type { AbortSignalLike } from "@millrace/runtime";
+import { readableConfigs } from "./readable-config.js";
 import type { WorkSources } from "./work-sources.js";
 
 const OFFSETS_RETENTION = "offsets.retention.minutes";
@@ -51,12 +52,12 @@ async function pastHalf(
     return [];
   }
   const topics = [...ages.keys()].map((topic) => ({ topic }));
-  const configs = await admin.describeConfigs(topics, { keys, signal });
-  return configs.flatMap((config) => {
-    // A user who may not see a topic's settings still gets the rest of the check.
-    const entries = config.ok ? config.entries : [];
+  // A user who may not see a topic's settings still gets the rest of the check.
+  const configs = await readableConfigs(admin, topics, { keys, signal });
+  return topics.flatMap(({ topic }, index) => {
+    const entries = configs[index] ?? [];
     const limitMs = limitOf(keys.map((name) => entries.find(({ key }) => key === name)?.value));
-    return limitMs !== undefined && (ages.get(config.name) ?? 0) > limitMs / 2 ? [config.name] : [];
+    return limitMs !== undefined && (ages.get(topic) ?? 0) > limitMs / 2 ? [topic] : [];
   });
 }
 

@@ -31,5 +31,6 @@ export {
   type PartitionLag,
 } from "./group-health.js";
 export { hasLogin } from "./has-login.js";
+export { readableConfigs } from "./readable-config.js";
 export { mapBounded } from "./work-sources.js";
 export { type WorkProblem, type WorkReading, WorkWatch } from "./work-watch.js";
