@@ -11,8 +11,12 @@ interface Invention {
 export interface Inventions {
   /** The paths of the invented values, such as `"payment.key"`. */
   readonly names: readonly string[];
-  /** The data with these values. */
-  readonly filled: unknown;
+  /**
+   * Returns the data with those values that survive another parse. A value is the schema's output, so
+   * the schema may refuse it as input, or transform it a second time.
+   * @param parse returns any data as a worker would get it
+   */
+  fill(parse: (data: unknown) => unknown): unknown;
 }
 
 /** A time this close to the present is taken for the present. */
@@ -69,6 +73,44 @@ function withValue(data: unknown, [key, ...rest]: readonly string[], value: unkn
   return Array.isArray(data) ? data.with(Number(key), member) : { ...data, [key]: member };
 }
 
+/** Returns the paths at which two results of the schema differ. */
+function changesIn(
+  one: unknown,
+  other: unknown,
+  path: readonly string[] = [],
+): (readonly string[])[] {
+  if (!isContainer(one) || !isContainer(other)) {
+    return differs(one, other) || differs(other, one) ? [path] : [];
+  }
+  const keys = path.length < DEPTH_MAX ? Object.keys({ ...one, ...other }) : [];
+  return keys.flatMap((key) => changesIn(one[key], other[key], [...path, key]));
+}
+
+/** Returns the path and all paths above it, as text. */
+const placesOf = (path: readonly string[]): string[] =>
+  Array.from({ length: path.length + 1 }, (_, depth) => JSON.stringify(path.slice(0, depth)));
+
+/** Leaves out the values that another parse changes, until the rest gives the `first` result again. */
+function fill(
+  data: unknown,
+  { first, inventions }: { readonly first: unknown; readonly inventions: readonly Invention[] },
+  parse: (data: unknown) => unknown,
+): unknown {
+  const invented = new Set(inventions.map(({ path }) => JSON.stringify(path)));
+  for (let kept = inventions; kept.length > 0; ) {
+    const filled = kept.reduce((all, { path, value }) => withValue(all, path, value), data);
+    const changes = changesIn(first, parse(filled)).map(placesOf);
+    const changed = new Set(changes.flat());
+    const unchanged = kept.filter(({ path }) => !changed.has(JSON.stringify(path)));
+    if (unchanged.length === kept.length) {
+      const isHarmless = changes.every((places) => places.some((place) => invented.has(place)));
+      return isHarmless ? filled : data;
+    }
+    kept = unchanged;
+  }
+  return data;
+}
+
 /**
  * Finds the values that differ each time the job is parsed. Returns undefined if there is none.
  * @param parse returns the data as a worker gets it
@@ -78,13 +120,12 @@ export function findInventions(
   parse: () => unknown,
   nowMs: number,
 ): Inventions | undefined {
-  const inventions = inventionsIn([data, parse(), parse()], [], nowMs);
+  const first = parse();
+  const inventions = inventionsIn([data, first, parse()], [], nowMs);
   return inventions.length === 0
     ? undefined
     : {
         names: inventions.map(({ path }) => path.join(".") || "the data"),
-        get filled() {
-          return inventions.reduce((all, { path, value }) => withValue(all, path, value), data);
-        },
+        fill: (parseOther) => fill(data, { first, inventions }, parseOther),
       };
 }

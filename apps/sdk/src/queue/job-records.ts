@@ -45,7 +45,9 @@ export class JobRecords<In, Out> {
       return record;
     }
     try {
-      const value = inventions.filled as In;
+      const value = inventions.fill((data) =>
+        this.#parse(this.#topic.record({ value: data as In })),
+      ) as In;
       const filled = this.#topic.record({ ...job, value });
       this.#warnOf(this.#inventionsOf(value, filled), "pass it to add");
       return filled;
@@ -63,14 +65,14 @@ export class JobRecords<In, Out> {
     return record;
   }
 
-  #inventionsOf(data: In, { value }: ProducerRecord<Duration>): Inventions | undefined {
-    const serde = this.#serde;
-    if (serde === undefined) {
-      return undefined;
-    }
-    const bytes = typeof value === "string" ? encoder.encode(value) : (value as Uint8Array | null);
+  #inventionsOf(data: In, record: ProducerRecord<Duration>): Inventions | undefined {
     const { clock } = this.#surroundings.cluster.runtime;
-    return findInventions(data, () => serde.deserialize(bytes), clock.nowMs());
+    return this.#serde && findInventions(data, () => this.#parse(record), clock.nowMs());
+  }
+
+  #parse({ value }: ProducerRecord<Duration>): Out | undefined {
+    const bytes = typeof value === "string" ? encoder.encode(value) : (value as Uint8Array | null);
+    return this.#serde?.deserialize(bytes);
   }
 
   #warnOf(inventions: Inventions | undefined, remedy: string): void {

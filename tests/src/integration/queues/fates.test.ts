@@ -195,6 +195,43 @@ describe("the attempts of a job", () => {
     expect(warnings).toEqual([expect.stringContaining("each attempt sees another one")]);
   });
 
+  const file = key.transform((name) => `${name}.pdf`);
+  const once = expect.stringMatching(/^[\da-f-]{36}\.pdf$/);
+  it.each([
+    ["a field", z.object({ file }), { file: once }],
+    [
+      "an item of a list",
+      z.object({ items: z.array(z.object({ file })) }),
+      { items: [{ file: once }] },
+    ],
+    [
+      "the whole object",
+      z.object({ key }).transform((it) => ({ key: `${it.key}.pdf` })),
+      { key: once },
+    ],
+    [
+      "a field that takes another's name",
+      z
+        .object({ key, name: z.string().default("none") })
+        .transform((it) => ({ name: it.key, title: it.name })),
+      { title: "none" },
+    ],
+  ])("see one transformation of %s, with a warning", async (_, data, expected) => {
+    const { queue, warnings } = setUp({ data });
+    await queue.add({ items: [{}] });
+    expect(await new Promise((seen) => void queue.work((job) => seen(job.data)))).toMatchObject(
+      expected,
+    );
+    expect(warnings).toEqual([expect.stringContaining("each attempt sees another one")]);
+  });
+
+  it("share a key although another default is transformed", async () => {
+    const { client, definition, queue } = setUp({ data: z.object({ file, key }) });
+    await queue.add({});
+    const [job] = await client.admin().queues.jobs(definition.name, { state: "waiting" });
+    expect(JSON.parse(new TextDecoder().decode(job.value))).toEqual({ key: expect.any(String) });
+  });
+
   it("leave a constant default to the worker's schema", async () => {
     const { client, definition, queue } = setUp({ data: z.object({ n: z.number().default(1) }) });
     await queue.add({});
