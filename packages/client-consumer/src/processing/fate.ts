@@ -118,8 +118,8 @@ export function isUnfit(error: unknown, { offset, partition, topic }: ConsumerRe
  * accept it. A serde reports both kinds with `issues`, and adds a `cause` if its decoder has failed.
  */
 function missesSchema(error: unknown): boolean {
-  const { cause, issues } = Object(Object(error).cause);
-  return issues !== undefined && cause === undefined;
+  const { cause, issues } = Object(error);
+  return isMillraceError(error) ? missesSchema(cause) : issues !== undefined && cause === undefined;
 }
 
 type Delay = Omit<Extract<Fate, { kind: "retry" }>, "kind">;
