@@ -115,7 +115,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            - name: MILLRACE_NODE_ID
+            - name: MILLRACE_PREFERRED_NODE_ID
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
             # Empty where Kubernetes does not copy the machine's zone to its pods.
             - name: MILLRACE_RACK

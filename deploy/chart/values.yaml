@@ -55,7 +55,7 @@ priorityClassName: ""
 # An existing service account, for example one with an IAM role for the object store.
 serviceAccountName: ""
 clusterDomain: cluster.local
-# Makes pod N broker N. Set this to false for volumes whose brokers already have other ids.
+# Makes a new pod N broker N. A broker that already has another id keeps it, and logs a warning.
 nodeIdFromPod: true
 
 # Gives each broker a load balancer, for clients outside Kubernetes. Needs `secure`.

@@ -21,6 +21,11 @@ test.each([
   },
 );
 
+test("the unit lets the group of a store read its backups", () => {
+  const [, umask] = /^UMask=(\d+)$/m.exec(read("deploy/millrace.service"));
+  expect(Number.parseInt(umask, 8) & 0o050).toBe(0);
+});
+
 test.each([
   "deploy/compose.yaml",
   "deploy/compose.secure.yaml",

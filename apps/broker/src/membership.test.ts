@@ -209,6 +209,33 @@ describe("nodes that are started by the same command", () => {
       expect((await world.describe("a")).brokers).toHaveLength(3);
     }));
 
+  it("give a new node its preferred id, unless another node has it", () =>
+    World.run(async (world) => {
+      const first = { join: join.slice(0, 1) };
+      const start = (name: string, preferredNodeId: number) =>
+        world.start(name, { ...first, nodeUrl: `ws://${name}:9092`, preferredNodeId });
+      expect((await start("a", 4)).nodeId).toBe(4);
+      expect((await start("b", 2)).nodeId).toBe(2);
+      expect((await start("c", 2)).nodeId).toBe(5);
+      expect(world.lines.filter((line) => line.includes("preferredNodeId"))).toEqual([
+        expect.stringMatching(/^c: /),
+      ]);
+    }));
+
+  it.each(["kept", "lost"])(
+    "leave a node its id against a preferred one, with its data %s",
+    (data) =>
+      World.run(async (world) => {
+        const [, b, c] = await world.startAll();
+        world.kill("b");
+        if (data === "lost") {
+          world.wipe("b");
+        }
+        expect((await world.start("b", { preferredNodeId: c.nodeId })).nodeId).toBe(b.nodeId);
+        expect(world.lines).toContainEqual(expect.stringMatching(/^b: .*preferredNodeId/));
+      }),
+  );
+
   it("never found a second cluster when the first of them has lost its data", () =>
     World.run(async (world) => {
       await world.startAll();

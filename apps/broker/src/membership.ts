@@ -69,13 +69,16 @@ export class Membership {
     this.#nodeUrl = nodeUrl ?? listener.nodeUrl;
   }
 
-  /** As storage asks for it; undefined: a new data directory is that of a new cluster. */
-  get identify(): ((directoryId: string) => Promise<Partial<NewIdentity>>) | undefined {
+  /** Chooses the identity of a new data directory. Without `--join`, it is that of a new cluster. */
+  get identify(): (directoryId: string) => Promise<Partial<NewIdentity>> {
     const secret = this.#secret;
-    const { join = [] } = this.#options.config;
-    return secret === undefined || join.length === 0
-      ? undefined
-      : (directoryId) => this.#identify(directoryId, { secret, join });
+    const { join = [], nodeId, preferredNodeId } = this.#options.config;
+    return async (directoryId) => ({
+      nodeId: nodeId ?? preferredNodeId ?? 0,
+      ...(secret !== undefined &&
+        join.length > 0 &&
+        (await this.#identify(directoryId, { secret, join }))),
+    });
   }
 
   /** The parts of it that a broker needs. */
@@ -96,8 +99,15 @@ export class Membership {
    *   missing
    */
   connect(logs: LogManager): void {
-    const { listener, runtime } = this.#options;
+    const { config, listener, runtime } = this.#options;
     const { clusterId, nodeId } = logs;
+    const { preferredNodeId = nodeId } = config;
+    if (preferredNodeId !== nodeId) {
+      runtime.logger.warn(
+        { preferredNodeId },
+        `this node is broker ${nodeId}, although its preferred id is ${preferredNodeId}; name it as ${nodeId} in commands such as millrace brokers drain`,
+      );
+    }
     const secret = this.#secret;
     if (secret === undefined) {
       if (!logs.isController) {
@@ -221,6 +231,7 @@ export class Membership {
       lobby,
       registration: {
         nodeId: config.nodeId ?? -1,
+        ...(config.preferredNodeId !== undefined && { preferredNodeId: config.preferredNodeId }),
         incarnationId: randomUuid(runtime.random),
         directoryId,
         url: config.advertisedUrl ?? null,

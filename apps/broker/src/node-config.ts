@@ -15,6 +15,8 @@ export interface NodeConfig {
    * gives.
    */
   readonly nodeId?: number | undefined;
+  /** Without `nodeId`: the id of a node that is new to its cluster, if no other node has it. */
+  readonly preferredNodeId?: number | undefined;
   /** Checked against the data directory's; absent: that one's, generated at the first start. */
   readonly clusterId?: string | undefined;
   /** `ws://host:port` that clients are told; absent: what each of them used. */

@@ -309,7 +309,7 @@ function startingHealth(config: NodeConfig, uptimeMs: number): Health {
   return {
     status: "starting",
     clusterId: config.clusterId ?? "",
-    nodeId: config.nodeId ?? 0,
+    nodeId: config.nodeId ?? config.preferredNodeId ?? 0,
     uptimeMs: Math.round(uptimeMs),
     version: config.softwareVersion,
     topics: 0,

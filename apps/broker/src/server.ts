@@ -284,6 +284,7 @@ async function nodeConfig(options: ServerOptions, logger?: Logger): Promise<Node
     port: options.port ?? serverDefaults.port,
     dataDirectory: options.dataDirectory ?? serverDefaults.dataDirectory,
     nodeId: options.nodeId,
+    preferredNodeId: options.preferredNodeId,
     clusterId: options.clusterId,
     advertisedUrl: options.advertise?.replace(/\/$/, ""),
     listeners: parseListeners(options.listeners),

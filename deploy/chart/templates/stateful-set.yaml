@@ -96,7 +96,7 @@ spec:
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             {{- if .Values.nodeIdFromPod }}
-            - name: MILLRACE_NODE_ID
+            - name: MILLRACE_PREFERRED_NODE_ID
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
             {{- end }}
             # Empty where Kubernetes does not copy the machine's zone to its pods.

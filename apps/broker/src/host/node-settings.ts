@@ -42,7 +42,16 @@ function firstNodeUrl(settings: HostSettings): string {
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
 export function settingsOfNode(settings: HostSettings, index: number): HostSettings {
-  const { advertise, config, dataDirectory, join = [], nodeId, nodes, port } = settings;
+  const {
+    advertise,
+    config,
+    dataDirectory,
+    join = [],
+    nodeId,
+    nodes,
+    port,
+    preferredNodeId,
+  } = settings;
   if (port === 0 || port + nodes > 65_536) {
     throw invalid(`--port must name the first of ${nodes} consecutive ports`);
   }
@@ -57,6 +66,7 @@ export function settingsOfNode(settings: HostSettings, index: number): HostSetti
     ),
     ...(advertise !== undefined && { advertise: shifted(advertise, index) }),
     ...(nodeId !== undefined && { nodeId: nodeId + index }),
+    ...(preferredNodeId !== undefined && { preferredNodeId: preferredNodeId + index }),
     // Only the first node creates the first user.
     ...(index > 0 && { join: [...join, first], secure: false, newAdminPassword: false }),
     config: {

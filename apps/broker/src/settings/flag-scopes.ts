@@ -22,6 +22,7 @@ export const flagScopes: Readonly<Record<keyof ServerSettings, KeyScope>> = {
   port: "node",
   dataDirectory: "node",
   nodeId: "node",
+  preferredNodeId: "node",
   clusterId: "node",
   rack: "node",
   nodes: "node",

@@ -11,6 +11,7 @@ export interface ServerSettings {
   readonly port?: number;
   readonly dataDirectory?: string;
   readonly nodeId?: number;
+  readonly preferredNodeId?: number;
   readonly clusterId?: string;
   readonly rack?: string;
   /** The number of nodes that this server runs, each in a process of its own. */
@@ -370,6 +371,15 @@ export const serverOptions: readonly ServerOption[] = [
     environment: "MILLRACE_NODE_ID",
     description:
       "number of this node in its cluster; without it 0, or what the cluster gives to a node that joins",
+    problem: wholeNumber(0, 2 ** 31 - 1),
+  },
+  {
+    name: "preferredNodeId",
+    kind: "integer",
+    flag: "--preferred-node-id <id>",
+    environment: "MILLRACE_PREFERRED_NODE_ID",
+    description:
+      "id of a new node, if it is free and --node-id is absent; a node that has another id keeps it",
     problem: wholeNumber(0, 2 ** 31 - 1),
   },
   {

@@ -33,6 +33,8 @@ export interface RegisterBrokerRequest extends DiskState {
    * -1: a node that joins asks for an id. It gets back its former one if its `nodeUrl` is known.
    */
   readonly nodeId: NodeId;
+  /** @internal The id for a new node that asks for one, unless a broker has it. Default: the next. */
+  readonly preferredNodeId?: NodeId;
   /** Drawn at the broker's start. */
   readonly incarnationId: string;
   readonly directoryId: string;
@@ -140,14 +142,20 @@ function growthTimer(
   return joins ? [{ timer: "internal topics", atMs: monotonicMs + GROWTH_DELAY_MS, command }] : [];
 }
 
-/** The id of a removed broker is not free, because its machine may be switched on again. */
-function freeNodeId(image: MetadataImage, { nodeUrl = null }: RegisterBrokerRequest): NodeId {
+/** The id of a removed broker is given only on request, because its machine may be switched on again. */
+function freeNodeId(
+  image: MetadataImage,
+  { nodeUrl = null, preferredNodeId }: RegisterBrokerRequest,
+): NodeId {
   let next = 0;
   for (const broker of image.brokers.values()) {
     if (nodeUrl !== null && broker.nodeUrl === nodeUrl) {
       return broker.nodeId;
     }
     next = Math.max(next, broker.nodeId + 1);
+  }
+  if (preferredNodeId !== undefined && !image.brokers.has(preferredNodeId)) {
+    return preferredNodeId;
   }
   for (const { nodeId } of removedBrokers.all(image).values()) {
     next = Math.max(next, nodeId + 1);
