@@ -1,52 +1,102 @@
-// npm run test:previous -- [VERSION] [FILTER...]
+// npm run test:previous -- [VERSION] [FILTER...] [--list] [--workers COUNT] [--checkout FOLDER]
 //
 // Runs a release's own tests of public behaviour against today's build, to find a change that breaks
 // the programs of that release. VERSION names a folder of tests/releases that has a tests.json, and
 // the default is the newest. A test that fails is a break, unless tests.json explains the difference.
+// `--list` names the files that are left out, and runs nothing. `--checkout` tests another built checkout.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   realpathSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, relative } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { entrySources, selectTests } from "./previous-selection.js";
+import { planOf, versions } from "./release-plans.js";
 
 /**
- * @typedef {{ file: string, test: string, reason: string }} Difference
- * @typedef {{ commit: string, include: string[], differences: Difference[] }} Plan
+ * @typedef {import("./release-plans.js").Difference} Difference
  * @typedef {{ file: string, test: string, status: string, message: string }} Outcome
  */
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const releases = join(root, "tests", "releases");
 /** The tests reach these by relative paths, and must find today's. */
 const TODAYS = ["apps", "bundle", "node_modules", "package.json", "packages"];
 /** Stands for the test's name if a whole file fails, as when an import is missing. */
 const WHOLE_FILE = "(the whole file)";
 
+/** The release's own packages move to this folder, for the tests beside their sources. */
+const RELEASED = "released/";
+
+const { positionals, values: flags } = parseArgs({
+  allowPositionals: true,
+  options: {
+    checkout: { type: "string", default: root },
+    list: { type: "boolean" },
+    // Most tests wait for timers, so three workers fit two cores.
+    workers: { type: "string", default: "3" },
+  },
+});
+const checkout = resolve(flags.checkout);
+
 /**
- * Returns a folder with the release's tests and examples, and links to today's packages.
- * @param {Plan} plan
+ * Returns a temporary folder with the files of a commit.
+ * @param {string} commit
  * @returns {string}
  */
-function prepare({ commit, include }) {
+function extract(commit) {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "millrace-previous-")));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-  const archive = join(folder, "tests.tar");
-  const paths = ["tests/src", "examples", "vitest.setup.ts"];
-  execFileSync("git", ["archive", "--output", archive, commit, ...paths], { cwd: root });
+  const archive = join(folder, "release.tar");
+  execFileSync("git", ["archive", "--output", archive, commit], { cwd: root });
   execFileSync("tar", ["-xf", archive], { cwd: folder });
-  for (const name of TODAYS) {
-    symlinkSync(join(root, name), join(folder, name));
+  return folder;
+}
+
+/**
+ * Puts today's packages in the place of the release's, also behind the source file of each entry.
+ * @param {string} folder
+ */
+function replacePackages(folder) {
+  for (const [source, entry] of entrySources(folder)) {
+    writeFileSync(join(folder, source), `export * from "${entry}";\n`);
   }
+  mkdirSync(join(folder, RELEASED));
+  for (const name of ["apps", "packages"]) {
+    // Within a package that has a manifest, its own name would lead to itself.
+    for (const each of readdirSync(join(folder, name))) {
+      rmSync(join(folder, name, each, "package.json"));
+    }
+    renameSync(join(folder, name), join(folder, RELEASED, name));
+  }
+  for (const name of ["docs", "tsconfig.base.json"]) {
+    symlinkSync(join(folder, name), join(folder, RELEASED, name));
+  }
+  for (const name of [...TODAYS, "tsconfig.json", "vitest.config.ts"]) {
+    rmSync(join(folder, name), { recursive: true, force: true });
+  }
+  for (const name of TODAYS) {
+    symlinkSync(join(checkout, name), join(folder, name));
+  }
+}
+
+/**
+ * Builds the tests' helper programs, and writes the configuration of vitest.
+ * @param {string} folder
+ * @param {string[]} files
+ */
+function prepare(folder, files) {
   // Some tests start a program of tests/dist. Its types are those of the release, so none is checked.
   const compilerOptions = {
     noCheck: true,
@@ -64,10 +114,9 @@ function prepare({ commit, include }) {
     stdio: "inherit",
   });
   const test = {
-    include,
+    include: files.map((file) => (file.startsWith("tests/") ? file : RELEASED + file)),
     setupFiles: ["vitest.setup.ts"],
-    // Most tests wait for timers, so three workers fit two cores.
-    maxWorkers: 3,
+    maxWorkers: Number(flags.workers),
     // A race in a released test cannot be mended, and a break fails every time.
     retry: 1,
     testTimeout: 120_000,
@@ -76,7 +125,6 @@ function prepare({ commit, include }) {
     server: { deps: { external: ["/dist/"] } },
   };
   writeFileSync(join(folder, "vitest.config.mjs"), `export default ${JSON.stringify({ test })};`);
-  return folder;
 }
 
 /**
@@ -86,7 +134,7 @@ function prepare({ commit, include }) {
  */
 function runTests(folder, filters) {
   const report = join(folder, "report.json");
-  const vitest = join(root, "node_modules", "vitest", "vitest.mjs");
+  const vitest = join(checkout, "node_modules", "vitest", "vitest.mjs");
   const options = ["--reporter=json", `--outputFile=${report}`, "--silent=true"];
   const { stderr } = spawnSync(process.execPath, [vitest, "run", ...options, ...filters], {
     cwd: folder,
@@ -99,7 +147,7 @@ function runTests(folder, filters) {
   }
   const { testResults } = JSON.parse(readFileSync(report, "utf8"));
   return testResults.flatMap(({ assertionResults, message, name, status }) => {
-    const file = relative(folder, name);
+    const file = relative(folder, name).replace(RELEASED, "");
     const tests = assertionResults.map((each) => ({
       file,
       test: each.fullName,
@@ -139,15 +187,24 @@ function judge(outcomes, differences) {
   return passed > 0 && breaks === 0 && stale === 0;
 }
 
-const versions = readdirSync(releases)
-  .filter((name) => existsSync(join(releases, name, "tests.json")))
-  .sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
-const [version = versions.at(-1), ...filters] = process.argv.slice(2);
+const [version = versions.at(-1), ...filters] = positionals;
 if (!versions.includes(version)) {
   console.error(`usage: npm run test:previous -- [${versions.join(" | ")}] [FILTER...]`);
   process.exit(64);
 }
-/** @type {Plan} */
-const plan = JSON.parse(readFileSync(join(releases, version, "tests.json"), "utf8"));
-console.log(`The tests of ${version} (${plan.commit}) against today's build:`);
-process.exitCode = judge(runTests(prepare(plan), filters), plan.differences) ? 0 : 1;
+const plan = planOf(version);
+const folder = extract(plan.commit);
+const { chosen, leftOut } = selectTests(folder, plan);
+console.log(
+  `${chosen.length} test files of ${version} (${plan.commit}) can run against a later build.`,
+);
+for (const [reason, files] of leftOut) {
+  console.log(
+    [`${files.length} are left out. ${reason}`, ...(flags.list ? files : [])].join("\n  "),
+  );
+}
+if (!flags.list) {
+  replacePackages(folder);
+  prepare(folder, chosen);
+  process.exitCode = judge(runTests(folder, filters), plan.differences) ? 0 : 1;
+}

@@ -1,4 +1,4 @@
-// npm run docs:run [-- [--tarballs] PAGE...]
+// npm run docs:run [-- [--tarballs] [--previous] PAGE...]
 //
 // Does what the documents say, to the letter and in their order: packs the packages, and for each document types its
 // commands, writes its files and runs its programs in an empty folder. Exit code 1 when a step fails.
@@ -6,7 +6,9 @@
 // Three things differ. The port is a free one. `npm run pack` runs once for all documents. The git URL is replaced by the
 // tarball of the same package, which needs no build; `npm run first-five-minutes` installs from git itself.
 // `--tarballs` puts the separate packages in its place. With pages, only their readers run.
+// `--previous` follows the pages as the previous release had them, with today's packages.
 
+import { execFileSync } from "node:child_process";
 import {
   chmodSync,
   existsSync,
@@ -26,6 +28,7 @@ import { stepsOf } from "./newcomer/document.js";
 import { isServing } from "./newcomer/is-serving.js";
 import { Shell } from "./newcomer/shell.js";
 import { packInto, root } from "./packing.js";
+import { planOf, versions } from "./release-plans.js";
 
 /** What a reader reads, one page after the other, in the same folder. `#` selects a section. */
 const readers = [
@@ -52,7 +55,7 @@ const readers = [
 
 const { positionals: wanted, values: flags } = parseArgs({
   allowPositionals: true,
-  options: { tarballs: { type: "boolean" } },
+  options: { previous: { type: "boolean" }, tarballs: { type: "boolean" } },
 });
 const unknown = wanted.find((page) => !readers.flat().includes(page));
 if (unknown !== undefined) {
@@ -162,10 +165,23 @@ class Reader {
   }
 }
 
+/**
+ * @param {string} file
+ * @returns {string} empty for a page that the previous release lacks
+ */
+function textOf(file) {
+  if (!flags.previous) {
+    return readFileSync(join(root, file), "utf8");
+  }
+  const { commit } = planOf(versions.at(-1));
+  const git = (...words) => execFileSync("git", words, { cwd: root, encoding: "utf8" });
+  return git("ls-tree", commit, file) === "" ? "" : git("show", `${commit}:${file}`);
+}
+
 async function readPage(reader, path, log) {
   log(`\n${path}`);
   const [file, only] = path.split("#");
-  const steps = stepsOf(readFileSync(join(root, file), "utf8")).filter(({ section }) =>
+  const steps = stepsOf(textOf(file)).filter(({ section }) =>
     only === undefined ? !withoutSections.includes(section) : section === only,
   );
   for (const step of steps) {
