@@ -1,8 +1,8 @@
 // npm run record-release -- NAME [CHECKOUT] [--data-only | --program-only]
 //
-// Records a release in tests/releases/NAME: the report of its public API, data directories that it
-// wrote, and the output of the program.mjs that is there. CHECKOUT is a built checkout of the release;
-// the default is this one.
+// Records a release in tests/releases/NAME: the report of its public API, its type declarations, its
+// manual's examples, data directories that it wrote, and the output of the program.mjs that is there.
+// CHECKOUT is a built checkout of the release; the default is this one.
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -10,7 +10,9 @@ import { parseArgs } from "node:util";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { apiOf, formatReport, isServerPath } from "./api-report.js";
 import { load, ownRoot, recordsFolder } from "./checkout.js";
+import { packDeclarations } from "./declarations.js";
 import { runFrozenProgram } from "./frozen-program.js";
+import { examplesOf } from "./manual-examples.js";
 import { loadCode } from "./sample-cluster.js";
 import { covers, type Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
@@ -89,5 +91,7 @@ for (const sample of samples) {
 }
 if (report !== undefined) {
   writeFileSync(join(folder, "api.txt"), report);
+  writeFileSync(join(folder, "types.br"), packDeclarations(root));
+  writeFileSync(join(folder, "examples.json"), `${JSON.stringify(examplesOf(root), null, 2)}\n`);
 }
 console.log(`Recorded ${name} in ${folder}.`);

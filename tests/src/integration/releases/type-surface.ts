@@ -23,7 +23,7 @@ function declarationsOf(target: unknown, platform: string): string {
 }
 
 /** Returns the declaration file of each public entry. */
-function entriesOf(root: string): Map<string, string> {
+export function entriesOf(root: string): Map<string, string> {
   const entries = new Map<string, string>();
   for (const { name, folder, exports } of packagesOf(root)) {
     for (const [path, target] of Object.entries(exports)) {
@@ -39,10 +39,32 @@ function entriesOf(root: string): Map<string, string> {
   return entries;
 }
 
-const isOurs = (node: ts.Node): boolean =>
+/**
+ * @param texts the content of those files that are not on the disk
+ * @param earlier a program whose files need not be parsed again
+ */
+export function programOf(
+  paths: readonly string[],
+  texts?: ReadonlyMap<string, string>,
+  earlier?: ts.Program,
+): ts.Program {
+  const options = {
+    module: ts.ModuleKind.NodeNext,
+    lib: ["lib.esnext.d.ts"],
+    types: [],
+    strict: true,
+  };
+  const host = ts.createCompilerHost(options);
+  host.readFile = (path) => texts?.get(path) ?? ts.sys.readFile(path);
+  const parse = host.getSourceFile.bind(host);
+  host.getSourceFile = (path, version) => earlier?.getSourceFile(path) ?? parse(path, version);
+  return ts.createProgram(paths, options, host);
+}
+
+export const isOurs = (node: ts.Node): boolean =>
   !node.getSourceFile().fileName.includes("/node_modules/");
 
-function isPublicMember(member: ts.Symbol): boolean {
+export function isPublicMember(member: ts.Symbol): boolean {
   const isHidden = (declaration: ts.Declaration): boolean =>
     !isOurs(declaration) ||
     (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Private) !== 0 ||
@@ -68,12 +90,7 @@ export class TypeSurface {
   /** @param root a built checkout */
   constructor(root: string) {
     const entries = entriesOf(root);
-    const program = ts.createProgram([...entries.values()], {
-      module: ts.ModuleKind.NodeNext,
-      lib: ["lib.esnext.d.ts"],
-      types: [],
-      strict: true,
-    });
+    const program = programOf([...entries.values()]);
     this.#checker = program.getTypeChecker();
     for (const [entry, path] of entries) {
       const file = program.getSourceFile(path);
