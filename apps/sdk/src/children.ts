@@ -1,5 +1,6 @@
 // The objects that a client creates, and closes with itself.
 
+import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import type { Duration } from "@millrace/client-core";
 import { readOptions } from "@millrace/client-core";
 import { type CloseOptions, closeOptions } from "@millrace/client-producer";
@@ -31,12 +32,16 @@ export class Children {
   }
 
   /** Closes all children, whatever happens to one. Resolves to their errors. */
-  async close(options: CloseOptions<Duration>): Promise<unknown[]> {
+  async close(options: ReaderCloseOptions): Promise<unknown[]> {
     const open = [...this.#references].flatMap((reference) => reference.deref() ?? []);
     const outcomes = await Promise.allSettled(open.map((child) => child.close(options)));
     return outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason] : []));
   }
 }
+
+/** Reads the time limit of a client's `close`, which a framework takes under another name. */
+export const closeTimeoutOf = (value: unknown, name: string): number =>
+  closeOptions.timeoutMs(value, name);
 
 /** Starts the time limit of a `close`. Returns a function that gives the time that is left. */
 export function closeBudget(

@@ -10,10 +10,12 @@ import {
   type DeadLetterTopic,
   QueueConsumer,
   type QueueConsumerOptions,
+  type ReaderCloseOptions,
   type RecordPlace,
   readDeadLetters,
   recordTimes,
 } from "@millrace/client-consumer";
+import { GRACE_MS, loopTimeoutOption } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
 import {
   ClusterClient,
@@ -31,7 +33,6 @@ import {
 } from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import {
-  type CloseOptions,
   closeOptions,
   LateTransactions,
   Producer,
@@ -120,6 +121,8 @@ const millraceOptions = {
   tls: optional(objectOf<TlsOptions>(tlsOptions)),
   tracing: optional(tracingRule),
 } satisfies OptionTable<MillraceOptions<Duration>>;
+
+const clientCloseOptions = { ...closeOptions, loopTimeoutMs: loopTimeoutOption };
 
 /**
  * Returns whether the options leave the address to the environment. An unknown option may be a
@@ -311,6 +314,7 @@ export abstract class Client implements AsyncDisposable {
     const tracing = this.#tracing;
     const surroundings: ConsumerSurroundings = {
       outlet: this.#outlet,
+      onSlowClose: (sinceMs) => this.#endHopelessWaits(options.group, sinceMs),
       aroundAttempt:
         tracing &&
         (({ record, ...attempt }, work) =>
@@ -329,7 +333,7 @@ export abstract class Client implements AsyncDisposable {
     name: string,
     types: TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut>,
   ): Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
-    return new Topic(this, name, types, this.#lookUps);
+    return new Topic(this, name, types, this.#lookUps, this.#cluster.runtime);
   }
 
   /**
@@ -420,6 +424,7 @@ export abstract class Client implements AsyncDisposable {
    * Closes the consumers and waits for their running handlers, which may still send. Then flushes
    * and closes producers, admin clients and connections. After `timeoutMs` (default 30,000) in all,
    * handlers are aborted, and unsent records and transactions fail with `CLOSED`.
+   * The body of a `for await` loop gets `loopTimeoutMs` (default 3,000) of that time.
    * A silent broker can add three seconds, for the last commits and for closing the connections.
    * Further calls return the first call's promise.
    * @example
@@ -427,8 +432,13 @@ export abstract class Client implements AsyncDisposable {
    * process.once("SIGTERM", () => void client.close());
    * ```
    */
-  async close(options: CloseOptions<Duration> = {}): Promise<void> {
-    const given = readOptions(options, closeOptions, {}, warnerOf(this.#cluster.runtime.logger));
+  async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+    const given = readOptions(
+      options,
+      clientCloseOptions,
+      {},
+      warnerOf(this.#cluster.runtime.logger),
+    );
     this.#closed ??= this.#close(given);
     await this.#closed;
   }
@@ -479,9 +489,23 @@ export abstract class Client implements AsyncDisposable {
     );
   }
 
-  async #close(options: CloseOptions<Duration>): Promise<void> {
-    const remaining = closeBudget(this.#cluster.runtime.clock, options);
-    const errors = this.#readers.isEmpty ? [] : await this.#readers.close(options);
+  /**
+   * A closing reader's handler may await a job whose worker has been closed too. A worker that closes
+   * alone leaves the waits for its own queue to other processes.
+   */
+  #endHopelessWaits(closingGroup: string | undefined, closingSinceMs: number): void {
+    for (const [name, parts] of this.#queueParts) {
+      if (this.isClosed || name !== closingGroup) {
+        parts.endWaitsForClosedWorkers(closingSinceMs);
+      }
+    }
+  }
+
+  async #close({ loopTimeoutMs = GRACE_MS, timeoutMs }: ReaderCloseOptions): Promise<void> {
+    const remaining = closeBudget(this.#cluster.runtime.clock, { timeoutMs });
+    const errors = this.#readers.isEmpty
+      ? []
+      : await this.#readers.close({ timeoutMs, loopTimeoutMs });
     this.#areReadersClosed = true;
     if (!this.#lookUps.isIdle) {
       await this.#lookUps.beforeClose(remaining());

@@ -37,6 +37,7 @@ const guides = [
   "producing",
   "record-ids",
   "consuming",
+  "handlers",
   "ways-to-consume",
   "retries",
   "queues",

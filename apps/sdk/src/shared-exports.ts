@@ -120,6 +120,7 @@ export {
   type UserAdmin,
   type UserListing,
 } from "@millrace/client-admin";
+export type { ReaderCloseOptions } from "@millrace/client-consumer";
 // Consumer
 export {
   type AssignedPartition,
@@ -228,6 +229,7 @@ export type { AbortSignalLike, ClientRuntime, CompressionCodec, Logger } from "@
 // The client
 export type { MillraceOptions, TlsOptions } from "./client.js";
 export type { ConsoleLike, LineLogger } from "./logger-option.js";
+export { type NodeSink, type PipeOptions, pipeRecords, type WebSink } from "./pipe-records.js";
 // Queues with one definition
 export type { AddOptions } from "./queue/add-options.js";
 export type {

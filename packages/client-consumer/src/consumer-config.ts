@@ -22,6 +22,8 @@ import {
 } from "@millrace/client-core";
 import { duration, searchedMoment } from "@millrace/client-core/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
+import type { AroundAttempt } from "./attempts/record-handler.js";
+import type { OnSlowClose } from "./attempts/supervisor.js";
 import type { ClusterPort } from "./cluster-port.js";
 import {
   type GroupConfig,
@@ -32,7 +34,6 @@ import {
 } from "./group-options.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import type { DeadLetterProducer } from "./processing/dead-letters.js";
-import type { AroundAttempt } from "./processing/record-handler.js";
 import { runOptionHints } from "./processing/run-options.js";
 
 /** One partition, with a start of its own if it names one. */
@@ -164,6 +165,7 @@ export const consumerOptions = {
   aroundAttempt: optional(
     rule<AroundAttempt>("a function", (value) => typeof value === "function"),
   ),
+  onSlowClose: optional(rule<OnSlowClose>("a function", (value) => typeof value === "function")),
   topics: optional(topics),
   partitions: optional(listOf(objectOf<AssignedPartition>(assignedPartition))),
   from: withDefault(startPosition, "latest"),
@@ -235,6 +237,8 @@ export interface ConsumerSurroundings {
   /** Needed for `run({ deadLetter })`. */
   readonly outlet?: DeadLetterProducer | undefined;
   readonly aroundAttempt?: AroundAttempt | undefined;
+  /** @internal */
+  readonly onSlowClose?: OnSlowClose | undefined;
 }
 
 /**

@@ -5,6 +5,12 @@ import type { Duration } from "@millrace/client-core";
 import { type OptionTable, optional, readOptions } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError, TopicPartition } from "@millrace/protocol";
+import { contextsOf } from "@millrace/runtime/internal";
+import type { ReaderCloseOptions } from "./attempts/close-options.js";
+import type { RecordHandler } from "./attempts/record-handler.js";
+import { stopReasons } from "./attempts/stop-reasons.js";
+import { warnIfStreamed } from "./attempts/stream-warning.js";
+import { Supervisor } from "./attempts/supervisor.js";
 import { ReadBound } from "./bounds/read-bound.js";
 import { type ConsumerIterationOptions, type EndPosition, endPosition } from "./bounds/until.js";
 import type { ClusterPort } from "./cluster-port.js";
@@ -13,6 +19,7 @@ import {
   type ConsumerConstructorOptions,
   readConsumerOptions,
 } from "./consumer-config.js";
+import type { Gap } from "./consumer-events.js";
 import { EventListeners } from "./event-listeners.js";
 import { Expiry } from "./expiry.js";
 import { Fetcher } from "./fetching/fetcher.js";
@@ -27,9 +34,7 @@ import type { PartitionState } from "./partitions/partition-state.js";
 import { Pauses } from "./partitions/pauses.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import { Subscription } from "./partitions/subscription.js";
-import type { RecordHandler } from "./processing/record-handler.js";
 import { Run } from "./processing/run.js";
-import { deadlineOf, lastRequests, settled } from "./processing/run-end.js";
 import type { RunOptions } from "./processing/run-options.js";
 import { Readiness } from "./readiness.js";
 import { BatchReader } from "./reading/batch-reader.js";
@@ -54,6 +59,7 @@ export class ConsumerCore {
   readonly events: EventListeners;
   /** Undefined: expired records are delivered. */
   readonly expiry: Expiry | undefined;
+  readonly #supervisor: Supervisor;
   readonly #buffer: PrefetchBuffer;
   readonly #reader: BatchReader;
   readonly delivery: Delivery;
@@ -78,6 +84,7 @@ export class ConsumerCore {
     this.#ownsClient = ownsClient;
     this.config = config;
     const { runtime } = this.client;
+    this.#supervisor = new Supervisor(runtime, config.onSlowClose);
     const isReady = (): boolean => this.subscription.isReady;
     this.readiness = new Readiness({ clock: runtime.clock, isReady });
     this.events = new EventListeners(runtime, () => this.health());
@@ -102,6 +109,7 @@ export class ConsumerCore {
     this.delivery = new Delivery({
       reader: this.#reader,
       clock: runtime.clock,
+      turns: this.#supervisor.turns,
       onDemand: () => {
         this.group?.membership.readerCame();
         this.start();
@@ -118,7 +126,7 @@ export class ConsumerCore {
       isPaused: (partition) => this.pauses.has(partition),
       onAdded: (state) => this.delivery.bound?.apply(state),
       onChanged: () => this.#partitionsChanged(),
-      onGap: (gap) => this.events.tellGap(gap),
+      onGap: (gap) => this.#jumped(gap),
       discard: (state) => this.#buffer.discard(state),
       onFatal: (error) => this.#fail(error),
     });
@@ -138,13 +146,23 @@ export class ConsumerCore {
   readLoopOptions(options: ConsumerIterationOptions<Duration>): LoopOptions {
     const warn = warnerOf(this.client.runtime.logger);
     const { signal, until } = readOptions(options, loopOptions, {}, warn);
-    return { signal, createBound: until === undefined ? until : () => this.#createBound(until) };
+    const { group } = this.config;
+    return {
+      signal,
+      createBound: until === undefined ? until : () => this.#createBound(until),
+      onFirstRequest: () => {
+        if (group?.autoCommit === true) {
+          warnIfStreamed(this.client.runtime.logger, group.id);
+        }
+      },
+    };
   }
 
   async run(handler: RecordHandler, options: RunOptions<Duration>): Promise<void> {
     const run = new Run(
       {
         runtime: this.client.runtime,
+        supervisor: this.#supervisor,
         delivery: this.delivery,
         journal: this.group?.positions,
         config: this.config,
@@ -168,7 +186,9 @@ export class ConsumerCore {
   }
 
   seek({ topic, partition }: TopicPartition, start: StartPosition): void {
-    this.#restart(this.subscription.state(topic, partition), start);
+    const state = this.subscription.state(topic, partition);
+    this.group?.positions.forgetProgress(state);
+    this.#restart(state, start);
     if (this.readiness.recover({ topic, partition })) {
       this.delivery.recover();
     }
@@ -181,31 +201,39 @@ export class ConsumerCore {
       ...this.#run?.run.activity(state),
     }));
     const partitions = this.group?.health(own) ?? own;
-    return summarize(partitions.map((each) => ({ ...each, ...this.readiness.end })));
+    return summarize(
+      partitions.map((each) => ({ ...each, ...this.readiness.end })),
+      this.#supervisor.overdue.count,
+    );
   }
 
   wakeRun(): void {
     this.#run?.run.wake();
   }
 
-  close(timeoutMs: number | undefined): Promise<void> {
-    this.#closing ??= this.#close(timeoutMs);
+  close(options: ReaderCloseOptions): Promise<void> {
+    this.#closing ??= this.#close(options);
     return this.#closing;
   }
 
-  async #close(timeoutMs: number | undefined): Promise<void> {
-    const deadlineMs = deadlineOf(this.client.runtime, timeoutMs);
+  async #close(options: ReaderCloseOptions): Promise<void> {
+    const supervisor = this.#supervisor;
+    supervisor.beginClose(options);
     this.delivery.close();
     this.readiness.close();
     this.events.close();
     this.#run?.run.end();
     this.group?.retire();
+    if (this.#run === undefined) {
+      await supervisor.awaitLoop(this.delivery.whenEnded(), {
+        isCommitting: this.group !== undefined,
+      });
+    }
     // The caller of `run` is told what a handler threw.
-    await settled(this.#run?.done, this.client.runtime, timeoutMs);
-    this.#run?.run.abandon();
+    await supervisor.awaitHandlers(this.#run?.done, stopReasons.consumerClosed);
     this.#fetcher.close();
     const requests = Promise.all([this.group?.close(), this.expiry?.reports.flush()]);
-    await lastRequests(requests, this.client.runtime, deadlineMs);
+    await supervisor.awaitLastRequests(requests);
     this.subscription.close();
     if (this.#ownsClient) {
       await this.client.close();
@@ -215,10 +243,21 @@ export class ConsumerCore {
   start(): void {
     if (!this.#hasStarted && this.#closing === undefined) {
       this.#hasStarted = true;
-      void this.group?.start();
-      this.subscription.update();
+      contextsOf(this.client.runtime).detached(() => {
+        void this.group?.start();
+        this.subscription.update();
+      });
     }
     this.#fetcher.wake();
+  }
+
+  /** After any gap but retention's, the offsets that a run has finished may hold other records. */
+  #jumped(gap: Gap): void {
+    const state = this.subscription.find(gap.topic, gap.partition);
+    if (state !== undefined && gap.reason !== "deleted") {
+      this.group?.positions.forgetProgress(state);
+    }
+    this.events.tellGap(gap);
   }
 
   #restart(state: PartitionState, start: StartPosition): void {
@@ -265,6 +304,7 @@ export class ConsumerCore {
           this.readiness.settle();
           this.wakeAll();
         },
+        supervisor: this.#supervisor,
         delivery: this.delivery,
         states: () => this.subscription.states(),
         drop: (states) => this.subscription.drop(states),

@@ -308,10 +308,12 @@ describe("Consumer", () => {
       log.append(["0".repeat(batchBytes / 2)]);
     }
     const { clock } = cluster.runtime;
-    const { defer } = clock;
+    // Time stands still, so that only the bytes end a turn.
+    const nowMs = clock.monotonicMs();
+    clock.monotonicMs = () => nowMs;
     let inTurn = 0;
     clock.defer = (callback) =>
-      defer(() => {
+      setImmediate(() => {
         inTurn = 0;
         callback();
       });

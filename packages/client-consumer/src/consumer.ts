@@ -1,8 +1,14 @@
 // The public API of a consumer: an async iterable of records, with its positions.
 
 import type { Duration } from "@millrace/client-core";
-import { millisecondsOf, warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
+import { warnerOf } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
+import { type ReaderCloseOptions, readCloseOptions } from "./attempts/close-options.js";
+import type {
+  RecordHandler,
+  RecordTransactionScope,
+  TransactionHandler,
+} from "./attempts/record-handler.js";
 import type { ConsumerIterationOptions } from "./bounds/until.js";
 import type { ConsumerBatch } from "./consumer-batch.js";
 import { type ConsumerConstructorOptions, startPosition } from "./consumer-config.js";
@@ -20,11 +26,6 @@ import {
 } from "./partitions/offset-query.js";
 import type { PartitionState } from "./partitions/partition-state.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
-import type {
-  RecordHandler,
-  RecordTransactionScope,
-  TransactionHandler,
-} from "./processing/record-handler.js";
 import type { RunOptions, TransactionalRunOptions } from "./processing/run-options.js";
 import { BatchIteration, RecordIteration } from "./reading/iterators.js";
 
@@ -258,13 +259,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   /**
-   * Stops fetching, ends the loops, and waits for running handlers, up to `timeoutMs` (default: no
-   * limit). It then commits and leaves the group, which get two seconds even after the timeout.
-   * Calling it again is harmless.
+   * Stops fetching, and waits for running handlers, up to `timeoutMs` (default: no limit). A group's
+   * member also waits for a loop's body, up to `loopTimeoutMs`. It then commits and leaves the group,
+   * which get two seconds even after the timeout. Calling it again is harmless.
    */
-  close(options: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
-    warnOfUnknown(options, ["timeoutMs"], warnerOf(this.#core.client.runtime.logger));
-    return this.#core.close(millisecondsOf(options.timeoutMs, "timeoutMs"));
+  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+    return this.#core.close(readCloseOptions(options, this.#core.client.runtime.logger));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

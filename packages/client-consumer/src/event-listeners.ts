@@ -2,6 +2,7 @@
 
 import { describeError } from "@millrace/client-core/internal";
 import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
+import { contextsOf, type InContext } from "@millrace/runtime/internal";
 import type { ConsumerEvents, Gap } from "./consumer-events.js";
 
 /** Shorter troubles are over before anybody could do something. */
@@ -31,14 +32,17 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
   #timer: Timer | undefined;
   #isStalled = false;
   #isClosed = false;
-  readonly #listeners = new Map<keyof Events, Set<(event: never) => void>>();
+  readonly #contexts: ReturnType<typeof contextsOf>;
+  /** Each listener runs in the async context in which it was added. */
+  readonly #listeners = new Map<keyof Events, Map<(event: never) => void, InContext>>();
 
   constructor(
-    { clock, logger }: ClientRuntime,
+    { clock, contexts, logger }: ClientRuntime,
     health: () => Events["stalled"] & Events["recovered"],
   ) {
     this.#logger = logger;
     this.#clock = clock;
+    this.#contexts = contextsOf({ contexts });
     this.#health = health;
   }
 
@@ -50,9 +54,9 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
         `on: ${String(name)} is no event, so its listener is never called; readers emit ${EVENT_NAMES.join(", ")}`,
       );
     }
-    const listeners = this.#listeners.get(name) ?? new Set();
+    const listeners = this.#listeners.get(name) ?? new Map();
     this.#listeners.set(name, listeners);
-    listeners.add(listener);
+    listeners.set(listener, this.#contexts.capture());
     if ((name === "stalled" || name === "recovered") && this.#timer === undefined) {
       this.#lookLater();
     }
@@ -100,9 +104,10 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
         { event: name, error: describeError(error) },
         "a listener of the consumer threw",
       );
-    for (const listener of this.#listeners.get(name) ?? []) {
+    for (const [listener, inContext] of this.#listeners.get(name) ?? []) {
       try {
-        Promise.resolve((listener as (event: Events[Name]) => unknown)(event)).catch(report);
+        const result = inContext(() => (listener as (event: Events[Name]) => unknown)(event));
+        Promise.resolve(result).catch(report);
       } catch (error) {
         report(error);
       }

@@ -15,6 +15,9 @@ import {
 import { duration } from "@millrace/client-core/internal";
 import type { TopicPartition } from "@millrace/protocol";
 
+/** The longest time that a coordinator waits for a member to give up a partition. */
+export const REBALANCE_TIMEOUT_MAX_MS = 1_800_000;
+
 /**
  * Called with partitions; what it returns is awaited. An error that it throws is logged and
  * otherwise ignored.
@@ -85,7 +88,7 @@ export const groupOptions = {
   instanceId: optional(name),
   assignor: optional(oneOf("uniform", "sticky", "range", "roundrobin", "copartitioned")),
   sessionTimeoutMs: withDefault(duration(integerFrom(0, TIME_MAX)), 0),
-  rebalanceTimeoutMs: withDefault(duration(integerFrom(1, 1_800_000)), 300_000),
+  rebalanceTimeoutMs: withDefault(duration(integerFrom(1, REBALANCE_TIMEOUT_MAX_MS)), 300_000),
   autoCommit: withDefault(trueOrFalse, true),
   commitIntervalMs: withDefault(duration(integerFrom(10, TIME_MAX)), 1_000),
   onAssigned: optional(listener),

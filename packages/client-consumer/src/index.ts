@@ -2,6 +2,16 @@
  * The Millrace consumer: an async iterable of records.
  * @packageDocumentation
  */
+export type { ReaderCloseOptions } from "./attempts/close-options.js";
+export type {
+  AroundAttempt,
+  PlatformAbortSignal,
+  RecordContext,
+  RecordHandler,
+  RecordTransaction,
+  RecordTransactionScope,
+  TransactionHandler,
+} from "./attempts/record-handler.js";
 export type { ConsumerIterationOptions, EndPosition } from "./bounds/until.js";
 export type { ClusterPort } from "./cluster-port.js";
 export { Consumer } from "./consumer.js";
@@ -40,15 +50,6 @@ export {
   type DeadLetterProducer,
   deadLetterHeaders,
 } from "./processing/dead-letters.js";
-export type {
-  AroundAttempt,
-  PlatformAbortSignal,
-  RecordContext,
-  RecordHandler,
-  RecordTransaction,
-  RecordTransactionScope,
-  TransactionHandler,
-} from "./processing/record-handler.js";
 export type { ResultsOutlet, TransactionalReader } from "./processing/results-outlet.js";
 export type {
   RetryOptions,

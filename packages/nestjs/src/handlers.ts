@@ -6,7 +6,7 @@ import type { Millrace } from "millrace";
 import { logger } from "./create-client.js";
 import { type FoundHandler, findHandlers, warnOfUnfound } from "./discovery.js";
 import { type Application, type HandlerStart, lifetimeOf, type Member } from "./lifetime.js";
-import { CLOSE_TIMEOUT_MS, RunningHandler } from "./running-handler.js";
+import { RunningHandler } from "./running-handler.js";
 import { wrapMethod } from "./wrap-method.js";
 
 export class Handlers implements Member, OnApplicationBootstrap, OnApplicationShutdown {
@@ -14,10 +14,17 @@ export class Handlers implements Member, OnApplicationBootstrap, OnApplicationSh
   readonly #client: Millrace;
   readonly #modules: ModulesContainer;
   readonly #when: HandlerStart | undefined;
+  readonly #closeTimeoutMs: number;
   #found: readonly FoundHandler[] = [];
   #isStarted = false;
 
-  constructor(client: Millrace, modules: ModulesContainer, when: HandlerStart | undefined) {
+  constructor(
+    client: Millrace,
+    modules: ModulesContainer,
+    when: HandlerStart | undefined,
+    closeTimeoutMs: number,
+  ) {
+    this.#closeTimeoutMs = closeTimeoutMs;
     this.#client = client;
     this.#modules = modules;
     this.#when = when;
@@ -49,7 +56,7 @@ export class Handlers implements Member, OnApplicationBootstrap, OnApplicationSh
 
   async stop(): Promise<void> {
     this.#isStarted = false;
-    await Promise.all(this.running.map((handler) => handler.close(CLOSE_TIMEOUT_MS)));
+    await Promise.all(this.running.map((handler) => handler.close(this.#closeTimeoutMs)));
   }
 
   #find(): FoundHandler[] {

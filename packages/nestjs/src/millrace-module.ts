@@ -6,9 +6,10 @@ import { type ClientOptions, checkedOptions, createClient } from "./create-clien
 import { Handlers } from "./handlers.js";
 import { checkedStart, type HandlerStart } from "./lifetime.js";
 import { MillraceHealth } from "./millrace-health.js";
+import { checkedCloseTimeout, type ShutdownOptions } from "./running-handler.js";
 
-/** The client's options, and when the decorated handlers start. */
-export interface MillraceModuleOptions extends ClientOptions {
+/** The client's options, and when the decorated handlers start and stop. */
+export interface MillraceModuleOptions extends ClientOptions, ShutdownOptions {
   /**
    * Default: after the start-up hooks, with a warning if they take long. `"afterHooks"` waits
    * without that warning. `"beforeHooks"` starts the handlers before `onApplicationBootstrap`.
@@ -59,7 +60,11 @@ function moduleOf(
         provide: clientToken(name),
         inject: [MODULE_OPTIONS],
         useFactory: (options: MillraceModuleOptions) => {
-          const { startHandlers: _, ...clientOptions } = checkedOptions(options);
+          const {
+            startHandlers: _start,
+            closeTimeoutMs: _close,
+            ...clientOptions
+          } = checkedOptions(options);
           return createClient(clientOptions);
         },
       },
@@ -67,7 +72,12 @@ function moduleOf(
         provide: Handlers,
         inject: [clientToken(name), ModulesContainer, MODULE_OPTIONS],
         useFactory: (client: Millrace, modules: ModulesContainer, options: MillraceModuleOptions) =>
-          new Handlers(client, modules, checkedStart(options.startHandlers)),
+          new Handlers(
+            client,
+            modules,
+            checkedStart(options.startHandlers),
+            checkedCloseTimeout(options),
+          ),
       },
       {
         provide: healthToken(name),

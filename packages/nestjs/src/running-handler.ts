@@ -1,11 +1,22 @@
 // A consumer that runs in the background of an application.
 
-import type { RecordFailure, RecordPlace } from "millrace";
+import type { Duration, RecordFailure, RecordPlace } from "millrace";
+import { closeTimeoutOf } from "millrace/internal";
 import { logger } from "./create-client.js";
 import type { Started } from "./decorators.js";
 
-/** A shutdown waits this long for running handlers, as the client's own `close()` does. */
-export const CLOSE_TIMEOUT_MS = 30_000;
+/** The option that limits a shutdown. */
+export interface ShutdownOptions {
+  /**
+   * The time that running handlers get at the shutdown. Afterwards their signals abort, and their
+   * records are delivered again. Default 30,000.
+   */
+  readonly closeTimeoutMs?: Duration | undefined;
+}
+
+/** @throws MillraceError `INVALID_CONFIG_VALUE` */
+export const checkedCloseTimeout = (options: ShutdownOptions): number =>
+  closeTimeoutOf(options.closeTimeoutMs, "closeTimeoutMs");
 
 const placeOf = ({ offset, partition, topic }: RecordPlace): string =>
   `${topic}-${partition}@${offset}`;
@@ -63,7 +74,7 @@ export class RunningHandler {
     }
   }
 
-  close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
+  close(timeoutMs: number): Promise<void> {
     return this.#consumer.close({ timeoutMs });
   }
 }

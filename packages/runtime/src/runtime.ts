@@ -1,6 +1,7 @@
 // The seam itself: everything non-deterministic that Millrace uses, as one object that is passed
 // in.
 
+import type { AsyncContexts } from "./async-context.js";
 import type { Clock } from "./clock.js";
 import type { Compute, ServerCompute } from "./compute.js";
 import type { Diagnostics } from "./diagnostics.js";
@@ -19,6 +20,8 @@ export interface ClientRuntime {
   readonly compute: Compute;
   readonly logger: Logger;
   readonly diagnostics: Diagnostics;
+  /** @internal Absent on a platform without `AsyncLocalStorage`. */
+  readonly contexts?: AsyncContexts | undefined;
 }
 
 /**

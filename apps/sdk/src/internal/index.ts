@@ -2,6 +2,7 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { closeTimeoutOf } from "../children.js";
 export { Client } from "../client.js";
 export {
   type PartSchema,

@@ -27,6 +27,7 @@ import { retry } from "@millrace/runtime/internal";
 import type { Decoding } from "../typed/typed-consumer.js";
 import { readQueueRecord, type TypedQueueRecord } from "../typed/typed-queue.js";
 import { jobIdOf } from "./job-id.js";
+import type { LocalWorkers } from "./local-workers.js";
 import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
 import type { ResultWriter } from "./result-writer.js";
 
@@ -78,6 +79,7 @@ export type WorkOptions = Omit<QueueRunOptions<Duration>, "deadLetter" | "retry"
 const workOptions = {
   concurrency: passed,
   deadLetterExpired: passed,
+  holdAfterTimeout: passed,
   signal: optional(abortSignal),
   timeoutMs: passed,
 };
@@ -98,6 +100,7 @@ interface Parts<Data, Result> {
   readonly client: { readonly isClosed: boolean };
   /** Undefined for a queue without results. */
   readonly results: ResultWriter<Result> | undefined;
+  readonly workers: LocalWorkers;
   prepare(): Promise<void>;
 }
 
@@ -121,7 +124,7 @@ export class JobWorker<Data, Result = unknown> {
   async run(handler: JobHandler<Data, Result>, options: WorkOptions = {}): Promise<void> {
     readArgument(handler, "handler", aFunction);
     readOptions(options, workOptions, hints, refuseUnknown);
-    const { consumer, decoding, definition, results } = this.#parts;
+    const { consumer, decoding, definition, results, workers } = this.#parts;
     const work = async (record: QueueRecord, context: RecordContext): Promise<unknown> => {
       const typed = await readQueueRecord(record, decoding);
       if (typed === undefined) {
@@ -135,11 +138,12 @@ export class JobWorker<Data, Result = unknown> {
       return await handler(job as unknown as JobOf<Data, Result>, context);
     };
     await this.#prepare(options.signal);
-    await consumer.run(work, {
+    const running = consumer.run(work, {
       ...options,
       retry: definition.retry,
       deadLetter: definition.deadLetter,
     });
+    await workers.track(consumer, running);
   }
 
   /** Reports whether each partition is fetching or stalled, and why. The call sends no request. */

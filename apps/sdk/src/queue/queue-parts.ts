@@ -2,9 +2,11 @@
 
 import type { Admin, CallOptions } from "@millrace/client-admin";
 import type { JobQuery } from "@millrace/client-admin/internal";
+import { stopReasons } from "@millrace/client-consumer/internal";
 import type { ClusterClient, Duration } from "@millrace/client-core";
 import type { Producer, ProducerOptions } from "@millrace/client-producer";
 import type { PendingWork } from "../pending-work.js";
+import { LocalWorkers } from "./local-workers.js";
 import { ResultWaits } from "./result-waits.js";
 
 /** The time for one step of a look-up, as for an admin client. */
@@ -24,6 +26,7 @@ export class QueueParts {
   readonly lookUps: PendingWork;
   readonly admin: Admin;
   readonly producer: Producer;
+  readonly workers: LocalWorkers;
   readonly #name: string;
   readonly #host: QueueHost;
   readonly #warned = new Set<string>();
@@ -35,6 +38,7 @@ export class QueueParts {
     this.#host = host;
     this.cluster = host.cluster;
     this.lookUps = host.lookUps;
+    this.workers = new LocalWorkers(host.cluster.runtime.clock);
     this.admin = host.admin();
     this.producer = host.producer();
   }
@@ -65,6 +69,14 @@ export class QueueParts {
     if (!this.#warned.has(message)) {
       this.#warned.add(message);
       this.cluster.runtime.logger.warn({ queue: this.#name }, message);
+    }
+  }
+
+  /** Ends the waits for jobs that this client would have run, had its workers not been closed. */
+  endWaitsForClosedWorkers(closingSinceMs: number): void {
+    const running = this.workers.lastJobIds(closingSinceMs);
+    if (running !== undefined) {
+      this.#resultWaits?.endAllBut(running, stopReasons.awaitedWorkerClosed(this.#name));
     }
   }
 

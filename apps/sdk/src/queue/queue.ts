@@ -122,7 +122,13 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     this.#definition = definition;
     this.#client = client;
     this.#parts = parts;
-    this.#topic = new Topic(client, definition.name, { value: definition.data }, parts.lookUps);
+    this.#topic = new Topic(
+      client,
+      definition.name,
+      { value: definition.data },
+      parts.lookUps,
+      parts.cluster.runtime,
+    );
     this.#records = new JobRecords(this.#topic, definition, parts);
     this.#admin = parts.admin;
     this.#creation = new QueueCreation(definition.name, parts, () =>
@@ -259,6 +265,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
       runtime: this.#parts.cluster.runtime,
       client: this.#client,
       results: this.#results?.writer(),
+      workers: this.#parts.workers,
       prepare: () => this.#prepareWorker(),
     });
   }

@@ -151,6 +151,15 @@ export class ResultWaits {
     });
   }
 
+  /** Rejects the waits for all jobs except these. */
+  endAllBut(jobIds: ReadonlySet<string>, error: MillraceError): void {
+    for (const wait of this.#waits) {
+      if (!jobIds.has(wait.jobId)) {
+        wait.end({ error });
+      }
+    }
+  }
+
   async close(): Promise<void> {
     this.#closed.abort("the client is closed");
     this.#endAll(closedError());

@@ -1,6 +1,7 @@
 // The changes for one reader. A reader that falls behind gets only the latest change of each key,
 // so its backlog never outgrows the keys.
 
+import type { Turns } from "@millrace/client-consumer/internal";
 import { onAbort } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 
@@ -10,10 +11,14 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   #cursor: Iterator<[string, Change]> | undefined;
   readonly #wakers: (() => void)[] = [];
   readonly #release: () => void;
+  readonly #turns: Turns;
+  #hasLoop = false;
+  #onLoopEnded: (() => void) | undefined;
   #isEnded: boolean;
   #error: Error | undefined;
 
-  constructor(signal: AbortSignalLike | undefined, onEnd: () => void) {
+  constructor(signal: AbortSignalLike | undefined, turns: Turns, onEnd: () => void) {
+    this.#turns = turns;
     const stopListening = onAbort(signal, () => void this.return());
     this.#isEnded = signal?.aborted === true;
     this.#release = () => {
@@ -40,9 +45,20 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
     this.#wake();
   }
 
+  /** Ends the feed. Returns a promise for the end of its loop, or undefined if none has begun. */
+  finish(): Promise<void> | undefined {
+    this.end();
+    return this.#hasLoop
+      ? new Promise((resolve) => {
+          this.#onLoopEnded = resolve;
+        })
+      : undefined;
+  }
+
   async next(): Promise<IteratorResult<Change>> {
-    while (this.#pending.size === 0 && !this.#isEnded) {
-      await new Promise<void>((resolve) => this.#wakers.push(resolve));
+    this.#hasLoop = true;
+    while (this.#pending.size > 0 ? this.#turns.isSpent() : !this.#isEnded) {
+      await (this.#pending.size > 0 ? this.#turns.next() : this.#news());
     }
     if (this.#pending.size > 0) {
       this.#cursor ??= this.#pending.entries();
@@ -50,6 +66,7 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
       this.#pending.delete(id);
       return { done: false, value };
     }
+    this.#onLoopEnded?.();
     if (this.#error !== undefined) {
       throw this.#error;
     }
@@ -59,11 +76,16 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   return(): Promise<IteratorResult<Change>> {
     this.#pending.clear();
     this.end();
+    this.#onLoopEnded?.();
     return Promise.resolve({ done: true, value: undefined });
   }
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  #news(): Promise<void> {
+    return new Promise((resolve) => this.#wakers.push(resolve));
   }
 
   #wake(): void {

@@ -1,7 +1,7 @@
 // One pass over a table's topic: loads it from the first record to the end, then follows it.
 
 import type { Consumer, ConsumerHealth, ConsumerRecord, Gap } from "@millrace/client-consumer";
-import { onMissedTombstones, onPassedOffsets } from "@millrace/client-consumer/internal";
+import { onMissedTombstones, onPassedOffsets, Turns } from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
@@ -136,8 +136,12 @@ export class TableReader<Key, Value> {
   }
 
   async #follow(): Promise<void> {
+    const turns = new Turns(this.#runtime.clock);
     for await (const batch of this.#consumer.batches()) {
       for (const record of batch) {
+        if (turns.isSpent()) {
+          await turns.next();
+        }
         const decoded = await this.#hooks.decode(record);
         this.#reloadIfAdded(batch.partition);
         if (this.#isClosed) {

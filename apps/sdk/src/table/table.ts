@@ -1,7 +1,8 @@
 // A topic as a map: `client.table("customers", { value: json<Customer>() })`.
 
-import type { ConsumerEvents, ConsumerHealth } from "@millrace/client-consumer";
-import { EventListeners } from "@millrace/client-consumer/internal";
+import type { ConsumerEvents, ConsumerHealth, ReaderCloseOptions } from "@millrace/client-consumer";
+import { Consumer } from "@millrace/client-consumer";
+import { EventListeners, loopTimeoutOption, Supervisor } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
 import {
   AbortSource,
@@ -14,14 +15,14 @@ import {
   textOf,
   underSignal,
 } from "@millrace/client-core";
-import type { CloseOptions } from "@millrace/client-producer";
+import { millisecondsOf } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import { type RegistryOptions, registryOptions, SchemaIds } from "../typed/schema-ids.js";
 import { type SerdeLike, serdeLike } from "../typed/serde.js";
 import type { TopicClient } from "../typed/topic.js";
-import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
+import { type OnInvalid, onInvalidOption, watchedOnInvalid } from "../typed/typed-consumer.js";
 import { TypedProducer } from "../typed/typed-producer.js";
 import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
@@ -70,11 +71,12 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   /** The topic's name. */
   readonly name: string;
   readonly #runtime: ClientRuntime;
-  readonly #metadata: ClusterClient["metadata"];
+  readonly #cluster: ClusterClient;
   readonly #client: TopicClient;
   readonly #types: TableTypes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
   readonly #onInvalid: OnInvalid;
+  readonly #supervisor: Supervisor;
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
   #reader: TableReader<KeyOut, ValueOut>;
   #content: TableContent<KeyOut, ValueOut> | undefined;
@@ -104,8 +106,9 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const { schemas } = this.#types;
     this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
     this.#runtime = cluster.runtime;
-    this.#metadata = cluster.metadata;
-    this.#onInvalid = given.onInvalid;
+    this.#cluster = cluster;
+    this.#onInvalid = watchedOnInvalid(given.onInvalid, cluster.runtime);
+    this.#supervisor = new Supervisor(cluster.runtime);
     this.#events = new EventListeners<TableEvents>(cluster.runtime, () => this.health());
     this.#reader = this.#read();
     void warnUnlessCompacted(cluster, this.name, this.#stopped.signal);
@@ -170,7 +173,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   changes(options: TableWaitOptions = {}): AsyncIterableIterator<TableChange<KeyOut, ValueOut>> {
     const { signal } = readOptions(options, waitOptions);
     this.#assertRunning();
-    const feed = new ChangeFeed<TableChange<KeyOut, ValueOut>>(signal, () =>
+    const feed = new ChangeFeed<TableChange<KeyOut, ValueOut>>(signal, this.#supervisor.turns, () =>
       this.#feeds.delete(feed),
     );
     if (!feed.isEnded) {
@@ -231,12 +234,20 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   /** Sends the pending writes, stops reading and frees the entries. Idempotent. */
-  async close(options: CloseOptions<Duration> = {}): Promise<void> {
+  async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+    const { loopTimeoutMs: given, ...others } = options;
+    const loopTimeoutMs = loopTimeoutOption(given, "loopTimeoutMs");
     this.#isUnopened = false;
     this.#events.close();
+    const loops = [...this.#feeds].flatMap((feed) => feed.finish() ?? []);
+    if (loops.length > 0 && loopTimeoutMs !== undefined) {
+      const timeoutMs = millisecondsOf(others.timeoutMs, "timeoutMs");
+      this.#supervisor.beginClose({ loopTimeoutMs, timeoutMs });
+      await this.#supervisor.awaitLoop(Promise.all(loops), { isCommitting: false });
+    }
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
-      this.#producer?.close(options),
+      this.#producer?.close(others),
     ]);
   }
 
@@ -280,7 +291,9 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   #read(): TableReader<KeyOut, ValueOut> {
-    const consumer = this.#client.consumer({
+    // The table closes this consumer itself, because the loops over its changes may still write.
+    const consumer = new Consumer({
+      client: this.#cluster,
       topics: [this.name],
       // Every replica of a table must hold the same rows, whenever it reads them.
       onExpired: "deliver",
@@ -291,8 +304,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     return new TableReader(consumer, this.#runtime, {
       decode: (record) => decodeRow(record, this.#types, this.#onInvalid),
       countPartitions: async () => {
-        await this.#metadata.refresh([this.name]);
-        return (await this.#metadata.topic(this.name)).partitions.length;
+        await this.#cluster.metadata.refresh([this.name]);
+        return (await this.#cluster.metadata.topic(this.name)).partitions.length;
       },
       onLoaded: (content) => this.#replaceContent(content),
       onChange: (id, row) => this.#announce(id, row),

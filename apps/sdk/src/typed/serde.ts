@@ -2,6 +2,7 @@
 // that records keep the order of their `send` calls.
 
 import { isBytes, kindOf, rule } from "@millrace/client-core";
+import { synchronous } from "@millrace/client-core/internal";
 import type { SchemaSerde } from "@millrace/client-schemas";
 import { createTextDecoder } from "@millrace/runtime";
 import type { Issue, StandardSchema } from "./standard-schema.js";
@@ -179,10 +180,10 @@ export function validateAsRead(schema: StandardSchema, value: unknown, advice: s
 }
 
 export function validate<In, Out>(schema: StandardSchema<In, Out>, value: unknown): Out {
-  const result = schema["~standard"].validate(value);
-  if ("then" in result) {
-    throw new TypeError("the schema validates asynchronously; records need a synchronous one");
-  }
+  const result = synchronous(
+    schema["~standard"].validate(value),
+    "the schema validates asynchronously; records need a synchronous one",
+  );
   if (result.issues !== undefined) {
     throw new InvalidDataError(result.issues);
   }

@@ -26,6 +26,7 @@ import type {
   SentRecords,
 } from "@millrace/client-producer";
 import type { SchemaRegistry } from "@millrace/client-schemas";
+import type { ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import { topicPart } from "./registered-serde.js";
 import { type RegistryOptions, registryOptions, SchemaIds, schemasOf } from "./schema-ids.js";
@@ -34,6 +35,7 @@ import {
   readTypedConsumerOptions,
   TypedConsumer,
   type TypedConsumerOptions,
+  watchedOnInvalid,
 } from "./typed-consumer.js";
 import { TypedProducer } from "./typed-producer.js";
 import { isQueue, TypedQueueConsumer, type TypedQueueOptions } from "./typed-queue.js";
@@ -95,6 +97,7 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   /** The topic's name. */
   readonly name: string;
   readonly #client: TopicClient;
+  readonly #runtime: ClientRuntime;
   readonly #serdes: TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
   readonly #codecs: TopicCodecs;
@@ -107,9 +110,11 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     name: string,
     types: TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut>,
     lookUps: PendingWork,
+    runtime: ClientRuntime,
   ) {
     this.name = readArgument(name, "name", textOf("a topic's name"));
     this.#client = client;
+    this.#runtime = runtime;
     const {
       key,
       value,
@@ -152,7 +157,8 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     topic: Topic<KeyIn, Key, ValueIn, Value>,
     options: TypedConsumerOptions<Duration>,
   ): TypedConsumer<Key, Value> | TypedQueueConsumer<Key, Value> {
-    const { onInvalid, partitions, rest } = readTypedConsumerOptions(options);
+    const { onInvalid: given, partitions, rest } = readTypedConsumerOptions(options);
+    const onInvalid = watchedOnInvalid(given, topic.#runtime);
     const { name } = topic;
     const place =
       partitions === undefined

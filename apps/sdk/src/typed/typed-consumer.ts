@@ -11,6 +11,7 @@ import type {
   ConsumerRecord,
   PartitionLag,
   PartitionOffset,
+  ReaderCloseOptions,
   RecordContext,
   RecordTransactionScope,
   RunOptions,
@@ -27,8 +28,9 @@ import {
   rule,
   withDefault,
 } from "@millrace/client-core";
-import type { CloseOptions } from "@millrace/client-producer";
+import { watchCallback } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
+import type { ClientRuntime } from "@millrace/runtime";
 import { SchemaNeeded } from "./registered-serde.js";
 import type { Issue } from "./standard-schema.js";
 import { type TypedBatch, typedBatch } from "./typed-batch.js";
@@ -60,6 +62,15 @@ export const onInvalidOption = withDefault(
   ),
   "fail",
 );
+
+/** Returns the option with a warning for a function that does not end. */
+export function watchedOnInvalid(onInvalid: OnInvalid, runtime: ClientRuntime): OnInvalid {
+  const callback = { name: "onInvalid", consequence: "the records behind the invalid one wait" };
+  return typeof onInvalid === "function"
+    ? (record, issues) => watchCallback(onInvalid(record, issues), runtime, callback)
+    : onInvalid;
+}
+
 const partitionsOption = optional(listOf(integerFrom(0, 0x7fffffff)));
 
 /** Takes apart what is for the typed consumer, and the rest, which `Consumer` checks. @internal */
@@ -297,11 +308,11 @@ export class TypedConsumer<Key, Value>
   }
 
   /**
-   * Stops fetching, ends the loops, and waits for running handlers, up to `timeoutMs` (default: no
-   * limit). It then commits and leaves the group, which get two seconds even after the timeout.
-   * Calling it again is harmless.
+   * Stops fetching, and waits for running handlers, up to `timeoutMs` (default: no limit). A group's
+   * member also waits for a loop's body, up to `loopTimeoutMs`. It then commits and leaves the group,
+   * which get two seconds even after the timeout. Calling it again is harmless.
    */
-  close(options: CloseOptions<Duration> = {}): Promise<void> {
+  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
     return this.untyped.close(options);
   }
 

@@ -8,10 +8,10 @@ import type {
   QueueConsumerOptions,
   QueueRecord,
   QueueRunOptions,
+  ReaderCloseOptions,
   RecordContext,
 } from "@millrace/client-consumer";
 import type { Duration } from "@millrace/client-core";
-import type { CloseOptions } from "@millrace/client-producer";
 import { type Decoding, type OnInvalid, readTyped } from "./typed-consumer.js";
 import type { TypedRecord } from "./typed-record.js";
 
@@ -112,7 +112,7 @@ export class TypedQueueConsumer<Key, Value>
   }
 
   /** Waits for running handlers and stores their outcomes, up to `timeoutMs`. */
-  close(options: CloseOptions<Duration> = {}): Promise<void> {
+  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
     return this.untyped.close(options);
   }
 

@@ -4,9 +4,11 @@
 import { Backoff, type TopicMetadata } from "@millrace/client-core";
 import type { MillraceError } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
+import { GRACE_MS } from "../attempts/stop-reasons.js";
+import type { Supervisor } from "../attempts/supervisor.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
-import type { GroupConfig } from "../group-options.js";
+import { type GroupConfig, REBALANCE_TIMEOUT_MAX_MS } from "../group-options.js";
 import type { Assignment, PartitionSource } from "../partitions/assignment.js";
 import { type PartitionHealth, paused, stalled } from "../partitions/consumer-health.js";
 import { MissingTopics } from "../partitions/missing-topics.js";
@@ -27,6 +29,7 @@ const HEARTBEAT_WAIT_MS = 10_000;
 export interface GroupOptions extends Pick<PositionsOptions, "run" | "states"> {
   readonly client: ClusterPort;
   readonly config: ConsumerConfig & { readonly group: GroupConfig };
+  readonly supervisor: Supervisor;
   /** Other partitions are to be read now. */
   onChanged(): void;
   /** Some partitions may be handed out again, or no longer. */
@@ -68,7 +71,7 @@ export class Group implements PartitionSource {
       maxMs: retryBackoffMaxMs,
       random: client.runtime.random,
     });
-    this.#news = new RebalanceNotifier(group, client.runtime.logger);
+    this.#news = new RebalanceNotifier(group, client.runtime);
     this.#missing = new MissingTopics(client, group.id, options.onTopicDeleted);
     this.#link = new CoordinatorLink(client, group.id);
     this.#member = new Member({
@@ -109,7 +112,7 @@ export class Group implements PartitionSource {
     this.#handover = new Handover({
       ...shared,
       clock: client.runtime.clock,
-      rebalanceTimeoutMs: group.rebalanceTimeoutMs,
+      rebalanceTimeoutMs: () => this.#member.settings.rebalanceTimeoutMs,
       news: this.#news,
       release: (owned) => this.membership.release(owned),
       onChanged: () => {
@@ -244,7 +247,18 @@ export class Group implements PartitionSource {
     this.membership.retire();
     // A member with a name of its own comes back, and its partitions wait for it.
     if (this.#options.config.group.instanceId === null && this.#member.epoch > 0) {
+      this.#askForTime(this.#options.supervisor.closeTimeoutMs);
       this.membership.rest();
+    }
+  }
+
+  /** The group must not take a partition away while `close` still waits for its handler. */
+  #askForTime(closeTimeoutMs: number | undefined): void {
+    if (closeTimeoutMs !== undefined) {
+      const neededMs = Math.min(Math.ceil(closeTimeoutMs) + GRACE_MS, REBALANCE_TIMEOUT_MAX_MS);
+      if (neededMs > this.#member.settings.rebalanceTimeoutMs) {
+        this.#member.change({ rebalanceTimeoutMs: neededMs });
+      }
     }
   }
 

@@ -1,7 +1,9 @@
 // Gives up the partitions that go to other members of the group.
 
-import { AbortSource } from "@millrace/client-core";
+import { settlesWithin } from "@millrace/client-core/internal";
 import type { Clock } from "@millrace/runtime";
+import { GRACE_MS, stopReasons } from "../attempts/stop-reasons.js";
+import type { Supervisor } from "../attempts/supervisor.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import type { OwnedPartition } from "./member.js";
@@ -11,7 +13,8 @@ import type { TakenPartitions } from "./taken-partitions.js";
 
 export interface HandoverOptions extends Pick<PositionsOptions, "states"> {
   readonly clock: Clock;
-  readonly rebalanceTimeoutMs: number;
+  readonly supervisor: Pick<Supervisor, "closeTimeoutMs" | "isClosing">;
+  rebalanceTimeoutMs(): number;
   readonly delivery: Pick<Delivery, "isBusy" | "whenLeft">;
   readonly positions: Positions;
   readonly taken: TakenPartitions;
@@ -34,7 +37,6 @@ export class Handover {
   revoke(revoked: readonly OwnedPartition[]): void {
     for (const state of this.#statesOf(revoked)) {
       state.heldBy = "revoked";
-      state.leave("the partition goes to another member of the group");
     }
     this.#options.onHeld();
     const isBusy = (owned: OwnedPartition): boolean =>
@@ -65,15 +67,21 @@ export class Handover {
 
   /** False: a record took so long that the group gives its partition to another member. */
   async #areLeft(states: readonly PartitionState[]): Promise<boolean> {
-    const { clock, delivery, rebalanceTimeoutMs } = this.#options;
-    const left = delivery.whenLeft(states).then(() => true);
-    const time = new AbortSource();
-    const late = clock.sleep(rebalanceTimeoutMs, time.signal).then(() => false);
-    try {
-      return await Promise.race([left, late]);
-    } finally {
-      late.catch(() => undefined);
-      time.abort("the records are done");
+    const { clock, delivery } = this.#options;
+    const timeoutMs = this.#options.rebalanceTimeoutMs();
+    const grace = clock.setTimer(Math.min(GRACE_MS, timeoutMs / 2), () =>
+      this.#stopHandlers(states),
+    );
+    const areLeft = await settlesWithin(delivery.whenLeft(states), clock, timeoutMs);
+    grace.cancel();
+    return areLeft;
+  }
+
+  /** A `close` with a timeout gives handlers all of it, and aborts their signals itself. */
+  #stopHandlers(states: readonly PartitionState[]): void {
+    const { closeTimeoutMs, isClosing } = this.#options.supervisor;
+    for (const state of closeTimeoutMs === undefined ? states : []) {
+      state.leave(isClosing ? stopReasons.consumerClosing() : stopReasons.rebalance());
     }
   }
 
@@ -84,7 +92,7 @@ export class Handover {
     this.#options.taken.remove(lost);
     for (const state of states) {
       state.heldBy = "lost";
-      state.leave("the partition belongs to another member of the group");
+      state.leave(stopReasons.partitionLost());
     }
     this.#options.drop(states);
     this.#options.onChanged();

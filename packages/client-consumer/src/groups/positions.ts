@@ -220,6 +220,14 @@ export class Positions implements GroupJournal {
     return this.#options.taken.of(state)?.found;
   }
 
+  /** Forgets which records were finished out of order. Call it when the position jumps. */
+  forgetProgress(state: PartitionState): void {
+    const taken = this.#options.taken.of(state);
+    if (taken !== undefined) {
+      taken.found = undefined;
+    }
+  }
+
   async store(state: PartitionState): Promise<void> {
     await this.#persist(() => this.#news([state])).catch((error: unknown) =>
       this.#warn(error, "an attempt could not be committed"),

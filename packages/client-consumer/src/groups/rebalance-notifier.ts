@@ -1,22 +1,24 @@
 // Tells the user which partitions come and go: one listener after the other, so that no partition
 // is told to go before it was told to come.
 
-import { describeError } from "@millrace/client-core/internal";
-import type { Logger } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import { describeError, watchCallback } from "@millrace/client-core/internal";
+import type { ClientRuntime } from "@millrace/runtime";
+import { contextsOf, type InContext, Mutex } from "@millrace/runtime/internal";
 import type { GroupConfig } from "../group-options.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 
 export class RebalanceNotifier {
   readonly #config: GroupConfig;
-  readonly #logger: Logger;
+  readonly #runtime: ClientRuntime;
+  readonly #inContext: InContext;
   /** `onAssigned` was told of them. */
   readonly #announced = new WeakSet<PartitionState>();
   readonly #mutex = new Mutex();
 
-  constructor(config: GroupConfig, logger: Logger) {
+  constructor(config: GroupConfig, runtime: ClientRuntime) {
     this.#config = config;
-    this.#logger = logger;
+    this.#runtime = runtime;
+    this.#inContext = contextsOf(runtime).capture();
   }
 
   /** Resolves when the listener is done. Never rejects. */
@@ -35,11 +37,17 @@ export class RebalanceNotifier {
         this.#announced.add(state);
       }
       if (news.length > 0) {
-        await this.#config[name]?.(news.map(({ partition, topic }) => ({ topic, partition })));
+        const partitions = news.map(({ partition, topic }) => ({ topic, partition }));
+        const result = this.#inContext(() => this.#config[name]?.(partitions));
+        const consequence = `the member of group ${this.#config.id} takes and hands over no partition`;
+        await watchCallback(result, this.#runtime, { name, consequence });
       }
     });
     return turn.catch((error: unknown) => {
-      this.#logger.warn({ group: this.#config.id, error: describeError(error) }, `${name} threw`);
+      this.#runtime.logger.warn(
+        { group: this.#config.id, error: describeError(error) },
+        `${name} threw`,
+      );
     });
   }
 }

@@ -2,6 +2,10 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { loopTimeoutOption } from "../attempts/close-options.js";
+export { GRACE_MS, stopReasons } from "../attempts/stop-reasons.js";
+export { Supervisor } from "../attempts/supervisor.js";
+export { Turns } from "../attempts/turns.js";
 export { EventListeners } from "../event-listeners.js";
 export { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";
 export { deadLetter, letterStack } from "../processing/dead-letters.js";

@@ -16,6 +16,8 @@ export interface ConsumerHealth {
    * all; 0: none is.
    */
   readonly busyMs: number;
+  /** The number of handlers that still run after their `timeoutMs`; absent if none does. */
+  readonly overdueHandlers?: number;
   readonly partitions: readonly PartitionHealth[];
 }
 
@@ -89,11 +91,15 @@ export function stalled({ error, forMs }: FetchProblem): StalledPartition {
   return { state: "stalled", code, reason, stalledMs: Math.max(0, Math.round(forMs)) };
 }
 
-export function summarize(partitions: readonly PartitionHealth[]): ConsumerHealth {
+export function summarize(
+  partitions: readonly PartitionHealth[],
+  overdueHandlers = 0,
+): ConsumerHealth {
   const times = partitions.map((entry) => (entry.state === "stalled" ? entry.stalledMs : 0));
   return {
     stalledMs: most(times),
     busyMs: most(partitions.map(({ busyMs = 0 }) => busyMs)),
+    ...(overdueHandlers > 0 && { overdueHandlers }),
     partitions,
   };
 }

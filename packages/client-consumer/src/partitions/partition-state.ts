@@ -7,7 +7,7 @@
 // an earlier one counts no more.
 
 import { AbortSource, type CurrentLeader } from "@millrace/client-core";
-import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
+import type { MillraceError, Offset, TopicId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { FetchHealth } from "./contact.js";
 import { HeldResults } from "./held-results.js";
@@ -49,7 +49,7 @@ export class PartitionState {
   hasOpenBatch = false;
   /** undefined: nothing is held back. */
   heldBy: HoldReason | undefined;
-  #leaving: AbortSource | undefined;
+  readonly #leaving = new AbortSource();
   generation = 0;
   /** Under way while the position is not known, or its leader does not have it. */
   lookup: StartLookup | undefined;
@@ -103,13 +103,12 @@ export class PartitionState {
 
   /** Aborts when the partition is taken away: for those who work on its records. */
   get signal(): AbortSignalLike {
-    this.#leaving ??= new AbortSource();
     return this.#leaving.signal;
   }
 
   /** The partition is taken away. */
-  leave(reason: string): void {
-    this.#leaving?.abort(new MillraceError("ABORTED", reason));
+  leave(reason: MillraceError): void {
+    this.#leaving.abort(reason);
   }
 
   get isStarted(): boolean {

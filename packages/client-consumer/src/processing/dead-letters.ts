@@ -129,7 +129,7 @@ export function deadLetter(topic: string, record: ConsumerRecord, failure: Failu
 
 /** The stack frame of the handler's caller, in V8's format. */
 const callerFrame =
-  /^\s+at (async )?(\S+\.)?(callHandler|callHandlerInTime|#call|#countBefore|#handleRecord)\b/;
+  /^\s+at (async )?(\S+\.)?(callHandler|#callAround|#countBefore|#handleRecord)\b/;
 
 /** Frames of Node's and Deno's own code. */
 const platformFrame = /\((node:internal|ext:\w+)\//;

@@ -21,7 +21,7 @@
 // handler threw.
 
 import { Backoff, integerFrom } from "@millrace/client-core";
-import { describeError, duration } from "@millrace/client-core/internal";
+import { describeError, duration, synchronous } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import type { Random } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
@@ -126,17 +126,7 @@ type Delay = Omit<Extract<Fate, { kind: "retry" }>, "kind">;
 
 const dead = (cause: unknown): Fate => ({ kind: "dead", cause });
 
-/**
- * Returns the result of a user's function, and throws if it is a promise. The promise's rejection is
- * handled here, because it would otherwise end the process.
- */
-function synchronous<T>(result: T): T {
-  if (typeof (result as { readonly then?: unknown } | null | undefined)?.then === "function") {
-    Promise.resolve(result).catch(() => undefined);
-    throw new TypeError("the function must be synchronous, but it returned a promise");
-  }
-  return result;
-}
+const NOT_SYNCHRONOUS = "the function must be synchronous, but it returned a promise";
 
 function afterError(
   { error, isUnfit }: { readonly error: unknown; readonly isUnfit: boolean },
@@ -145,7 +135,7 @@ function afterError(
 ): Fate {
   let problem: string | undefined;
   try {
-    if (!synchronous(isRetriable(error))) {
+    if (!synchronous(isRetriable(error), NOT_SYNCHRONOUS)) {
       return dead(error);
     }
   } catch (thrown) {
@@ -170,7 +160,10 @@ function backoffOf(attempts: number, error: unknown, { backoff, retry }: RetryPo
     return { delayMs: backoff.delayMs(attempts - 1) };
   }
   try {
-    const delayMs = delayRule(synchronous(retry.backoffMs(attempts, error)), "its result");
+    const delayMs = delayRule(
+      synchronous(retry.backoffMs(attempts, error), NOT_SYNCHRONOUS),
+      "its result",
+    );
     if (retry.backoffMaxMs === undefined && delayMs > TIME_MAX) {
       const problem = `retry.backoffMs returned ${delayMs} ms, so the longest possible wait applies: ${TIME_MAX} ms (24.8 days)`;
       return { delayMs: TIME_MAX, problem };

@@ -2,8 +2,8 @@
 // the consumer provides it.
 
 import type { RequestOf } from "@millrace/protocol";
+import type { Cancel, Send } from "../attempts/record-handler.js";
 import type { Result } from "../partitions/held-results.js";
-import type { Cancel, Send } from "./record-handler.js";
 
 /** The consumer that requests a commit. The outlet throws if its runs cannot be transactional. */
 export interface TransactionalReader {

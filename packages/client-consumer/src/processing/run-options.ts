@@ -77,6 +77,11 @@ export interface RunOptions<Time = number> {
    */
   readonly timeoutMs?: Time | undefined;
   /**
+   * Lets an attempt that has passed `timeoutMs` fail only when its handler has returned. That keeps
+   * `concurrency` and the order, but a handler that never returns keeps its slot. Default false.
+   */
+  readonly holdAfterTimeout?: boolean | undefined;
+  /**
    * Commits the handlers' output (`tx.send`) atomically with their records' offsets, so that each
    * record has its output exactly once. It needs a group. Default false.
    */
@@ -145,6 +150,7 @@ export const runOptions = {
   ),
   deadLetterExpired: withDefault(trueOrFalse, false),
   timeoutMs: optional(duration(integerFrom(1, TIME_MAX))),
+  holdAfterTimeout: withDefault(trueOrFalse, false),
   transactional: withDefault(trueOrFalse, false),
   signal: signalOption,
 } satisfies OptionTable<RunOptions<Duration>>;
@@ -187,6 +193,9 @@ export function readRunOptions(options: RunOptions<Duration>, warn?: Warn): RunC
   const config = readOptions(options, runOptions, runHints, warn);
   if (config.deadLetterExpired && config.deadLetter === undefined) {
     throw refusal('deadLetterExpired: needs a topic; add deadLetter: "..."');
+  }
+  if (config.holdAfterTimeout && config.timeoutMs === undefined) {
+    warn?.("holdAfterTimeout: needs a time limit; add timeoutMs");
   }
   const retry = config.retry && readOptions(config.retry, retryTable);
   const warning = retry && backoffWarning(retry);

@@ -2,11 +2,11 @@
 // commit takes it along with the position.
 
 import { isMillraceError } from "@millrace/protocol";
+import type { Cancel, Send } from "../attempts/record-handler.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import { type DeadLetter, noOutlet } from "./dead-letters.js";
 import type { GroupJournal } from "./group-journal.js";
-import type { Cancel, Send } from "./record-handler.js";
 import type { ResultsOutlet } from "./results-outlet.js";
 import type { RunTask } from "./run-task.js";
 

@@ -73,11 +73,9 @@ export class RunSchedule {
     return this.#running + this.#setAside;
   }
 
-  /** Partitions with a handler at work. */
-  running(): Iterable<PartitionState> {
-    return [...this.#progress].flatMap(([state, { runningCount }]) =>
-      runningCount > 0 ? [state] : [],
-    );
+  /** The most records that `next` could give now. Paused partitions and suspects make it fewer. */
+  get startableCount(): number {
+    return Math.min(this.#options.concurrency - this.#running, this.#readyLanes.size);
   }
 
   /** For how long a handler has been at work on a record of this partition; undefined: none is. */

@@ -7,6 +7,15 @@ import { AbortSource, onAbort, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
+import { AttemptStopped, HandlerCalls } from "../attempts/handler-calls.js";
+import { Pacer } from "../attempts/pacer.js";
+import {
+  type Cancel,
+  handlerOption,
+  type RecordHandler,
+  type Send,
+} from "../attempts/record-handler.js";
+import type { Supervisor } from "../attempts/supervisor.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { RecordFailure } from "../consumer-events.js";
 import { type Expiry, expiredError } from "../expiry.js";
@@ -20,14 +29,6 @@ import { deadLetterHeaders, noOutlet } from "./dead-letters.js";
 import { FailureLog } from "./failure-log.js";
 import { fateOf, isUnfit, type RetryPolicy, retryPolicy } from "./fate.js";
 import type { GroupJournal } from "./group-journal.js";
-import {
-  Attempt,
-  type Cancel,
-  callHandler,
-  handlerOption,
-  type RecordHandler,
-  type Send,
-} from "./record-handler.js";
 import { RunIntake } from "./run-intake.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "./run-options.js";
 import { markOf, progressOf } from "./run-progress.js";
@@ -38,6 +39,7 @@ import { RunWatch } from "./run-watch.js";
 
 export interface RunContext {
   readonly runtime: Pick<ClientRuntime, "clock" | "logger" | "random">;
+  readonly supervisor: Supervisor;
   readonly delivery: Delivery;
   readonly journal: GroupJournal | undefined;
   readonly config: ConsumerConfig;
@@ -66,7 +68,8 @@ const namedTopics = ({ partitions, topics }: ConsumerConfig): readonly string[] 
 
 export class Run implements LoopOwner {
   readonly #context: RunContext;
-  readonly #handler: RecordHandler;
+  readonly #calls: HandlerCalls;
+  readonly #pacer: Pacer;
   readonly #config: RunConfig;
   readonly #schedule: RunSchedule;
   readonly #intake: RunIntake;
@@ -81,14 +84,23 @@ export class Run implements LoopOwner {
   #failure: { readonly error: unknown } | undefined;
   #notify: (() => void) | undefined;
   #timer: Timer | undefined;
-  #isAbandoned = false;
   #hasCutAttempts = false;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
   constructor(context: RunContext, handler: RecordHandler, options: RunOptions<Duration>) {
     this.#context = context;
     this.#config = readRunOptions(options, warnerOf(context.runtime.logger));
-    this.#handler = handlerOption(handler, "handler");
+    this.#calls = new HandlerCalls(context.supervisor, {
+      ...this.#config,
+      handler: handlerOption(handler, "handler"),
+      group: context.journal?.groupId,
+      around: context.config.aroundAttempt,
+    });
+    this.#pacer = new Pacer(context.runtime.clock, context.supervisor.turns, {
+      countStartable: () => (this.#stop.signal.aborted ? 0 : this.#schedule.startableCount),
+      startNext: (nowMs) => this.#startNext(nowMs),
+      onCaughtUp: () => this.#afterStarts(),
+    });
     if (namedTopics(context.config).includes(this.#config.deadLetter ?? "")) {
       throw refusal("deadLetter: expected another topic than those that are read");
     }
@@ -177,7 +189,7 @@ export class Run implements LoopOwner {
   }
 
   get hasBacklog(): boolean {
-    return this.#intake.hasOpenBatches && this.#schedule.busyCount > 0;
+    return this.#pacer.isPending || (this.#intake.hasOpenBatches && this.#schedule.busyCount > 0);
   }
 
   /** For the group: what is known of the partition beyond its processed position. */
@@ -213,15 +225,6 @@ export class Run implements LoopOwner {
     return { waitsFor: this.#results?.isFull === true ? "commit" : waitsFor };
   }
 
-  /** Ends the run without waiting for the running handlers. */
-  abandon(): void {
-    this.#isAbandoned = true;
-    this.#changed();
-    for (const state of this.#schedule.running()) {
-      state.leave("the consumer is closed, and waits no longer");
-    }
-  }
-
   /** Records are counted that may have ended a process. */
   get countsAttempts(): boolean {
     return (this.#config.retry?.attempts ?? 1) > 1 || this.#config.deadLetter !== undefined;
@@ -249,23 +252,34 @@ export class Run implements LoopOwner {
   /** All partitions share one bound on memory, which only a handler without work may exceed. */
   get #wantsBatch(): boolean {
     return (
-      (this.#schedule.hasFreeHandler && this.#results?.isFull !== true) ||
+      (this.#schedule.hasFreeHandler && !this.#pacer.isPending && this.#results?.isFull !== true) ||
       this.#intake.bytes + this.#schedule.pendingBytes < this.#context.config.maxPrefetchBytes
     );
   }
 
   /** Starts what may start. */
   #pump(): void {
-    while (!this.#stop.signal.aborted && this.#results?.isFull !== true) {
-      this.#context.delivery.checkSession();
-      const task = this.#schedule.next();
-      if (task === undefined) {
-        return;
-      }
-      this.#intake.fill(task.partitionState);
-      const isExpired = this.#context.expiry?.hasExpired(task.record) === true;
-      void (isExpired ? this.#expire(task) : this.#handleRecord(task));
+    if (this.#schedule.busyCount === 0) {
+      this.#pacer.startNow();
+    } else {
+      this.#pacer.startSoon();
     }
+  }
+
+  #startNext(nowMs: number): boolean {
+    if (this.#results?.isFull === true) {
+      return false;
+    }
+    this.#context.delivery.checkSession();
+    const task = this.#schedule.next();
+    if (task === undefined) {
+      return false;
+    }
+    task.startedAtMs = nowMs;
+    this.#intake.fill(task.partitionState);
+    const isExpired = this.#context.expiry?.hasExpired(task.record) === true;
+    void (isExpired ? this.#expire(task) : this.#handleRecord(task));
+    return true;
   }
 
   /** Never rejects. */
@@ -286,7 +300,6 @@ export class Run implements LoopOwner {
   async #handleRecord(task: RunTask): Promise<void> {
     const { partitionState, record } = task;
     const isCareful = this.#schedule.isCareful(task);
-    task.startedAtMs = this.#context.runtime.clock.monotonicMs();
     try {
       const watched = this.#watch.next(partitionState, record.offset);
       if (watched !== undefined) {
@@ -295,17 +308,17 @@ export class Run implements LoopOwner {
       if (isCareful) {
         await this.#countBefore(task);
       }
-      const count = task.attempts + (isCareful ? 0 : 1);
-      const work = (send?: Send, cancel?: Cancel) => this.#call(task, count, send, cancel);
+      const number = task.attempts + (isCareful ? 0 : 1);
+      const lease = partitionState.signal;
+      const work = (send?: Send, cancel?: Cancel): unknown =>
+        this.#calls.call(this.#calls.prepare({ record, number, lease, send, cancel }));
       this.#finish(task, await (this.#results?.collect(work) ?? work()));
       if (isCareful) {
         // Otherwise it would run, and be counted, once more when the next one ends the process.
         await this.#context.journal?.store(partitionState);
       }
     } catch (error) {
-      // One that stops because its partition goes elsewhere has not failed.
-      task.attempts += isCareful || partitionState.isLeaving ? 0 : 1;
-      await this.#failed(task, error);
+      await this.#unfinished(task, error, isCareful);
     }
     this.#afterTask(task);
   }
@@ -313,28 +326,16 @@ export class Run implements LoopOwner {
   #afterTask({ partitionState }: RunTask): void {
     this.#context.delivery.checkLeavers();
     this.#intake.fill(partitionState);
-    this.#pump();
+    this.#pacer.startNow();
+    this.#afterStarts();
+  }
+
+  #afterStarts(): void {
     if (this.#schedule.busyCount === 0) {
       // A failure of the consumer may have waited for the backlog.
       this.#context.delivery.notify();
     }
     this.#changed();
-  }
-
-  async #call(task: RunTask, count: number, send?: Send, cancel?: Cancel): Promise<void> {
-    const { config, journal, runtime } = this.#context;
-    const attempt = new Attempt(task.partitionState, count, send, cancel);
-    try {
-      await callHandler(task, attempt, {
-        handler: this.#handler,
-        group: journal?.groupId,
-        clock: runtime.clock,
-        timeoutMs: this.#config.timeoutMs,
-        around: config.aroundAttempt,
-      });
-    } finally {
-      Attempt.end(attempt);
-    }
   }
 
   /**
@@ -358,13 +359,24 @@ export class Run implements LoopOwner {
     await this.#context.journal?.store(task.partitionState);
   }
 
-  async #failed(task: RunTask, error: unknown): Promise<void> {
-    const { attempts, generation, partitionState, record } = task;
-    const topic = this.#config.deadLetter;
-    if (partitionState.generation !== generation || partitionState.isLeaving) {
-      // Another member gets the record.
-      return this.#schedule.fail(task);
+  /** @param isCounted whether the attempt was counted before it began */
+  async #unfinished(task: RunTask, error: unknown, isCounted: boolean): Promise<void> {
+    const { generation, partitionState } = task;
+    if (error instanceof AttemptStopped) {
+      task.attempts -= isCounted ? 1 : 0;
+      this.#schedule.fail(task);
+    } else if (partitionState.generation !== generation || partitionState.isLeaving) {
+      // Another member gets the record, or the consumer was sent elsewhere.
+      this.#schedule.fail(task);
+    } else {
+      task.attempts += isCounted ? 0 : 1;
+      await this.#failed(task, error);
     }
+  }
+
+  async #failed(task: RunTask, error: unknown): Promise<void> {
+    const { attempts, record } = task;
+    const topic = this.#config.deadLetter;
     const outcome = {
       kind: "threw",
       error,
@@ -459,8 +471,11 @@ export class Run implements LoopOwner {
   }
 
   async #handlersDone(): Promise<void> {
-    while (this.#schedule.busyCount > 0 && !this.#isAbandoned) {
+    const { abandoned } = this.#context.supervisor;
+    const stopListening = onAbort(abandoned, () => this.#changed());
+    while (this.#schedule.busyCount > 0 && !abandoned.aborted) {
       await this.#nextChange();
     }
+    stopListening();
   }
 }

@@ -3,8 +3,13 @@
 
 import type { Duration } from "@millrace/client-core";
 import { readOptions } from "@millrace/client-core";
-import { millisecondsOf, warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
+import { settlesWithin, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
+import { contextsOf } from "@millrace/runtime/internal";
+import { type ReaderCloseOptions, readCloseOptions } from "../attempts/close-options.js";
+import { stopReasons } from "../attempts/stop-reasons.js";
+import { warnIfStreamed } from "../attempts/stream-warning.js";
+import { Supervisor } from "../attempts/supervisor.js";
 import type { ConsumerEvents } from "../consumer-events.js";
 import { EventListeners } from "../event-listeners.js";
 import { Expiry } from "../expiry.js";
@@ -19,7 +24,6 @@ import {
 import type { FetchHealth } from "../partitions/contact.js";
 import { MissingTopics } from "../partitions/missing-topics.js";
 import { FailureLog } from "../processing/failure-log.js";
-import { deadlineOf, lastRequests, settled } from "../processing/run-end.js";
 import { Readiness } from "../readiness.js";
 import { type IterationOptions, signalOption } from "../reading/delivery.js";
 import { QueueFetcher } from "./queue-fetcher.js";
@@ -34,6 +38,9 @@ import {
 } from "./queue-options.js";
 import type { QueueRecord } from "./queue-record.js";
 import { type QueueContext, type QueueHandler, QueueRun, type ResultKeeper } from "./queue-run.js";
+
+/** The time that a closing worker waits for the leaders to take its stopped jobs back. */
+const GIVE_BACK_MS = 1_000;
 
 const loopHints = { until: "a queue has no position, so its loop ends by a signal only" };
 
@@ -66,6 +73,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     const expiry = new Expiry(link.client, (record) => events.tell("expired", record));
     this.#context = {
       link,
+      supervisor: new Supervisor(runtime, config.onSlowClose),
       fetcher,
       events,
       failures: new FailureLog(runtime),
@@ -99,6 +107,13 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     consumer.#context.results = results;
   }
 
+  /** @internal Returns the records that a closing worker still works on; undefined while it is open. */
+  static lastRecordsOf(consumer: QueueConsumer): QueueRecord[] | undefined {
+    return consumer.#context.supervisor.isClosing
+      ? Array.from(consumer.#locks.held, ({ record }) => record)
+      : undefined;
+  }
+
   /** The number of records that this consumer found expired. */
   get expiredCount(): number {
     return this.#context.expiry?.count ?? 0;
@@ -129,8 +144,10 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    * next one is requested, and released when the loop is left.
    */
   async *records(options: IterationOptions = {}): AsyncIterableIterator<QueueRecord> {
-    const warn = warnerOf(this.#context.link.client.runtime.logger);
+    const { client, config } = this.#context.link;
+    const warn = warnerOf(client.runtime.logger);
     const { signal } = readOptions(options, { signal: signalOption }, loopHints, warn);
+    warnIfStreamed(client.runtime.logger, config.groupId);
     const loop = new QueueLoop(this.#context);
     if (this.#begin(loop)) {
       try {
@@ -204,7 +221,10 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
         ...(sinceMs !== undefined && { busyMs: Math.round(nowMs - sinceMs) }),
       };
     });
-    return summarize(this.#closing === undefined ? this.#missing.addTo(partitions) : partitions);
+    return summarize(
+      this.#closing === undefined ? this.#missing.addTo(partitions) : partitions,
+      this.#context.supervisor.overdue.count,
+    );
   }
 
   /** Subscribes to one of `ConsumerEvents` but `gap`. Returns the unsubscribe function. */
@@ -217,13 +237,12 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
 
   /**
    * Waits for running handlers and their acknowledgements, up to `timeoutMs` (default: no limit),
-   * and releases what is left. A silent broker can add two seconds. Idempotent.
+   * or for a loop's body, up to `loopTimeoutMs`. It then releases what is left.
+   * A silent broker can add two seconds. Idempotent.
    */
-  close(options: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
-    const { logger } = this.#context.link.client.runtime;
-    warnOfUnknown(options, ["timeoutMs"], warnerOf(logger));
-    const timeoutMs = millisecondsOf(options.timeoutMs, "timeoutMs");
-    this.#closing ??= this.#close(timeoutMs);
+  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+    const limits = readCloseOptions(options, this.#context.link.client.runtime.logger);
+    this.#closing ??= this.#close(limits);
     return this.#closing;
   }
 
@@ -231,29 +250,43 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     return this.close();
   }
 
-  async #close(timeoutMs: number | undefined): Promise<void> {
-    const { events, expiry, fetcher, link } = this.#context;
+  async #close(options: ReaderCloseOptions): Promise<void> {
+    const { events, link, supervisor } = this.#context;
     const reader = this.#reader;
-    const deadlineMs = deadlineOf(link.client.runtime, timeoutMs);
+    supervisor.beginClose(options);
     this.#joined.close();
     events.close();
     reader?.end();
-    await settled(this.#running ?? this.#locks.whenSent(), link.client.runtime, timeoutMs);
-    this.#locks.close();
-    if (reader instanceof QueueRun) {
-      reader.abandon();
+    if (reader instanceof QueueLoop) {
+      await supervisor.awaitLoop(reader.bodyEnded, { isCommitting: true });
     }
+    await supervisor.awaitHandlers(
+      this.#running ?? this.#locks.whenSent(),
+      stopReasons.workerClosed,
+    );
+    await supervisor.awaitLastRequests(this.#leave());
+    link.close();
+  }
+
+  /** A leader takes the jobs of a leaving worker for interrupted, so the stopped ones go back first. */
+  async #leave(): Promise<void> {
+    const { expiry, fetcher, link } = this.#context;
+    for (const job of this.#locks.held) {
+      if (job.attempt?.isCutShort === true && job.attempt.timeout === undefined) {
+        job.giveBack();
+      }
+    }
+    await settlesWithin(this.#locks.whenSent(), link.client.runtime.clock, GIVE_BACK_MS);
+    this.#locks.close();
     const leaders = new Set([...fetcher.nodeIds, ...this.#locks.nodeIds]);
     const left = [...leaders].map((nodeId) => this.#locks.tell(nodeId, { isLeaving: true }));
-    const requests = Promise.all([...left, this.#member.leave(), expiry?.reports.flush()]);
-    await lastRequests(requests, link.client.runtime, deadlineMs);
-    link.close();
+    await Promise.all([...left, this.#member.leave(), expiry?.reports.flush()]);
   }
 
   #start(): void {
     if (!this.#hasStarted && this.#closing === undefined) {
       this.#hasStarted = true;
-      void this.#member.run();
+      void contextsOf(this.#context.link.client.runtime).detached(() => this.#member.run());
     }
   }
 

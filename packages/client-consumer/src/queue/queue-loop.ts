@@ -14,9 +14,16 @@ export class QueueLoop implements JobSink {
   #receive: ((job: Job | undefined) => void) | undefined;
   #failure: { readonly error: unknown } | undefined;
   #isOver = false;
+  #bodyEnded: Promise<void> = Promise.resolve();
+  #onBodyEnded: (() => void) | undefined;
 
   constructor(context: QueueContext) {
     this.#context = context;
+  }
+
+  /** Resolves when the loop's body has no record, or the outcome of its record is chosen. */
+  get bodyEnded(): Promise<void> {
+    return this.#bodyEnded;
   }
 
   get free(): number {
@@ -27,6 +34,10 @@ export class QueueLoop implements JobSink {
     const receive = this.#receive;
     this.#receive = undefined;
     if (job !== undefined) {
+      this.#bodyEnded = new Promise((resolve) => {
+        this.#onBodyEnded = resolve;
+      });
+      job.turns = this.#context.supervisor.turns;
       job.judge = ({ error, kind }) => {
         if (kind === "rejected" && error !== undefined) {
           reportJob(this.#context, job, error, { kind: "dead", cause: error });
@@ -67,10 +78,12 @@ export class QueueLoop implements JobSink {
           yield job.record;
           job.settle(queueActions.accept);
         }
+        this.#onBodyEnded?.();
       }
     } finally {
       // A loop that is left by `break` or by an error has not finished its record.
       job?.settle(queueActions.release);
+      this.#onBodyEnded?.();
       stopListening();
       await fetcher.stop();
     }

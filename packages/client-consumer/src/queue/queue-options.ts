@@ -80,6 +80,7 @@ const queueOptions = {
   sessionTimeoutMs,
   outlet,
   aroundAttempt,
+  onSlowClose: consumerOptions.onSlowClose,
 } satisfies OptionTable<
   Partial<Omit<QueueConsumerOptions<Duration>, "from">> &
     Pick<ConsumerOptions, "from"> &

@@ -1,15 +1,19 @@
 // A record of a queue, and the lock under which a worker holds it.
 
-import { type Duration, integerFrom, readOptions, withDefault } from "@millrace/client-core";
+import {
+  AbortSource,
+  type Duration,
+  integerFrom,
+  readOptions,
+  withDefault,
+} from "@millrace/client-core";
 import { duration, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError, type RecordWalker, type TopicId } from "@millrace/protocol";
 import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import {
-  type AbortControllerLike,
-  type AbortSignalLike,
-  createAbortController,
-  type Logger,
-} from "@millrace/runtime";
+import type { AbortSignalLike, Logger } from "@millrace/runtime";
+import type { Attempt } from "../attempts/attempt.js";
+import { stopReasons } from "../attempts/stop-reasons.js";
+import type { Turns } from "../attempts/turns.js";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { Outcome } from "../processing/fate.js";
 import { progressNote } from "./job-notes.js";
@@ -44,12 +48,6 @@ export interface Delivery {
 /** The outcomes that a handler can choose by hand, and that may end in a dead letter. */
 export type FailureByHand = Extract<Outcome, { kind: "rejected" | "released" }>;
 
-export const lockLost = (): MillraceError =>
-  new MillraceError("INVALID_RECORD_STATE", undefined, { fatal: false });
-
-export const jobRemoved = (): MillraceError =>
-  new MillraceError("JOB_REMOVED", undefined, { fatal: false });
-
 export const needsUpgrade = (feature: string): MillraceError =>
   new MillraceError(
     "UNSUPPORTED_VERSION",
@@ -67,13 +65,16 @@ export class Job {
   lockedUntilMs: number;
   /** An outcome is chosen; later ones are ignored. */
   isSettled = false;
-  isLost = false;
   /** The leader has ended the job, so it needs no outcome. A removed job is also lost. */
   isRemoved = false;
   /** The handler's last progress as JSON. Each renewal repeats it. */
   progress: string | null = null;
   /** The text of this attempt's error, which goes to the leader with the outcome. */
   errorText: string | null = null;
+  /** The call of its handler; undefined in a loop, and while it waits for its turn. */
+  attempt: Attempt | undefined;
+  /** The worker's share of the event loop; undefined until the job is handed to user code. */
+  turns: Turns | undefined;
   /** Aborts when the run that has the job ends. */
   runEnd: AbortSignalLike | undefined;
   /** When its handler was called, by the monotonic clock. */
@@ -88,7 +89,7 @@ export class Job {
   /** The settlement that the user asked for. */
   byHand: Promise<void> | undefined;
   readonly #settle: Settle;
-  #controller: AbortControllerLike | undefined;
+  readonly #lost = new AbortSource();
 
   constructor(
     at: RecordWalker,
@@ -125,25 +126,33 @@ export class Job {
 
   /** Whether a handler that has returned did all its work: no aborted signal has cut it short. */
   get isComplete(): boolean {
-    return this.byHand === undefined && (!this.isLost || this.#controller === undefined);
+    return this.byHand === undefined && this.attempt?.isCutShort !== true;
   }
 
   /** Aborts when the lock is lost. */
   get signal(): AbortSignalLike {
-    this.#controller ??= createAbortController();
-    if (this.isLost) {
-      this.#controller.abort(this.lossReason);
-    }
-    return this.#controller.signal;
+    return this.#lost.signal;
+  }
+
+  get isLost(): boolean {
+    return this.#lost.signal.aborted;
   }
 
   get lossReason(): MillraceError {
-    return this.isRemoved ? jobRemoved() : lockLost();
+    return this.isRemoved ? stopReasons.jobRemoved() : stopReasons.lockLost();
   }
 
   lose(): void {
-    this.isLost = true;
-    this.#controller?.abort(this.lossReason);
+    this.#lost.abort(this.lossReason);
+  }
+
+  /**
+   * Gives back a job whose handler was told to stop, without using an attempt. A lost lock stays an
+   * interruption, because a job that always loses its lock must not run for ever.
+   */
+  giveBack(): void {
+    const uncounted = this.canPostpone ? queueActions.postpone : queueActions.return;
+    this.settle(this.isLost ? queueActions.release : uncounted);
   }
 
   /** Applies one of `queueActions`, unless an outcome is chosen already. */
@@ -212,11 +221,15 @@ export class QueueRecord extends ConsumerRecord {
 
   /**
    * Reports how far the work is, as any JSON of up to 1,024 bytes. The latest value reaches the
-   * broker with the lock's next renewal, within about a second.
+   * broker with the lock's next renewal, within about a second. A handler that computes should await
+   * the call, which then lets the event loop send that renewal.
    * @throws MillraceError `INVALID_ARGUMENT`
    */
-  progress(value: unknown): void {
+  // biome-ignore lint/suspicious/noExplicitAny: callers may await the result, or take it for `void`.
+  progress(value: unknown): any {
+    const { turns } = this.#job;
     this.#job.progress = progressNote(value);
+    return turns?.isSpentNow() === true ? turns.next() : undefined;
   }
 
   /** Finishes the record: no worker gets it again. */

@@ -3,10 +3,14 @@
 // attempt. A dead job is rejected only after its dead letter is durable.
 
 import type { Duration } from "@millrace/client-core";
-import { AbortSource, onAbort, refusal } from "@millrace/client-core";
+import { AbortSource, onAbort, refusal, underSignal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
+import { AttemptStopped, HandlerCalls } from "../attempts/handler-calls.js";
+import { Pacer } from "../attempts/pacer.js";
+import { handlerOption, type RecordContext } from "../attempts/record-handler.js";
+import type { Supervisor } from "../attempts/supervisor.js";
 import type { EventListeners } from "../event-listeners.js";
 import { type Expiry, expiredError } from "../expiry.js";
 import { FetchHealth } from "../partitions/contact.js";
@@ -14,13 +18,6 @@ import { DeadLetterWriter } from "../processing/dead-letter-writer.js";
 import { deadLetterHeaders, noOutlet } from "../processing/dead-letters.js";
 import type { FailureLog } from "../processing/failure-log.js";
 import { type Fate, fateOf, isUnfit, type RetryPolicy, retryPolicy } from "../processing/fate.js";
-import {
-  Attempt,
-  callHandler,
-  handlerOption,
-  type RecordContext,
-  type RecordHandler,
-} from "../processing/record-handler.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "../processing/run-options.js";
 import { errorNote } from "./job-notes.js";
 import type { JobSink, QueueFetcher } from "./queue-fetcher.js";
@@ -44,6 +41,7 @@ export interface ResultKeeper {
 
 export interface QueueContext {
   readonly link: QueueLink;
+  readonly supervisor: Supervisor;
   readonly fetcher: QueueFetcher;
   readonly events: EventListeners;
   readonly failures: FailureLog;
@@ -83,7 +81,10 @@ export function reportJob(
 
 export class QueueRun implements JobSink {
   readonly #context: QueueContext;
-  readonly #handler: RecordHandler;
+  readonly #calls: HandlerCalls;
+  readonly #pacer: Pacer;
+  /** The jobs that hold a slot and a lock, and wait for their turn to start. */
+  readonly #waiting: Job[] = [];
   readonly #config: RunConfig;
   readonly #policy: RetryPolicy;
   readonly #deadLetters: DeadLetterWriter;
@@ -99,7 +100,16 @@ export class QueueRun implements JobSink {
     const { runtime } = client;
     this.#context = context;
     this.#config = readRunOptions(options, warnerOf(runtime.logger));
-    this.#handler = handlerOption(handler, "handler");
+    this.#calls = new HandlerCalls(context.supervisor, {
+      ...this.#config,
+      handler: handlerOption(handler, "handler"),
+      group: config.groupId,
+      around: config.aroundAttempt,
+    });
+    this.#pacer = new Pacer(runtime.clock, context.supervisor.turns, {
+      countStartable: () => this.#waiting.length,
+      startNext: () => this.#startNext(),
+    });
     if (options.orderBy !== undefined || this.#config.transactional) {
       throw refusal(
         'orderBy, transactional: a queue has neither; leave out mode: "queue" for them',
@@ -124,7 +134,7 @@ export class QueueRun implements JobSink {
 
   /** Resolves when the run was ended and its handlers have returned. @throws a final failure */
   async execute(): Promise<void> {
-    const { fetcher, link } = this.#context;
+    const { fetcher, link, supervisor } = this.#context;
     const { deadLetter, signal } = this.#config;
     if (signal?.aborted === true) {
       return;
@@ -142,9 +152,10 @@ export class QueueRun implements JobSink {
       await fetcher.stop();
     }
     if (this.#busyCount > 0) {
-      await new Promise<void>((resolve) => {
+      const idle = new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });
+      await underSignal(idle, supervisor.abandoned).catch(() => undefined);
     }
     if (this.#failure !== undefined) {
       throw this.#failure.error;
@@ -153,7 +164,12 @@ export class QueueRun implements JobSink {
 
   begin(job: Job): void {
     this.#busyCount += 1;
-    void this.#handleRecord(job);
+    this.#waiting.push(job);
+    if (this.#busyCount === 1) {
+      this.#pacer.startNow();
+    } else {
+      this.#pacer.startSoon();
+    }
   }
 
   fail(error: unknown): void {
@@ -164,20 +180,41 @@ export class QueueRun implements JobSink {
   /** No handler starts any more. */
   end(): void {
     this.#stop.abort("the run has ended");
+    for (const job of this.#waiting.splice(0)) {
+      this.#return(job);
+    }
   }
 
-  /** Ends the wait for the running handlers. */
-  abandon(): void {
-    this.#busyCount = 0;
-    this.#onIdle?.();
+  #startNext(): boolean {
+    for (let job = this.#waiting.shift(); job !== undefined; job = this.#waiting.shift()) {
+      if (!job.isLost && !this.#context.fetcher.isPaused) {
+        void this.#handleRecord(job);
+        return true;
+      }
+      this.#return(job);
+    }
+    return false;
+  }
+
+  /** Gives back a job that no handler has begun. */
+  #return(job: Job): void {
+    job.settle(queueActions.return);
+    this.#freeSlot();
+  }
+
+  #freeSlot(): void {
+    this.#busyCount -= 1;
+    this.#context.fetcher.wake();
+    if (this.#busyCount === 0) {
+      this.#onIdle?.();
+    }
   }
 
   /** Never rejects. Do not rename: `stackOf` cuts stack traces at this function. */
   async #handleRecord(job: Job): Promise<void> {
-    const { expiry, fetcher, link, results } = this.#context;
-    const { deadLetter, deadLetterExpired, timeoutMs } = this.#config;
+    const { expiry, link, results, supervisor } = this.#context;
+    const { deadLetter, deadLetterExpired } = this.#config;
     const { record } = job;
-    const attempt = new Attempt(job, record.attempt);
     job.startedAtMs = link.nowMs;
     try {
       const fate = this.#fateOnArrival(job);
@@ -197,15 +234,9 @@ export class QueueRun implements JobSink {
       } else {
         job.runEnd = this.#stop.signal;
         job.judge = (failure) => this.#judge(job, failure);
-        const { aroundAttempt: around, groupId: group } = link.config;
-        const { clock } = link.client.runtime;
-        const value = await callHandler(job, attempt, {
-          handler: this.#handler,
-          group,
-          clock,
-          timeoutMs,
-          around,
-        });
+        job.turns = supervisor.turns;
+        job.attempt = this.#calls.prepare({ record, number: record.attempt, lease: job.signal });
+        const value = await this.#calls.call(job.attempt);
         if (results !== undefined) {
           await results.finish(job, value);
         }
@@ -218,12 +249,8 @@ export class QueueRun implements JobSink {
       // The handler need not have awaited it, and the run must not end before it.
       await job.burial;
     }
-    Attempt.end(attempt);
-    this.#busyCount -= 1;
-    fetcher.wake();
-    if (this.#busyCount === 0) {
-      this.#onIdle?.();
-    }
+    this.#freeSlot();
+    this.#pacer.startNow();
   }
 
   /**
@@ -248,9 +275,8 @@ export class QueueRun implements JobSink {
   async #failed(job: Job, error: unknown): Promise<void> {
     const { deadLetter, retry } = this.#config;
     const { chargedAttempts, record } = job;
-    if (job.isLost) {
-      // The handler may have stopped because of its signal, which is no failure.
-      job.settle(queueActions.release);
+    if (error instanceof AttemptStopped) {
+      job.giveBack();
       return;
     }
     const outcome = { kind: "threw", error, isUnfit: isUnfit(error, record) } as const;

@@ -1,11 +1,11 @@
 // Between the buffer and the loops: gives one loop at a time the next batch, waits when there is
 // none, and ends the wait when records come, the consumer closes, it fails, or the caller's signal
-// aborts. A loop that never waits for anything else gets a bounded number of bytes at a time, and
-// timers and sockets have a turn in between.
+// aborts.
 
 import { abortSignal, onAbort, optional } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import type { Turns } from "../attempts/turns.js";
 import type { PartitionActivity } from "../partitions/consumer-health.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { BatchReader, OpenBatch } from "./batch-reader.js";
@@ -19,8 +19,8 @@ export interface IterationOptions {
 export const signalOption = optional(abortSignal);
 
 /**
- * Handed out before timers and sockets get a turn. Buffered records are delivered in microtasks, so
- * a loop over all of them would block the event loop and the next response.
+ * Handed out before sockets get a turn, even within a slice of time. A fast loop would otherwise empty
+ * the buffer before the next response is read, and then wait for a whole round trip.
  */
 const TURN_BYTES = 1024 * 1024;
 
@@ -49,6 +49,7 @@ export interface LoopBound {
 export interface DeliveryOptions {
   readonly reader: BatchReader;
   readonly clock: Pick<Clock, "defer">;
+  readonly turns: Turns;
   /** An iteration begins: records are wanted. */
   onDemand(): void;
   /** Pauses the partitions when other members may own them, because this process was suspended. */
@@ -60,6 +61,7 @@ export interface DeliveryOptions {
 }
 
 export class Delivery {
+  readonly turns: Turns;
   readonly #options: DeliveryOptions;
   #owner: LoopOwner | undefined;
   #bound: LoopBound | undefined;
@@ -73,6 +75,7 @@ export class Delivery {
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
+    this.turns = options.turns;
   }
 
   /** An iteration is under way. */
@@ -136,9 +139,18 @@ export class Delivery {
    * none is begun.
    */
   whenLeft(states: readonly PartitionState[]): Promise<void> {
+    return this.#when(() => !states.some((state) => this.isBusy(state)));
+  }
+
+  /** Resolves when no loop or run is under way. */
+  whenEnded(): Promise<void> {
+    return this.#when(() => this.#owner === undefined);
+  }
+
+  #when(isDone: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       const check = (): void => {
-        if (!states.some((state) => this.isBusy(state))) {
+        if (isDone()) {
           this.#leavers.delete(check);
           resolve();
         }
@@ -150,8 +162,10 @@ export class Delivery {
 
   /** Some records are done. */
   checkLeavers(): void {
-    for (const check of [...this.#leavers]) {
-      check();
+    if (this.#leavers.size > 0) {
+      for (const check of this.#leavers) {
+        check();
+      }
     }
   }
 

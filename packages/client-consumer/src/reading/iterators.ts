@@ -12,6 +12,8 @@ import type { Delivery, IterationOptions, LoopBound, LoopOwner } from "./deliver
 export interface LoopOptions extends IterationOptions {
   /** Called when the loop starts; undefined for a loop without `until`. */
   readonly createBound: (() => LoopBound) | undefined;
+  /** Called within the first request for a record. */
+  readonly onFirstRequest: () => void;
 }
 
 /**
@@ -21,6 +23,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   readonly #delivery: Delivery;
   readonly #signal: AbortSignalLike | undefined;
   readonly #createBound: LoopOptions["createBound"];
+  #onFirstRequest: (() => void) | undefined;
   /** Calls of `next` that are not answered, and the last of them. */
   #waitingCount = 0;
   #last: Promise<unknown> = Promise.resolve();
@@ -30,6 +33,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     this.#delivery = delivery;
     this.#signal = options.signal;
     this.#createBound = options.createBound;
+    this.#onFirstRequest = options.onFirstRequest;
   }
 
   [Symbol.asyncIterator](): this {
@@ -37,7 +41,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   }
 
   next(): Promise<IteratorResult<T, undefined>> {
-    if (this.#waitingCount === 0) {
+    if (this.#waitingCount === 0 && !this.#delivery.turns.isSpent()) {
       try {
         const value = this.#advance();
         if (value !== undefined) {
@@ -48,6 +52,8 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
         return Promise.reject(error);
       }
     }
+    this.#onFirstRequest?.();
+    this.#onFirstRequest = undefined;
     return this.#queue();
   }
 
@@ -95,6 +101,11 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     try {
       while (!this.#isDone) {
         this.#delivery.begin(this, this.#createBound);
+        if (this.#delivery.turns.isSpentNow()) {
+          this.processed();
+          await this.#delivery.turns.next();
+          continue;
+        }
         const value = this.#advance();
         if (value !== undefined) {
           return { done: false, value };

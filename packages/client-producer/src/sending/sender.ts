@@ -3,6 +3,7 @@
 // a new record, a response, new metadata, time - ends in `wake`, and one drain serves all that came
 // up meanwhile.
 
+import { contextsOf } from "@millrace/runtime/internal";
 import { Backoff, type TopicMetadata } from "@millrace/client-core";
 import { logRetry } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
@@ -106,9 +107,14 @@ export class Sender {
   wake(): void {
     if (!this.#isDrainPlanned) {
       this.#isDrainPlanned = true;
-      void Promise.resolve().then(() => this.#drain());
+      contextsOf(this.#options.client.runtime).detached(this.#planDrain);
     }
   }
+
+  /** A request carries the records of many callers, so it runs in the async context of none. */
+  readonly #planDrain = (): void => {
+    void Promise.resolve().then(() => this.#drain());
+  };
 
   /** Sends nothing more. */
   stop(): void {

@@ -1,5 +1,5 @@
 import { BaseRpcContext } from "@nestjs/microservices";
-import type { ConsumerRecord } from "millrace";
+import type { ConsumerRecord, RecordContext, RecordTransactionScope } from "millrace";
 
 /** A record in the form of NestJS' Kafka transport: text, or an object for JSON. */
 export interface ParsedMessage {
@@ -14,6 +14,29 @@ export interface ParsedMessage {
 
 /** The value of a handler's `@Ctx()` parameter, with the methods of a `KafkaContext`. */
 export class MillraceContext extends BaseRpcContext<[ConsumerRecord, ParsedMessage?]> {
+  readonly #attempt: RecordContext;
+
+  /** @param attempt the second argument of a handler of `run`, which a test may leave out */
+  constructor(args: [ConsumerRecord, ParsedMessage?], attempt?: RecordContext) {
+    super(args);
+    this.#attempt = attempt ?? { attempt: 1, signal: new AbortController().signal };
+  }
+
+  /** Returns the signal that aborts when the handler should stop. The record is then delivered again. */
+  getSignal(): RecordContext["signal"] {
+    return this.#attempt.signal;
+  }
+
+  /** Returns the number of this attempt, from 1. */
+  getAttempt(): number {
+    return this.#attempt.attempt;
+  }
+
+  /** Returns the record's transaction. Its `send` needs `run: { transactional: true }`. */
+  getTransaction(): RecordTransactionScope {
+    return this.#attempt as RecordTransactionScope;
+  }
+
   /** Returns the record, with its key, headers and offset. */
   getRecord(): ConsumerRecord {
     return this.args[0];

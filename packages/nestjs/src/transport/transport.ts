@@ -6,7 +6,14 @@ import {
   Server,
   Transport,
 } from "@nestjs/microservices";
-import type { Consumer, ConsumerRecord, Duration, Millrace, RunOptions } from "millrace";
+import type {
+  Consumer,
+  ConsumerRecord,
+  Duration,
+  Millrace,
+  RecordContext,
+  RunOptions,
+} from "millrace";
 import { isObservable, lastValueFrom } from "rxjs";
 import { type ClientOptions, createClient, logger } from "../create-client.js";
 import { assertGroup, type GroupHandlerOptions } from "../decorators.js";
@@ -20,7 +27,7 @@ import {
   type Member,
 } from "../lifetime.js";
 import { MillraceHealth } from "../millrace-health.js";
-import { CLOSE_TIMEOUT_MS, RunningHandler } from "../running-handler.js";
+import { checkedCloseTimeout, RunningHandler, type ShutdownOptions } from "../running-handler.js";
 import { MillraceContext, type ParsedMessage } from "./context.js";
 import { errorOf, retriesEndlessly, retryOf } from "./failures.js";
 import { messageOf } from "./payloads.js";
@@ -28,7 +35,7 @@ import { assertServable, keyOf, routesOf } from "./routes.js";
 import { type EventHandler, furtherHandlers, namedTags } from "./tagged-handlers.js";
 
 /** The options of the client, of its consumer, and of the consumer's `run()`. */
-export interface MillraceTransportOptions {
+export interface MillraceTransportOptions extends ShutdownOptions {
   readonly client?: ClientOptions;
   readonly consumer: Omit<GroupHandlerOptions, "topics">;
   /** Without `retry` and `deadLetter`, a failing record is retried until it succeeds. */
@@ -58,6 +65,7 @@ const OPTION_NAMES: readonly string[] = [
   "parser",
   "tags",
   "startHandlers",
+  "closeTimeoutMs",
 ];
 
 /** Serves `@EventPattern(topic)` handlers from one consumer group, in place of `Transport.KAFKA`. */
@@ -69,6 +77,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   readonly health: MillraceHealth;
   readonly #options: MillraceTransportOptions;
   readonly #client: Millrace;
+  readonly #closeTimeoutMs: number;
   readonly #parser: KafkaParser;
   readonly #running: RunningHandler[] = [];
   readonly #expressions = new Map<string, RegExp>();
@@ -102,6 +111,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       );
     }
     checkedStart(options.startHandlers);
+    this.#closeTimeoutMs = checkedCloseTimeout(options);
     if (options.tags !== undefined) {
       if (!Array.isArray(options.tags)) {
         throw new TypeError("tags: expected a list of symbols");
@@ -139,7 +149,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
 
   /** Waits for the running handlers, and leaves the group. */
   async close(): Promise<void> {
-    await this.#client.close();
+    await this.#client.close({ timeoutMs: this.#closeTimeoutMs });
     this._status$.next("disconnected");
   }
 
@@ -218,7 +228,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   #leave(): Promise<void> {
     this.#isRunning = false;
     if (this.#consumer !== undefined) {
-      this.#left = this.#consumer.close({ timeoutMs: CLOSE_TIMEOUT_MS });
+      this.#left = this.#consumer.close({ timeoutMs: this.#closeTimeoutMs });
       this.#consumer = undefined;
     }
     return this.#left;
@@ -229,8 +239,8 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
     const consumer = this.#joined();
     const { run = {} } = this.#options;
     const running = consumer.run(
-      async (record) => {
-        await this.#handle(record);
+      async (record, attempt) => {
+        await this.#handle(record, attempt);
         handler.recover(record);
       },
       { ...run, retry: retryOf(run) },
@@ -247,7 +257,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
     await Promise.race([running, consumer.ready()]);
   }
 
-  async #handle(record: ConsumerRecord): Promise<void> {
+  async #handle(record: ConsumerRecord, attempt: RecordContext): Promise<void> {
     const message = this.#parser.parse<ParsedMessage>(messageOf(record));
     const { deserializer } = this.#options;
     const { data, pattern } =
@@ -259,7 +269,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
     if (handler === undefined) {
       throw new Error(`no @EventPattern handles ${key}`);
     }
-    const context = new MillraceContext([record, message]);
+    const context = new MillraceContext([record, message], attempt);
     let work: Promise<void> | undefined;
     const start = (): Promise<void> => {
       work = this.#call(handler, data, context);

@@ -2,6 +2,7 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { contextsOf, type InContext } from "../async-context.js";
 export { kafkaFramingProblem } from "../codecs/kafka-framing.js";
 export { joinSnappyStreams } from "../codecs/snappy.js";
 export { type ClockWithJobs, type JobClock, jobClock } from "../job-clock.js";

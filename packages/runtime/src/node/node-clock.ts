@@ -1,18 +1,20 @@
 // Node's clock. Timers are unref'd unless a caller waits for them: a client that is about to retry
-// must not see its process end because its only connection is gone.
+// must not see its process end because its only connection is gone. Timers keep no async context,
+// because they often outlive the request that has started them.
 
 import type { Clock } from "../clock.js";
 import { startLongTimer } from "../long-timer.js";
 import { sleepOn } from "../sleep.js";
+import { background } from "./node-contexts.js";
 import { clearTimeout, monotonicMs, nowMs, setImmediate, setTimeout } from "./real-time.js";
 
 const startTimer = (delayMs: number, callback: () => void): (() => void) => {
-  const timeout = setTimeout(callback, delayMs).unref();
+  const timeout = background.runInAsyncScope(setTimeout, undefined, callback, delayMs).unref();
   return () => clearTimeout(timeout);
 };
 
 const startKeepingTimer = (delayMs: number, callback: () => void): (() => void) => {
-  const timeout = setTimeout(callback, delayMs);
+  const timeout = background.runInAsyncScope(setTimeout, undefined, callback, delayMs);
   return () => clearTimeout(timeout);
 };
 
@@ -23,5 +25,5 @@ export const nodeClock: Clock = {
   setTimer: (delayMs, callback, { keepsAlive = false } = {}) =>
     startLongTimer(keepsAlive ? startKeepingTimer : startTimer, delayMs, callback),
   sleep: (delayMs, signal) => sleepOn(nodeClock, delayMs, signal),
-  defer: (callback) => void setImmediate(callback),
+  defer: (callback) => void background.runInAsyncScope(setImmediate, undefined, callback),
 };

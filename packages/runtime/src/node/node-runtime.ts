@@ -7,6 +7,7 @@ import { nodeFileSystem } from "./files/node-file-system.js";
 import { createNodeNetwork, nodeNetwork } from "./network/node-network.js";
 import { nodeClock } from "./node-clock.js";
 import { nodeCompute } from "./node-compute.js";
+import { nodeContexts } from "./node-contexts.js";
 import { nodeDiagnostics } from "./node-diagnostics.js";
 import { createNodeRandom } from "./node-random.js";
 import type { TlsTrust } from "./tls/tls-trust.js";
@@ -40,6 +41,7 @@ export function createNodeRuntime(options: NodeRuntimeOptions = {}): ServerRunti
     compute: nodeCompute,
     logger: options.logger ?? createStderrLogger(),
     diagnostics: nodeDiagnostics,
+    contexts: nodeContexts,
     openObjectStore: async (url, signal) =>
       (await import("./objects/open-object-store.js")).openObjectStore(url, { signal }),
   };

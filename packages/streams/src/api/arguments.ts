@@ -1,6 +1,7 @@
 // Validates the arguments of the operators when the application is built.
 
 import { mismatch, optional, type Rule, readArgument, refusal } from "@millrace/client-core";
+import { synchronous } from "@millrace/client-core/internal";
 import type { Serde, SerdeLike } from "millrace";
 import { serdeLike, toSerde } from "millrace/internal";
 import { simpleName, topicName } from "../streams-options.js";
@@ -25,12 +26,7 @@ export const syncFunction: Rule<(...parameters: Untyped[]) => Untyped> = (value,
  * @throws TypeError for a promise
  */
 export function notPromised<T>(result: T, operator: string): T {
-  if (result instanceof Promise) {
-    // The operator's error is reported in its place.
-    result.catch(() => undefined);
-    throw new TypeError(`${operator}: ${SYNCHRONOUS}`);
-  }
-  return result;
+  return synchronous<T>(result, `${operator}: ${SYNCHRONOUS}`);
 }
 
 /** The serde of a state or a `keyBy` topic. Those have no subjects, so a schema could not evolve. */

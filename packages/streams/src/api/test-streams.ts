@@ -72,6 +72,8 @@ export class StreamsTester {
     this.#idleMs = config.idleMs;
     const warnings = new Warnings(config.name, silentLogger);
     this.#task = new Task({
+      mustYield: () => false,
+      inContext: (work) => work(),
       warnings,
       placement: new Placement(config, warnings),
       config,

@@ -2,6 +2,7 @@
 // worker and `testStreams` feed it records, and commit what it seals.
 
 import type { TakenRecord } from "@millrace/client-producer/internal";
+import type { InContext } from "@millrace/runtime/internal";
 import type { ConsumerRecord } from "millrace";
 import { SchemaNeeded } from "millrace/internal";
 import { undecodable } from "../operators/topics.js";
@@ -49,6 +50,10 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly placement: Placement;
   readonly warnings: Warnings;
   readonly partition: number;
+  /** Returns whether the event loop needs a turn. The worker then calls `process` again. */
+  mustYield(): boolean;
+  /** Enters the async context in which the operators run. */
+  readonly inContext: InContext;
   /** Without it, as in `testStreams`, records have no schema ids. */
   readonly registry?: TaskRegistry;
   /** The offsets at which a task without a checkpoint starts. */
@@ -63,6 +68,8 @@ export interface SealedWork {
   readonly changes: StateChanges;
   readonly checkpoint: Checkpoint;
 }
+
+const YIELDING = { mayYield: true };
 
 function watermarkOf(input: TaskInput, source: ConsumerRecord): Watermark | Link {
   try {
@@ -172,8 +179,8 @@ export class Task {
   }
 
   /**
-   * Processes due timers and queued records, until none is left, the budget is spent or an operator
-   * must be retried.
+   * Processes due timers and queued records, until none is left, the budget or the slice of time is
+   * spent, or an operator must be retried.
    * @throws the final error of an operator, without a dead-letter topic; the errors of the store
    */
   process(): void {
@@ -188,7 +195,7 @@ export class Task {
     }
     for (const input of this.inputs) {
       for (let record = input.peek(); record !== undefined; record = input.peek()) {
-        if (this.#options.budget.bytes <= 0 || !this.#processRecord(input, record)) {
+        if (this.#mustPause() || !this.#processInContext(input, record)) {
           return;
         }
         input.pop(record);
@@ -220,7 +227,7 @@ export class Task {
 
   /** Lets the readers of `keyBy` topics check a checkpoint without watermarks. Call it first. */
   linkByTime(): void {
-    if (this.#settle()) {
+    if (this.#settle({ mayYield: false })) {
       this.#watermarks.linkByTime(Math.floor(this.#options.runtime.clock.nowMs()));
     }
   }
@@ -279,6 +286,14 @@ export class Task {
 
   committed({ changes }: SealedWork, position: StorePosition): void {
     this.#work.committed(changes, position);
+  }
+
+  #mustPause(mayYield = true): boolean {
+    return this.#options.budget.bytes <= 0 || (mayYield && this.#options.mustYield());
+  }
+
+  #processInContext(input: TaskInput, source: ConsumerRecord): boolean {
+    return this.#options.inContext(() => this.#processRecord(input, source));
   }
 
   /** Returns false when the record must be processed again later. */
@@ -393,14 +408,14 @@ export class Task {
   }
 
   /** Passes the event time down the stages and fires their timers. False: it must be resumed. */
-  #settle(): boolean {
+  #settle({ mayYield } = YIELDING): boolean {
     for (const stage of this.#isSettled ? [] : this.#stages) {
       const { state } = stage;
       combine(stage, stage.sources);
       if (state !== undefined && stage.operator.fire !== undefined) {
         state.time = Math.max(state.time, stage.time);
         stage.time = state.time;
-        if (!this.#fireTimers(stage, state)) {
+        if (!this.#fireTimers(stage, state, mayYield)) {
           return false;
         }
       }
@@ -413,15 +428,15 @@ export class Task {
     return true;
   }
 
-  #fireTimers(stage: Stage, state: OperatorState): boolean {
-    const { budget, partition } = this.#options;
+  #fireTimers(stage: Stage, state: OperatorState, mayYield: boolean): boolean {
+    const { inContext, partition } = this.#options;
     for (let due = state.nextDue(); due !== undefined; due = state.nextDue()) {
       const { key, dueAt } = due;
-      if (budget.bytes <= 0) {
+      if (this.#mustPause(mayYield)) {
         return false;
       }
       try {
-        stage.operator.fire?.(key, dueAt);
+        inContext(() => stage.operator.fire?.(key, dueAt));
       } catch (error) {
         this.#work.rollBack();
         if (this.#awaitsSchema(error)) {

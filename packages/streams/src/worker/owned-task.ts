@@ -35,6 +35,8 @@ export interface WorkerParts
     | "config"
     | "counters"
     | "graph"
+    | "inContext"
+    | "mustYield"
     | "onFailed"
     | "placement"
     | "registry"

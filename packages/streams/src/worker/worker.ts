@@ -2,10 +2,11 @@
 // continue while a commit is in flight, until they have spent their budget.
 
 import type { Consumer, Gap } from "@millrace/client-consumer";
+import { Turns } from "@millrace/client-consumer/internal";
 import { AbortSource, type ClusterClient, onAbort, underSignal } from "@millrace/client-core";
 import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import { contextsOf, Mutex } from "@millrace/runtime/internal";
 import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
 import { Placement } from "../task/placement.js";
@@ -35,7 +36,9 @@ export interface WorkerOptions
     | "client"
     | "consumer"
     | "idleTime"
+    | "inContext"
     | "isStarting"
+    | "mustYield"
     | "placement"
     | "registry"
   > {
@@ -62,10 +65,14 @@ export class Worker {
   /** Resolves when the requested commit has refilled the budget. */
   #nextSeal: Promise<void> | undefined;
   #committingSinceMs: number | undefined;
+  readonly #turns: Turns;
+  /** Resolves when the tasks have continued after a turn of the event loop. */
+  #continued: Promise<void> | undefined;
 
   constructor({ sdk, onGap, ...options }: WorkerOptions) {
     const { client, config, graph } = options;
     this.#sdk = sdk;
+    this.#turns = new Turns(client.runtime.clock);
     this.#consumer = sdk.consumer({
       group: config.name,
       topics: graph.inputs.map(({ topic }) => topic),
@@ -107,6 +114,8 @@ export class Worker {
       placement: new Placement(config, options.warnings),
       idleTime: { isWanted: false },
       isStarting: () => [...this.#tasks.values()].some(({ isLoaded }) => !isLoaded),
+      mustYield: () => this.#mustYield(),
+      inContext: contextsOf(client.runtime).capture(),
       budget: { bytes: BUDGET_BYTES },
       checkOutput: (record, bytes) => outputs.check(record, bytes),
     };
@@ -167,10 +176,21 @@ export class Worker {
     const { signal } = this.#stopping;
     for await (const batch of this.#consumer.batches({ signal })) {
       this.#tasks.get(batch.partition)?.add(batch);
-      while (this.#parts.budget.bytes <= 0) {
-        await underSignal(this.#requestCommit(), signal);
+      while (this.#continued !== undefined || this.#parts.budget.bytes <= 0) {
+        await underSignal(this.#continued ?? this.#requestCommit(), signal);
       }
     }
+  }
+
+  #mustYield(): boolean {
+    if (this.#continued === undefined && this.#turns.isSpentNow()) {
+      this.#continued = this.#turns.next().then(() => {
+        this.#continued = undefined;
+        // A closing client must not wait for the rest of a batch, which the next run reads again.
+        return this.#sdk.isClosed ? this.#stop() : this.#processAll();
+      });
+    }
+    return this.#continued !== undefined;
   }
 
   /** A stream passes over a gap. A table would keep lost rows, and a `keyBy` topic must be whole. */

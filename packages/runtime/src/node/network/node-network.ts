@@ -2,6 +2,7 @@
 
 import { BufferPool } from "../../buffer-pool.js";
 import type { ListeningNetwork } from "../../network.js";
+import { nodeContexts } from "../node-contexts.js";
 import { assertUsable } from "../tls/tls-dial.js";
 import type { TlsTrust } from "../tls/tls-trust.js";
 import { createDial } from "./dial.js";
@@ -16,7 +17,12 @@ export function createNodeNetwork(trust?: TlsTrust): ListeningNetwork {
     assertUsable(trust);
   }
   const messages = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
-  return { dial: createDial(messages, trust), listen: (options) => listen(options, messages) };
+  const dial = createDial(messages, trust);
+  return {
+    // A socket outlives the request that has opened it, so it must not keep that request's context.
+    dial: (...args) => nodeContexts.detached(() => dial(...args)),
+    listen: (options) => listen(options, messages),
+  };
 }
 
 export const nodeNetwork: ListeningNetwork = createNodeNetwork();

@@ -1,0 +1,159 @@
+// Writes the records of a loop to a Node or web stream, without reading ahead.
+
+import {
+  AbortSource,
+  type OptionTable,
+  readArgument,
+  readOptions,
+  rule,
+  trueOrFalse,
+  underSignal,
+  withDefault,
+} from "@millrace/client-core";
+import { MillraceError } from "@millrace/protocol";
+
+/** The parts of Node's `Writable` that `pipeRecords` uses. */
+export interface NodeSink {
+  write(chunk: never, callback: (error?: Error | null) => void): unknown;
+  end(callback: (error?: Error | null) => void): unknown;
+  destroy(): unknown;
+  on(event: "close" | "error", listener: (error?: unknown) => void): unknown;
+  off(event: "close" | "error", listener: (error?: unknown) => void): unknown;
+}
+
+/** The parts of a web `WritableStream` that `pipeRecords` uses. */
+export interface WebSink<Chunk> {
+  getWriter(): {
+    readonly closed: Promise<unknown>;
+    write(chunk: Chunk): Promise<void>;
+    close(): Promise<void>;
+    abort(reason: unknown): Promise<void>;
+    releaseLock(): void;
+  };
+}
+
+/** The options of `pipeRecords`. */
+export interface PipeOptions {
+  /** Ends the sink after the last record, and destroys it after an error. Default true. */
+  readonly end?: boolean | undefined;
+}
+
+/** Both kinds of sink in one form. */
+interface Writer<Chunk> {
+  write(chunk: Chunk): Promise<void>;
+  end(): Promise<void>;
+  destroy(reason: unknown): void;
+  release(): void;
+}
+
+const pipeOptions = { end: withDefault(trueOrFalse, true) } satisfies OptionTable<PipeOptions>;
+
+const hasMethod = (value: unknown, name: string | symbol): boolean =>
+  typeof Object(value)[name] === "function";
+
+const sourceRule = rule<unknown>(
+  "a consumer, or an async generator over one, but no stream, because a stream reads ahead",
+  (value) =>
+    hasMethod(value, Symbol.asyncIterator) &&
+    !hasMethod(value, "pipe") &&
+    !hasMethod(value, "pipeTo"),
+);
+const sinkRule = rule<unknown>(
+  "a Writable or a WritableStream, but no Transform, because that only buffers what it takes",
+  (value) =>
+    hasMethod(value, "getWriter") ||
+    (hasMethod(value, "write") && hasMethod(value, "on") && !hasMethod(value, "_transform")),
+);
+
+function nodeWriter<Chunk>(sink: NodeSink, onFailed: (error: unknown) => void): Writer<Chunk> {
+  let hasFailed = false;
+  const fail = (error: unknown): void => {
+    hasFailed = true;
+    onFailed(error);
+  };
+  const onClose = (): void =>
+    fail(new MillraceError("CLOSED", "the sink closed before the last record"));
+  const confirmed = (start: (done: (error?: Error | null) => void) => void): Promise<void> =>
+    new Promise((resolve) => start((error) => (error ? fail(error) : resolve())));
+  sink.on("error", fail);
+  sink.on("close", onClose);
+  return {
+    write: (chunk) => confirmed((done) => sink.write(chunk as never, done)),
+    end: () => {
+      sink.off("close", onClose);
+      return confirmed((done) => sink.end(done));
+    },
+    destroy: () => void sink.destroy(),
+    release: () => {
+      sink.off("close", onClose);
+      // A stream emits its error after the write's callback, and that must not end the process.
+      if (!hasFailed) {
+        sink.off("error", fail);
+      }
+    },
+  };
+}
+
+function webWriter<Chunk>(sink: WebSink<Chunk>, onFailed: (error: unknown) => void): Writer<Chunk> {
+  const writer = sink.getWriter();
+  writer.closed.catch(onFailed);
+  return {
+    write: (chunk) => writer.write(chunk),
+    end: () => writer.close(),
+    destroy: (reason) => void writer.abort(reason).catch(() => undefined),
+    release: () => writer.releaseLock(),
+  };
+}
+
+/**
+ * Writes each record of `source` to a Node `Writable` or a web `WritableStream`. It takes the next
+ * record only when the sink has confirmed the last one, so a group or a queue commits only what the
+ * sink has taken. Node's `pipeline` reads ahead, and loses its buffered records when the sink fails.
+ *
+ * The source is a consumer, its `records()` or `batches()`, or an async generator over one of these.
+ * @throws the error of the sink or of the source; MillraceError `INVALID_ARGUMENT`
+ * @example
+ * ```ts
+ * const consumer = client.consumer({ group: "archive", topics: "orders", from: "earliest" });
+ * await pipeRecords(consumer, new WritableStream({ write: (record) => console.log(record.text()) }));
+ * ```
+ */
+export async function pipeRecords<Chunk>(
+  source: AsyncIterable<Chunk>,
+  sink: NodeSink | WebSink<Chunk>,
+  options: PipeOptions = {},
+): Promise<void> {
+  readArgument(source, "source", sourceRule);
+  readArgument(sink, "sink", sinkRule);
+  const { end } = readOptions(options, pipeOptions);
+  const failed = new AbortSource();
+  const onFailed = (error: unknown): void => failed.abort(error);
+  const writer =
+    "getWriter" in sink ? webWriter(sink, onFailed) : nodeWriter<Chunk>(sink, onFailed);
+  const records = source[Symbol.asyncIterator]();
+  const next = (): Promise<IteratorResult<Chunk>> => underSignal(records.next(), failed.signal);
+  let isWriting = false;
+  try {
+    for (let step = await next(); step.done !== true; step = await next()) {
+      isWriting = true;
+      await underSignal(writer.write(step.value), failed.signal);
+      isWriting = false;
+    }
+    if (end) {
+      await underSignal(writer.end(), failed.signal);
+    }
+  } catch (thrown) {
+    const error = failed.signal.aborted ? failed.signal.reason : thrown;
+    const left = records.return?.().catch(() => undefined);
+    // A generator that waits for a record returns only when that record has come.
+    if (isWriting) {
+      await left;
+    }
+    if (end) {
+      writer.destroy(error);
+    }
+    throw error;
+  } finally {
+    writer.release();
+  }
+}

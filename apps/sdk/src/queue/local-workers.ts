@@ -1,0 +1,47 @@
+// The workers that one client runs for one queue. A handler may await a job that only they would
+// run, and `close` must not wait for that handler after it has stopped them.
+
+import { QueueConsumer } from "@millrace/client-consumer";
+import { GRACE_MS } from "@millrace/client-consumer/internal";
+import type { Clock } from "@millrace/runtime";
+import { jobIdOf } from "./job-id.js";
+
+/** The time in which the result of a worker's last job reaches the callers that wait for it. */
+const LAST_RESULT_MS = GRACE_MS / 2;
+
+export class LocalWorkers {
+  readonly #clock: Clock;
+  readonly #running = new Map<Promise<void>, QueueConsumer>();
+  /** When a worker's run last ended, by the monotonic clock. */
+  #endedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Counts the worker until its run ends, and settles as that run does. */
+  async track(worker: QueueConsumer, run: Promise<void>): Promise<void> {
+    this.#running.set(run, worker);
+    try {
+      await run;
+    } finally {
+      this.#running.delete(run);
+      this.#endedAtMs = this.#clock.monotonicMs();
+    }
+  }
+
+  /**
+   * Returns the ids of the only jobs that can still end here, once all workers are closing or closed.
+   * Returns undefined while other results may come, and if this shutdown has stopped no worker.
+   */
+  lastJobIds(closingSinceMs: number): ReadonlySet<string> | undefined {
+    const lists = Array.from(this.#running.values(), (worker) =>
+      QueueConsumer.lastRecordsOf(worker),
+    );
+    const hasStoppedOne = lists.length > 0 || this.#endedAtMs >= closingSinceMs - GRACE_MS;
+    const isQuiet = this.#clock.monotonicMs() - this.#endedAtMs >= LAST_RESULT_MS;
+    return hasStoppedOne && isQuiet && lists.every((records) => records !== undefined)
+      ? new Set(lists.flat().map((record) => jobIdOf(record, record.recordId)))
+      : undefined;
+  }
+}

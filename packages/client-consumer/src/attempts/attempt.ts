@@ -1,0 +1,129 @@
+// One call of a handler: its context, its signal, and whether that signal has cut it short.
+
+import { onAbort } from "@millrace/client-core";
+import { MillraceError } from "@millrace/protocol";
+import {
+  type AbortControllerLike,
+  type AbortSignalLike,
+  createAbortController,
+} from "@millrace/runtime";
+import type { ConsumerRecord } from "../consumer-record.js";
+import type {
+  Cancel,
+  PlatformAbortSignal,
+  RecordTransactionScope,
+  Send,
+} from "./record-handler.js";
+
+export interface AttemptOptions {
+  readonly record: ConsumerRecord;
+  /** 1 for the record's first attempt. */
+  readonly number: number;
+  /** Aborts when the right to work on the record ends: its partition moves, or its lock is lost. */
+  readonly lease: AbortSignalLike;
+  readonly send?: Send | undefined;
+  readonly cancel?: Cancel | undefined;
+}
+
+const noTransaction = (): never => {
+  const message = "send and cancel are for run(handler, { transactional: true })";
+  throw new MillraceError("INVALID_ARGUMENT", message, { fatal: false });
+};
+
+/** The handler's second argument. */
+class HandlerContext implements RecordTransactionScope {
+  /** A getter of the class would be missing in `{ ...context }`, so each context gets this one. */
+  static readonly #signalProperty: PropertyDescriptor = {
+    enumerable: true,
+    configurable: true,
+    get(this: HandlerContext): AbortSignalLike {
+      return this.#owner.takeSignal();
+    },
+  };
+
+  declare readonly signal: PlatformAbortSignal;
+  readonly attempt: number;
+  readonly cancel: Cancel;
+  readonly send: Send;
+  readonly #owner: Attempt;
+
+  constructor(owner: Attempt, { cancel, number, send }: AttemptOptions) {
+    this.#owner = owner;
+    this.attempt = number;
+    this.cancel = cancel ?? noTransaction;
+    this.send = send ?? noTransaction;
+    Object.defineProperty(this, "signal", HandlerContext.#signalProperty);
+  }
+}
+
+export class Attempt {
+  readonly record: ConsumerRecord;
+  readonly context: RecordTransactionScope;
+  readonly #lease: AbortSignalLike;
+  readonly #abandoned: AbortSignalLike;
+  /** Created when the handler takes its signal, which most handlers never do. */
+  #controller: AbortControllerLike | undefined;
+  #unlink: readonly (() => void)[] | undefined;
+  #timeout: MillraceError | undefined;
+  #isOver = false;
+
+  /** @param abandoned aborts when the reader waits no longer for its handlers */
+  constructor(options: AttemptOptions, abandoned: AbortSignalLike) {
+    this.record = options.record;
+    this.#lease = options.lease;
+    this.#abandoned = abandoned;
+    this.context = new HandlerContext(this, options);
+  }
+
+  /** The error of its time limit; undefined unless that has passed. */
+  get timeout(): MillraceError | undefined {
+    return this.#timeout;
+  }
+
+  /** Whether the record has been taken away from the handler, which need not know that. */
+  get isRevoked(): boolean {
+    return this.#abandoned.aborted || this.#lease.aborted;
+  }
+
+  /** Whether the handler has taken its signal, and the signal has aborted before its end. */
+  get isCutShort(): boolean {
+    return this.#controller?.signal.aborted === true;
+  }
+
+  /** Whether the handler has returned or thrown. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  takeSignal(): AbortSignalLike {
+    this.#controller ??= this.#createController();
+    return this.#controller.signal;
+  }
+
+  timeOut(error: MillraceError): void {
+    this.#timeout = error;
+    this.#controller?.abort(error);
+  }
+
+  /** The handler has returned or thrown, so later events do not abort its signal. */
+  end(): void {
+    this.#isOver = true;
+    if (this.#unlink !== undefined) {
+      for (const unlink of this.#unlink) {
+        unlink();
+      }
+    }
+  }
+
+  #createController(): AbortControllerLike {
+    const controller = createAbortController();
+    const sources = this.#isOver ? [] : [this.#abandoned, this.#lease];
+    const reason = this.#timeout ?? sources.find(({ aborted }) => aborted)?.reason;
+    if (reason === undefined) {
+      this.#unlink = sources.map((each) => onAbort(each, () => controller.abort(each.reason)));
+    } else {
+      controller.abort(reason);
+    }
+    return controller;
+  }
+}

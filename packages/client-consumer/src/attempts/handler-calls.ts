@@ -1,0 +1,172 @@
+// Calls the handler of a run, and says how each attempt has ended. Groups, transactional runs and
+// queues all call their handlers here, and `fateOf` then decides what follows a failure. The first
+// row that fits decides:
+//
+//   the handler  condition                                            the attempt has
+//   -----------  ---------------------------------------------------  ---------------
+//   threw        its partition or lock is gone, or `close` gave up    stopped
+//   threw        the reader is closing, and that caused the error     stopped
+//   either       `timeoutMs` had passed                               failed
+//   threw                                                             failed
+//   returned     it took its signal, and the signal had aborted       stopped
+//   returned                                                          finished
+//
+// A stopped attempt has not failed and has not finished. Its record is delivered again, and its
+// transactional output is dropped.
+//
+// The other files of this folder have the remaining rules for users' code: turns.ts and pacer.ts
+// share the event loop, and supervisor.ts says how long `close` waits.
+
+import { CALLBACK_PATIENCE_MS, isThenable, slowCallback } from "@millrace/client-core/internal";
+import type { Timer } from "@millrace/runtime";
+import { contextsOf, type InContext } from "@millrace/runtime/internal";
+import { Attempt, type AttemptOptions } from "./attempt.js";
+import type { AroundAttempt, RecordHandler } from "./record-handler.js";
+import { isCausedByClose, stopReasons } from "./stop-reasons.js";
+import type { Supervisor } from "./supervisor.js";
+
+/** What `HandlerCalls.call` throws for a stopped attempt. It never reaches the user. */
+export class AttemptStopped extends Error {}
+
+export interface HandlerCallsOptions {
+  readonly handler: RecordHandler;
+  readonly group: string | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly holdAfterTimeout: boolean;
+  readonly around: AroundAttempt | undefined;
+}
+
+const tracing = { name: "tracing.traceAttempt", consequence: "its record stays unfinished" };
+
+export class HandlerCalls {
+  readonly #supervisor: Supervisor;
+  readonly #options: HandlerCallsOptions;
+  readonly #inContext: InContext;
+
+  /** Create it within the user's call of `run`: each handler starts in that async context. */
+  constructor(supervisor: Supervisor, options: HandlerCallsOptions) {
+    this.#supervisor = supervisor;
+    this.#options = options;
+    this.#inContext = contextsOf(supervisor.runtime).capture();
+  }
+
+  prepare(options: AttemptOptions): Attempt {
+    return new Attempt(options, this.#supervisor.abandoned);
+  }
+
+  /**
+   * Returns the handler's result, or a promise for it. That promise rejects as the call would throw.
+   * @throws AttemptStopped
+   * @throws the error with which the attempt has failed
+   */
+  call(attempt: Attempt): unknown {
+    if (attempt.isRevoked) {
+      throw new AttemptStopped();
+    }
+    let result: unknown;
+    try {
+      result = this.#inContext(() => this.#callTraced(attempt));
+    } catch (error) {
+      return this.#threw(attempt, error);
+    }
+    return isThenable(result)
+      ? result.then(
+          (value) => this.#returned(attempt, value),
+          (error: unknown) => this.#threw(attempt, error),
+        )
+      : this.#returned(attempt, result);
+  }
+
+  #returned(attempt: Attempt, value: unknown): unknown {
+    attempt.end();
+    if (attempt.timeout !== undefined) {
+      return this.#threw(attempt, attempt.timeout);
+    }
+    if (attempt.isCutShort) {
+      throw new AttemptStopped();
+    }
+    return value;
+  }
+
+  #threw(attempt: Attempt, error: unknown): never {
+    attempt.end();
+    const isStopped = attempt.isRevoked || (this.#supervisor.isClosing && isCausedByClose(error));
+    throw isStopped ? new AttemptStopped() : error;
+  }
+
+  #callTraced(attempt: Attempt): unknown {
+    const { around } = this.#options;
+    return around === undefined ? this.#callInTime(attempt) : this.#callAround(attempt, around);
+  }
+
+  /** `timeoutMs` covers only the handler, so a tracer that hangs before or after it gets a warning. */
+  async #callAround(attempt: Attempt, around: AroundAttempt): Promise<unknown> {
+    const { clock, logger } = this.#supervisor.runtime;
+    const warn = (): void => logger.warn({ callback: tracing.name }, slowCallback(tracing));
+    let patience: Timer = clock.setTimer(CALLBACK_PATIENCE_MS, warn);
+    let handled: Promise<unknown> | undefined;
+    const watchAgain = (): void => {
+      patience = clock.setTimer(CALLBACK_PATIENCE_MS, () => attempt.isOver || warn());
+    };
+    const work = (): unknown => {
+      const result = this.#callInTime(attempt);
+      if (isThenable(result)) {
+        patience.cancel();
+        handled = Promise.resolve(result);
+        handled.then(watchAgain, watchAgain);
+      }
+      return result;
+    };
+    try {
+      const { context, record } = attempt;
+      const value = await around(
+        { record, attempt: context.attempt, group: this.#options.group },
+        work,
+      );
+      // A tracer need not wait for the handler, but the commit must.
+      return handled === undefined ? value : await handled;
+    } finally {
+      patience.cancel();
+    }
+  }
+
+  /** At `timeoutMs` the attempt fails, whether its handler heeds the signal or not. */
+  #callInTime(attempt: Attempt): unknown {
+    const { handler, holdAfterTimeout, timeoutMs } = this.#options;
+    if (timeoutMs === undefined) {
+      return callHandler(handler, attempt);
+    }
+    const { overdue, runtime } = this.#supervisor;
+    return new Promise((resolve, reject) => {
+      const timeOut = (): void => {
+        attempt.timeOut(stopReasons.timeout(timeoutMs));
+        overdue.add(attempt.record, ended, { isHeld: holdAfterTimeout });
+        if (!holdAfterTimeout) {
+          reject(attempt.timeout);
+        }
+      };
+      const timer = runtime.clock.setTimer(timeoutMs, timeOut, { keepsAlive: true });
+      const end = (settle: (outcome: unknown) => void, outcome: unknown): void => {
+        timer.cancel();
+        if (attempt.timeout === undefined) {
+          settle(outcome);
+        } else {
+          reject(attempt.timeout);
+        }
+      };
+      const ended = new Promise((returned) => returned(callHandler(handler, attempt))).then(
+        (value) => end(resolve, value),
+        (error: unknown) => end(reject, error),
+      );
+    });
+  }
+}
+
+/**
+ * A query builder's `then` starts its query, so it is called once, and in the handler's context.
+ * Do not rename: `stackOf` cuts stack traces at this function.
+ */
+function callHandler(handler: RecordHandler, { context, record }: Attempt): unknown {
+  const result = handler(record, context);
+  return isThenable(result) ? Promise.resolve(result) : result;
+}

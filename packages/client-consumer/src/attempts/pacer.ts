@@ -1,0 +1,75 @@
+// Decides when a run starts its next handler, so that the run keeps within its slice of time.
+//
+// Measuring a handler's call is not enough. An async handler returns at its first `await`, and may
+// compute in a later microtask. Twenty handlers that start together would then compute in one turn.
+// So only the successor of a handler starts at once. Each additional handler starts in a task of its
+// own, when the microtasks of the others have run.
+
+import type { Clock } from "@millrace/runtime";
+import type { Turns } from "./turns.js";
+
+/** The additional handlers that start in one turn of the event loop. */
+const DEFERRED_STARTS_MAX = 64;
+
+export interface PacedRun {
+  /** Returns how many handlers could start now, or more. */
+  countStartable(): number;
+  /** Starts one handler, and returns whether one could start. */
+  startNext(nowMs: number): boolean;
+  /** Called after a start that had to wait. */
+  onCaughtUp?(): void;
+}
+
+export class Pacer {
+  readonly #clock: Pick<Clock, "defer" | "monotonicMs">;
+  readonly #turns: Turns;
+  readonly #run: PacedRun;
+  #deferredCount = 0;
+  #awaitsTurn = false;
+
+  constructor(clock: Pick<Clock, "defer" | "monotonicMs">, turns: Turns, run: PacedRun) {
+    this.#clock = clock;
+    this.#turns = turns;
+    this.#run = run;
+  }
+
+  /** Whether handlers are about to start. */
+  get isPending(): boolean {
+    return this.#awaitsTurn || this.#deferredCount > 0;
+  }
+
+  /** Starts one handler at once, and the others soon. Call it when a handler has ended, or none runs. */
+  startNow(): void {
+    if (this.#awaitsTurn || this.#run.countStartable() === 0) {
+      return;
+    }
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#turns.isSpentAt(nowMs)) {
+      this.#awaitsTurn = true;
+      void this.#turns.next().then(() => {
+        this.#awaitsTurn = false;
+        this.#catchUp();
+      });
+    } else if (this.#run.startNext(nowMs)) {
+      this.startSoon();
+    }
+  }
+
+  /** Starts handlers beside those that run. */
+  startSoon(): void {
+    const count = this.#awaitsTurn ? 0 : Math.min(this.#run.countStartable(), DEFERRED_STARTS_MAX);
+    for (; this.#deferredCount < count; this.#deferredCount += 1) {
+      this.#clock.defer(this.#startDeferred);
+    }
+  }
+
+  readonly #startDeferred = (): void => {
+    this.#deferredCount -= 1;
+    this.#catchUp();
+  };
+
+  #catchUp(): void {
+    this.startNow();
+    this.#run.onCaughtUp?.();
+  }
+}

@@ -1,0 +1,57 @@
+// The reasons with which a handler's signal aborts. `details.event` tells them apart.
+
+import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
+
+/**
+ * The time that work gets when nobody has set a limit: a handler in a rebalance, and a loop's body
+ * at `close`. With the last commit, it fits into the ten seconds that a stopping container has.
+ */
+export const GRACE_MS = 3_000;
+
+/** A chain of causes can be a circle. */
+const CAUSES_MAX = 8;
+
+type StopEvent = "close" | "lost" | "rebalance" | "removed" | "timeout";
+
+const reason = (event: StopEvent, code: ErrorName, text?: string): MillraceError =>
+  new MillraceError(code, text, { fatal: false, details: { event } });
+
+export const stopReasons = {
+  rebalance: (): MillraceError =>
+    reason("rebalance", "ABORTED", "the partition goes to another member of the group"),
+  partitionLost: (): MillraceError =>
+    reason("lost", "ABORTED", "the partition belongs to another member of the group"),
+  lockLost: (): MillraceError => reason("lost", "INVALID_RECORD_STATE"),
+  jobRemoved: (): MillraceError => reason("removed", "JOB_REMOVED"),
+  timeout: (timeoutMs: number): MillraceError =>
+    reason(
+      "timeout",
+      "REQUEST_TIMED_OUT",
+      `the handler took longer than timeoutMs: ${timeoutMs} ms`,
+    ),
+  consumerClosing: (): MillraceError =>
+    reason(
+      "close",
+      "ABORTED",
+      "the consumer is closing; close({ timeoutMs }) gives handlers more time",
+    ),
+  consumerClosed: (): MillraceError =>
+    reason("close", "ABORTED", "the consumer is closed, and waits no longer"),
+  workerClosed: (): MillraceError =>
+    reason("close", "INVALID_RECORD_STATE", "the worker is closed, and waits no longer"),
+  /** Ends a handler's wait for a job that this client will not run any more. */
+  awaitedWorkerClosed: (queue: string): MillraceError =>
+    reason("close", "CLOSED", `the worker of queue ${queue} closed before the job had ended`),
+};
+
+/** Returns whether a `close` has caused the error. A handler may have wrapped it in its own. */
+export function isCausedByClose(error: unknown): boolean {
+  let cause = error;
+  for (let depth = 0; cause !== undefined && depth < CAUSES_MAX; depth++) {
+    if (isMillraceError(cause) && cause.details["event"] === "close") {
+      return true;
+    }
+    cause = cause instanceof Error ? cause.cause : undefined;
+  }
+  return false;
+}

@@ -1,0 +1,78 @@
+// A reader's share of the event loop. Buffered records reach users' code in microtasks, so a backlog
+// would keep timers and sockets waiting: the application's own, and the reader's heartbeats, renewals
+// and acknowledgements. A reader therefore gets one slice of time in each turn of the event loop.
+//
+// A slice begins with the first record of a turn, so a reader that keeps up never waits. Turns pass
+// by `Clock.defer` and not by timers, which hidden browser tabs throttle.
+
+import { afterInput, type Clock } from "@millrace/runtime";
+
+const SLICE_MS = 4;
+/** Reading the clock costs as much as a trivial record, so such records share a reading. */
+const TRIVIAL_MS = 0.02;
+const UNTIMED_STEPS_MAX = 7;
+
+export class Turns {
+  readonly #clock: Pick<Clock, "defer" | "monotonicMs">;
+  #hasSlice = false;
+  #sliceEndMs = 0;
+  #lastReadMs = 0;
+  /** The steps between two readings of the clock, and how many of them are left. */
+  #untimedSteps = 0;
+  #untimedLeft = 0;
+  #next: Promise<void> | undefined;
+
+  constructor(clock: Pick<Clock, "defer" | "monotonicMs">) {
+    this.#clock = clock;
+  }
+
+  /** Call it before each step of users' code. If it returns true, await `next()` first. */
+  isSpent(): boolean {
+    if (this.#untimedLeft > 0) {
+      this.#untimedLeft -= 1;
+      return false;
+    }
+    const nowMs = this.#clock.monotonicMs();
+    const isSpent = this.isSpentAt(nowMs);
+    const isTrivial = !isSpent && nowMs - this.#lastReadMs < TRIVIAL_MS;
+    this.#lastReadMs = nowMs;
+    this.#untimedSteps = isTrivial ? Math.min(this.#untimedSteps + 1, UNTIMED_STEPS_MAX) : 0;
+    this.#untimedLeft = this.#untimedSteps;
+    return isSpent;
+  }
+
+  /** The exact form of `isSpent`, for steps that are never trivial. */
+  isSpentNow(): boolean {
+    return this.isSpentAt(this.#clock.monotonicMs());
+  }
+
+  /** The exact form of `isSpent`, for a caller that has read the monotonic clock anyway. */
+  isSpentAt(nowMs: number): boolean {
+    if (this.#next !== undefined) {
+      return true;
+    }
+    if (!this.#hasSlice) {
+      this.#hasSlice = true;
+      this.#sliceEndMs = nowMs + SLICE_MS;
+      // One `defer` can come before the timers have run.
+      afterInput(this.#clock, this.#endSlice);
+    }
+    return nowMs >= this.#sliceEndMs;
+  }
+
+  /** Resolves when timers and sockets have had their turn. */
+  next(): Promise<void> {
+    this.#next ??= new Promise((resolve) => {
+      afterInput(this.#clock, () => {
+        this.#next = undefined;
+        resolve();
+      });
+    });
+    return this.#next;
+  }
+
+  readonly #endSlice = (): void => {
+    this.#hasSlice = false;
+    this.#untimedLeft = 0;
+  };
+}

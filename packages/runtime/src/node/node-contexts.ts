@@ -1,0 +1,24 @@
+// Node's async contexts. An `AsyncResource` carries the stores of all `AsyncLocalStorage` instances,
+// and does not switch on the promise hooks that slow down a process without any.
+
+import { AsyncResource } from "node:async_hooks";
+import type { AsyncContexts, InContext } from "../async-context.js";
+
+const RESOURCE_TYPE = "Millrace";
+
+/**
+ * Up to Node 22, `enterWith` changes the current resource. With `AsyncLocalStorage.snapshot()`, one
+ * call's store would therefore reach the next call, so each call gets a resource of its own.
+ */
+const inOwnResource = <T>(work: () => T): T =>
+  new AsyncResource(RESOURCE_TYPE).runInAsyncScope(work);
+
+function capture(): InContext {
+  const captured = new AsyncResource(RESOURCE_TYPE);
+  return <T>(work: () => T): T => captured.runInAsyncScope(inOwnResource<T>, undefined, work);
+}
+
+/** The context in which Millrace was loaded. Timers and sockets are created in it. */
+export const background: AsyncResource = new AsyncResource(RESOURCE_TYPE);
+
+export const nodeContexts: AsyncContexts = { capture, detached: capture() };
