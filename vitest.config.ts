@@ -57,7 +57,7 @@ const systemTests = [
   ...faultRuns,
   "tests/src/harnesses/{kafka-oracle,streams-oracle}/**/*.test.ts",
   "tests/src/integration/{backups,balancing,cli,cluster,examples,fairness,groups}/**/*.test.ts",
-  "tests/src/integration/{history,http,mirrors,queues,record-ids,releases}/**/*.test.ts",
+  "tests/src/integration/{handlers,history,http,mirrors,queues,record-ids,releases}/**/*.test.ts",
   "tests/src/integration/{schedules,security,settings,streams,tiering}/**/*.test.ts",
   "tests/src/integration/sdk/{any-fault,bounded-read,restraint}.test.ts",
   "apps/broker/src/membership.test.ts",

@@ -16,6 +16,10 @@ const harnesses = new Map([
   ["streams-kill", ["streams/kill-rounds.js", "kills stream workers and their broker"]],
   ["streams-disaster", ["streams/disasters.js", "removes all disks under a stream"]],
   ["churn", ["churn/main.js", "kills, freezes and restarts group members"]],
+  [
+    "deploys",
+    ["deploys/main.js", "replaces the processes of a service whose handlers use their signal"],
+  ],
   ["upgrade", ["upgrade/main.js", "upgrades a loaded cluster of an earlier release"]],
   ["failover", ["failover/main.js", "times each kind of failover"]],
   ["pauses", ["pauses/main.js", "times the pauses beside a broker that half works"]],

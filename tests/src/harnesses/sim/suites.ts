@@ -4,6 +4,7 @@ import { brokerSuite } from "./broker-suite.js";
 import { clusterSuite } from "./cluster/cluster-suite.js";
 import { everythingSuite, shortEverythingSuite } from "./everything/everything-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
+import { handlersSuite } from "./handlers/handlers-suite.js";
 import { jobsSuite } from "./jobs/jobs-suite.js";
 import { livenessSuite } from "./liveness/liveness-suite.js";
 import { operatorSuite } from "./operator/operator-suite.js";
@@ -29,6 +30,7 @@ export const suites: readonly Suite[] = [
   transactionRulesSuite,
   queuesSuite,
   jobsSuite,
+  handlersSuite,
   streamsSuite,
   operatorSuite,
   everythingSuite,

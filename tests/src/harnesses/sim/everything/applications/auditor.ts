@@ -1,11 +1,13 @@
-// An ordinary group on the orders and the debits, and a table of the settings.
+// An ordinary group on the orders and the debits, whose handler returns early on its signal, and a
+// table of the settings.
 
-import { Millrace, text } from "millrace";
+import { Millrace, type RecordHandler, text } from "millrace";
 import type { Site } from "../../mirrors/site.js";
 import { demand, demandSoon, difference } from "../guarantees.js";
 import { Application, type Run } from "./application.js";
 
 const TOPICS = ["orders", "debits"];
+const SLOW_CALL_EVERY = 25;
 
 export class Auditor extends Application {
   /** The topic of each value that the group has processed. */
@@ -36,11 +38,20 @@ export class Auditor extends Application {
     const table = client.table("settings", { value: text() });
     [this.#table, this.#isReady] = [table, false];
     const consumer = client.consumer({ group: "audit", topics: TOPICS, from: "earliest" });
+    let callCount = 0;
+    const audit: RecordHandler = async (record, context) => {
+      // Now and then a call outlasts the time limit, and leaves its work to the retry.
+      if (++callCount % SLOW_CALL_EVERY === 0 && context.attempt === 1) {
+        await new Promise((stop) => context.signal.addEventListener("abort", stop));
+        return;
+      }
+      this.#processed.set(record.text(), record.topic);
+    };
     await Promise.all([
       table.ready().then(() => {
         this.#isReady = true;
       }),
-      consumer.run((record) => void this.#processed.set(record.text(), record.topic), { signal }),
+      consumer.run(audit, { signal, timeoutMs: 100, retry: { attempts: 100, backoffMs: 10 } }),
     ]);
     await consumer.close();
   }

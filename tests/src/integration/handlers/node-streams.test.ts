@@ -1,0 +1,132 @@
+// Node's streams and async contexts, which need the real event loop.
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import { PassThrough, Readable, Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { createTestBroker, type TestBroker } from "@millrace/testing";
+import { json, Millrace, pipeRecords } from "millrace";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+
+const group = { group: "archive", topics: "rows", from: "earliest" };
+const down = new Error("the database is down");
+const request = new AsyncLocalStorage();
+let broker: TestBroker;
+let client: Millrace;
+let warnings: { text: string; request: unknown }[];
+
+beforeEach(async () => {
+  broker = await createTestBroker({ topics: ["rows"] });
+  await broker
+    .client()
+    .producer()
+    .send(Array.from({ length: 100 }, (_, n) => ({ topic: "rows", value: `${n}` })));
+  warnings = [];
+  const ignore = () => undefined;
+  const warn = (_, text) => warnings.push({ text, request: request.getStore() });
+  const logger = {
+    trace: ignore,
+    debug: ignore,
+    info: ignore,
+    warn,
+    error: warn,
+    fatal: warn,
+    child: () => logger,
+  };
+  client = new Millrace({ bootstrap: broker.url, logger });
+});
+
+afterEach(async () => {
+  request.disable();
+  await client.close();
+  await broker.close();
+});
+
+const nodeSink = (store) =>
+  new Writable({
+    objectMode: true,
+    write: (record, _, done) => void store(record).then(() => done(), done),
+  });
+const webSink = (write) => new WritableStream({ write }, { highWaterMark: 16 });
+const failAt20 = ({ offset }) => (offset === 20 ? Promise.reject(down) : Promise.resolve());
+const streamWarnings = () => warnings.filter(({ text }) => text.includes("pipeRecords"));
+const readers = Object.entries({
+  "a group": () => client.consumer(group),
+  "a typed group": () =>
+    client.consumer({ ...group, topics: client.topic("rows", { value: json() }) }),
+  "a queue": () => client.consumer({ ...group, mode: "queue" }),
+});
+
+describe.each([
+  ["a Writable", nodeSink],
+  ["a WritableStream", webSink],
+])("pipeRecords into %s", (_, sinkOf) => {
+  it.each(readers)("commits for %s only what the sink has taken", async (_, open) => {
+    const first = open();
+    await expect(pipeRecords(first, sinkOf(failAt20))).rejects.toBe(down);
+    await first.close();
+    const second = open();
+    const stored = new Set();
+    const piped = pipeRecords(
+      second,
+      sinkOf(async ({ offset }) => stored.add(offset)),
+    );
+    await expect.poll(() => stored.size).toBe(80);
+    await second.close();
+    await piped;
+    expect(Math.min(...stored)).toBe(20);
+    expect(streamWarnings()).toEqual([]);
+  });
+});
+
+describe("pipeRecords", () => {
+  it.each([true, false])("follows end: %s", async (end) => {
+    const sink = nodeSink(async () => undefined);
+    await pipeRecords(client.consumer(group).records({ until: "end" }), sink, { end });
+    expect([sink.writableFinished, sink.listenerCount("error")]).toEqual([end, 0]);
+  });
+
+  it("rejects when the sink fails while no record comes", async () => {
+    const sink = nodeSink(async () => undefined);
+    const piped = pipeRecords(client.consumer({ ...group, from: "latest" }), sink);
+    sink.destroy(down);
+    await expect(piped).rejects.toBe(down);
+  });
+
+  it("refuses a source or a sink that would buffer records", async () => {
+    const refusal = { code: "INVALID_ARGUMENT" };
+    await expect(pipeRecords(Readable.from([]), nodeSink(failAt20))).rejects.toMatchObject(refusal);
+    await expect(pipeRecords(client.consumer(group), new PassThrough())).rejects.toMatchObject(
+      refusal,
+    );
+  });
+});
+
+async function* passing(records) {
+  yield* records;
+}
+
+describe.each([
+  ["pipeline", (consumer) => pipeline(consumer, nodeSink(failAt20))],
+  ["pipeline with a generator", (consumer) => pipeline(consumer, passing, nodeSink(failAt20))],
+  ["Readable.from", (consumer) => pipeline(Readable.from(consumer), nodeSink(failAt20))],
+  ["ReadableStream.from", (consumer) => ReadableStream.from(consumer).pipeTo(webSink(failAt20))],
+])("%s", (_, pipe) => {
+  it.each(readers)("over %s gets a warning that names pipeRecords", async (_, open) => {
+    const piped = pipe(open()).catch((error) => error);
+    await expect.poll(streamWarnings).toHaveLength(1);
+    await client.close();
+    await piped;
+  });
+});
+
+it("does its background work outside the context of the request that has first used it", async () => {
+  const consumer = client.consumer(group);
+  await request.run("the first request", async () => {
+    await client.producer().send({ topic: "rows", value: "100" });
+    await consumer.ready();
+  });
+  warnings.length = 0;
+  await broker.restart();
+  await expect.poll(() => warnings.length).toBeGreaterThan(0);
+  expect(warnings.filter((warning) => warning.request !== undefined)).toEqual([]);
+});
