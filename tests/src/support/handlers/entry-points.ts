@@ -162,7 +162,7 @@ const transported: EntryPoint = async (app, handle, { closeMs, ...limits } = {})
 
 const tracing: Tracing = {
   traceSend: (records, send) => send(records),
-  traceAttempt: (_, work) => work(),
+  traceAttempt: async (_, work) => await work(),
 };
 const traced =
   (start: EntryPoint): EntryPoint =>
