@@ -59,7 +59,7 @@ const systemTests = [
   "tests/src/integration/{backups,balancing,cli,cluster,examples,fairness,groups}/**/*.test.ts",
   "tests/src/integration/{handlers,history,http,mirrors,queues,record-ids,releases}/**/*.test.ts",
   "tests/src/integration/{schedules,security,settings,streams,tiering}/**/*.test.ts",
-  "tests/src/integration/sdk/{any-fault,bounded-read,restraint}.test.ts",
+  "tests/src/integration/sdk/{any-fault,bounded-read,frozen-process,restraint,slow-lines}.test.ts",
   "apps/broker/src/membership.test.ts",
   "apps/sdk/src/guides.test.ts",
   "packages/client-producer/src/delivery-model.test.ts",

@@ -206,6 +206,8 @@ export abstract class Client implements AsyncDisposable {
     const logger = given && loggerOf(given, platform.clock);
     this.#cluster = new ClusterClient({
       ...rest,
+      // The cluster client must see whether the user has set it.
+      requestTimeoutMs: Object(options).requestTimeoutMs,
       runtime: logger === undefined ? platform : { ...platform, logger },
     });
     this.schemas = new SchemaRegistry(this.#cluster);

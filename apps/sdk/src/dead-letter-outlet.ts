@@ -4,6 +4,7 @@
 import type { Admin } from "@millrace/client-admin";
 import type { DeadLetter, DeadLetterProducer } from "@millrace/client-consumer";
 import type { ClusterClient, Duration } from "@millrace/client-core";
+import { withIdleTimeouts } from "@millrace/client-core/internal";
 import { loadResults, type Producer, type ProducerOptions } from "@millrace/client-producer";
 import {
   type ErrorName,
@@ -41,15 +42,17 @@ export function createOutlet(client: Clients): DeadLetterProducer {
   let patient: Producer | undefined;
   const write = (letter: DeadLetter): Promise<unknown> => {
     if (RecordBatchBuilder.estimateBytes(letter) > MAX_MESSAGE_BYTES_DEFAULT) {
-      // Compressing and uploading a large letter may take longer than `ATTEMPT_MS`, every time.
+      // Compressing a large letter may take longer than `ATTEMPT_MS`, every time.
       patient ??= client.producer({ compressToFit: true });
       return patient.send(letter);
     }
-    quick ??= client.producer({
-      requestTimeoutMs: ATTEMPT_MS / 2,
-      deliveryTimeoutMs: ATTEMPT_MS,
-      compressToFit: true,
-    });
+    quick ??= client.producer(
+      withIdleTimeouts({
+        requestTimeoutMs: ATTEMPT_MS / 2,
+        deliveryTimeoutMs: ATTEMPT_MS,
+        compressToFit: true,
+      }),
+    );
     return quick.send(letter);
   };
   /** A dead-letter topic that is deleted meanwhile is created again for the same sources. */
@@ -85,7 +88,7 @@ async function createTopic(
   const { cluster } = client;
   const found = await cluster.retry(
     () => Promise.all(sources.map((source) => cluster.metadata.topic(source))),
-    { timeoutMs: ATTEMPT_MS },
+    { timeoutMs: ATTEMPT_MS, isIdleTimeout: true },
   );
   const limits = found.map(({ maxMessageBytes }) => maxMessageBytes);
   const bytes = Math.max(MAX_MESSAGE_BYTES_DEFAULT, ...limits) + STORY_BYTES;

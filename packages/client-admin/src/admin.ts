@@ -71,7 +71,11 @@ export class Admin implements AsyncDisposable {
       adminOptions,
     );
     this.#ownsClient = ownsClient;
-    this.#context = { client, timeoutMs: config.timeoutMs };
+    this.#context = {
+      client,
+      timeoutMs: config.timeoutMs,
+      isIdleTimeout: options.timeoutMs === undefined,
+    };
   }
 
   /**

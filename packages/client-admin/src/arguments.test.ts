@@ -6,7 +6,10 @@ import type { ClusterPort } from "./cluster-port.js";
 
 /** Writes each request as it would travel, and then has no broker. */
 const cluster: ClusterPort = {
-  runtime: { clock: { monotonicMs: () => 0 }, random: { fill: (bytes) => bytes } } as never,
+  runtime: {
+    clock: { setTimer: () => ({ cancel() {} }), monotonicMs: () => 0 },
+    random: { fill: (bytes) => bytes },
+  } as never,
   requestTimeoutMs: 1_000,
   metadata: {
     topic: async (name) => ({

@@ -4,6 +4,9 @@
 import type { ClusterClient, MetadataCache } from "@millrace/client-core";
 
 export interface ClusterPort
-  extends Pick<ClusterClient, "request" | "retry" | "requestTimeoutMs" | "runtime" | "close"> {
+  extends Pick<
+    ClusterClient,
+    "request" | "retry" | "requestTimeoutMs" | "hasIdleTimeout" | "runtime" | "close"
+  > {
   readonly metadata: Pick<MetadataCache, "topic" | "invalidate" | "refresh">;
 }

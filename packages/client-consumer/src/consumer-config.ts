@@ -110,7 +110,7 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
   readonly maxDecompressedBytes?: number | undefined;
   /** How often to look for new partitions, and for topics that are gone. Default 30,000. */
   readonly metadataRefreshMs?: Time | undefined;
-  /** Timeout of each request, in addition to `maxWaitMs`. Default 30,000. */
+  /** Timeout of each request, in addition to `maxWaitMs`. Default: 30,000 without progress. */
   readonly requestTimeoutMs?: Time | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
   readonly retryBackoffMs?: Time | undefined;
@@ -229,6 +229,8 @@ export type ConsumerConfig = Omit<
   readonly group: GroupConfig | undefined;
   /** Whether the caller has named a start, with `from` or with the offset of a partition. */
   readonly hasChosenStart: boolean;
+  /** Whether `requestTimeoutMs` is the default, which limits only silence. */
+  readonly isIdleTimeout: boolean;
   readonly partitions: readonly AssignedPartition[];
 };
 
@@ -294,6 +296,7 @@ export function readConsumerOptions(options: ConsumerConstructorOptions<Duration
     topics: [...new Set(topicNames)].filter((topic) => !isPattern(topic)),
     partitions,
     group,
+    isIdleTimeout: options.requestTimeoutMs === undefined,
     hasChosenStart:
       options.from !== undefined || partitions.some(({ offset }) => offset !== undefined),
   };

@@ -140,7 +140,12 @@ export class DeadLetterMarks {
 
   #retry<T>(attempt: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
     const operation = "accessing the marks of dead letters";
-    return this.#client.retry(attempt, { timeoutMs: TIMEOUT_MS, signal, operation });
+    return this.#client.retry(attempt, {
+      timeoutMs: TIMEOUT_MS,
+      isIdleTimeout: true,
+      signal,
+      operation,
+    });
   }
 }
 

@@ -60,6 +60,8 @@ export class LetterSource {
   static async open(place: LetterTopic): Promise<LetterSource> {
     const { client, signal, topic } = place;
     await using consumer = consumerOf(place);
+    // It only asks for the ends, and must not download letters meanwhile.
+    consumer.pause();
     const ends = await endsOf(consumer, place);
     const marks = new DeadLetterMarks(client, await client.metadata.topic(topic, { signal }));
     await marks.load(signal);
@@ -124,6 +126,7 @@ const consumerOf = ({ client, topic }: LetterTopic): Consumer =>
 const endsOf = (consumer: Consumer, { client, signal }: LetterTopic): Promise<Ends> =>
   client.retry(() => underSignal(consumer.endOffsets(), signal), {
     timeoutMs: client.requestTimeoutMs,
+    isIdleTimeout: client.hasIdleTimeout,
     signal,
   });
 

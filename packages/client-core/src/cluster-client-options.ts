@@ -45,7 +45,7 @@ export interface ClusterClientOptions<Time = number> {
   readonly auth?: Auth | undefined;
   /** Timeout for connecting, including the handshake. Default 10 s. */
   readonly connectTimeoutMs?: Time | undefined;
-  /** Default of each request's `timeoutMs`. Default 30 s. */
+  /** Default of each request's `timeoutMs`. Default: 30 s without progress. */
   readonly requestTimeoutMs?: Time | undefined;
   /** First delay between attempts, of `retry` and of dialing. Doubles with each. Default 100 ms. */
   readonly retryBackoffMs?: Time | undefined;

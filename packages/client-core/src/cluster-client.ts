@@ -29,6 +29,7 @@ import { AllFailed, inTurn } from "./connection/in-turn.js";
 import { shuffled } from "./connection/node-search.js";
 import { openRequest } from "./connection/open-request.js";
 import type { PendingRequest } from "./connection/pending-request.js";
+import { IdleTimer, isIdleTimeout } from "./idle-timeout.js";
 import type { Duration } from "./internal/duration-rule.js";
 import { settlesWithin } from "./internal/settles-within.js";
 import { MetadataCache } from "./metadata/metadata-cache.js";
@@ -42,6 +43,8 @@ const ADDRESS_WAIT_MS = 1_000;
 export class ClusterClient {
   readonly runtime: ClientRuntime;
   readonly metadata: MetadataCache;
+  /** @internal Whether `requestTimeoutMs` is the default, which limits only silence. */
+  readonly hasIdleTimeout?: boolean;
   readonly #config: ClusterClientConfig;
   readonly #bootstrapUrls: readonly string[];
   readonly #identity = new ClusterIdentity();
@@ -57,6 +60,7 @@ export class ClusterClient {
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
   constructor(options: ClusterClientOptions<Duration>) {
     this.#config = parseClusterClientOptions(options);
+    this.hasIdleTimeout = isIdleTimeout(options, "requestTimeoutMs");
     const { bootstrap, runtime } = this.#config;
     this.runtime = runtime;
     this.#channel = runtime.diagnostics.channel("millrace:request");
@@ -130,6 +134,8 @@ export class ClusterClient {
       correlationIds: this.#correlationIds,
       closing: this.#closing.signal,
       timeoutMs: options.timeoutMs ?? this.#config.requestTimeoutMs,
+      isIdleTimeout:
+        options.isIdleTimeout ?? (options.timeoutMs === undefined && this.hasIdleTimeout),
       send: (request) => this.#route(target, request),
       onSettled: this.#channel.hasSubscribers
         ? (request, error) => this.#publish(request, target, error)
@@ -144,29 +150,42 @@ export class ClusterClient {
    * @throws the last error when it is not worth repeating or the time is over; MillraceError
    *   `ABORTED`, `CLOSED`.
    */
-  async retry<T>(
+  retry<T>(
     operation: (attempt: number, remainingMs: number) => Promise<T>,
     options: RetryOptions = {},
   ): Promise<T> {
     const { clock } = this.runtime;
+    if (options.isIdleTimeout && options.timeoutMs !== undefined) {
+      const timer = new IdleTimer(clock, options.timeoutMs);
+      return this.#retry(operation, options, () => timer.remainingMs).finally(() => timer.cancel());
+    }
+    const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
+    return this.#retry(operation, options, () => deadlineMs - clock.monotonicMs());
+  }
+
+  async #retry<T>(
+    operation: (attempt: number, remainingMs: number) => Promise<T>,
+    options: RetryOptions,
+    remainingMs: () => number,
+  ): Promise<T> {
+    const { clock } = this.runtime;
     const startMs = clock.monotonicMs();
-    const deadlineMs = startMs + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(this.#closing.signal);
       throwIfAborted(options.signal);
       try {
-        return await operation(attempt, deadlineMs - clock.monotonicMs());
+        return await operation(attempt, remainingMs());
       } catch (error) {
         const delayMs = this.#backoff.delayMs(attempt);
-        if (!isWorthRetrying(error) || clock.monotonicMs() + delayMs >= deadlineMs) {
+        if (!isWorthRetrying(error) || delayMs >= remainingMs()) {
           throw error;
         }
         const work = { operation: options.operation ?? "a request" };
         logRetry(this.runtime, work, { error, forMs: clock.monotonicMs() - startMs });
         await this.#pause(delayMs, options.signal);
-        const timeoutMs = Math.max(0, deadlineMs - clock.monotonicMs());
+        const timeoutMs = Math.max(0, remainingMs());
         await this.#refreshAfter(error, options.signal, timeoutMs);
-        if (clock.monotonicMs() >= deadlineMs) {
+        if (remainingMs() <= 0) {
           throw error;
         }
       }

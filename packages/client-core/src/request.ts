@@ -18,10 +18,18 @@ export interface RequestOptions {
    * From the call to the response, connecting included. Default: the client's `requestTimeoutMs`.
    */
   readonly timeoutMs?: number | undefined;
+  /**
+   * @internal `timeoutMs` limits silence, and leaves out the time in which the process is frozen.
+   * Default: true if neither the request nor the client was given a timeout.
+   */
+  readonly isIdleTimeout?: boolean | undefined;
+  /** @internal Called a few times a second while the request waits for a transfer that advances. */
+  readonly onTransfer?: (() => void) | undefined;
   readonly signal?: AbortSignalLike | undefined;
   /**
    * Each channel to a node is a connection of its own, so that a long poll on one never holds up
-   * another. Requests of one channel to one node are sent in call order. Default `"default"`.
+   * another. Requests of one channel to one node are sent in call order. Default `"default"`, on
+   * which a request without records may overtake a large transfer.
    */
   readonly channel?: Channel | undefined;
   /**

@@ -9,6 +9,8 @@ export interface RetryOptions {
    * aborted.
    */
   readonly timeoutMs?: number | undefined;
+  /** @internal `timeoutMs` leaves out the time in which the process is frozen. */
+  readonly isIdleTimeout?: boolean | undefined;
   readonly signal?: AbortSignalLike | undefined;
   /** Names the work in the warning that a lasting failure gets. Default "a request". */
   readonly operation?: string | undefined;

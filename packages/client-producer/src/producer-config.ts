@@ -18,7 +18,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
+import { duration, isIdleTimeout } from "@millrace/client-core/internal";
 import { IN_FLIGHT_BATCHES_MAX, MillraceError } from "@millrace/protocol";
 import type { CompressionCodec } from "@millrace/runtime";
 import type { ClusterPort } from "./cluster-port.js";
@@ -75,10 +75,10 @@ export interface ProducerOptions<Time = number> {
   readonly partitioner?: PartitionerOption | undefined;
   /**
    * Time limit from `send` to the acknowledgement, including all waits and retries. In a list, each
-   * record's time starts with its turn. Default 120,000.
+   * record's time starts with its turn. Default: 120,000 without progress.
    */
   readonly deliveryTimeoutMs?: Time | undefined;
-  /** Timeout of one attempt, capped by the rest of `deliveryTimeoutMs`. Default 30,000. */
+  /** Timeout of one attempt, capped by the rest of `deliveryTimeoutMs`. Default: 30,000 without progress. */
   readonly requestTimeoutMs?: Time | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
   readonly retryBackoffMs?: Time | undefined;
@@ -146,6 +146,8 @@ interface Dependent {
   readonly batchBytes: number;
   readonly idempotent: boolean;
   readonly requestTimeoutMs: number;
+  /** Which timeouts the user has left to the SDK. */
+  readonly isIdleTimeout: Readonly<Record<"block" | "delivery" | "request", boolean>>;
 }
 
 /**
@@ -183,6 +185,11 @@ export function readProducerOptions(options: ProducerConstructorOptions<Duration
     idempotent: given.idempotent ?? acks === "all",
     requestTimeoutMs:
       given.requestTimeoutMs ?? Math.min(30_000, Math.max(1, deliveryTimeoutMs - lingerMs)),
+    isIdleTimeout: {
+      block: isIdleTimeout(options, "maxBlockMs") && isIdleTimeout(options, "deliveryTimeoutMs"),
+      delivery: isIdleTimeout(options, "deliveryTimeoutMs"),
+      request: isIdleTimeout(options, "requestTimeoutMs"),
+    },
   };
   checkCompression(config, client.runtime.compute.codecs);
   checkRelations(config);

@@ -25,6 +25,7 @@ import {
   closedError,
   deliveryError,
 } from "./batches/delivery-errors.js";
+import { Freezes } from "./batches/freezes.js";
 import type { ProducerBatch } from "./batches/producer-batch.js";
 import type { ClusterPort } from "./cluster-port.js";
 import { BufferSpace } from "./intake/buffer-space.js";
@@ -123,7 +124,9 @@ export class Producer implements AsyncDisposable {
       onDone: (batch) => this.#space.release(batch.reservedBytes),
       ...this.#config,
     });
+    const freezes = new Freezes();
     this.#sender = new Sender({
+      freezes,
       client: this.#client,
       config: this.#config,
       accumulator: this.#accumulator,
@@ -136,6 +139,7 @@ export class Producer implements AsyncDisposable {
       space: this.#space,
       partitioner: this.#partitioner,
       maxWaitMs: Math.min(this.#config.maxBlockMs, this.#config.deliveryTimeoutMs),
+      freezes: config.isIdleTimeout.block ? freezes : undefined,
       cachedTopic: (name) => this.#client.metadata.cachedTopic(name),
       mayCompress: config.compression !== "none" || config.compressToFit,
       findTopic: (name, { signal, onFailure }) => this.#findTopic(name, signal, onFailure),
@@ -361,6 +365,7 @@ export class Producer implements AsyncDisposable {
       client: this.#client,
       partitioner: this.#partitioner,
       timeoutMs: Math.min(maxBlockMs, deliveryTimeoutMs),
+      isIdleTimeout: this.#config.isIdleTimeout.block,
       signal: this.#closed.signal,
     });
     return new DelayedSends(envelopes, this.#intake, acks === "all");

@@ -255,6 +255,10 @@ export class SchemaRegistry {
       }
       return content;
     };
-    return client.retry(attempt, { ...given, operation: "a schema registry call" });
+    return client.retry(attempt, {
+      ...given,
+      isIdleTimeout: options.timeoutMs === undefined,
+      operation: "a schema registry call",
+    });
   }
 }

@@ -192,6 +192,7 @@ export const apis = {
   alterVoters: forClients(1011, cluster.alterVotersRequest, cluster.alterVotersResponse),
   upgradeCluster: forClients(1012, cluster.upgradeClusterRequest, cluster.upgradeClusterResponse),
   checkAccess: forClients(1013, acls.checkAccessRequest, acls.checkAccessResponse),
+  renewTxn: forClients(1015, transactions.renewTxnRequest, transactions.renewTxnResponse),
   abortTransaction: forClients(
     1014,
     transactions.abortTransactionRequest,

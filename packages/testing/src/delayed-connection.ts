@@ -22,6 +22,7 @@ export function delayed(events: ConnectionEvents, options: DelayOptions): Connec
       line.clear();
       events.onClose(reason);
     },
+    onPartial: () => events.onPartial?.(),
     onDrain: () => events.onDrain?.(),
   };
 }

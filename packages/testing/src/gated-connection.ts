@@ -64,6 +64,7 @@ export function gatedConnection<Kind extends Connection>(
       return {
         onMessage: (message, release) => unlessGivenUp(() => own.onMessage(message, release)),
         onClose: (reason) => unlessGivenUp(() => own.onClose(reason)),
+        onPartial: () => unlessGivenUp(() => own.onPartial?.()),
         onDrain: () => unlessGivenUp(() => own.onDrain?.()),
       };
     },

@@ -107,6 +107,8 @@ interface Exchanges {
       },
     { readonly nextEpoch: ProducerEpoch | null },
   ];
+  /** Starts the timeout again, if the transaction is open. */
+  readonly renew: [TransactionName & Owned, undefined];
   /** For operators: aborts an open transaction of any producer. */
   readonly abort: [TransactionName, undefined];
   /**

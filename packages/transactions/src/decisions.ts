@@ -19,7 +19,7 @@ import { isEnding, type Transaction, type TransactionState } from "./state.js";
  */
 function ownTransaction(
   { transactions }: TransactionState,
-  { owner, producerId, transactionalId }: CommandOf<"join"> | CommandOf<"end">,
+  { owner, producerId, transactionalId }: CommandOf<"join" | "end" | "renew">,
 ): Transaction | undefined {
   const transaction = transactions.get(producerId);
   const known = transaction?.transactionalId ?? null;
@@ -164,6 +164,25 @@ export function abort(
   return epoch === transaction.epoch && transaction.state === "open"
     ? { answer: undefined, ...ended(state, { producerId }, at) }
     : refused("INVALID_TXN_STATE", "the transaction has ended already");
+}
+
+/** Renewals keep a transaction open for the longest timeout that its producer could have asked for. */
+export function renew(
+  state: TransactionState,
+  command: CommandOf<"renew">,
+  at: Moment,
+): TransactionDecision<"renew"> {
+  const { producerId, epoch } = command;
+  const transaction = ownTransaction(state, command);
+  if (transaction === undefined) {
+    return unknownProducer(producerId);
+  }
+  if (epoch !== transaction.epoch || transaction.state !== "open") {
+    return { answer: undefined };
+  }
+  const leftMs = Math.max(0, transaction.openedAtMs + state.config.timeoutMaxMs - at.nowMs);
+  const atMs = at.monotonicMs + Math.min(transaction.timeoutMs, leftMs);
+  return { answer: undefined, timers: [overdueAt({ producerId, epoch }, atMs)] };
 }
 
 export function disconnected(

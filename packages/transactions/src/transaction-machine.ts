@@ -15,7 +15,7 @@ import type {
   TransactionDecision,
 } from "./command.js";
 import { type TransactionsConfig, transactionsConfigDefaults } from "./config.js";
-import { abort, disconnected, end, join, lead, overdue } from "./decisions.js";
+import { abort, disconnected, end, join, lead, overdue, renew } from "./decisions.js";
 import { list } from "./listing.js";
 import { endings, marked } from "./marker-decisions.js";
 import { register } from "./producers.js";
@@ -42,6 +42,7 @@ const deciders: Deciders = {
   takeOver,
   join,
   end,
+  renew,
   abort,
   list,
   disconnected,

@@ -106,8 +106,16 @@ export class QueueCreation {
     }
   }
 
-  /** The next use repeats a creation that failed. */
+  /** A caller that joins an earlier creation starts its own if that one runs out of time. */
   ensure(): Promise<void> {
+    const joined = this.#created?.catch((error: unknown) =>
+      isMillraceError(error) && error.retriable ? this.#creation() : Promise.reject(error),
+    );
+    return joined ?? this.#creation();
+  }
+
+  /** The next use repeats a creation that failed. */
+  #creation(): Promise<void> {
     if (this.#created === undefined) {
       this.#created = this.#create();
       this.#created.catch(() => {
@@ -123,12 +131,16 @@ export class QueueCreation {
     signal: AbortSignalLike | undefined,
   ): Promise<RecordMetadata> {
     const { lookUps, producer } = this.#parts;
-    const creation = this.ensure();
-    if (creation === this.#finishedCreation && this.#heldCount === 0) {
+    if (
+      this.#created !== undefined &&
+      this.#created === this.#finishedCreation &&
+      this.#heldCount === 0
+    ) {
       return producer.send(record, { signal });
     }
     this.#heldCount += 1;
-    const created = underSignal(creation, signal);
+    const created = underSignal(this.ensure(), signal);
+    const creation = this.#created;
     const sent = created.then(
       () => {
         this.#heldCount -= 1;

@@ -4,6 +4,7 @@ import type { Admin, CallOptions } from "@millrace/client-admin";
 import type { JobQuery } from "@millrace/client-admin/internal";
 import { stopReasons } from "@millrace/client-consumer/internal";
 import type { ClusterClient, Duration } from "@millrace/client-core";
+import { withIdleTimeouts } from "@millrace/client-core/internal";
 import type { Producer, ProducerOptions } from "@millrace/client-producer";
 import type { PendingWork } from "../pending-work.js";
 import { LocalWorkers } from "./local-workers.js";
@@ -11,7 +12,7 @@ import { ResultWaits } from "./result-waits.js";
 
 /** The time for one step of a look-up, as for an admin client. */
 const STEP_MS = 30_000;
-/** The time for one attempt to write a result. The worker tries again, and logs why it has to. */
+/** The silence that ends an attempt to write a result. The worker tries again, and logs why it has to. */
 const RESULT_ATTEMPT_MS = 10_000;
 
 export interface QueueHost {
@@ -45,11 +46,13 @@ export class QueueParts {
 
   /** Results have a producer of their own, so that they never wait behind new jobs. */
   get resultProducer(): Producer {
-    this.#resultProducer ??= this.#host.producer({
-      requestTimeoutMs: RESULT_ATTEMPT_MS / 2,
-      deliveryTimeoutMs: RESULT_ATTEMPT_MS,
-      compressToFit: true,
-    });
+    this.#resultProducer ??= this.#host.producer(
+      withIdleTimeouts({
+        requestTimeoutMs: RESULT_ATTEMPT_MS / 2,
+        deliveryTimeoutMs: RESULT_ATTEMPT_MS,
+        compressToFit: true,
+      }),
+    );
     return this.#resultProducer;
   }
 
@@ -61,7 +64,11 @@ export class QueueParts {
   }
 
   queryOf(options: CallOptions<Duration>): JobQuery {
-    return { context: { client: this.cluster, timeoutMs: STEP_MS }, groupId: this.#name, options };
+    return {
+      context: { client: this.cluster, timeoutMs: STEP_MS, isIdleTimeout: true },
+      groupId: this.#name,
+      options,
+    };
   }
 
   /** Logs a warning, unless it has been logged for this queue. */

@@ -29,7 +29,14 @@ export type OffsetsMachines = {
   readonly transactions: TransactionCoordinator;
 };
 
-export type SubmittedKind = "register" | "takeOver" | "join" | "end" | "abort" | "disconnected";
+export type SubmittedKind =
+  | "register"
+  | "takeOver"
+  | "join"
+  | "end"
+  | "renew"
+  | "abort"
+  | "disconnected";
 
 export interface TransactionRequest {
   readonly producerId: ProducerId;
@@ -85,6 +92,7 @@ const command = variant("kind", {
     isCommit: boolean,
     keepsEpoch: sparse(boolean, false),
   }),
+  renew: map({ kind: oneOf("renew"), ...name, ...owned }),
   abort: map({ kind: oneOf("abort"), ...name }),
   disconnected: map({ kind: oneOf("disconnected"), producerIds: list(int) }),
 });
@@ -112,6 +120,7 @@ const responses = {
   takeOver: named,
   join: empty,
   end: map({ answer: map({ nextEpoch: nullable(int) }) }),
+  renew: empty,
   abort: empty,
   disconnected: empty,
 };

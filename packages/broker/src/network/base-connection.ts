@@ -167,8 +167,13 @@ export abstract class BaseConnection implements ConnectionEvents, CallConnection
 
   /** Records the arrival of a message, and returns its time by the monotonic clock. */
   protected noteArrival(message: Uint8Array): number {
-    this.#lastActivityMs = this.options.broker.runtime.clock.monotonicMs();
     this.facts.received(message.length);
+    return this.noteActivity();
+  }
+
+  /** Starts the idle timeout again, and returns the time by the monotonic clock. */
+  protected noteActivity(): number {
+    this.#lastActivityMs = this.options.broker.runtime.clock.monotonicMs();
     return this.#lastActivityMs;
   }
 

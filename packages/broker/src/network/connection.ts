@@ -15,7 +15,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import { type CloseReason, type Logger, printable, type Timer } from "@millrace/runtime";
-import type { ConnectionCall } from "../handlers/base/handler.js";
+import type { ConnectionCall, Introduction } from "../handlers/base/handler.js";
 import { noRoom } from "../requests/byte-budget.js";
 import { assertOpen, type Steps } from "../requests/caller.js";
 import { wireErrorOf } from "../util/wire-error.js";
@@ -23,6 +23,7 @@ import { refusalOf } from "./admission.js";
 import { BaseConnection, type ConnectionOptions } from "./base-connection.js";
 import { decodeBody, dispatch, errorReply, LONG_BODY_BYTES, type Reply } from "./dispatch.js";
 import type { Held } from "./outstanding.js";
+import { Receipts } from "./receipts.js";
 
 /**
  * Requests up to this size are served even when the broker's budget is exceeded: they free more
@@ -42,6 +43,7 @@ interface Received extends Held {
 
 export class ClientConnection extends BaseConnection {
   readonly #helloTimer: Timer;
+  readonly #receipts = new Receipts();
   #logger: Logger;
   #state: "new" | "open" | "closing" | "closed" = "new";
   /** Requests that wait for their turn, or for the client to take its responses. */
@@ -72,6 +74,11 @@ export class ClientConnection extends BaseConnection {
       return;
     }
     const atMs = this.noteArrival(message);
+    if (this.#receipts.take(message)) {
+      releaseRequest?.();
+      this.output.noteReceipt();
+      return;
+    }
     this.outstanding.add();
     const fits = this.outstanding.hold(message.length);
     const received: Received = {
@@ -92,6 +99,19 @@ export class ClientConnection extends BaseConnection {
     this.outstanding.adjustReading();
   }
 
+  onPartial(): void {
+    if (this.#receipts.isAgreed && this.#state === "open") {
+      const receipt = this.#receipts.partial(this.noteActivity());
+      if (receipt !== undefined && !this.output.isFull) {
+        this.output.send([receipt]);
+      }
+    }
+  }
+
+  get receiptAgeMs(): number {
+    return this.output.receiptAgeMs;
+  }
+
   onClose({ code, error, reason }: CloseReason): void {
     this.#state = "closed";
     this.#helloTimer.cancel();
@@ -103,7 +123,9 @@ export class ClientConnection extends BaseConnection {
     this.options.onClosed(this);
   }
 
-  introduce(client: { clientId: string | null; software: string }): void {
+  introduce(client: Introduction): void {
+    this.#receipts.isAgreed = client.takesReceipts === true;
+    this.output.sendsPieces = client.wantsPieces === true;
     if (!this.credentials.mustAuthenticate) {
       this.#helloTimer.cancel();
     }

@@ -3,6 +3,7 @@
 // given up. Looks at the connection's own count of buffered bytes; a timer stands in for drain
 // events that never come.
 
+import { encodePieces, PIECE_BYTES } from "@millrace/protocol/internal";
 import type { Clock, Connection, Timer } from "@millrace/runtime";
 import type { ByteBudget } from "../requests/byte-budget.js";
 import type { Reply } from "./dispatch.js";
@@ -17,6 +18,8 @@ const LINE_LENGTH_MAX = 4;
  * With so much to take, a client that takes nothing is given up although there is room for more.
  */
 const WATCHED_FROM_BYTES = 128 * 1024;
+/** Receipts excuse no slower rate, so that false ones cannot hold memory for ever. */
+const SLOWEST_BYTES_PER_MS = 1;
 
 export interface OutputGateOptions {
   readonly clock: Clock;
@@ -34,6 +37,8 @@ export interface OutputGateOptions {
 }
 
 export class OutputGate {
+  /** Whether large responses leave in pieces. */
+  sendsPieces = false;
   readonly #options: OutputGateOptions;
   #budget: ByteBudget;
   /** The bytes that the budget counts for this connection. */
@@ -41,6 +46,7 @@ export class OutputGate {
   #sentBytes = 0;
   #takenBytes = 0;
   #takenAtMs = 0;
+  #receiptAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #isClosed = false;
   /** Resolves the wait of the work whose turn it is. */
@@ -71,6 +77,15 @@ export class OutputGate {
     return !this.#isClosed && this.#lineLength >= LINE_LENGTH_MAX;
   }
 
+  /** The client reports that a response is still arriving. The socket shows only finished writes. */
+  noteReceipt(): void {
+    this.#receiptAtMs = this.#options.clock.monotonicMs();
+  }
+
+  get receiptAgeMs(): number {
+    return this.#options.clock.monotonicMs() - this.#receiptAtMs;
+  }
+
   /** Whether the broker has room for this response. */
   mayTake({ chunks, isBounded }: Pick<Reply, "chunks" | "isBounded">): boolean {
     const bytes = (): number => chunks.reduce((sum, { length }) => sum + length, 0);
@@ -88,10 +103,28 @@ export class OutputGate {
       this.#sentBytes += chunk.length;
     }
     this.#options.onSent(this.#sentBytes - before);
-    this.#options.connection.send(chunks, onLeft);
+    if (this.sendsPieces && this.#sentBytes - before > PIECE_BYTES) {
+      this.#sendPieces(chunks, onLeft);
+    } else {
+      this.#options.connection.send(chunks, onLeft);
+    }
     this.#count();
     if (this.#mustWatch) {
       this.#watch();
+    }
+  }
+
+  #sendPieces(chunks: readonly Uint8Array[], onLeft: (() => void) | undefined): void {
+    const pieces = encodePieces(chunks);
+    // A small piece is copied, so it may report that it has left before the earlier ones do.
+    let unsentCount = pieces.length;
+    const onPieceLeft = (): void => {
+      if (--unsentCount === 0) {
+        onLeft?.();
+      }
+    };
+    for (const piece of pieces) {
+      this.#options.connection.send(piece, onPieceLeft);
     }
   }
 
@@ -168,6 +201,13 @@ export class OutputGate {
     return this.isFull || (!this.#isClosed && bufferedBytes > WATCHED_FROM_BYTES);
   }
 
+  /** How long the buffered bytes may stay as they are. */
+  get #patienceMs(): number {
+    const { connection, timeoutMs } = this.#options;
+    const isReceiving = this.receiptAgeMs < timeoutMs;
+    return timeoutMs + (isReceiving ? connection.bufferedBytes / SLOWEST_BYTES_PER_MS : 0);
+  }
+
   #count(): void {
     const bytes = this.#isClosed ? 0 : this.#options.connection.bufferedBytes;
     const counted = bytes > COUNTED_FROM_BYTES ? bytes : 0;
@@ -198,7 +238,7 @@ export class OutputGate {
       if (takenBytes > this.#takenBytes) {
         this.#takenBytes = takenBytes;
         this.#takenAtMs = nowMs;
-      } else if (nowMs - this.#takenAtMs >= this.#options.timeoutMs) {
+      } else if (nowMs - this.#takenAtMs >= this.#patienceMs) {
         this.#options.onStalled();
         return;
       }

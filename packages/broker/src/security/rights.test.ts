@@ -293,6 +293,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     offsets: requests.offsetCommit(place),
   }),
   listTransactions: () => ({ producers: [] }),
+  renewTxn: () => ({ producerId: 1, producerEpoch: 0 }),
   abortTransaction: () => ({ producerId: 1, producerEpoch: 0 }),
   electLeaders: () => ({ electionType: "preferred", topics: null, timeoutMs }),
   alterPartitionReassignments: () => ({ topics: [], timeoutMs }),

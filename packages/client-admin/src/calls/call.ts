@@ -1,7 +1,7 @@
 // One step of an admin call: its time, its retries, and the requests and look-ups of an attempt.
 
 import type { Duration, TopicMetadata } from "@millrace/client-core";
-import { millisecondsOf, settlesWithin } from "@millrace/client-core/internal";
+import { IdleTimer, millisecondsOf, settlesWithin } from "@millrace/client-core/internal";
 import {
   type ApiName,
   isMillraceError,
@@ -28,6 +28,8 @@ export interface StepOptions extends CallOptions<Duration> {
 export interface AdminContext {
   readonly client: ClusterPort;
   readonly timeoutMs: number;
+  /** The SDK has chosen `timeoutMs`, so it limits only silence. */
+  readonly isIdleTimeout?: boolean;
 }
 
 /** One attempt's share of the call's time. */
@@ -35,6 +37,8 @@ export interface Attempt {
   readonly number: number;
   /** The time for the attempt's next request. */
   readonly timeoutMs: number;
+  readonly isIdleTimeout?: boolean;
+  readonly onTransfer?: () => void;
   readonly signal: AbortSignalLike | undefined;
   /** An earlier attempt may have taken effect although its response never came. */
   readonly isRepeated: boolean;
@@ -71,7 +75,10 @@ export function call<T>(
   const { client } = context;
   const { signal } = options;
   const { clock } = client.runtime;
-  const remainingMs = startStep(context, options);
+  const isIdleTimeout =
+    context.isIdleTimeout === true && (options.timeoutMs ?? options.deadlineMs) === undefined;
+  const timer = isIdleTimeout ? new IdleTimer(clock, context.timeoutMs) : undefined;
+  const remainingMs = timer === undefined ? startStep(context, options) : () => timer.remainingMs;
   if (remainingMs() === 0) {
     const message = `the call did not finish within ${timeoutOf(context, options)} ms`;
     return Promise.reject(new MillraceError("REQUEST_TIMED_OUT", message));
@@ -86,7 +93,7 @@ export function call<T>(
     // A look-up that still waits for its connection must not hide why there is none.
     throw unreachable ?? new MillraceError("REQUEST_TIMED_OUT", "no response to metadata in time");
   };
-  return client.retry(
+  const result = client.retry(
     async (number) => {
       try {
         return await operation({
@@ -95,6 +102,8 @@ export function call<T>(
             return requestMs();
           },
           signal,
+          isIdleTimeout: isIdleTimeout && client.hasIdleTimeout === true,
+          onTransfer: () => timer?.restart(),
           isRepeated,
           lookUp,
         });
@@ -105,8 +114,9 @@ export function call<T>(
         throw error;
       }
     },
-    { timeoutMs: remainingMs(), signal, operation: "an admin call" },
+    { timeoutMs: remainingMs(), isIdleTimeout, signal, operation: "an admin call" },
   );
+  return timer === undefined ? result : result.finally(() => timer.cancel());
 }
 
 function isOutcomeUnknown(error: unknown): boolean {

@@ -189,6 +189,8 @@ export class Leader {
         {
           channel: "fetch",
           timeoutMs: plan.maxWaitMs + config.requestTimeoutMs,
+          isIdleTimeout: config.isIdleTimeout,
+          onTransfer: () => this.contact.asked(this.#nowMs()),
           signal: abort.signal,
         },
       );

@@ -91,7 +91,14 @@ export class Positions implements GroupJournal {
   /** Returns why commits have been failing for some seconds; undefined when they have not. */
   trouble(nowMs: number): FetchProblem | undefined {
     const trouble = this.#contact.trouble(nowMs);
-    return trouble !== undefined && trouble.forMs >= LASTING_MS ? trouble : undefined;
+    const isLasting = trouble !== undefined && trouble.forMs >= LASTING_MS;
+    return isLasting && (this.#isLate || !this.#isUploading) ? trouble : undefined;
+  }
+
+  /** Whether the results of a commit are advancing on a slow line. */
+  get #isUploading(): boolean {
+    const progressAtMs = this.#committer.results?.progressAtMs ?? Number.NEGATIVE_INFINITY;
+    return this.#options.runtime.clock.monotonicMs() - progressAtMs < LASTING_MS;
   }
 
   /** Commits in the background from now on, unless the user does it. */
@@ -330,7 +337,14 @@ export class Positions implements GroupJournal {
     }
     // A transaction goes on until its fate is known. No caller waits that long.
     return new Promise((resolve, reject) => {
-      const timer = clock.setTimer(withinMs, () => reject(new MillraceError("REQUEST_TIMED_OUT")));
+      const onTime = (): void => {
+        if (this.#isUploading && !this.#isLate && !this.#isEnding) {
+          timer = clock.setTimer(LASTING_MS, onTime);
+        } else {
+          reject(new MillraceError("REQUEST_TIMED_OUT"));
+        }
+      };
+      let timer = clock.setTimer(withinMs, onTime);
       done.then(resolve, reject).finally(() => timer.cancel());
     });
   }

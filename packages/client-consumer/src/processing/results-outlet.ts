@@ -15,6 +15,8 @@ export interface TransactionalReader {
 
 /** Stores what handlers send together with the positions of their records. */
 export interface ResultsOutlet {
+  /** When the upload of a slow commit last advanced, by the monotonic clock. */
+  readonly progressAtMs?: number;
   /**
    * Runs `work`, and returns its output unless it threw. @throws what `work` throws; MillraceError
    * why that can never be stored

@@ -17,5 +17,5 @@ export async function createQueueGroup(
     const { topicId } = await client.metadata.topic(topic);
     await coordinator.request("createQueue", { groupId, topicId, partitions: null });
   };
-  await client.retry(create, { operation: "creating a queue", timeoutMs });
+  await client.retry(create, { operation: "creating a queue", timeoutMs, isIdleTimeout: true });
 }

@@ -300,7 +300,11 @@ export class QueueFetcher {
       skipsSuspects: this.#isolation.hasSuspect,
       ranks: this.#priority === undefined ? [] : partitions.map(this.#priority.rankOf),
     };
-    const options = { channel, timeoutMs: maxWaitMs + config.requestTimeoutMs };
+    const options = {
+      channel,
+      timeoutMs: maxWaitMs + config.requestTimeoutMs,
+      isIdleTimeout: config.isIdleTimeout,
+    };
     return await client.request({ nodeId }, "queueFetch", request, options);
   }
 

@@ -42,8 +42,9 @@ export class QueueLocks {
   /** The number of jobs in each partition that are held, or whose outcome is not stored yet. */
   readonly #openCounts = new Map<QueuePartition, number>();
   readonly #nodeIds = new Set<NodeId>();
-  /** The leaders with a request of outcomes in flight. */
+  /** The leaders with a request of outcomes in flight, for which the next one waits. */
   readonly #busy = new Set<NodeId>();
+  #sendingCount = 0;
   readonly #whenIdle: (() => void)[] = [];
   #unsent: Outcome[] = [];
   #isSendDue = false;
@@ -117,7 +118,7 @@ export class QueueLocks {
 
   /** Resolves when all outcomes so far are stored or given up. */
   whenSent(): Promise<void> {
-    return this.#unsent.length + this.#busy.size === 0
+    return this.#unsent.length + this.#sendingCount === 0
       ? Promise.resolve()
       : new Promise((resolve) => this.#whenIdle.push(resolve));
   }
@@ -177,8 +178,14 @@ export class QueueLocks {
 
   async #renewAt(nodeId: NodeId, renewals: readonly Outcome[], maxWaitMs: number): Promise<void> {
     const link = this.#link;
-    const askedAtMs = link.lockClockMs;
-    const errors = await this.#ask(nodeId, renewals, maxWaitMs);
+    let askedAtMs = link.lockClockMs;
+    // The response may wait behind a slow download of jobs, whose receipts renew all locks.
+    const errors = await this.#ask(nodeId, renewals, maxWaitMs, () => {
+      askedAtMs = link.lockClockMs;
+      for (const { job } of renewals) {
+        job.lockedUntilMs = askedAtMs + link.lockMs;
+      }
+    });
     const unanswered = new Set<QueuePartition>();
     for (const renewal of renewals) {
       const { job } = renewal;
@@ -260,14 +267,24 @@ export class QueueLocks {
         void this.#sendTo(nodeId, outcomes);
       }
     }
-    for (const resolve of this.#busy.size === 0 ? this.#whenIdle.splice(0) : []) {
+    for (const resolve of this.#sendingCount === 0 ? this.#whenIdle.splice(0) : []) {
       resolve();
     }
   }
 
   async #sendTo(nodeId: NodeId, outcomes: readonly Outcome[]): Promise<void> {
     const link = this.#link;
-    const errors = await this.#ask(nodeId, outcomes);
+    let isAwaited = true;
+    const letNextGo = (): void => {
+      if (isAwaited) {
+        isAwaited = false;
+        this.#busy.delete(nodeId);
+      }
+      this.#send();
+    };
+    this.#sendingCount += 1;
+    // Later outcomes do not wait for a response that is behind a slow download.
+    const errors = await this.#ask(nodeId, outcomes, 0, letNextGo);
     const { nowMs } = link;
     const again: Outcome[] = [];
     for (const outcome of outcomes) {
@@ -283,8 +300,8 @@ export class QueueLocks {
       await link.refresh(again.map(({ job }) => job.assignedPartition));
       this.#unsent = [...again, ...this.#unsent];
     }
-    this.#busy.delete(nodeId);
-    this.#send();
+    this.#sendingCount -= 1;
+    letNextGo();
   }
 
   #finish({ action, done, job }: Outcome, error: MillraceError | undefined): void {
@@ -304,6 +321,7 @@ export class QueueLocks {
     nodeId: NodeId,
     outcomes: readonly Outcome[],
     maxWaitMs = 0,
+    onTransfer?: () => void,
   ): Promise<Map<Outcome, MillraceError>> {
     const { channel, client, config, name } = this.#link;
     const lists = [...groupBy(outcomes, ({ job }) => job.assignedPartition)];
@@ -320,7 +338,12 @@ export class QueueLocks {
       }
       this.#nodeIds.add(nodeId);
       const request = { ...name, partitions, endsFetch: false, isLeaving: false, maxWaitMs };
-      const options = { channel, timeoutMs: maxWaitMs + config.requestTimeoutMs };
+      const options = {
+        channel,
+        timeoutMs: maxWaitMs + config.requestTimeoutMs,
+        isIdleTimeout: config.isIdleTimeout,
+        onTransfer,
+      };
       const { body } = await client.request({ nodeId }, "queueAcknowledge", request, options);
       // A broker up to 0.5.0 reports the duration only in a fetch.
       this.setLockMs(body.lockMs || this.#link.lockMs);

@@ -104,6 +104,8 @@ export interface QueueConfig extends Omit<ConfigOf<typeof queueOptions>, "group"
   /** The names and the pattern, in the given order. */
   readonly ranking: readonly string[];
   readonly startTimestamp: number;
+  /** Whether `requestTimeoutMs` is the default, which limits only silence. */
+  readonly isIdleTimeout: boolean;
 }
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
@@ -135,6 +137,7 @@ export function readQueueOptions(options: QueueConsumerConstructorOptions<Durati
     groupId,
     topics: names.filter((name) => !isPattern(name)),
     ranking: names,
+    isIdleTimeout: options.requestTimeoutMs === undefined,
     pattern: patterns[0] ?? null,
     startTimestamp: typeof from === "string" ? ends[from] : from.timestamp,
   };

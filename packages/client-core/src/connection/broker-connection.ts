@@ -13,6 +13,7 @@ import {
   type ResponseOf,
   reasonOf,
 } from "@millrace/protocol";
+import { decodeReceipt } from "@millrace/protocol/internal";
 import type { AbortSignalLike, CloseReason, Connection, Timer } from "@millrace/runtime";
 import type { ClusterIdentity } from "./cluster-identity.js";
 import {
@@ -26,6 +27,7 @@ import type { LoginSettings } from "./connection-login.js";
 import { ConnectionLogin, type LoginDeadline } from "./connection-login.js";
 import { InFlightTable } from "./correlation.js";
 import { nodeHello } from "./credits.js";
+import { Download } from "./download.js";
 import { PendingRequest, type RawAnswer, type RequestHolder } from "./pending-request.js";
 import { SOFTWARE_NAME, SOFTWARE_VERSION } from "./software.js";
 
@@ -50,6 +52,7 @@ const OWN_CORRELATION_ID = 0;
 const HELLO_VERSION = 0;
 const CLOSE_NORMAL = 1000;
 const CLOSE_PROTOCOL_ERROR = 1002;
+const CLOSE_TOO_LARGE = 1009;
 /** How long a polite close may take before the connection is cut. */
 const CLOSE_GRACE_MS = 1000;
 
@@ -62,6 +65,8 @@ export interface BrokerConnectionEvents {
   onAnswered(sizeBytes: number): void;
   /** A response is due, and nothing comes. */
   onSilent(): void;
+  /** A slow transfer has advanced, in either direction. */
+  onTransfer(): void;
   /** Once, last of all, after every request in flight was rejected. */
   onClosed(error: MillraceError, cause: "idle" | "broken"): void;
 }
@@ -76,6 +81,8 @@ export class BrokerConnection implements RequestHolder {
   readonly #connection: Connection;
   readonly #inFlight = new InFlightTable<PendingRequest>();
   readonly #openedAtMs: number;
+  readonly #download = new Download();
+  #sentCount = 0;
   #resolveClosed: () => void = () => {};
   #hello: Hello | undefined;
   /** The version to send, by API key. */
@@ -131,6 +138,7 @@ export class BrokerConnection implements RequestHolder {
         node = attached;
         return {
           onMessage: (message, release) => attached.#onMessage(message, release),
+          onPartial: () => attached.#onPartial(),
           onClose: (reason) => attached.#onClose(reason),
         };
       });
@@ -167,7 +175,11 @@ export class BrokerConnection implements RequestHolder {
     this.#events = events;
   }
 
-  /** The monotonic time of the node's last message. */
+  get isReceivingSlowly(): boolean {
+    return this.#download.isSlow;
+  }
+
+  /** The monotonic time of the node's last message. For a client, a part of one counts too. */
   get lastMessageAtMs(): number {
     return this.#lastMessageAtMs;
   }
@@ -202,6 +214,7 @@ export class BrokerConnection implements RequestHolder {
     this.#lastUseAtMs = this.#settings.runtime.clock.monotonicMs();
     const version = this.#versions.get(apis[request.api].key) ?? apis[request.api].minVersion;
     const chunks = request.takeChunks(version);
+    request.ordinal = this.#sentCount++;
     request.heldBy(this);
     this.#connection.send(chunks);
     this.#watchSilence();
@@ -240,6 +253,9 @@ export class BrokerConnection implements RequestHolder {
     if (cause !== "timeout" || this.#lastMessageAtMs > request.sentAtMs) {
       return;
     }
+    if (request.hasExpiredInFreeze && this.#settings.isNode !== true) {
+      return;
+    }
     const waitedMs = this.#settings.runtime.clock.monotonicMs() - request.sentAtMs;
     if (waitedMs >= SILENCE_MS || this.#isSilent || this.#settings.isNode === true) {
       const message = `${this.url} said nothing while ${request.api} timed out; the connection is taken for dead`;
@@ -255,7 +271,7 @@ export class BrokerConnection implements RequestHolder {
   }
 
   async #sayHello(deadlineMs: number, signal: AbortSignalLike): Promise<void> {
-    const { clientId, identity } = this.#settings;
+    const { clientId, identity, isNode } = this.#settings;
     const hello = await this.#ask(
       "hello",
       {
@@ -263,6 +279,8 @@ export class BrokerConnection implements RequestHolder {
         softwareVersion: SOFTWARE_VERSION,
         clientId: clientId ?? null,
         clusterId: identity.clusterId,
+        takesReceipts: !isNode,
+        wantsPieces: !isNode && !this.#connection.reportsPartials,
       },
       { deadlineMs, signal },
     );
@@ -333,10 +351,54 @@ export class BrokerConnection implements RequestHolder {
       return;
     }
     try {
-      this.#onAnswer(message, release);
+      this.#take(message, release);
     } catch (error) {
       this.#violation(reasonOf(error));
     }
+  }
+
+  #take(message: Uint8Array, release: (() => void) | undefined): void {
+    const arrivedCount = decodeReceipt(message);
+    if (arrivedCount !== undefined) {
+      // A request that the broker has gains no time from later ones. The count wraps round.
+      this.#noteProgress(({ ordinal }) => ((ordinal - arrivedCount) | 0) >= 0);
+      return;
+    }
+    const response = this.#hello?.takesReceipts
+      ? this.#download.take(message)
+      : this.#download.end(message);
+    const { maxFrameBytes } = this.#settings;
+    if (response !== undefined) {
+      this.#onAnswer(response, release);
+    } else if (this.#download.bytes > maxFrameBytes) {
+      const reason = `a message exceeds ${maxFrameBytes} bytes`;
+      this.close(brokenError(this.url, { code: CLOSE_TOO_LARGE, reason }), CLOSE_TOO_LARGE);
+    } else {
+      this.#onPartial();
+    }
+  }
+
+  /** Nodes judge each other by whole messages, because a late one is of no use to them. */
+  #onPartial(): void {
+    if (this.#settings.isNode === true) {
+      return;
+    }
+    this.#lastMessageAtMs = this.#settings.runtime.clock.monotonicMs();
+    const receipt = this.#download.advance(this.#lastMessageAtMs);
+    if (receipt !== undefined) {
+      if (this.#hello?.takesReceipts) {
+        this.#connection.send([receipt]);
+      }
+      // Any other response may be waiting behind this one.
+      this.#noteProgress(() => true);
+    }
+  }
+
+  #noteProgress(isWaiting: (request: PendingRequest) => boolean): void {
+    for (const request of [...this.#inFlight.values()].filter(isWaiting)) {
+      request.noteProgress();
+    }
+    this.#events?.onTransfer();
   }
 
   #onAnswer(message: Uint8Array, release: (() => void) | undefined): void {

@@ -12,11 +12,11 @@ import type { PendingRequest } from "./pending-request.js";
 
 /** The time that a ping gets before a second connection is opened, and again afterwards. */
 const PATIENCE_MS = 1_000;
-/** A ping waits behind the requests before it. The slowest line is taken to carry 32 KB/s. */
+/** A ping waits behind the requests before it, and an older broker sends no receipts for them. */
 const UPLOAD_BYTES_PER_MS = 32;
 /**
- * A large response on a slow line looks like silence, too. Each replacement therefore doubles the
- * patience, until this much time has passed without one.
+ * On a very slow line, even one piece of a response takes seconds. Each replacement therefore
+ * doubles the patience, until this much time has passed without one.
  */
 const MEMORY_MS = 300_000;
 

@@ -1,7 +1,7 @@
 // Every connection of a client: one channel per node and channel name, made when first used. A
 // request for any node goes to one that is connected, else a search finds the first.
 
-import type { MillraceError, NodeId } from "@millrace/protocol";
+import { apis, type MillraceError, type NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Backoff } from "../backoff.js";
 import type { BrokerConnection, ConnectionSettings } from "./broker-connection.js";
@@ -46,7 +46,7 @@ export class ConnectionPool {
 
   /** Sends to this node, or rejects the request. */
   toNode(nodeId: NodeId, request: PendingRequest): void {
-    this.#channel(nodeId, request.channel).enqueue(request);
+    this.#enqueue(this.#channel(nodeId, request.channel), request);
   }
 
   /**
@@ -57,7 +57,7 @@ export class ConnectionPool {
     const suffix = `/${request.channel}`;
     for (const [key, channel] of this.#channels) {
       if (key.endsWith(suffix) && channel.connection !== undefined && isPreferred(channel.nodeId)) {
-        channel.enqueue(request);
+        this.#enqueue(channel, request);
         return;
       }
     }
@@ -107,6 +107,16 @@ export class ConnectionPool {
       connection.close(error);
     }
     await Promise.all(live.map((connection) => connection.closed));
+  }
+
+  /** A client's requests without records bypass a large transfer, on a connection of their own. */
+  #enqueue(channel: NodeChannel, request: PendingRequest): void {
+    const bypasses =
+      request.channel === "default" &&
+      channel.isLoaded &&
+      apis[request.api].records === "none" &&
+      this.#options.settings.isNode !== true;
+    (bypasses ? this.#channel(channel.nodeId, "control") : channel).enqueue(request);
   }
 
   #channel(nodeId: NodeId, name: string): NodeChannel {

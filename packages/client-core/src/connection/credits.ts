@@ -90,6 +90,11 @@ export class CreditQueue<Item extends Costed> {
     return undefined;
   }
 
+  /** Those in line, in order. */
+  waiting(): Iterable<Item> {
+    return this.#waiting;
+  }
+
   /** An outstanding request of this size was answered. */
   release(sizeBytes: number): void {
     this.#outstandingRequests--;

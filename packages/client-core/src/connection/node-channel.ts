@@ -20,6 +20,8 @@ import type { PendingRequest, RequestHolder } from "./pending-request.js";
  * memory.
  */
 export const WAITING_REQUESTS_MAX = 10_000;
+/** With more unanswered bytes than this, a further request may wait for seconds on a slow line. */
+const LOADED_FROM_BYTES = 32 * 1024;
 
 export interface NodeChannelOptions {
   readonly settings: ConnectionSettings;
@@ -90,6 +92,14 @@ export class NodeChannel implements RequestHolder {
     return this.#connection === undefined && !this.#isConnecting && this.#queue.waitingCount === 0;
   }
 
+  /** Whether a request or its response might have to wait behind a large transfer. */
+  get isLoaded(): boolean {
+    return (
+      this.#queue.outstandingBytes > LOADED_FROM_BYTES ||
+      this.#connection?.isReceivingSlowly === true
+    );
+  }
+
   enqueue(request: PendingRequest): void {
     if (request.isSettled) {
       return;
@@ -138,6 +148,11 @@ export class NodeChannel implements RequestHolder {
       onSilent: () => {
         void this.#check?.run(connection, this.#queue.outstandingBytes);
         this.#options.onSilent(this.#options.nodeId);
+      },
+      onTransfer: () => {
+        for (const request of this.#queue.waiting()) {
+          request.noteProgress();
+        }
       },
       onClosed: (error, cause) => this.#onClosed(connection, error, cause),
     });

@@ -13,6 +13,7 @@ export interface RequestContext {
   /** Aborts when the client closes. */
   readonly closing: AbortSignalLike;
   readonly timeoutMs: number;
+  readonly isIdleTimeout?: boolean | undefined;
   /** Sends the request. */
   send(request: PendingRequest): void;
   /** It got its response, or `error`. */
@@ -23,8 +24,8 @@ export interface RequestContext {
 export function openRequest<Name extends ApiName>(
   api: Name,
   body: RequestOf<Name>,
-  { channel = "default", followedBy, onWaiting, records, signal }: RequestOptions,
-  { clock, closing, correlationIds, onSettled, send, timeoutMs }: RequestContext,
+  { channel = "default", followedBy, onTransfer, onWaiting, records, signal }: RequestOptions,
+  { clock, closing, correlationIds, isIdleTimeout, onSettled, send, timeoutMs }: RequestContext,
 ): Promise<Answer<Name>> {
   return new Promise((resolve, reject) => {
     throwIfAborted(closing);
@@ -37,6 +38,8 @@ export function openRequest<Name extends ApiName>(
       records,
       clock,
       timeoutMs,
+      isIdleTimeout,
+      onTransfer,
       signal,
       onWaiting,
       followedBy,

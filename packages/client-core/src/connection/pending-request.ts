@@ -11,6 +11,7 @@ import {
 } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import { abortedError, onAbort } from "../abort.js";
+import { FROZEN_FROM_MS, IdleTimer } from "../idle-timeout.js";
 import type { Costed } from "./credits.js";
 
 /** A response before its body got a type. */
@@ -33,6 +34,10 @@ export interface PendingRequestOptions {
   readonly records?: readonly Uint8Array[] | undefined;
   readonly clock: Clock;
   readonly timeoutMs: number;
+  /** As in `RequestOptions`. */
+  readonly isIdleTimeout?: boolean | undefined;
+  /** As in `RequestOptions`. */
+  readonly onTransfer?: (() => void) | undefined;
   readonly signal?: AbortSignalLike | undefined;
   /** As in `RequestOptions`. */
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
@@ -53,6 +58,8 @@ export class PendingRequest implements Costed {
   readonly channel: string;
   readonly sizeBytes: number;
   readonly startedAtMs: number;
+  /** The number of requests that its connection had sent before it. */
+  ordinal = 0;
   readonly #options: PendingRequestOptions;
   readonly #timer: Timer;
   readonly #stopListening: (() => void) | undefined;
@@ -75,7 +82,10 @@ export class PendingRequest implements Costed {
     this.sizeBytes = this.#chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     this.startedAtMs = options.clock.monotonicMs();
     const timeoutMs = Math.min(Math.max(0, options.timeoutMs), TIMER_MS_MAX);
-    this.#timer = options.clock.setTimer(timeoutMs, () => this.#timeOut());
+    const timeOut = (): void => this.#timeOut();
+    this.#timer = options.isIdleTimeout
+      ? new IdleTimer(options.clock, timeoutMs, timeOut)
+      : options.clock.setTimer(timeoutMs, timeOut);
     this.#stopListening = options.signal && onAbort(options.signal, () => this.#abort());
   }
 
@@ -101,6 +111,22 @@ export class PendingRequest implements Costed {
   get dueAtMs(): number {
     const { body } = this.#options;
     return this.#sentAtMs + ("maxWaitMs" in body ? body.maxWaitMs : 0);
+  }
+
+  /** Whether its deadline passed while the process was frozen, so that a response may be unread. */
+  get hasExpiredInFreeze(): boolean {
+    const { clock, isIdleTimeout, timeoutMs } = this.#options;
+    return !isIdleTimeout && clock.monotonicMs() - this.startedAtMs > timeoutMs + FROZEN_FROM_MS;
+  }
+
+  /** The request, its response, or a message in front of them has advanced on a slow line. */
+  noteProgress(): void {
+    if (!this.isSettled) {
+      if (this.#timer instanceof IdleTimer) {
+        this.#timer.restart();
+      }
+      this.#options.onTransfer?.();
+    }
   }
 
   heldBy(holder: RequestHolder): void {

@@ -235,15 +235,23 @@ export class Accumulator {
     return verdict;
   }
 
-  /** Reports records whose delivery timeout is over; `cause` returns why they got no further. */
-  expire(nowMs: number, cause: unknown): void {
+  /**
+   * Reports records whose delivery timeout is over; `cause` returns why they got no further.
+   * @param startOf returns the time from which a record's timeout counts
+   */
+  expire(
+    nowMs: number,
+    cause: unknown,
+    startOf = (sentMs: number, _queue: PartitionQueue): number => sentMs,
+  ): void {
     if (nowMs < this.#nothingExpiresBeforeMs) {
       return;
     }
     const { deliveryTimeoutMs } = this.#options;
-    const isLate = (sentMs: number): boolean => nowMs >= sentMs + deliveryTimeoutMs;
     let earliestMs = Number.POSITIVE_INFINITY;
     for (const queue of [...this.#active]) {
+      const endOf = (sentMs: number): number => startOf(sentMs, queue) + deliveryTimeoutMs;
+      const isLate = (sentMs: number): boolean => nowMs >= endOf(sentMs);
       for (const batch of [...queue.batches()]) {
         if (batch.isSettled) {
           continue;
@@ -257,7 +265,7 @@ export class Accumulator {
           this.#giveUp(queue, batch, error);
           continue;
         }
-        earliestMs = Math.min(earliestMs, batch.sendTimes.oldestMs + deliveryTimeoutMs);
+        earliestMs = Math.min(earliestMs, endOf(batch.sendTimes.oldestMs));
       }
     }
     this.#nothingExpiresBeforeMs = earliestMs;

@@ -104,6 +104,11 @@ export class PartitionQueue {
     return this.#waiting.length === 0 && this.#inFlight.length === 0;
   }
 
+  /** Whether several rounds in a row have failed. */
+  get keepsFailing(): boolean {
+    return this.#failures > 1;
+  }
+
   /** Whether there is a batch that waits for its turn, whatever keeps it from leaving. */
   get hasUnsent(): boolean {
     return this.#waiting.length > 0 || this.#nextRetry() !== undefined;

@@ -9,6 +9,7 @@ import type { ClusterPort } from "../cluster-port.js";
 interface Options {
   readonly client: ClusterPort;
   readonly timeoutMs: number;
+  readonly isIdleTimeout?: boolean | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
@@ -47,8 +48,13 @@ export class Confirmations {
   }
 
   async #drain(name: string, targetPartition: TargetPartition, queue: Question[]): Promise<void> {
-    const { client, signal, timeoutMs } = this.#options;
-    const patience = { signal, timeoutMs, operation: "confirming the ids of delayed records" };
+    const { client, isIdleTimeout, signal, timeoutMs } = this.#options;
+    const patience = {
+      signal,
+      timeoutMs,
+      isIdleTimeout,
+      operation: "confirming the ids of delayed records",
+    };
     while (queue.length > 0) {
       const questions = queue.splice(0, LISTED_SCHEDULED_MAX);
       const recordIds = questions.map(({ recordId }) => recordId);

@@ -43,6 +43,7 @@ export interface EnvelopesOptions {
   readonly partitioner: Partitioner;
   /** The time limit for looking up a topic. */
   readonly timeoutMs: number;
+  readonly isIdleTimeout?: boolean | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
@@ -220,7 +221,7 @@ export class Envelopes {
   }
 
   #enable(feature: "ids" | "replace", topicId: TopicId): Promise<void> {
-    const { client, signal, timeoutMs } = this.#options;
+    const { client, isIdleTimeout, signal, timeoutMs } = this.#options;
     const request = { topicId, hasLabels: true, replaces: feature === "replace" };
     const options = { signal, followedBy: "confirmScheduled" } as const;
     const enable = async (): Promise<void> => {
@@ -233,7 +234,12 @@ export class Envelopes {
     const enabled =
       this.#enabled.get(feature) ??
       client
-        .retry(enable, { signal, timeoutMs, operation: "preparing delayed records with ids" })
+        .retry(enable, {
+          signal,
+          timeoutMs,
+          isIdleTimeout,
+          operation: "preparing delayed records with ids",
+        })
         .catch((error: unknown) => {
           this.#enabled.delete(feature);
           throw error;
@@ -243,12 +249,12 @@ export class Envelopes {
   }
 
   #target(name: string): Promise<Target> {
-    const { client, signal, timeoutMs } = this.#options;
+    const { client, isIdleTimeout, signal, timeoutMs } = this.#options;
     let target = this.#lookUps.get(name);
     if (target === undefined) {
       const operation = `preparing delayed records for ${name}`;
       target = client
-        .retry(() => this.#lookUp(name), { signal, timeoutMs, operation })
+        .retry(() => this.#lookUp(name), { signal, timeoutMs, isIdleTimeout, operation })
         .finally(() => this.#lookUps.delete(name));
       this.#lookUps.set(name, target);
     }

@@ -13,6 +13,7 @@ import {
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import type { Accumulator } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
+import type { Freezes } from "../batches/freezes.js";
 import { sizeProblem } from "../batches/record-size.js";
 import { ANY_PARTITION, type BufferSpace, type SpaceWaiter } from "./buffer-space.js";
 import { choosePartition, isPlacedByKey, type Partitioner } from "./partitioner.js";
@@ -23,6 +24,8 @@ import type { TakenRecord } from "./taken-record.js";
 
 /** More calls than this may not wait at once; each holds its records. */
 export const WAITING_SENDS_MAX = 1_000_000;
+/** Only a short timer shows how long the process was frozen. */
+const TIMER_MS_MAX = 1_000;
 
 export interface IntakeOptions {
   readonly clock: Clock;
@@ -31,6 +34,8 @@ export interface IntakeOptions {
   readonly partitioner: Partitioner;
   /** How long a record may wait, for metadata and room together. */
   readonly maxWaitMs: number;
+  /** The times that `maxWaitMs` leaves out. */
+  readonly freezes?: Freezes | undefined;
   /** The producer compresses records that exceed their topic's limit. */
   readonly mayCompress: boolean;
   cachedTopic(name: string): TopicMetadata | undefined;
@@ -318,23 +323,30 @@ export class RecordIntake {
   }
 
   #armTimer(): void {
-    const { clock, maxWaitMs } = this.#options;
+    const { clock, freezes } = this.#options;
     const [first] = this.#waiting.values();
     if (this.#timer !== undefined || first === undefined) {
       return;
     }
+    const nowMs = clock.monotonicMs();
+    const delayMs = Math.min(Math.max(0, this.#endOf(first.sinceMs) - nowMs), TIMER_MS_MAX);
     const onTime = (): void => {
       this.#timer = undefined;
+      freezes?.noteTimer(nowMs + delayMs, clock.monotonicMs());
       this.#refuseLate(clock.monotonicMs());
       this.#armTimer();
     };
-    const delayMs = Math.max(0, first.sinceMs + maxWaitMs - clock.monotonicMs());
     this.#timer = clock.setTimer(delayMs, onTime);
+  }
+
+  #endOf(sinceMs: number): number {
+    const { freezes, maxWaitMs } = this.#options;
+    return (freezes?.shift(sinceMs) ?? sinceMs) + maxWaitMs;
   }
 
   #refuseLate(nowMs: number): void {
     for (const [call, waiting] of this.#waiting) {
-      if (waiting.sinceMs + this.#options.maxWaitMs > nowMs) {
+      if (this.#endOf(waiting.sinceMs) > nowMs) {
         return;
       }
       this.withdraw(call);

@@ -53,6 +53,7 @@ export class ProduceRequester {
   /** Requests to a node that wait for a batch being compressed. */
   readonly #preparing = new Map<number, Promise<void>>();
   readonly #warnings = new BrokerWarnings();
+  readonly #progressAtMs = new Map<number, number>();
   #totalInFlight = 0;
 
   constructor(options: RequesterOptions) {
@@ -65,6 +66,11 @@ export class ProduceRequester {
 
   requestsInFlight(nodeId: number): number {
     return this.#inFlight.get(nodeId) ?? 0;
+  }
+
+  /** Returns when a slow transfer to the node last advanced, by the monotonic clock. */
+  progressAtMs(nodeId: number): number {
+    return this.#progressAtMs.get(nodeId) ?? Number.NEGATIVE_INFINITY;
   }
 
   maxRequestBytes(nodeId: number): number {
@@ -168,6 +174,8 @@ export class ProduceRequester {
       {
         records,
         timeoutMs,
+        isIdleTimeout: config.isIdleTimeout.request,
+        onTransfer: () => this.#progressAtMs.set(nodeId, client.runtime.clock.monotonicMs()),
         channel: "default",
         followedBy: deduplicate ? "findRecord" : undefined,
         onWaiting: (recall) => {

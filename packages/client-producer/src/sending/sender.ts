@@ -10,6 +10,8 @@ import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import type { Accumulator, Leaders } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
+import type { Freezes } from "../batches/freezes.js";
+import type { PartitionQueue } from "../batches/partition-queue.js";
 import type { ProducerBatch } from "../batches/producer-batch.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerConfig } from "../producer-config.js";
@@ -25,6 +27,7 @@ export interface SenderOptions {
   readonly config: ProducerConfig;
   readonly accumulator: Accumulator;
   readonly metrics: MetricsRecorder;
+  readonly freezes: Freezes;
   /** There is a reason not to linger. */
   isUrgent(): boolean;
 }
@@ -183,11 +186,26 @@ export class Sender {
     const { clock } = client.runtime;
     const onTime = (): void => {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
-      accumulator.expire(clock.monotonicMs(), this.#lastError);
+      this.#options.freezes.noteTimer(Math.max(atMs, nowMs), clock.monotonicMs());
+      accumulator.expire(clock.monotonicMs(), this.#lastError, (sentMs, queue) =>
+        this.#timeoutStartMs(sentMs, queue),
+      );
       this.wake();
     };
     // The timer keeps the process alive between attempts, when no connection may be open.
     this.#timer = clock.setTimer(Math.max(0, atMs - nowMs), onTime, { keepsAlive: true });
+  }
+
+  /** The default delivery timeout starts again while the upload to the partition's leader advances. */
+  #timeoutStartMs(sentMs: number, { keepsFailing, partition, topic }: PartitionQueue): number {
+    const { config, freezes } = this.#options;
+    if (!config.isIdleTimeout.delivery) {
+      return sentMs;
+    }
+    // To upload a refused batch again and again is no progress.
+    const leaderId = keepsFailing ? undefined : this.#leaderOf(topic, partition);
+    const progressAtMs = leaderId === undefined ? sentMs : this.#requester.progressAtMs(leaderId);
+    return freezes.shift(Math.max(sentMs, progressAtMs));
   }
 
   #apply(outcomes: readonly BatchOutcome[]): void {

@@ -5,7 +5,7 @@ import type { ClusterPort } from "../cluster-port.js";
 import { HeldRecords } from "./held-records.js";
 import { type GroupOffsets, TransactionStore } from "./transaction-store.js";
 
-/** From the first record stored to the commit; then the brokers roll back. */
+/** The brokers roll back a transaction that makes no progress for this long. */
 const TIMEOUT_MS = 10_000;
 
 /** The consumer whose results these are. */
@@ -36,6 +36,11 @@ export class GroupResults {
     }
     this.#client = client;
     this.#store = new TransactionStore(client, groupId);
+  }
+
+  /** When the upload of a slow commit last advanced, by the monotonic clock. */
+  get progressAtMs(): number {
+    return this.#store.progressAtMs;
   }
 
   /**
@@ -71,6 +76,10 @@ export class GroupResults {
   /** The consumer itself tries again. */
   #times() {
     const { clock } = this.#client.runtime;
-    return { timeoutMs: TIMEOUT_MS, giveUpAtMs: clock.monotonicMs() + TIMEOUT_MS };
+    return {
+      timeoutMs: TIMEOUT_MS,
+      isIdleTimeout: true,
+      giveUpAtMs: clock.monotonicMs() + TIMEOUT_MS,
+    };
   }
 }

@@ -17,6 +17,7 @@ import { type Enclosed, Envelopes } from "../intake/envelopes.js";
 import { type Partitioner, StickyPartitioner } from "../intake/partitioner.js";
 import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
+import { type Identity, renewalOf } from "./renewal.js";
 import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-batches.js";
 import {
   duplicatesOf,
@@ -38,6 +39,8 @@ export type GroupOffsets = RequestOf<"offsetCommit">;
 export interface StoreOptions {
   /** From the first record stored to the commit; then the brokers roll back. */
   readonly timeoutMs: number;
+  /** The SDK has chosen `timeoutMs`, so it starts again while the records advance. */
+  readonly isIdleTimeout?: boolean | undefined;
   /** By the monotonic clock: until then brokers are asked again that do not answer. */
   readonly giveUpAtMs: number;
   readonly signal?: AbortSignalLike | undefined;
@@ -59,11 +62,9 @@ interface WrittenPartition extends StoredPartition {
   readonly batches: readonly StoredBatch[];
 }
 
-/** Known to its coordinator; it writes one transaction at a time. */
-interface Identity {
-  readonly producerId: number;
-  readonly producerEpoch: number;
-  readonly timeoutMs: number;
+interface SendOptions extends StoreOptions {
+  /** Keeps the transaction open. */
+  readonly renew: (() => void) | undefined;
 }
 
 /**
@@ -90,6 +91,7 @@ export class TransactionStore {
    * last one ended.
    */
   #idle: Identity[] = [];
+  #progressAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: ClusterPort, groupId: string | null = null) {
     this.#client = client;
@@ -99,7 +101,13 @@ export class TransactionStore {
       client,
       partitioner: this.#partitioner,
       timeoutMs: TOPICS_TIMEOUT_MS,
+      isIdleTimeout: true,
     });
+  }
+
+  /** When a slow upload last advanced, by the monotonic clock. */
+  get progressAtMs(): number {
+    return this.#progressAtMs;
   }
 
   /**
@@ -184,9 +192,10 @@ export class TransactionStore {
     options: StoreOptions,
   ): Promise<readonly WrittenPartition[]> {
     const stored: WrittenPartition[] = [];
+    const renew = options.isIdleTimeout ? renewalOf(this.#client, producer) : undefined;
     try {
       const sent = await Promise.allSettled(
-        batches.map((each) => this.#sendAll(each, producer, options)),
+        batches.map((each) => this.#sendAll(each, producer, { ...options, renew })),
       );
       for (const outcome of sent) {
         if (outcome.status === "rejected") {
@@ -260,10 +269,12 @@ export class TransactionStore {
   }
 
   /** How long something may be tried again. */
-  #patience({ giveUpAtMs, signal }: StoreOptions) {
+  #patience(options: StoreOptions) {
+    const { giveUpAtMs, isIdleTimeout, signal } = options;
     const { clock } = this.#client.runtime;
-    const timeoutMs = Math.max(0, giveUpAtMs - clock.monotonicMs());
-    return { signal, timeoutMs, operation: "storing a transaction" };
+    const idleAtMs = isIdleTimeout ? this.#progressAtMs + options.timeoutMs : giveUpAtMs;
+    const timeoutMs = Math.max(0, Math.max(giveUpAtMs, idleAtMs) - clock.monotonicMs());
+    return { signal, timeoutMs, isIdleTimeout, operation: "storing a transaction" };
   }
 
   #takeKnown({ timeoutMs }: { readonly timeoutMs: number }): Identity | undefined {
@@ -300,7 +311,7 @@ export class TransactionStore {
   async #sendAll(
     batches: PartitionBatches,
     { producerEpoch, producerId }: Identity,
-    options: StoreOptions,
+    options: SendOptions,
   ): Promise<WrittenPartition> {
     const { compute } = this.#client.runtime;
     const { builders, partition, records, topic } = batches;
@@ -310,6 +321,7 @@ export class TransactionStore {
     for (const bytes of encodeBatches(batches, { producerEpoch, producerId }, compute)) {
       const send = () => this.#sendOne(batches, bytes, options);
       const outcome = await this.#client.retry(send, this.#patience(options));
+      options.renew?.();
       const count = builders[stored.length]?.recordCount ?? 0;
       stored.push({ ...outcome, records: records.slice(from, from + count) });
       from += count;
@@ -321,9 +333,13 @@ export class TransactionStore {
   async #sendOne(
     { hasRecordIds: deduplicate, partition, topic }: PartitionBatches,
     bytes: Uint8Array,
-    { signal, timeoutMs }: StoreOptions,
+    { isIdleTimeout, renew, signal, timeoutMs }: SendOptions,
   ): Promise<Omit<StoredBatch, "records">> {
-    const { metadata } = this.#client;
+    const { metadata, runtime } = this.#client;
+    const onTransfer = (): void => {
+      this.#progressAtMs = runtime.clock.monotonicMs();
+      renew?.();
+    };
     const { partitions, topicId } = await metadata.topic(topic, { signal });
     const leaderId = partitions[partition]?.leaderId;
     if (leaderId === undefined) {
@@ -343,7 +359,14 @@ export class TransactionStore {
         knowsDiffers: deduplicate,
         partitions: [{ topicId, partition, recordsLength: bytes.length }],
       },
-      { records: [bytes], timeoutMs, signal, followedBy: deduplicate ? "findRecord" : "endTxn" },
+      {
+        records: [bytes],
+        timeoutMs,
+        isIdleTimeout,
+        onTransfer,
+        signal,
+        followedBy: deduplicate ? "findRecord" : "endTxn",
+      },
     );
     const [entry] = body.partitions;
     if (entry !== undefined && entry.currentLeader !== null) {
@@ -390,7 +413,7 @@ export class TransactionStore {
           const limits = committed ? {} : { timeoutMs: remainingMs };
           return this.#client.request("any", "endTxn", request, limits);
         },
-        { timeoutMs, operation: "ending a transaction" },
+        { timeoutMs, isIdleTimeout: committed, operation: "ending a transaction" },
       );
       if (body.producerEpoch >= 0) {
         this.#idle.push({ ...producer, producerEpoch: body.producerEpoch });

@@ -11,14 +11,21 @@ import {
   readOptions,
   withDefault,
 } from "@millrace/client-core";
-import { duration, millisecondsOf, settlesWithin, warnerOf } from "@millrace/client-core/internal";
+import {
+  duration,
+  IdleTimer,
+  millisecondsOf,
+  settlesWithin,
+  warnerOf,
+} from "@millrace/client-core/internal";
+import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { HeldRecords } from "./held-records.js";
 import type { TransactionDuplicate } from "./transaction-duplicates.js";
-import { nothingCommitted, TransactionStore } from "./transaction-store.js";
+import { nothingCommitted, type StoreOptions, TransactionStore } from "./transaction-store.js";
 import { Turns } from "./turns.js";
 
 /** The part of a transaction that sends. */
@@ -51,8 +58,8 @@ export interface ReportingTransaction extends TransactionScope {
 export interface TransactionOptions<Time = number> {
   /**
    * Time limit from the first stored record to the commit, after which the broker aborts the
-   * transaction. Default 10,000. While no broker responds, the client retries as long as `send`
-   * does.
+   * transaction. Default: 10,000 without progress. While no broker responds, the client retries as
+   * long as `send` does.
    */
   readonly timeoutMs?: Time | undefined;
   /** Aborts the transaction, unless its commit has been requested. */
@@ -66,6 +73,9 @@ const transactionOptions = {
   timeoutMs: withDefault(duration(integerFrom(1, 900_000)), 10_000),
   signal: optional(abortSignal),
 } satisfies OptionTable<TransactionOptions<Duration>>;
+
+const mayRepeat = (error: unknown): boolean =>
+  isMillraceError(error) && error.retriable && error.details["definite"] === true;
 
 export class Transactions {
   readonly #client: ClusterPort;
@@ -121,16 +131,34 @@ export class Transactions {
     try {
       const result = await callback({ send: held.send, cancel: held.cancel, duplicates });
       held.end();
-      const { clock } = this.#client.runtime;
-      const giveUpAtMs = clock.monotonicMs() + Math.max(PATIENCE_MS, timeoutMs);
       if (held.records.length > 0) {
-        await this.#turns.take(held.bytes, signal, () =>
-          this.#store.store(held.records, { signal, timeoutMs, giveUpAtMs, onDuplicates }),
-        );
+        const isIdleTimeout = options.timeoutMs === undefined;
+        await this.#commit(held, { signal, timeoutMs, isIdleTimeout, onDuplicates });
       }
       return result;
     } finally {
       held.end();
+    }
+  }
+
+  /** Stores the records again if they were rolled back while the process was frozen. */
+  async #commit(held: HeldRecords, options: Omit<StoreOptions, "giveUpAtMs">): Promise<void> {
+    const { clock } = this.#client.runtime;
+    for (let leftMs = Math.max(PATIENCE_MS, options.timeoutMs); ; ) {
+      const giveUpAtMs = clock.monotonicMs() + leftMs;
+      const timer = new IdleTimer(clock, leftMs);
+      try {
+        return await this.#turns.take(held.bytes, options.signal, () =>
+          this.#store.store(held.records, { ...options, giveUpAtMs }),
+        );
+      } catch (error) {
+        leftMs = timer.remainingMs;
+        if (!(options.isIdleTimeout && timer.wasFrozen && leftMs > 0 && mayRepeat(error))) {
+          throw error;
+        }
+      } finally {
+        timer.cancel();
+      }
     }
   }
 

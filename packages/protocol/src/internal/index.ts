@@ -130,4 +130,12 @@ export {
   TTL_HEADER,
 } from "../scheduled-record.js";
 export { usualLengths, variant } from "../schema.js";
+export {
+  decodePiece,
+  decodeReceipt,
+  encodePieces,
+  encodeReceipt,
+  PIECE_BYTES,
+  RECEIPT_INTERVAL_MS,
+} from "../transfer.js";
 export type { UndeliveredReason } from "../undelivered.js";

@@ -1,17 +1,36 @@
 // The first request on every connection. Before its answer a frame may have 16 KiB.
 
-import { array, boolean, integer, map, nullable, optional, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  integer,
+  map,
+  nullable,
+  optional,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../schema.js";
 import { count, int32, milliseconds } from "./fields.js";
 
-export const helloRequest = map({
-  /** Name and version of the client's software, for the broker's log. */
-  software: text(249),
-  softwareVersion: text(249),
-  /** A name the user gave the client. */
-  clientId: optional(nullable(text(249)), null),
-  /** Refused with `INCONSISTENT_CLUSTER_ID` when it is another. */
-  clusterId: optional(nullable(text(249)), null),
-});
+export const helloRequest = withOptional(
+  map({
+    /** Name and version of the client's software, for the broker's log. */
+    software: text(249),
+    softwareVersion: text(249),
+    /** A name the user gave the client. */
+    clientId: optional(nullable(text(249)), null),
+    /** Refused with `INCONSISTENT_CLUSTER_ID` when it is another. */
+    clusterId: optional(nullable(text(249)), null),
+    /** The client takes receipts while its requests arrive slowly. */
+    takesReceipts: sparse(boolean, false),
+    /** The client sees only whole messages, and wants large responses in pieces. */
+    wantsPieces: sparse(boolean, false),
+  }),
+  "takesReceipts",
+  "wantsPieces",
+);
 
 /**
  * A connection's flow-control limits; the broker keeps reading from a client that stays within
@@ -28,22 +47,27 @@ export const connectionLimits = map({
   idleTimeoutMs: milliseconds,
 });
 
-export const helloResponse = map({
-  software: text(249),
-  softwareVersion: text(249),
-  clusterId: text(249),
-  nodeId: int32,
-  /** `[apiKey, minVersion, maxVersion]` */
-  apis: array(
-    tuple({
-      apiKey: integer(0, 32767),
-      minVersion: integer(0, 32767),
-      maxVersion: integer(0, 32767),
-    }),
-  ),
-  limits: connectionLimits,
-  /** Empty: none offered. */
-  authMechanisms: array(text(64)),
-  /** Whether `authenticate` must come next. */
-  authenticationRequired: boolean,
-});
+export const helloResponse = withOptional(
+  map({
+    software: text(249),
+    softwareVersion: text(249),
+    clusterId: text(249),
+    nodeId: int32,
+    /** `[apiKey, minVersion, maxVersion]` */
+    apis: array(
+      tuple({
+        apiKey: integer(0, 32767),
+        minVersion: integer(0, 32767),
+        maxVersion: integer(0, 32767),
+      }),
+    ),
+    limits: connectionLimits,
+    /** Empty: none offered. */
+    authMechanisms: array(text(64)),
+    /** Whether `authenticate` must come next. */
+    authenticationRequired: boolean,
+    /** The broker sends and takes receipts on this connection. */
+    takesReceipts: sparse(boolean, false),
+  }),
+  "takesReceipts",
+);

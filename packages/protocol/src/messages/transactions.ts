@@ -50,6 +50,10 @@ export const listTransactionsResponse = map({
   ),
 });
 
+/** Starts the timeout of an open transaction again, because its records are still on their way. */
+export const renewTxnRequest = map({ producerId: integer(0), producerEpoch });
+export const renewTxnResponse = map({});
+
 /** For operators: aborts an open transaction of any producer. */
 export const abortTransactionRequest = map({ producerId: integer(0), producerEpoch });
 export const abortTransactionResponse = map({});

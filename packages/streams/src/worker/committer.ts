@@ -8,7 +8,7 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import type { OwnedTask, TaskCommit } from "./owned-task.js";
 import { persist } from "./persist.js";
 
-/** The time from a transaction's first record to its commit, after which the brokers abort it. */
+/** The brokers abort a transaction that makes no progress for this long. */
 const TIMEOUT_MS = 10_000;
 const FENCED = ["FENCED_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID", "UNKNOWN_TOPIC_ID"];
 
@@ -76,6 +76,7 @@ export class Committer {
     try {
       const stored = await this.#transactions.store(records, {
         timeoutMs: TIMEOUT_MS,
+        isIdleTimeout: true,
         giveUpAtMs: client.runtime.clock.monotonicMs() + TIMEOUT_MS,
         offsets: { groupId, memberId, partitions: commits.flatMap(({ offsets }) => offsets) },
       });

@@ -49,6 +49,8 @@ export class QueueHolder {
   claimsLocks = false;
   /** The worker's client id and address, for people who look at its jobs. */
   worker: string | undefined;
+  /** Its connection, which knows when the worker last reported a download in progress. */
+  connection: { readonly receiptAgeMs?: number } | undefined;
   #isClosed = false;
 
   constructor(

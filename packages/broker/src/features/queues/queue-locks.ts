@@ -80,6 +80,19 @@ export class QueueLocks {
     }
   }
 
+  /** A worker cannot renew the jobs that it is still downloading, so its receipts count as renewals. */
+  renewByReceipts(): void {
+    const { settings, window } = this.#queue;
+    const nowMs = this.#queue.nowMs();
+    const endOf = ({ holder }: QueueRange<QueueHolder>): number =>
+      nowMs + settings.lockMs - (holder?.connection?.receiptAgeMs ?? Number.POSITIVE_INFINITY);
+    const isRenewed = (range: QueueRange<QueueHolder>): boolean =>
+      range.untilMs <= nowMs && endOf(range) > nowMs;
+    if (window.ranges.some(isRenewed)) {
+      window.update((range) => (isRenewed(range) ? { ...range, untilMs: endOf(range) } : range));
+    }
+  }
+
   /** Ends the locks that pass `test`. Returns the number of their records. */
   releaseWhere(test: (range: QueueRange<QueueHolder>) => boolean): number {
     const { notes, runtime, window } = this.#queue;

@@ -377,6 +377,7 @@ export class QueuePartition implements HeldQueue {
     const { locks, parking, window } = this.#openParts();
     const nowMs = this.#nowMs();
     this.#timer = undefined;
+    locks.renewByReceipts();
     const expired = locks.releaseWhere(({ untilMs }) => untilMs <= nowMs);
     if (expired > 0) {
       this.#options.counts.lockExpired += expired;

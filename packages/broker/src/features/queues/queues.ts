@@ -31,6 +31,7 @@ export interface MemberConnection {
   readonly isOpen: boolean;
   readonly clientId?: string | null;
   readonly remoteAddress?: string;
+  readonly receiptAgeMs?: number;
   /** True for Kafka's clients. */
   readonly keepsSessions?: boolean;
   whenClosed(callback: () => void): unknown;
@@ -116,6 +117,7 @@ export class Queues {
     const formerHolders = former && this.#holders.get(former);
     const holder =
       formerHolders?.get(key) ?? new QueueHolder(name, connection.keepsSessions === true);
+    holder.connection = connection;
     holder.worker = workerOf(connection);
     formerHolders?.delete(key);
     holders.set(key, holder);

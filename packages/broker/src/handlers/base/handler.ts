@@ -34,7 +34,17 @@ export interface CallConnection extends Caller {
   /** Its group members outlive it until their sessions end, as Kafka's clients expect. */
   readonly keepsSessions?: boolean;
   /** Records the client's `hello`. The connection then accepts other requests and larger frames. */
-  introduce(client: { clientId: string | null; software: string }): void;
+  introduce(client: Introduction): void;
+  /** The time since the client last reported that a response is still arriving. */
+  readonly receiptAgeMs?: number;
+}
+
+/** What a client says about itself in `hello`. */
+export interface Introduction {
+  readonly clientId: string | null;
+  readonly software: string;
+  readonly takesReceipts?: boolean | undefined;
+  readonly wantsPieces?: boolean | undefined;
 }
 
 export type ConnectionCall = Call<CallConnection>;

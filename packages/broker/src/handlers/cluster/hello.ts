@@ -43,6 +43,8 @@ export const hello: ConnectionOperation<"hello", Services> = {
     call.caller.introduce({
       clientId: request.clientId,
       software: `${request.software} ${request.softwareVersion}`,
+      takesReceipts: request.takesReceipts,
+      wantsPieces: request.wantsPieces,
     });
     return {
       body: {
@@ -62,6 +64,7 @@ export const hello: ConnectionOperation<"hello", Services> = {
           ...broker.logins.ownMechanismsFor(call.caller),
         ],
         authenticationRequired: call.caller.credentials.mustAuthenticate,
+        takesReceipts: request.takesReceipts === true,
       },
     };
   },

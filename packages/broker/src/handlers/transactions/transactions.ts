@@ -39,6 +39,18 @@ export const endTxn: NativeOperation<"endTxn", Services> = {
   },
 };
 
+export const renewTxn: NativeOperation<"renewTxn", Services> = {
+  // The coordinator checks who owns the transaction.
+  authorize: onCluster("idempotentWrite"),
+  audit: "none",
+  quota: "time",
+  async handle(broker, { producerEpoch: epoch, producerId }, { access }) {
+    const command = { kind: "renew", producerId, epoch, owner: access.principal } as const;
+    await broker.groups.transactions.submit<"renew">(producerId, command);
+    return { body: {} };
+  },
+};
+
 /**
  * Those that this node coordinates, and that have not ended. `producers`: as in `listTransactions`.
  */

@@ -94,7 +94,7 @@ export class NodeAcceptedConnection extends WebSocketConnection implements Accep
       return;
     }
     const meter = this.#meter;
-    meter.push(chunk);
+    const isPartial = meter.push(chunk);
     if (meter.isTooLarge) {
       this.#forgetPartial();
       this.#onViolation(`a message exceeds ${meter.maxFrameBytes} bytes`);
@@ -113,6 +113,9 @@ export class NodeAcceptedConnection extends WebSocketConnection implements Accep
       dataBytes: () => meter.dataBytes,
       nowMs: monotonicMs(),
     });
+    if (isPartial) {
+      this.receivePartial();
+    }
   }
 
   #forgetPartial(): void {

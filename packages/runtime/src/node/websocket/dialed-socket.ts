@@ -25,6 +25,7 @@ export class DialedSocket {
   readonly #splitter: FrameSplitter;
   readonly #headEnd = new HeadEnd();
   #onMessage: ConnectionEvents["onMessage"] | undefined;
+  #onBytes: ((bytes: Uint8Array) => void) | undefined;
   /** node:http was given the response exactly to its end, so that what comes now begins a frame. */
   #isAtFrame = false;
 
@@ -54,8 +55,10 @@ export class DialedSocket {
 
   /**
    * From now on the socket carries frames. Called while it emits the end of the server's response.
+   * @param onBytes sees the bytes before their messages are delivered
    */
-  start(onMessage: ConnectionEvents["onMessage"]): void {
+  start(onMessage: ConnectionEvents["onMessage"], onBytes?: (bytes: Uint8Array) => void): void {
+    this.#onBytes = onBytes;
     this.#onMessage = onMessage;
   }
 
@@ -71,6 +74,7 @@ export class DialedSocket {
       return;
     }
     if (this.#isAtFrame) {
+      this.#onBytes?.(rest);
       this.#splitter.push(rest);
     } else {
       this.#handOn(rest);

@@ -42,8 +42,9 @@ export class FrameMeter {
     return this.#announcedBytes;
   }
 
-  /** Takes the next bytes of the socket. */
-  push(chunk: Uint8Array): void {
+  /** Takes the next bytes of the socket. Returns whether they advance a message and end none. */
+  push(chunk: Uint8Array): boolean {
+    const dataBytesBefore = this.dataBytes;
     let position = 0;
     let messageStart = 0;
     const before = this.messageCount;
@@ -69,6 +70,7 @@ export class FrameMeter {
     this.partialBytes = isUnfinished
       ? kept + chunk.length - messageStart + PIECE_OVERHEAD_BYTES
       : 0;
+    return this.dataBytes > dataBytesBefore && this.messageCount === before;
   }
 
   /** How long the header is, as far as its first two bytes tell. */

@@ -28,9 +28,12 @@ interface Received {
   readonly release: (() => void) | undefined;
 }
 
+const reportPartial = (events: ConnectionEvents): void => events.onPartial?.();
+
 export class WebSocketConnection implements Connection {
   readonly remoteAddress: string;
   readonly security: ConnectionSecurity | undefined;
+  readonly reportsPartials = true;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #masked: boolean;
@@ -154,6 +157,13 @@ export class WebSocketConnection implements Connection {
       this.#deliver((events) => events.onMessage(message, release));
     } else {
       release?.();
+    }
+  }
+
+  /** More bytes of an unfinished message came. */
+  protected receivePartial(): void {
+    if (this.#isOpen) {
+      this.#deliver(reportPartial);
     }
   }
 
