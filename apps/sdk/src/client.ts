@@ -51,13 +51,8 @@ import { Queue } from "./queue/queue.js";
 import { type QueueDefinition, queueDefinition } from "./queue/queue-definition.js";
 import { QueueParts } from "./queue/queue-parts.js";
 import { Table, type TableOptions } from "./table/table.js";
-import {
-  type TracedClient,
-  TracedProducer,
-  type Tracing,
-  tracedClient,
-  tracingRule,
-} from "./tracing.js";
+import { type TracedClient, type Tracing, tracedClient, tracingRule } from "./tracing.js";
+import { createSendTracer, type SendTracer, TracedProducer } from "./send-tracer.js";
 import { resolveTopic, Topic, type TopicKey, type TopicTypes } from "./typed/topic.js";
 import type { TypedConsumer, TypedConsumerOptions } from "./typed/typed-consumer.js";
 import { isQueue, type TypedQueueConsumer, type TypedQueueOptions } from "./typed/typed-queue.js";
@@ -165,7 +160,9 @@ export abstract class Client implements AsyncDisposable {
   readonly #queueParts = new Map<string, QueueParts>();
   #areReadersClosed = false;
   #closed: Promise<void> | undefined;
-  readonly #tracing: { readonly by: Tracing; readonly about: TracedClient } | undefined;
+  readonly #tracing:
+    | { readonly by: Tracing; readonly about: TracedClient; readonly aroundSend: SendTracer }
+    | undefined;
   #transactions: LateTransactions | undefined;
   /** For the dead letters of all consumers. */
   #outlet: DeadLetterProducer | undefined;
@@ -215,9 +212,11 @@ export abstract class Client implements AsyncDisposable {
     for (const warning of warnings) {
       warnerOf(this.#cluster.runtime.logger)(warning);
     }
+    const about = tracedClient(rest.bootstrap, rest.clientId);
     this.#tracing = tracing && {
       by: tracing,
-      about: tracedClient(rest.bootstrap, rest.clientId),
+      about,
+      aroundSend: createSendTracer(tracing, about, this.#cluster.runtime),
     };
   }
 
@@ -270,7 +269,9 @@ export abstract class Client implements AsyncDisposable {
     options?: TransactionOptions<Duration>,
   ): Promise<T> {
     const client = this.#open;
-    this.#transactions ??= this.#others.add(new LateTransactions(client));
+    this.#transactions ??= this.#others.add(
+      new LateTransactions(client, this.#tracing?.aroundSend),
+    );
     return await this.#transactions.run(callback, options);
   }
 
@@ -311,6 +312,7 @@ export abstract class Client implements AsyncDisposable {
     this.#outlet ??= createOutlet({
       admin: () => this.admin(),
       producer: (producerOptions) => this.#createProducer(producerOptions, true),
+      aroundSend: this.#tracing?.aroundSend,
       cluster: this.#open,
     });
     const tracing = this.#tracing;
@@ -487,7 +489,7 @@ export abstract class Client implements AsyncDisposable {
     return this.#others.add(
       tracing === undefined
         ? new Producer(all)
-        : new TracedProducer(all, tracing.by, { ...tracing.about, isDeadLetter }),
+        : new TracedProducer(all, tracing.aroundSend, isDeadLetter),
     );
   }
 

@@ -6,6 +6,7 @@ import type { DeadLetter, DeadLetterProducer } from "@millrace/client-consumer";
 import type { ClusterClient, Duration } from "@millrace/client-core";
 import { withIdleTimeouts } from "@millrace/client-core/internal";
 import { loadResults, type Producer, type ProducerOptions } from "@millrace/client-producer";
+import type { AroundSend } from "@millrace/client-producer/internal";
 import {
   type ErrorName,
   isMillraceError,
@@ -35,6 +36,7 @@ interface Clients {
   admin(): Admin;
   producer(options: ProducerOptions<Duration>): Producer;
   readonly cluster: ClusterClient;
+  readonly aroundSend?: AroundSend | undefined;
 }
 
 export function createOutlet(client: Clients): DeadLetterProducer {
@@ -76,7 +78,7 @@ export function createOutlet(client: Clients): DeadLetterProducer {
         return write(letter);
       }
     },
-    results: (reader) => loadResults(client.cluster, reader),
+    results: (reader) => loadResults(client.cluster, reader, client.aroundSend),
   };
 }
 

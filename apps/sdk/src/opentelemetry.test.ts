@@ -343,3 +343,26 @@ it("keeps a traced record's id, delay and expiry", async () => {
   }
   expect(expiries).toEqual([expect.any(String)]);
 });
+
+describe("tracing changes nothing but the headers", () => {
+  it("so a misspelt field is refused", async () => {
+    const record = { topic, value: "later", delay: 3_600_000 };
+    const refusal = { code: "INVALID_ARGUMENT", reason: expect.stringContaining("delayMs") };
+    await expect(client.producer().send(record)).rejects.toMatchObject(refusal);
+    await expect(client.producer().send([record])).rejects.toMatchObject(refusal);
+    await client.transaction(({ send }) => expect(() => send(record)).toThrow("delayMs"));
+  });
+
+  it("and one trace passes a transaction and a transactional run", async () => {
+    const output = `${topic}-output`;
+    await client.admin().createTopic(output);
+    await within("checkout", () => client.transaction(({ send }) => send({ topic, value: "a" })));
+    void client
+      .consumer({ topics: topic, group: topic, from: "earliest" })
+      .run((_, { send }) => send({ topic: output, value: "b" }), { transactional: true });
+    void client.consumer({ topics: output, from: "earliest" }).run(() => {});
+    await expect.poll(() => spans(`process ${output}`)).toHaveLength(1);
+    expect(traceOf(only(`process ${output}`))).toBe(traceOf(only("checkout")));
+    expect(linked(only(`process ${output}`))).toEqual([idOf(only(`send ${output}`))]);
+  });
+});

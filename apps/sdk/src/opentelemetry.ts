@@ -252,7 +252,18 @@ function readable(input: RecordsToSend): ProducerRecord<Duration>[] | undefined 
       const recordId = ownRecordId(record);
       const times = { timestamp, deliverAt, delayMs, ttlMs };
       const copy = headers && [...headers];
-      return { topic, key, value, partition, headers: copy, recordId, replace, ...times };
+      // Unknown fields stay, so that the producer reports them.
+      return {
+        ...record,
+        topic,
+        key,
+        value,
+        partition,
+        headers: copy,
+        recordId,
+        replace,
+        ...times,
+      };
     });
     const fits = records.every(
       ({ headers = [], topic }) =>

@@ -4,14 +4,7 @@
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import type { Duration } from "@millrace/client-core";
 import { objectWith, parseBootstrap } from "@millrace/client-core";
-import {
-  Producer,
-  type ProducerConstructorOptions,
-  type ProducerRecord,
-  type RecordMetadata,
-  type SendOptions,
-  type SentRecords,
-} from "@millrace/client-producer";
+import type { ProducerRecord } from "@millrace/client-producer";
 
 /** The argument of `producer.send`. */
 export type RecordsToSend = ProducerRecord<Duration> | readonly ProducerRecord<Duration>[];
@@ -24,7 +17,7 @@ export interface TracedClient {
   readonly server?: { readonly address: string; readonly port: number } | undefined;
 }
 
-/** One call of `producer.send`. */
+/** One call of `send`. */
 export interface TracedSend extends TracedClient {
   /**
    * A consumer sends a record that failed for the last time: what it does belongs to that record.
@@ -46,8 +39,8 @@ export interface TracedAttempt extends TracedClient {
  */
 export interface Tracing {
   /**
-   * Wraps each call of `producer.send`. `send` takes the final records, for example with added
-   * trace headers.
+   * Wraps each `send` of a producer or a transaction. `send` takes the final records, for example
+   * with added trace headers. In a transaction it resolves at once, with an empty object.
    */
   traceSend<T>(
     records: RecordsToSend,
@@ -77,31 +70,4 @@ export function tracedClient(
   const [, scheme, address = "", port] = /^(wss?):\/\/(\[.*?\]|[^:/?]*)(?::(\d+))?/.exec(url) ?? [];
   const server = { address, port: Number(port ?? (scheme === "wss" ? 443 : 80)) };
   return others.length === 0 ? { clientId, server } : { clientId };
-}
-
-/** A producer that hands its calls of `send` to a tracing system first. */
-export class TracedProducer extends Producer {
-  readonly #tracing: Tracing;
-  readonly #about: TracedSend;
-
-  constructor(options: ProducerConstructorOptions<Duration>, tracing: Tracing, about: TracedSend) {
-    super(options);
-    this.#tracing = tracing;
-    this.#about = about;
-  }
-
-  override send(record: ProducerRecord<Duration>, options?: SendOptions): Promise<RecordMetadata>;
-  override send(
-    records: readonly ProducerRecord<Duration>[],
-    options?: SendOptions,
-  ): Promise<SentRecords>;
-  override send(
-    input: RecordsToSend,
-    options?: SendOptions,
-  ): Promise<RecordMetadata | SentRecords> {
-    const send = (records: RecordsToSend): Promise<RecordMetadata | SentRecords> =>
-      // One of the two signatures: the compiler does not choose by a union.
-      super.send(records as ProducerRecord<Duration>, options);
-    return this.#tracing.traceSend(input, send, this.#about);
-  }
 }

@@ -78,7 +78,10 @@ export class ClusterClient {
     });
     const { auth } = this.#config;
     const login =
-      auth && ("token" in auth ? new TokenLogin(auth, runtime) : new ScramLogin(auth, runtime));
+      auth &&
+      ("token" in auth
+        ? new TokenLogin(auth, runtime, this.#closing.signal)
+        : new ScramLogin(auth, runtime));
     this.#pool = new ConnectionPool({
       settings: {
         identity: this.#identity,

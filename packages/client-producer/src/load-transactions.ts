@@ -3,6 +3,7 @@
 import type { Duration } from "@millrace/client-core";
 import type { ClusterPort } from "./cluster-port.js";
 import type { GroupReader, GroupResults } from "./transactions/group-results.js";
+import type { AroundSend } from "./transactions/held-records.js";
 import type {
   ReportingTransaction,
   TransactionOptions,
@@ -13,9 +14,9 @@ import type {
 export class LateTransactions {
   readonly #loaded: Promise<Transactions>;
 
-  constructor(client: ClusterPort) {
+  constructor(client: ClusterPort, aroundSend?: AroundSend) {
     this.#loaded = import("./transactions/index.js").then(
-      (module) => new module.Transactions(client),
+      (module) => new module.Transactions(client, aroundSend),
     );
   }
 
@@ -32,7 +33,11 @@ export class LateTransactions {
 }
 
 /** For the transactional runs of a group's member. */
-export async function loadResults(client: ClusterPort, reader: GroupReader): Promise<GroupResults> {
+export async function loadResults(
+  client: ClusterPort,
+  reader: GroupReader,
+  aroundSend?: AroundSend,
+): Promise<GroupResults> {
   const module = await import("./transactions/index.js");
-  return new module.GroupResults(client, reader);
+  return new module.GroupResults(client, reader, aroundSend);
 }

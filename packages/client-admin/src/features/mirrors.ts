@@ -28,6 +28,7 @@ import {
   call,
   type StepOptions,
 } from "../calls/call.js";
+import { notify } from "../calls/notify.js";
 import { readCallOptions } from "../calls/call-options.js";
 import type {
   AlterMirrorOptions,
@@ -366,7 +367,7 @@ export class MirrorAdmin {
     const { logger } = this.#context().client.runtime;
     const warn = options.onWarning ?? ((message) => logger.warn({ mirror: name }, message));
     for (const message of warnings) {
-      warn(message);
+      notify(this.#context(), "onWarning", warn, message);
     }
   }
 
@@ -387,7 +388,7 @@ export class MirrorAdmin {
     const { deadlineMs = Number.POSITIVE_INFINITY, onProgress } = options;
     let mirror = await this.#find(name, options);
     while (mirror !== undefined && isBusy(mirror)) {
-      onProgress?.(mirror);
+      notify(this.#context(), "onProgress", onProgress, mirror);
       await clock.sleep(POLL_MS);
       const { problems, state } = mirror;
       mirror = await this.#find(name, options).catch((cause: unknown) => {

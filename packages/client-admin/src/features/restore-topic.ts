@@ -7,6 +7,7 @@ import { pasteable } from "@millrace/protocol/internal";
 import { randomUuid } from "@millrace/runtime";
 import { callOptions, topicName } from "../arguments.js";
 import { type AdminContext, askAny, type CallOptions, forEachStep } from "../calls/call.js";
+import { notify } from "../calls/notify.js";
 
 /** The state of a running restore. */
 export interface RestoreProgress {
@@ -75,7 +76,7 @@ export async function restoreTopic(
       const message = `cannot restore the topic ${topic}: ${problem}. No topic was created. Choose a backup from before the damage with --at. To accept the loss instead, run \`${pasteable`millrace restore URL --topic ${topic} --data-dir DIR --allow-damage`}\`, start a broker on DIR, and copy the topic here with \`${pasteable`millrace mirrors create ${topic} --from BROKER --once`}\``;
       throw new MillraceError("CORRUPT_MESSAGE", message);
     }
-    onProgress?.({ doneBytes, totalBytes, problem });
+    notify(context, "onProgress", onProgress, { doneBytes, totalBytes, problem });
     // The next request reports an aborted signal.
     await client.runtime.clock.sleep(POLL_MS);
   }

@@ -21,7 +21,10 @@ export interface ResultsOutlet {
    * Runs `work`, and returns its output unless it threw. @throws what `work` throws; MillraceError
    * why that can never be stored
    */
-  collect(work: (send: Send, cancel?: Cancel) => unknown): Promise<Result>;
+  collect(
+    work: (send: Send, cancel?: Cancel) => unknown,
+    about?: { readonly isDeadLetter: boolean },
+  ): Promise<Result>;
   /**
    * Stores all of it with the offsets, or nothing. @throws MillraceError; its detail `definite` is
    * false when the outcome is unknown

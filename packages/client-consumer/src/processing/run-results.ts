@@ -79,7 +79,9 @@ export class RunResults {
    */
   async send(letter: DeadLetter): Promise<Result> {
     try {
-      return await this.collect((send) => send(letter));
+      return await (this.#outlet as ResultsOutlet).collect((send) => send(letter), {
+        isDeadLetter: true,
+      });
     } catch (error) {
       if (!isMillraceError(error) || !needsOutlet.has(error.code)) {
         throw error;

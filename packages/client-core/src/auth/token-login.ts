@@ -3,16 +3,19 @@
 // lost. To the broker a token of its own is a name and a password: the secret in it never travels.
 
 import { isMillraceError, MillraceError, parseToken } from "@millrace/protocol";
-import type { ClientRuntime } from "@millrace/runtime";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { underSignal } from "../abort.js";
 import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";
 import { describeError } from "../error-text.js";
+import { settlesWithin } from "../internal/settles-within.js";
 import { BearerLogin, isJwt } from "./bearer-login.js";
 import { ScramLogin } from "./scram.js";
 
 export interface TokenAuth {
   /**
    * The token, or a function that gets one, for example from your own server. It is called for the
-   * first login, and again when most of the token's time is over.
+   * first login, and again when most of the token's time is over. If a call has not ended after
+   * 10 seconds, the client warns and calls again.
    */
   readonly token: string | (() => string | Promise<string>);
 }
@@ -20,6 +23,8 @@ export interface TokenAuth {
 /** Parts of a token's time after which the next one is asked for: not all clients at once. */
 const RENEW_FROM = 0.7;
 const RENEW_SPREAD = 0.15;
+/** After this time, the next login calls `auth.token` again. */
+const CALL_TIMEOUT_MS = 10_000;
 
 /** The text does not show it. */
 export const tokenProblem = (token: unknown): string | undefined =>
@@ -38,10 +43,15 @@ interface Held {
 export class TokenLogin {
   readonly #token: TokenAuth["token"];
   readonly #runtime: ClientRuntime;
+  readonly #closing: AbortSignalLike | undefined;
+  #callCount = 0;
+  /** The number of the latest call that has brought a token. */
+  #heldCall = 0;
   #held: Held | undefined;
   #asking: Promise<Held> | undefined;
 
-  constructor({ token }: TokenAuth, runtime: ClientRuntime) {
+  constructor({ token }: TokenAuth, runtime: ClientRuntime, closing?: AbortSignalLike) {
+    this.#closing = closing;
     this.#token = token;
     this.#runtime = runtime;
   }
@@ -80,13 +90,26 @@ export class TokenLogin {
     if (this.#held !== undefined && this.#runtime.clock.monotonicMs() < this.#held.renewAtMs) {
       return this.#held;
     }
-    this.#asking ??= this.#ask().finally(() => {
+    this.#asking ??= this.#askInTime().finally(() => {
       this.#asking = undefined;
     });
     return this.#asking;
   }
 
+  async #askInTime(): Promise<Held> {
+    const { clock, logger } = this.#runtime;
+    const asked = underSignal(this.#ask(), this.#closing);
+    // The broker closes the connection meanwhile, and a caller still waits.
+    if (await settlesWithin(asked, clock, CALL_TIMEOUT_MS, { keepsAlive: true })) {
+      return await asked;
+    }
+    const message = `auth.token has not ended after ${CALL_TIMEOUT_MS / 1000} s; the next login calls it again`;
+    logger.warn({ callback: "auth.token" }, message);
+    throw new MillraceError("CONNECTION_FAILED", message);
+  }
+
   async #ask(): Promise<Held> {
+    const call = ++this.#callCount;
     const token = typeof this.#token === "string" ? this.#token : await this.#call(this.#token);
     const problem = tokenProblem(token);
     if (problem !== undefined) {
@@ -97,8 +120,13 @@ export class TokenLogin {
       parts === undefined
         ? new BearerLogin(token)
         : new ScramLogin({ username: parts.tokenId, password: parts.secret }, this.#runtime);
-    this.#held = { login, isProven: false, renewAtMs: Number.POSITIVE_INFINITY };
-    return this.#held;
+    const held = { login, isProven: false, renewAtMs: Number.POSITIVE_INFINITY };
+    // A token that comes too late for its login serves the next one, unless there is a newer one.
+    if (call > this.#heldCall) {
+      this.#heldCall = call;
+      this.#held = held;
+    }
+    return held;
   }
 
   async #call(getToken: () => string | Promise<string>): Promise<string> {

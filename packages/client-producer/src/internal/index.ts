@@ -3,4 +3,5 @@
  * @packageDocumentation
  */
 export { type TakenRecord, takeRecord } from "../intake/taken-record.js";
+export type { AroundSend } from "../transactions/held-records.js";
 export { type StoredPartition, TransactionStore } from "../transactions/transaction-store.js";

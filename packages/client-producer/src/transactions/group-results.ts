@@ -2,7 +2,7 @@
 
 import { refusal } from "@millrace/client-core";
 import type { ClusterPort } from "../cluster-port.js";
-import { HeldRecords } from "./held-records.js";
+import { type AroundSend, HeldRecords } from "./held-records.js";
 import { type GroupOffsets, TransactionStore } from "./transaction-store.js";
 
 /** The brokers roll back a transaction that makes no progress for this long. */
@@ -18,11 +18,16 @@ export interface GroupReader {
 export class GroupResults {
   readonly #client: ClusterPort;
   readonly #store: TransactionStore;
+  readonly #aroundSend: AroundSend | undefined;
 
   /**
    * @throws MillraceError `INVALID_CONFIG_VALUE` when the consumer's runs cannot be transactional
    */
-  constructor(client: ClusterPort, { autoCommit, groupId, isolation }: GroupReader) {
+  constructor(
+    client: ClusterPort,
+    { autoCommit, groupId, isolation }: GroupReader,
+    aroundSend?: AroundSend,
+  ) {
     const problem =
       groupId === undefined
         ? 'results are committed with the position of a group; give the consumer group: "..."'
@@ -35,6 +40,7 @@ export class GroupResults {
       throw refusal(`transactional: ${problem}`);
     }
     this.#client = client;
+    this.#aroundSend = aroundSend;
     this.#store = new TransactionStore(client, groupId);
   }
 
@@ -50,14 +56,20 @@ export class GroupResults {
    */
   async collect(
     work: (send: HeldRecords["send"], cancel: HeldRecords["cancel"]) => unknown,
+    { isDeadLetter = false } = {},
   ): Promise<HeldRecords> {
-    const held = new HeldRecords(this.#client.runtime);
+    const around = this.#aroundSend;
+    const held = new HeldRecords(
+      this.#client.runtime,
+      around && ((record, send) => around(record, send, isDeadLetter)),
+    );
     try {
       await work(held.send, held.cancel);
     } finally {
       held.end();
     }
     if (held.records.length > 0) {
+      await held.whenWrapped();
       await this.#store.check(held.records, this.#times());
     }
     return held;

@@ -20,10 +20,28 @@ const encoder = createTextEncoder();
 const encoded = <Content>(content: Content): Exclude<Content, string> | Uint8Array =>
   typeof content === "string" ? encoder.encode(content) : (content as Exclude<Content, string>);
 
+function asBytes(taken: TakenRecord): TakenRecord {
+  const headers = taken.headers?.map(({ key, value }) => ({ key, value: encoded(value) }));
+  return { ...taken, key: encoded(taken.key), value: encoded(taken.value), headers };
+}
+
 const nameOf = ({ recordId = "", topic }: TakenRecord): string => `${topic} ${recordId}`;
 
+type Records = ProducerRecord<Duration> | readonly ProducerRecord<Duration>[];
+
+/** Wraps each `send`, as tracing does. It passes the final records on, now or later. */
+export type AroundSend = (
+  record: ProducerRecord<Duration>,
+  send: (records: Records) => Promise<object>,
+  isDeadLetter?: boolean,
+) => Promise<unknown>;
+
 export class HeldRecords {
-  readonly records: TakenRecord[] = [];
+  #records: TakenRecord[] = [];
+  readonly #aroundSend: AroundSend | undefined;
+  readonly #wrapping: Promise<unknown>[] = [];
+  /** What the wrapper has passed on in place of each record. */
+  #wrapped: Map<TakenRecord, readonly TakenRecord[]> | undefined;
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #warn: Warn;
   /** The names of the cancelled records that no delayed record has followed yet. */
@@ -31,9 +49,14 @@ export class HeldRecords {
   #bytes = 0;
   #isOver = false;
 
-  constructor({ clock, logger }: Pick<ClientRuntime, "clock" | "logger">) {
+  constructor({ clock, logger }: Pick<ClientRuntime, "clock" | "logger">, aroundSend?: AroundSend) {
+    this.#aroundSend = aroundSend;
     this.#clock = clock;
     this.#warn = warnerOf(logger);
+  }
+
+  get records(): TakenRecord[] {
+    return this.#records;
   }
 
   /** By estimate. */
@@ -50,9 +73,24 @@ export class HeldRecords {
         `${name}: a transaction's send has no options; write a record's fields in the record, as in send({ topic, value, delayMs })`,
       );
     }
-    const taken = takeRecord(input, this.#clock.nowMs(), this.#warn);
+    const nowMs = this.#clock.nowMs();
+    const taken = takeRecord(input, nowMs, this.#warn);
     const followsCancel = taken.schedule !== undefined && this.#cancelled.delete(nameOf(taken));
-    this.#hold(followsCancel ? asReplacement(taken, "follow cancel") : taken);
+    const inPlace = (record: TakenRecord): TakenRecord =>
+      followsCancel ? asReplacement(record, "follow cancel") : record;
+    // The record is checked and has its place in the order, whatever the wrapper does.
+    const held = this.#hold(inPlace(taken));
+    const wrapping = this.#aroundSend?.(input, async (records) => {
+      const finals = [records].flat().map((each) => takeRecord(each, nowMs, this.#warn));
+      this.#wrapped ??= new Map();
+      this.#wrapped.set(held, finals.map(inPlace).map(asBytes));
+      return {};
+    });
+    if (wrapping !== undefined) {
+      // `whenWrapped` reports the failure, unless the callback throws first.
+      wrapping.catch(() => undefined);
+      this.#wrapping.push(wrapping);
+    }
   };
 
   readonly cancel = (name: { readonly topic: string; readonly recordId: string }): void => {
@@ -74,9 +112,8 @@ export class HeldRecords {
     }
   }
 
-  #hold(taken: TakenRecord): void {
-    const headers = taken.headers?.map(({ key, value }) => ({ key, value: encoded(value) }));
-    const record = { ...taken, key: encoded(taken.key), value: encoded(taken.value), headers };
+  #hold(taken: TakenRecord): TakenRecord {
+    const record = asBytes(taken);
     this.#bytes += RecordBatchBuilder.estimateBytes(record);
     if (this.#bytes > BYTES_MAX) {
       throw new MillraceError("BUFFER_FULL", "a transaction holds 16 MiB of records at most", {
@@ -84,7 +121,17 @@ export class HeldRecords {
         details: { definite: true },
       });
     }
-    this.records.push(record);
+    this.#records.push(record);
+    return record;
+  }
+
+  /** Resolves when `records` has what the wrapper has passed on. @throws what the wrapper throws */
+  async whenWrapped(): Promise<void> {
+    if (this.#wrapping.length > 0) {
+      await Promise.all(this.#wrapping.splice(0));
+      this.#records = this.#records.flatMap((record) => this.#wrapped?.get(record) ?? record);
+      this.#wrapped = undefined;
+    }
   }
 
   /** Marks that the callback has returned or thrown. */

@@ -17,13 +17,14 @@ import {
   millisecondsOf,
   settlesWithin,
   warnerOf,
+  watchCallback,
 } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerRecord } from "../producer-record.js";
-import { HeldRecords } from "./held-records.js";
+import { type AroundSend, HeldRecords } from "./held-records.js";
 import type { TransactionDuplicate } from "./transaction-duplicates.js";
 import { nothingCommitted, type StoreOptions, TransactionStore } from "./transaction-store.js";
 import { Turns } from "./turns.js";
@@ -69,6 +70,8 @@ export interface TransactionOptions<Time = number> {
 /** From the end of the callback on; the default of a producer's `deliveryTimeoutMs`. */
 const PATIENCE_MS = 120_000;
 
+const CALLBACK = { name: "the callback of transaction()", consequence: "its records are not sent" };
+
 const transactionOptions = {
   timeoutMs: withDefault(duration(integerFrom(1, 900_000)), 10_000),
   signal: optional(abortSignal),
@@ -83,8 +86,10 @@ export class Transactions {
   /** Callbacks have none: one may wait for another transaction. */
   readonly #turns = new Turns();
   readonly #running = new Set<Promise<unknown>>();
+  readonly #aroundSend: AroundSend | undefined;
 
-  constructor(client: ClusterPort) {
+  constructor(client: ClusterPort, aroundSend?: AroundSend) {
+    this.#aroundSend = aroundSend;
     this.#client = client;
     this.#store = new TransactionStore(client);
   }
@@ -121,7 +126,7 @@ export class Transactions {
     if (signal?.aborted) {
       throw nothingCommitted(abortedError(signal));
     }
-    const held = new HeldRecords(this.#client.runtime);
+    const held = new HeldRecords(this.#client.runtime, this.#aroundSend);
     const duplicates: TransactionDuplicate[] = [];
     const onDuplicates = (found: readonly TransactionDuplicate[]): void => {
       for (const duplicate of found) {
@@ -129,8 +134,10 @@ export class Transactions {
       }
     };
     try {
-      const result = await callback({ send: held.send, cancel: held.cancel, duplicates });
+      const scope = { send: held.send, cancel: held.cancel, duplicates };
+      const result = await watchCallback(callback(scope), this.#client.runtime, CALLBACK);
       held.end();
+      await held.whenWrapped();
       if (held.records.length > 0) {
         const isIdleTimeout = options.timeoutMs === undefined;
         await this.#commit(held, { signal, timeoutMs, isIdleTimeout, onDuplicates });

@@ -2,7 +2,7 @@
 
 import { silentLogger } from "@millrace/runtime";
 import type { SimNode } from "@millrace/simulation";
-import { Millrace } from "millrace";
+import { Millrace, type MillraceOptions } from "millrace";
 import type { WorldOptions } from "../backups/world.js";
 import { type Scene, simulated } from "./sdk-world.js";
 
@@ -27,6 +27,7 @@ export interface FarOptions extends WorldOptions {
   readonly bytesPerMs?: number;
   /** Makes the client a browser. */
   readonly origin?: string;
+  readonly client?: Partial<MillraceOptions>;
 }
 
 /** The topics "in" and "out" exist, with one partition each. */
@@ -50,6 +51,7 @@ export function withFarClient(
       bootstrap: world.prod.host.urls,
       runtime: machine.runtime(options),
       logger: { ...silentLogger, warn },
+      ...options.client,
     });
     const sizesIn = async (topics: string): Promise<number[]> => {
       await using consumer = client.consumer({ topics, from: "earliest" });

@@ -1,0 +1,99 @@
+// The one way by which sends reach the user's `tracing`: those of producers, of transactions and of
+// transactional runs.
+
+import { type Duration, onAbort } from "@millrace/client-core";
+import { CALLBACK_PATIENCE_MS, slowCallback } from "@millrace/client-core/internal";
+import {
+  Producer,
+  type ProducerConstructorOptions,
+  type ProducerRecord,
+  type RecordMetadata,
+  type SendOptions,
+  type SentRecords,
+} from "@millrace/client-producer";
+import type { ClientRuntime, Timer } from "@millrace/runtime";
+import type { RecordsToSend, TracedClient, Tracing } from "./tracing.js";
+
+const CALLBACK = { name: "tracing.traceSend", consequence: "its send waits" };
+
+export type SendTracer = <T>(
+  records: RecordsToSend,
+  send: (records: RecordsToSend) => Promise<T>,
+  isDeadLetter?: boolean,
+) => Promise<T>;
+
+/** The tracer warns if `traceSend` takes long before or after the send itself. */
+export function createSendTracer(
+  tracing: Tracing,
+  client: TracedClient,
+  { clock, logger }: ClientRuntime,
+): SendTracer {
+  let warnedAtMs = Number.NEGATIVE_INFINITY;
+  const warn = (): void => {
+    if (clock.monotonicMs() - warnedAtMs >= CALLBACK_PATIENCE_MS) {
+      warnedAtMs = clock.monotonicMs();
+      logger.warn({ callback: CALLBACK.name }, slowCallback(CALLBACK));
+    }
+  };
+  return async (records, send, isDeadLetter = false) => {
+    let timer: Timer | undefined = clock.setTimer(CALLBACK_PATIENCE_MS, warn);
+    const watchedSend: typeof send = (traced) => {
+      timer?.cancel();
+      return send(traced).finally(() => {
+        timer?.cancel();
+        timer &&= clock.setTimer(CALLBACK_PATIENCE_MS, warn);
+      });
+    };
+    try {
+      return await tracing.traceSend(records, watchedSend, { ...client, isDeadLetter });
+    } finally {
+      timer?.cancel();
+      timer = undefined;
+    }
+  };
+}
+
+type Sent = Promise<RecordMetadata | SentRecords>;
+
+/** A producer that hands its calls of `send` to a tracing system first. */
+export class TracedProducer extends Producer {
+  readonly #trace: SendTracer;
+  readonly #isDeadLetter: boolean;
+
+  constructor(
+    options: ProducerConstructorOptions<Duration>,
+    trace: SendTracer,
+    isDeadLetter: boolean,
+  ) {
+    super(options);
+    this.#trace = trace;
+    this.#isDeadLetter = isDeadLetter;
+  }
+
+  override send(record: ProducerRecord<Duration>, options?: SendOptions): Promise<RecordMetadata>;
+  override send(
+    records: readonly ProducerRecord<Duration>[],
+    options?: SendOptions,
+  ): Promise<SentRecords>;
+  override send(input: RecordsToSend, options?: SendOptions): Sent {
+    let sent: Sent | undefined;
+    const send = (records: RecordsToSend): Sent => {
+      // One of the two signatures: the compiler does not choose by a union.
+      sent = super.send(records as ProducerRecord<Duration>, options);
+      return sent;
+    };
+    const traced = this.#trace(input, send, this.#isDeadLetter);
+    const signal = options?.signal;
+    if (typeof signal?.addEventListener !== "function") {
+      return traced;
+    }
+    return new Promise((resolve, reject) => {
+      // The signal ends the wait for the tracer too. Under an aborted signal, nothing is sent.
+      const skipTracer = (): void => resolve(sent ?? send(input));
+      traced.finally(onAbort(signal, skipTracer)).then(resolve, reject);
+      if (signal.aborted) {
+        skipTracer();
+      }
+    });
+  }
+}
