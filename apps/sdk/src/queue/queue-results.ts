@@ -5,7 +5,8 @@ import { settlesWithin } from "@millrace/client-core/internal";
 import type { RecordMetadata } from "@millrace/client-producer";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { resultsTopicOf } from "@millrace/protocol/internal";
-import { type Serde, toSerde } from "../typed/serde.js";
+import type { Serde } from "../typed/serde.js";
+import { resultSerde } from "./result-serde.js";
 import type { QueueDefinition } from "./queue-definition.js";
 import type { QueueParts } from "./queue-parts.js";
 import { createTopic, hasCode, retentionWarning, settingsOf } from "./queue-setup.js";
@@ -39,7 +40,7 @@ export class QueueResults<In, Out> {
     this.#parts = parts;
     this.#definition = definition;
     this.#topic = resultsTopicOf(definition.name);
-    this.#serde = toSerde(result);
+    this.#serde = resultSerde(result);
   }
 
   /** Creates the topic, or checks the one that exists. It is never changed, because it may have another purpose. */
