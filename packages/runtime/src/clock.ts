@@ -18,6 +18,8 @@ export interface TimerOptions {
 }
 
 export interface Clock {
+  /** @internal Why its timers do not fire, if that is known. */
+  readonly problem?: string | undefined;
   /**
    * Wall-clock time in whole milliseconds since 1970 (UTC). May jump; use it for timestamps only.
    */

@@ -62,6 +62,9 @@ export class TestTime {
 
   async advance(time: Duration): Promise<void> {
     const ms = readArgument(time, "advance", duration(integerFrom(0, ADVANCE_MS_MAX)));
+    if (nodeClock.problem !== undefined) {
+      throw new Error(`advance: ${nodeClock.problem}`);
+    }
     // A handler that has just failed reports that first, so that its backoff begins before the jump.
     await this.#whenIdle();
     this.#advancedMs += ms;

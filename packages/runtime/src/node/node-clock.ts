@@ -6,7 +6,14 @@ import type { Clock } from "../clock.js";
 import { startLongTimer } from "../long-timer.js";
 import { sleepOn } from "../sleep.js";
 import { background } from "./node-contexts.js";
-import { clearTimeout, monotonicMs, nowMs, setImmediate, setTimeout } from "./real-time.js";
+import {
+  clearTimeout,
+  monotonicMs,
+  nowMs,
+  setImmediate,
+  setTimeout,
+  timerProblem,
+} from "./real-time.js";
 
 const startTimer = (delayMs: number, callback: () => void): (() => void) => {
   const timeout = background.runInAsyncScope(setTimeout, undefined, callback, delayMs).unref();
@@ -20,6 +27,7 @@ const startKeepingTimer = (delayMs: number, callback: () => void): (() => void) 
 
 /** The process's clock. */
 export const nodeClock: Clock = {
+  problem: timerProblem,
   nowMs,
   monotonicMs,
   setTimer: (delayMs, callback, { keepsAlive = false } = {}) =>

@@ -10,6 +10,20 @@ import timers from "node:timers";
 export const { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = timers;
 
 /**
+ * Set if node:test had replaced timers before this module loaded. Its replacements are bound private
+ * methods, and it offers no way to the originals.
+ */
+export const timerProblem: string | undefined = [setImmediate, setTimeout].some(({ name }) =>
+  name.startsWith("bound #"),
+)
+  ? "the mock timers of node:test were enabled before Millrace was loaded, so its timers stand still; import Millrace first, then call mock.timers.enable()"
+  : undefined;
+
+if (timerProblem !== undefined) {
+  process.emitWarning(timerProblem, "MillraceWarning");
+}
+
+/**
  * Jest and Vitest mark each replacement with `clock`. They may be active before this module loads.
  */
 const isFake = (replaceable: object): boolean => "clock" in replaceable;
