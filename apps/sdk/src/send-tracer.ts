@@ -78,8 +78,7 @@ export class TracedProducer extends Producer {
   override send(input: RecordsToSend, options?: SendOptions): Sent {
     let sent: Sent | undefined;
     const send = (records: RecordsToSend): Sent => {
-      // One of the two signatures: the compiler does not choose by a union.
-      sent = super.send(records as ProducerRecord<Duration>, options);
+      sent = super.send(records, options);
       return sent;
     };
     const traced = this.#trace(input, send, this.#isDeadLetter);

@@ -75,10 +75,27 @@ export interface CloseOptions<Time = number> {
 /** This part of `bufferBytes` may be held, beside it, as memory for the next batches. */
 const KEPT_BUFFERS_SHARE = 0.25;
 
+// These overloads give a wrong call one error, at the wrong field: of four or more, TypeScript reports
+// only the one that it tried last. It tries an earlier declaration's last, and still takes
+// `Parameters` and `ReturnType` from the class.
+export interface Producer {
+  /** @internal */
+  send(
+    input: ProducerRecord<Duration> | ProducerRecord<Duration>[],
+    options?: SendOptions,
+  ): Promise<RecordMetadata | SentRecords>;
+  /** @internal */
+  send(
+    input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
+    options?: SendOptions,
+  ): Promise<RecordMetadata | SentRecords>;
+}
+
 /**
  * Sends records. A partition stores them in the order of the `send` calls, and by default exactly
  * once, regardless of retries. Calls may be concurrent.
  */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only adds overloads.
 export class Producer implements AsyncDisposable {
   readonly #client: ClusterPort;
   readonly #ownsClient: boolean;

@@ -88,11 +88,30 @@ const topicTypes = {
   ...registryOptions,
 };
 
+// These overloads give a wrong call one error, as those before the class `Producer` do.
+export interface Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
+  /** @internal */
+  send(
+    input:
+      | TypedProducerRecord<KeyIn, ValueIn, Duration>
+      | TypedProducerRecord<KeyIn, ValueIn, Duration>[],
+    options?: SendOptions,
+  ): Promise<RecordMetadata | SentRecords>;
+  /** @internal */
+  send(
+    input:
+      | TypedProducerRecord<KeyIn, ValueIn, Duration>
+      | readonly TypedProducerRecord<KeyIn, ValueIn, Duration>[],
+    options?: SendOptions,
+  ): Promise<RecordMetadata | SentRecords>;
+}
+
 /**
  * A topic whose records have types. Makes typed producers and consumers, and sends through a
  * producer of its own. `client.table`, `client.consumer` and stream applications accept it in place
  * of a name.
  */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the interface only adds overloads.
 export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   /** The topic's name. */
   readonly name: string;
