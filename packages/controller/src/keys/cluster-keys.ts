@@ -76,7 +76,7 @@ export const clusterKeys = {
   ),
   "offsets.retention.minutes": number(
     { default: 10_080, min: 1, example: 43_200 },
-    "Minutes after which the offsets of a group without members expire. If you set this key, even to its default, they are deleted after that time. Otherwise they stay until retention has also deleted the next record that the group would read, in every partition.",
+    "Minutes after which the offsets of a group without members expire. If you set this key, even to its default, they are deleted after that time. Otherwise they stay until the broker also runs short of memory for groups.",
   ),
   "transaction.max.timeout.ms": number(
     { default: 900_000, min: 1, unit: "ms", example: 60_000 },

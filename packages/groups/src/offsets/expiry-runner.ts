@@ -27,7 +27,7 @@ interface ExpiryRunnerOptions {
 const causes = {
   age: "it has had no members for offsets.retention.minutes",
   retention:
-    "it has had no members for offsets.retention.minutes, and its topics have deleted the records at its offsets",
+    "it has had no members for offsets.retention.minutes, its topics have deleted the records at its offsets, and groups fill much of the coordinator's memory",
   memory:
     "it has had no members for offsets.retention.minutes, and groups fill too much of the coordinator's memory",
 } as const;

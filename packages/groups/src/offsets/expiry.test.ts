@@ -21,6 +21,8 @@ it("never expires the marks of finished dead letters", async () => {
 describe("by default, the offsets of an idle group", () => {
   const DAY_MS = 24 * 3_600_000;
   const topicId = topicIdOf("orders");
+  /** One group fills between 20 and 40 % of it. */
+  const littleRoom = { stateBytesMax: 10_000 };
 
   async function setUp(config = {}) {
     const starts = new Map<number, number>();
@@ -47,8 +49,15 @@ describe("by default, the offsets of an idle group", () => {
     return { commit, groupsAfter, starts };
   }
 
-  it("stay until the topic has deleted every record that they point to", async () => {
+  it("stay while there is room, although the records that they point to are gone", async () => {
     const { commit, groupsAfter, starts } = await setUp();
+    await commit("billing");
+    starts.set(0, 6).set(1, 6);
+    expect(await groupsAfter(30 * DAY_MS)).toEqual(["billing"]);
+  });
+
+  it("stay with little room until the topic has deleted every record that they point to", async () => {
+    const { commit, groupsAfter, starts } = await setUp(littleRoom);
     await commit("billing");
     // No leader answers.
     expect(await groupsAfter(30 * DAY_MS)).toEqual(["billing"]);
@@ -59,7 +68,7 @@ describe("by default, the offsets of an idle group", () => {
   });
 
   it("stay for seven days, although their records are gone", async () => {
-    const { commit, groupsAfter, starts } = await setUp();
+    const { commit, groupsAfter, starts } = await setUp(littleRoom);
     await commit("billing");
     starts.set(0, 6).set(1, 6);
     expect(await groupsAfter(6.9 * DAY_MS)).toEqual(["billing"]);

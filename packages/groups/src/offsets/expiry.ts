@@ -2,10 +2,10 @@
 // commits for `offsets.retention.minutes`. There are two rules:
 //
 //   - If an operator has set that key, each offset expires by its age alone, as in Kafka.
-//   - By default, an idle group expires as a whole, and only after its topics have deleted every
-//     record that its offsets point to. An offset at the end of a partition points to the next
-//     record, so it stays. Throw-away groups could fill the coordinator in this way, so the oldest
-//     idle groups also expire while groups take more than 40 % of its memory.
+//   - By default, an idle group stays while there is room, because a group that has expired skips
+//     records. Throw-away groups must not fill the coordinator, so groups expire as a whole, the longest
+//     idle first: beyond 20 % of its memory those whose topics have deleted every record that their
+//     offsets point to, and beyond 40 % any.
 //
 // Nothing expires unless the wall clock can be trusted: it may jump, and be years off after a boot.
 
@@ -27,6 +27,8 @@ const JUMP_MS = 5_000;
  * stays below the half from which a group without members can commit nothing new.
  */
 export const CROWDED_SHARE = 0.4;
+/** The same for groups that retention has overtaken. They go before health warns of crowding. */
+const OVERTAKEN_SHARE = 0.2;
 
 type Cause = AnswerOf<"expireOffsets">["expired"][number]["cause"];
 
@@ -99,11 +101,14 @@ function* expiries(
     }
     return;
   }
-  let excessBytes = state.config.stateBytesMax * (1 - CROWDED_SHARE) - freeBytes(state);
+  const { stateBytesMax } = state.config;
+  let usedBytes = stateBytesMax - freeBytes(state);
   for (const { group, groupId } of idleGroups(state, beforeMs)) {
+    const offsets = offsetsOf(group);
     const isOvertaken = pointsToDeletedRecords(group, logStarts);
-    if (isOvertaken || excessBytes > 0) {
-      excessBytes -= offsetsOf(group).reduce((sum, each) => sum + sizeOfOffset(each), GROUP_BYTES);
+    const roomBytes = stateBytesMax * (isOvertaken ? OVERTAKEN_SHARE : CROWDED_SHARE);
+    if (offsets.length === 0 || usedBytes > roomBytes) {
+      usedBytes -= offsets.reduce((sum, each) => sum + sizeOfOffset(each), GROUP_BYTES);
       yield { groupId, group, cause: isOvertaken ? "retention" : "memory" };
     }
   }

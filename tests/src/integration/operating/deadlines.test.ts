@@ -48,6 +48,7 @@ describe("a group that returns after eight days", () => {
       await site.write("orders", ["waiting"]);
       // Offsets expire only when the clock has been steady for an hour.
       await pass(8, 81 * 60_000);
+      await site.write("orders", ["new"]);
       check(
         await bill(),
         warnings.filter((text) => text.includes("offsets expired")),
@@ -55,12 +56,12 @@ describe("a group that returns after eight days", () => {
     });
 
   it("gets the records that its topic still has", () =>
-    afterBreak({}, "30d", (values, logged) => expect([values, logged]).toEqual([["waiting"], []])));
-
-  it("has expired, with a log line, if its records have", () =>
-    afterBreak({}, "1d", (_, logged) =>
-      expect(logged).toEqual([expect.stringContaining("deleted")]),
+    afterBreak({}, "30d", (values, logged) =>
+      expect([values, logged]).toEqual([["waiting", "new"], []]),
     ));
+
+  it("goes on at the oldest record, if retention has deleted its next one", () =>
+    afterBreak({}, "1d", (values, logged) => expect([values, logged]).toEqual([["new"], []])));
 
   it("has expired, with a log line, if an operator has set the retention of offsets", () =>
     afterBreak({ "offsets.retention.minutes": "10080" }, "30d", (values, logged) =>
