@@ -6,10 +6,10 @@ import type { RecordMetadata } from "@millrace/client-producer";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { resultsTopicOf } from "@millrace/protocol/internal";
 import type { Serde } from "../typed/serde.js";
-import { resultSerde } from "./result-serde.js";
 import type { QueueDefinition } from "./queue-definition.js";
 import type { QueueParts } from "./queue-parts.js";
 import { createTopic, hasCode, retentionWarning, settingsOf } from "./queue-setup.js";
+import { resultSerde } from "./result-serde.js";
 import type { WaitOptions } from "./result-waits.js";
 import { ResultWriter } from "./result-writer.js";
 

@@ -28,8 +28,8 @@ import {
   call,
   type StepOptions,
 } from "../calls/call.js";
-import { notify } from "../calls/notify.js";
 import { readCallOptions } from "../calls/call-options.js";
+import { notify } from "../calls/notify.js";
 import type {
   AlterMirrorOptions,
   ChangeMirrorOptions,

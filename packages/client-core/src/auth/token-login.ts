@@ -7,7 +7,6 @@ import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { underSignal } from "../abort.js";
 import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";
 import { describeError } from "../error-text.js";
-import { settlesWithin } from "../internal/settles-within.js";
 import { BearerLogin, isJwt } from "./bearer-login.js";
 import { ScramLogin } from "./scram.js";
 
@@ -96,16 +95,20 @@ export class TokenLogin {
     return this.#asking;
   }
 
-  async #askInTime(): Promise<Held> {
+  #askInTime(): Promise<Held> {
     const { clock, logger } = this.#runtime;
-    const asked = underSignal(this.#ask(), this.#closing);
-    // The broker closes the connection meanwhile, and a caller still waits.
-    if (await settlesWithin(asked, clock, CALL_TIMEOUT_MS, { keepsAlive: true })) {
-      return await asked;
-    }
-    const message = `auth.token has not ended after ${CALL_TIMEOUT_MS / 1000} s; the next login calls it again`;
-    logger.warn({ callback: "auth.token" }, message);
-    throw new MillraceError("CONNECTION_FAILED", message);
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => {
+        const message = `auth.token has not ended after ${CALL_TIMEOUT_MS / 1000} s; the next login calls it again`;
+        logger.warn({ callback: "auth.token" }, message);
+        reject(new MillraceError("CONNECTION_FAILED", message));
+      };
+      // The broker closes the connection meanwhile, and a caller still waits.
+      const timer = clock.setTimer(CALL_TIMEOUT_MS, giveUp, { keepsAlive: true });
+      underSignal(this.#ask(), this.#closing)
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
   }
 
   async #ask(): Promise<Held> {

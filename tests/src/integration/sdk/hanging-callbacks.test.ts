@@ -16,7 +16,7 @@ it.each([
   withFarClient({}, async ({ client, machine, sleep, world }) => {
     const base = { bootstrap: world.prod.host.urls, runtime: machine.runtime() };
     const auth = { username: "shop", password: "a-password-for-this-test" };
-    await client.admin().users.create(auth.username, { password: auth.password });
+    await client.admin().users.create(auth.username, auth.password);
     await using issuer = new Millrace({ ...base, auth });
     const issued = await issuer.admin().tokens.create({});
     let callCount = 0;
