@@ -60,8 +60,6 @@ export class LetterSource {
   static async open(place: LetterTopic): Promise<LetterSource> {
     const { client, signal, topic } = place;
     await using consumer = consumerOf(place);
-    // It only asks for the ends, and must not download letters meanwhile.
-    consumer.pause();
     const ends = await endsOf(consumer, place);
     const marks = new DeadLetterMarks(client, await client.metadata.topic(topic, { signal }));
     await marks.load(signal);

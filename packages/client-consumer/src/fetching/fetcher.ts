@@ -84,12 +84,10 @@ export class Fetcher {
     }
   }
 
-  /**
-   * Ends the long polls, so that a changed position or a resumed partition need not wait for them.
-   */
+  /** Ends the long polls for which a changed position or a resumed partition would have to wait. */
   interrupt(): void {
     for (const leader of this.#leaders.values()) {
-      leader.interrupt();
+      leader.review();
     }
     this.wake();
   }
@@ -97,7 +95,9 @@ export class Fetcher {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
-    this.interrupt();
+    for (const leader of this.#leaders.values()) {
+      leader.interrupt();
+    }
   }
 
   /** A partition failed: it rests, longer each time. */

@@ -70,6 +70,10 @@ export class Leader {
   readonly #answerSize: AnswerSize;
   /** The request that is under way. */
   #current: { readonly plan: Plan; readonly abort: AbortSource } | undefined;
+  /** Positions or pauses have changed since that request left. */
+  #mayBeOutdated = false;
+  /** Its response, or one in front of it, is arriving on a slow line. */
+  #isArriving = false;
   #restsUntilMs = 0;
   #crowdedUntilMs = 0;
 
@@ -103,12 +107,24 @@ export class Leader {
 
   /** Whether the long poll outlasts the rest of a partition that has started or moved here since. */
   #isHeldUp({ endsAtMs, maxWaitMs, resting }: Plan, states: readonly PartitionState[]): boolean {
+    if (this.#isArriving && states.some((state) => this.isAskedFor(state))) {
+      // A new request would wait behind these records, and then fetch them again.
+      return false;
+    }
+    if (this.#mayBeOutdated) {
+      return states.some((state) => !this.isAskedFor(state));
+    }
     return (
       maxWaitMs > 0 &&
       states.some(
         (state) => !this.isAskedFor(state) && !resting.has(state) && state.restsUntilMs < endsAtMs,
       )
     );
+  }
+
+  /** Makes the next `fetch` end the long poll, unless that asks for all that is wanted. */
+  review(): void {
+    this.#mayBeOutdated = true;
   }
 
   /** Ends the long poll: something else is to be asked for. */
@@ -171,6 +187,8 @@ export class Leader {
     const { client, config } = this.#options;
     const abort = new AbortSource();
     this.#current = { plan, abort };
+    this.#mayBeOutdated = false;
+    this.#isArriving = false;
     const askedAtMs = this.#nowMs();
     this.contact.asked(askedAtMs + plan.maxWaitMs);
     try {
@@ -190,7 +208,10 @@ export class Leader {
           channel: "fetch",
           timeoutMs: plan.maxWaitMs + config.requestTimeoutMs,
           isIdleTimeout: config.isIdleTimeout,
-          onTransfer: () => this.contact.asked(this.#nowMs()),
+          onTransfer: () => {
+            this.#isArriving = true;
+            this.contact.asked(this.#nowMs());
+          },
           signal: abort.signal,
         },
       );

@@ -77,6 +77,16 @@ describe.each([
     expect(offsets).toEqual([0, 1]);
   });
 
+  carries("a record once, while another partition resumes", 1, async ({ client, far, sleep }) => {
+    await client.producer().send({ topic: "in", value });
+    const consumer = far.consumer({ topics: ["in", "out"], from: "earliest" });
+    consumer.pause([{ topic: "out", partition: 0 }]);
+    const first = consumer.records().next();
+    await sleep(10_000);
+    consumer.resume();
+    expect((await first).value).toMatchObject({ topic: "in", offset: 0 });
+  });
+
   carries("jobs, which keep their locks", 3, async ({ client, far, sleep, until }) => {
     const scans = defineQueue("scans", { data: bytes(), partitions: 1 });
     const runs: object[] = [];
