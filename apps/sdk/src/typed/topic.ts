@@ -210,6 +210,7 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     record: TypedProducerRecord<KeyIn, ValueIn, Duration>,
     options?: SendOptions,
   ): Promise<RecordMetadata>;
+  /** Sends a list of records. If one of them does not fit, none is sent. */
   send(
     records: readonly TypedProducerRecord<KeyIn, ValueIn, Duration>[],
     options?: SendOptions,

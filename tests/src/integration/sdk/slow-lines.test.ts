@@ -80,6 +80,7 @@ describe.each([
   carries("a record once, while another partition resumes", 1, async ({ client, far, sleep }) => {
     await client.producer().send({ topic: "in", value });
     const consumer = far.consumer({ topics: ["in", "out"], from: "earliest" });
+    await consumer.ready();
     consumer.pause([{ topic: "out", partition: 0 }]);
     const first = consumer.records().next();
     await sleep(10_000);
