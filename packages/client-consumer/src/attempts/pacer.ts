@@ -25,7 +25,6 @@ export class Pacer {
   readonly #turns: Turns;
   readonly #run: PacedRun;
   #deferredCount = 0;
-  #awaitsTurn = false;
 
   constructor(clock: Pick<Clock, "defer" | "monotonicMs">, turns: Turns, run: PacedRun) {
     this.#clock = clock;
@@ -35,29 +34,24 @@ export class Pacer {
 
   /** Whether handlers are about to start. */
   get isPending(): boolean {
-    return this.#awaitsTurn || this.#deferredCount > 0;
+    return this.#deferredCount > 0;
   }
 
   /** Starts one handler at once, and the others soon. Call it when a handler has ended, or none runs. */
   startNow(): void {
-    if (this.#awaitsTurn || this.#run.countStartable() === 0) {
+    if (this.#run.countStartable() === 0) {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
-    if (this.#turns.isSpentAt(nowMs)) {
-      this.#awaitsTurn = true;
-      void this.#turns.next().then(() => {
-        this.#awaitsTurn = false;
-        this.#catchUp();
-      });
-    } else if (this.#run.startNext(nowMs)) {
+    // The deferred starts come after the end of this slice.
+    if (this.#turns.isSpentAt(nowMs) || this.#run.startNext(nowMs)) {
       this.startSoon();
     }
   }
 
   /** Starts handlers beside those that run. */
   startSoon(): void {
-    const count = this.#awaitsTurn ? 0 : Math.min(this.#run.countStartable(), DEFERRED_STARTS_MAX);
+    const count = Math.min(this.#run.countStartable(), DEFERRED_STARTS_MAX);
     for (; this.#deferredCount < count; this.#deferredCount += 1) {
       this.#clock.defer(this.#startDeferred);
     }
@@ -65,11 +59,7 @@ export class Pacer {
 
   readonly #startDeferred = (): void => {
     this.#deferredCount -= 1;
-    this.#catchUp();
-  };
-
-  #catchUp(): void {
     this.startNow();
     this.#run.onCaughtUp?.();
-  }
+  };
 }

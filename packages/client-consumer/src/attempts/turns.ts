@@ -5,22 +5,25 @@
 // A slice begins with the first record of a turn, so a reader that keeps up never waits. Turns pass
 // by `Clock.defer` and not by timers, which hidden browser tabs throttle.
 
-import { afterInput, type Clock } from "@millrace/runtime";
+import type { Clock } from "@millrace/runtime";
 
 const SLICE_MS = 4;
+/** One `defer` can come before the timers. After work this long, the reader waits for a second one. */
+const LONG_MS = 50;
 /** Reading the clock costs as much as a trivial record, so such records share a reading. */
 const TRIVIAL_MS = 0.02;
 const UNTIMED_STEPS_MAX = 7;
 
 export class Turns {
   readonly #clock: Pick<Clock, "defer" | "monotonicMs">;
-  #hasSlice = false;
-  #sliceEndMs = 0;
+  #sliceStartMs = 0;
   #lastReadMs = 0;
   /** The steps between two readings of the clock, and how many of them are left. */
   #untimedSteps = 0;
   #untimedLeft = 0;
-  #next: Promise<void> | undefined;
+  /** `long`: the slice has lasted for `LONG_MS`. `ending`: it waits for its second `defer`. */
+  #slice: "ending" | "long" | "none" | "open" = "none";
+  readonly #waiters: (() => void)[] = [];
 
   constructor(clock: Pick<Clock, "defer" | "monotonicMs">) {
     this.#clock = clock;
@@ -48,31 +51,33 @@ export class Turns {
 
   /** The exact form of `isSpent`, for a caller that has read the monotonic clock anyway. */
   isSpentAt(nowMs: number): boolean {
-    if (this.#next !== undefined) {
-      return true;
+    if (this.#slice === "none") {
+      this.#slice = "open";
+      this.#sliceStartMs = nowMs;
+      this.#clock.defer(this.#endSlice);
     }
-    if (!this.#hasSlice) {
-      this.#hasSlice = true;
-      this.#sliceEndMs = nowMs + SLICE_MS;
-      // One `defer` can come before the timers have run.
-      afterInput(this.#clock, this.#endSlice);
+    const usedMs = nowMs - this.#sliceStartMs;
+    if (usedMs >= LONG_MS && this.#slice === "open") {
+      this.#slice = "long";
     }
-    return nowMs >= this.#sliceEndMs;
+    return usedMs >= SLICE_MS;
   }
 
-  /** Resolves when timers and sockets have had their turn. */
+  /** Resolves when the spent slice has ended, and other work has had its turn. */
   next(): Promise<void> {
-    this.#next ??= new Promise((resolve) => {
-      afterInput(this.#clock, () => {
-        this.#next = undefined;
-        resolve();
-      });
-    });
-    return this.#next;
+    return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
   readonly #endSlice = (): void => {
-    this.#hasSlice = false;
+    if (this.#slice === "long") {
+      this.#slice = "ending";
+      this.#clock.defer(this.#endSlice);
+      return;
+    }
+    this.#slice = "none";
     this.#untimedLeft = 0;
+    while (this.#waiters.length > 0) {
+      this.#waiters.shift()?.();
+    }
   };
 }
