@@ -8,7 +8,7 @@ import {
   underSignal,
 } from "@millrace/client-core";
 import { base64Of } from "@millrace/client-core/internal";
-import { MillraceError, type RequestOf } from "@millrace/protocol";
+import { MillraceError, type RequestOf, type TokenRight } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { Consumer } from "../consumer.js";
 import type { ConsumerRecord } from "../consumer-record.js";
@@ -143,6 +143,22 @@ async function checkClaims(
   return genuine;
 }
 
+type Right = Omit<RequestOf<"checkAccess">, "principal">;
+
+function covers(
+  { name, operation, patternType, resourceType }: TokenRight,
+  wanted: Right,
+): boolean {
+  const fitsName =
+    patternType === "prefixed"
+      ? wanted.name.startsWith(name)
+      : name === wanted.name || name === "*";
+  return (
+    ["all", wanted.operation].includes(operation === "writeKeys" ? "write" : operation) &&
+    (resourceType === "everything" || (resourceType === wanted.resourceType && fitsName))
+  );
+}
+
 /**
  * Whether every writer of the dead-letter topic may read the group and the source. Such a user can
  * move the group back anyway, so a replay for that group gives them no new power.
@@ -153,16 +169,27 @@ export async function mayWritersRepeat(
   group: string,
 ): Promise<boolean> {
   const { rules } = (await client.request("any", "describeAcls", {}, { signal })).body;
-  for (const principal of new Set(rules.map((rule) => rule.principal))) {
-    const may = async (right: Omit<RequestOf<"checkAccess">, "principal">): Promise<boolean> =>
-      (await client.request("any", "checkAccess", { ...right, principal }, { signal })).body
+  const { tokens } = (await client.request("any", "describeTokens", {}, { signal })).body;
+  const users = [...new Set(rules.map(({ principal }) => principal))].map((owner) => ({
+    owner,
+    rights: null,
+  }));
+  // A token may have fewer rights than its owner.
+  for (const { owner: principal, rights } of [
+    ...users,
+    ...tokens.filter((token) => token.rights !== null),
+  ]) {
+    const may = async (wanted: Right): Promise<boolean> =>
+      rights?.some((right) => covers(right, wanted)) !== false &&
+      (await client.request("any", "checkAccess", { ...wanted, principal }, { signal })).body
         .isAllowed;
-    const [writes, readsGroup, readsSource] = await Promise.all([
-      may({ operation: "write", resourceType: "topic", name: deadLetterTopic }),
-      may({ operation: "read", resourceType: "group", name: group }),
-      may({ operation: "read", resourceType: "topic", name: topic }),
-    ]);
-    if (writes && !(readsGroup && readsSource)) {
+    const mayRepeat = async (): Promise<boolean> =>
+      (await may({ operation: "read", resourceType: "group", name: group })) &&
+      (await may({ operation: "read", resourceType: "topic", name: topic }));
+    if (
+      (await may({ operation: "write", resourceType: "topic", name: deadLetterTopic })) &&
+      !(await mayRepeat())
+    ) {
       return false;
     }
   }

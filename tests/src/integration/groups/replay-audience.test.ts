@@ -1,5 +1,6 @@
 // A replay for one group changes nothing for the other readers of its topic.
 
+import { Streams } from "@millrace/streams";
 import { createTestBroker } from "@millrace/testing";
 import { type Consumer, type ConsumerOptions, deadLetterHeaders, json } from "millrace";
 import { expect, it, onTestFinished } from "vitest";
@@ -119,4 +120,21 @@ it("leaves an outdated letter without a group open, until --to names its topic",
   expect(await read()).toEqual(["1", "2"]);
   await run("dead replay rows-dead --to rows --yes");
   expect(await read()).toEqual(["1", "2", "1"]);
+});
+
+it("neither holds up nor changes the table of a stream application", async () => {
+  const { broker, client, read, run } = await scene();
+  await run(REPLAY);
+  await Promise.all(["in", "out"].map((topic) => broker.createTopic(topic)));
+  await client.producer().send({ topic: "in", key: "a", value: "0" });
+  const app = new Streams({ client, name: "app", commitIntervalMs: 10 });
+  app
+    .stream("in")
+    .join(app.table("rows"), (_, row) => row)
+    .to("out");
+  const stop = new AbortController();
+  const running = app.run({ signal: stop.signal });
+  await expect.poll(() => read({ topics: "out" })).toEqual(["2"]);
+  stop.abort();
+  await running;
 });

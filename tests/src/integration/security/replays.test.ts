@@ -110,4 +110,12 @@ it("sends a letter that its source confirms to its own group, if its writers cou
   });
   const { value: record } = await consumer.records().next();
   expect([record?.text(), record?.header("__dlq.replay.for")]).toEqual(["paid", "payments/shop"]);
+
+  const rights = [
+    { operation: "write", resourceType: "topic", patternType: "prefixed", name: "fail" },
+  ] as const;
+  await client.admin().tokens.create({ rights });
+  await client.producer().send(letter("paid", 0, 4));
+  await replay();
+  expect(await ends()).toEqual([0, 2]);
 });
