@@ -2,6 +2,7 @@
 // listener until it is stopped or its storage fails. The broker owns neither the controller nor the
 // data directory: the caller closes them after the broker has stopped.
 
+import { stricterValues } from "@millrace/controller/internal";
 import { FRAME_OVERHEAD_BYTES } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import { withStallMonitor } from "@millrace/runtime/internal";
@@ -104,6 +105,12 @@ export class Broker {
       configuration: { ...startUpValues(own), ...given.clusterFlags },
       runtime: withStallMonitor(given.runtime),
     };
+    for (const change of stricterValues(given.controller.image, options.configuration)) {
+      given.runtime.logger.warn(
+        change,
+        "this start-up value deletes data that the cluster has kept so far, once all brokers have it; to keep that data, restart with the former value now",
+      );
+    }
     const broker = new Broker(options, await register(options));
     broker.#run();
     return broker;

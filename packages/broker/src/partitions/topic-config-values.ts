@@ -16,8 +16,8 @@ export interface ConfigValue {
 export function topicConfigValues(
   broker: Needs<"controller" | "config">,
   topic: string,
+  own: ReadonlyMap<string, string> = topicConfig(broker.controller.image, topic),
 ): ConfigValue[] {
-  const own = topicConfig(broker.controller.image, topic);
   const cluster = clusterTopicDefaults(broker.controller.image, topic);
   const defaults = broker.config.topicDefaults;
   return Object.entries(topicConfigKeys).map(([name, definition]) => {

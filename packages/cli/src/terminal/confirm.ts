@@ -6,6 +6,16 @@ import type { CommandContext } from "../context.js";
 import { exitCodes } from "../exit-codes.js";
 import { printable } from "./terminal.js";
 
+/** @throws CliError without `--yes` and without a terminal to ask at */
+export function assertConfirmable(
+  { terminal }: CommandContext,
+  { yes }: { readonly yes?: boolean },
+): void {
+  if (yes !== true && !terminal.isInteractive) {
+    throw usageError("This needs a confirmation.", "Add --yes to do it without being asked.");
+  }
+}
+
 /**
  * True when the person at the keyboard typed y or yes. Else the command's exit code is set: 1 for
  * no, 130 for Ctrl-C.
@@ -13,9 +23,7 @@ import { printable } from "./terminal.js";
  */
 export async function confirm(context: CommandContext, question: string): Promise<boolean> {
   const { terminal, signal } = context;
-  if (!terminal.isInteractive) {
-    throw usageError("This needs a confirmation.", "Add --yes to do it without being asked.");
-  }
+  assertConfirmable(context, {});
   const prompt = createInterface({
     input: terminal.streams.stdin,
     output: terminal.streams.stderr,

@@ -32,5 +32,7 @@ export {
 } from "./group-health.js";
 export { hasLogin } from "./has-login.js";
 export { readableConfigs } from "./readable-config.js";
+export type { RemovalPlan } from "./removal-losses.js";
+export { planRemoval, type Removal } from "./removal-plan.js";
 export { mapBounded } from "./work-sources.js";
 export { type WorkProblem, type WorkReading, WorkWatch } from "./work-watch.js";

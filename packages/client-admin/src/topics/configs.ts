@@ -24,6 +24,8 @@ export interface ConfigEntry {
   readonly isReadOnly: boolean;
   readonly isSensitive: boolean;
   readonly documentation: string | null;
+  /** The value that applies if the resource's own is deleted. Absent without an own value, and on brokers up to 0.6.0. */
+  readonly fallback?: string | undefined;
 }
 
 /** Every key of one topic, one broker or the cluster, with the value in force. */

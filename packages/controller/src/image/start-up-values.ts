@@ -199,3 +199,17 @@ export function departuresOf(
   }
   return departures;
 }
+
+/** Returns the given values that would delete what the values in force keep. */
+export function stricterValues(
+  image: MetadataImage,
+  given: StartUpValues,
+): { key: string; value: string; former: string }[] {
+  const inForce = inForceOf(image);
+  return Object.entries(given).flatMap(([key, value]) => {
+    const former = isDecided(inForce, key) ? valueIn(inForce.values, key) : undefined;
+    const isStricter =
+      former !== undefined && !storedSettings(image).has(key) && deletesMore(key, value, former);
+    return isStricter ? [{ key, value, former }] : [];
+  });
+}

@@ -85,6 +85,7 @@ export {
   reportedValues,
   reportOf,
   type StartUpValues,
+  stricterValues,
   valuesInForce,
 } from "../image/start-up-values.js";
 export { type BrokerConfigKey, configText } from "../keys/broker-key.js";

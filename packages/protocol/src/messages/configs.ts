@@ -1,7 +1,18 @@
 // Reading and changing configurations (KIP-339: incremental changes).
 
 import { NAMES_MAX } from "../limits.js";
-import { array, boolean, map, nullable, oneOf, optional, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  map,
+  nullable,
+  oneOf,
+  optional,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../schema.js";
 import { errorMessage, errorNumber } from "./fields.js";
 
 /** A resource's name: the topic's, the node's id as text; "" for the cluster. */
@@ -28,16 +39,21 @@ export const describeConfigsResponse = map({
       errorCode: errorNumber,
       errorMessage,
       entries: array(
-        tuple({
-          key: text(),
-          /** null when sensitive. */
-          value: nullable(text()),
-          /** "topic", "node", "cluster", "broker" or "default". */
-          source: text(64),
-          isReadOnly: boolean,
-          isSensitive: boolean,
-          documentation: optional(nullable(text()), null),
-        }),
+        withOptional(
+          tuple({
+            key: text(),
+            /** null when sensitive. */
+            value: nullable(text()),
+            /** "topic", "node", "cluster", "broker" or "default". */
+            source: text(64),
+            isReadOnly: boolean,
+            isSensitive: boolean,
+            documentation: optional(nullable(text()), null),
+            /** The value that applies without the resource's own. */
+            fallback: sparse<string | undefined>(text(), undefined),
+          }),
+          "fallback",
+        ),
       ),
     }),
   ),

@@ -5,6 +5,7 @@
 export {
   type ApplicationDescription,
   describeApplication,
+  internalTopicsOf,
   listApplications,
   resetApplication,
 } from "../application/administration.js";

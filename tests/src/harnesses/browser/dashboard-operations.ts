@@ -39,7 +39,7 @@ export async function operate(page: Page, client: Millrace, options: Options): P
     await look();
     await page.getByRole("link", { name: "sales", exact: true }).click();
     await page.getByRole("button", { name: "Delete the topic" }).click();
-    await page.getByText("The group sorting is reading it").waitFor();
+    await page.getByText("The group sorting is reading sales").waitFor();
     report.check("a stream shows its topology and lag, and the delete dialog names it", true);
   } finally {
     end.abort();
@@ -64,6 +64,14 @@ export async function operate(page: Page, client: Millrace, options: Options): P
   report.check("a broker's page says whether it may stop or leave", true);
 
   await page.goto(`${base}/#/cluster/settings`);
+  await page.getByRole("button", { name: "Change log.retention.ms", exact: true }).click();
+  await page.getByRole("dialog").getByRole("textbox").first().fill("1ms");
+  await page.getByRole("button", { name: "Change", exact: true }).click();
+  await page.getByText("those older than 1 millisecond").waitFor();
+  await look();
+  const isHeld = await page.getByRole("button", { name: "Change anyway" }).isDisabled();
+  report.check("a shorter retention shows what it deletes, and waits for consent", isHeld);
+  await page.keyboard.press("Escape");
   await page.getByRole("button", { name: "Change balancer.enable" }).click();
   await page.getByLabel("Value", { exact: true }).fill("false");
   await page.getByRole("button", { name: "Change", exact: true }).click();

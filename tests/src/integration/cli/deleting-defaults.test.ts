@@ -1,6 +1,9 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createTestBroker } from "@millrace/testing";
-import { expect, it } from "vitest";
-import { millrace } from "../../support/cli/millrace.js";
+import { expect, it, onTestFinished } from "vitest";
+import { millrace, startBroker } from "../../support/cli/millrace.js";
 
 it("compares a setting with the value in force before it warns", async () => {
   await using broker = await createTestBroker();
@@ -29,4 +32,21 @@ it("asks before a default that deletes records, which spares dead letters from c
   const consumer = client.consumer({ group: "g", topics: "orders", from: "earliest" });
   await consumer.run(() => stop.abort(), { deadLetter: "dead", signal: stop.signal });
   expect(await policyOf("dead")).toBe("delete");
+});
+
+it("warns when a broker starts with a shorter retention than before", async () => {
+  const directory = await mkdtemp(join(tmpdir(), "millrace-retention-"));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const warnings: boolean[] = [];
+  for (const retention of ["1d", "6m", "6m"]) {
+    const broker = await startBroker(directory, [
+      "--port",
+      "0",
+      "--set",
+      `log.retention.ms=${retention}`,
+    ]);
+    await broker.stop();
+    warnings.push(broker.stderr().includes("deletes data"));
+  }
+  expect(warnings).toEqual([false, true, false]);
 });

@@ -20,6 +20,7 @@ export interface InProcessResult {
 export function captureTerminal(
   chunks: readonly (string | Uint8Array)[],
   env: CommandContext["env"],
+  isTTY = false,
 ): { terminal: Terminal; written: { stdout: string; stderr: string } } {
   const written = { stdout: "", stderr: "" };
   const output = (name: keyof typeof written): Writable => {
@@ -32,7 +33,11 @@ export function captureTerminal(
     });
   };
   const stdin = Readable.from(chunks.map((chunk) => Buffer.from(chunk)));
-  const streams = { stdin, stdout: output("stdout"), stderr: output("stderr") };
+  const streams = {
+    stdin: Object.assign(stdin, { isTTY }),
+    stdout: output("stdout"),
+    stderr: output("stderr"),
+  };
   return { terminal: new Terminal(streams, env), written };
 }
 

@@ -41,12 +41,13 @@ function environmentWith(env: RunOptions["env"]): NodeJS.ProcessEnv {
 /** Runs `millrace PARAMETERS` to its end in the test's process. */
 export async function millrace(
   parameters: readonly string[],
-  options: RunOptions & { readonly signal?: AbortSignal } = {},
+  options: RunOptions & { readonly signal?: AbortSignal; readonly isTerminal?: boolean } = {},
 ): Promise<Result> {
   const env = environmentWith(options.env);
   const { terminal, written } = captureTerminal(
     options.input === undefined ? [] : [options.input],
     env,
+    options.isTerminal,
   );
   const { signal = new AbortController().signal } = options;
   const code = await runCommandLine(parameters, { terminal, env, signal });

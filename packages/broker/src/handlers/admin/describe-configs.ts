@@ -59,17 +59,29 @@ function describe(broker: Services, resource: Resource): Described {
   }
 }
 
-const topicEntries = (broker: Services, name: string): Entry[] =>
-  topicConfigValues(broker, name).map((it) => ({ ...it, isReadOnly: false, isSensitive: false }));
+function topicEntries(broker: Services, name: string): Entry[] {
+  const inherited = topicConfigValues(broker, name, new Map());
+  return topicConfigValues(broker, name).map((entry, index) => ({
+    ...entry,
+    isReadOnly: false,
+    isSensitive: false,
+    fallback: entry.source === "topic" ? inherited[index]?.value : undefined,
+  }));
+}
 
 const settingEntries = (broker: Services, nodeId?: number): Entry[] =>
-  settingNames.map((key) => ({
-    key,
-    ...settingValues(broker, key, nodeId)[0],
-    isReadOnly: nodeId !== undefined && clusterSettingKeys[key].isPerBroker !== true,
-    isSensitive: false,
-    documentation: clusterSettingKeys[key].documentation,
-  }));
+  settingNames.map((key) => {
+    const [inForce, below] = settingValues(broker, key, nodeId);
+    return {
+      key,
+      ...inForce,
+      isReadOnly: nodeId !== undefined && clusterSettingKeys[key].isPerBroker !== true,
+      isSensitive: false,
+      documentation: clusterSettingKeys[key].documentation,
+      fallback:
+        inForce.source === (nodeId === undefined ? "cluster" : "node") ? below?.value : undefined,
+    };
+  });
 
 /** A setting takes the place of the start-up key with its name. */
 function brokerEntries(broker: Services): Entry[] {

@@ -9,6 +9,7 @@ import type { CommandContext } from "../../context.js";
 import { parseCount } from "../../parse.js";
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { showRemoval } from "../../terminal/removal.js";
 import { withAdmin } from "../../with-admin.js";
 import { collectSetting } from "../topics/set-option.js";
 import { settingText } from "./config-keys.js";
@@ -47,7 +48,7 @@ function mayDelete(
     return true;
   }
   if (value === undefined) {
-    // A start-up value may lie below the setting, and no request shows it.
+    // A start-up value may lie below the setting.
     return inForce.source === "cluster";
   }
   // Until this key is set, offsets also stay as long as their records.
@@ -62,6 +63,7 @@ function warnOf(
   { terminal }: CommandContext,
   { set = {}, delete: unset = [] }: ConfigChange,
   inForce: InForce,
+  isPlanShown: boolean,
 ): boolean {
   const deleting = [...Object.keys(set), ...unset].filter((key) =>
     mayDelete(key, key in set ? String(set[key]) : undefined, inForce.get(key)),
@@ -73,7 +75,7 @@ function warnOf(
     ...(changes.length === 0
       ? []
       : [
-          `${changes.join(", ")}. This can delete ${deleting.every((key) => key.startsWith("log.")) ? "records of every topic without its own value" : "data that the cluster keeps so far"}.`,
+          `${isPlanShown ? "" : `${changes.join(", ")}. `}This can delete ${deleting.every((key) => key.startsWith("log.")) ? "records of every topic without its own value" : "data that the cluster keeps so far"}.`,
         ]),
     ...Object.entries(set)
       .filter(([key, value]) => inForce.get(key)?.value !== String(value))
@@ -94,12 +96,13 @@ async function changeSettings(
   const { signal, terminal } = context;
   const { dryRun: validateOnly = false, node } = options;
   const resource = node === undefined ? "cluster" : { broker: node };
-  const isDeclined = await withAdmin(context, options, async (admin) => {
+  const isDeclined = await withAdmin(context, options, async (admin, client) => {
     // A change that the cluster refuses gets its error, and no warning or question.
     await admin.alterConfig(resource, change, { validateOnly: true, signal });
     const described = await admin.describeConfig("cluster", { signal }).catch(() => undefined);
     const inForce = new Map(described?.entries.map((entry) => [entry.key, entry]));
-    const asks = options.yes !== true && warnOf(context, change, inForce);
+    const plan = await showRemoval(context, client, { kind: "settings", resource, change });
+    const asks = options.yes !== true && warnOf(context, change, inForce, plan.lines.length > 0);
     if (validateOnly) {
       return false;
     }

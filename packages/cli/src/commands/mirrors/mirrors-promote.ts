@@ -6,7 +6,9 @@ import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
-import { waiting, withMirrors } from "./with-mirrors.js";
+import { isRemovalAccepted } from "../../terminal/removal.js";
+import { withAdmin } from "../../with-admin.js";
+import { waiting } from "./with-mirrors.js";
 
 function lossText({ missingMs, missingRecords }: MirrorPromotion): string {
   const period =
@@ -44,7 +46,11 @@ const rewindLines = ({ mirror: { cutTimeMs = 0, topics } }: MirrorPromotion): st
 async function promote(
   context: CommandContext,
   name: string,
-  options: ClientOptions & { readonly now?: boolean; readonly consistent?: boolean },
+  options: ClientOptions & {
+    readonly now?: boolean;
+    readonly consistent?: boolean;
+    readonly yes?: boolean;
+  },
 ): Promise<void> {
   const { consistent = false, now = false } = options;
   if (consistent && !now) {
@@ -54,9 +60,14 @@ async function promote(
     );
   }
   const wait = waiting(context);
-  const result = await withMirrors(context, options, (all) =>
-    all.promote(name, { now, consistent, ...wait }),
-  );
+  const result = await withAdmin(context, options, async ({ mirrors }, client) => {
+    const removal = { kind: "promoteNow", mirror: name, isConsistent: consistent } as const;
+    const isAccepted = !now || (await isRemovalAccepted(context, client, removal, options));
+    return isAccepted ? await mirrors.promote(name, { now, consistent, ...wait }) : undefined;
+  });
+  if (result === undefined) {
+    return;
+  }
   wait.onProgress(result.mirror);
   const lines = [
     `Promoted mirror ${name}: its topics are writable.`,
@@ -76,6 +87,7 @@ export const mirrorsPromoteCommand: Definition = (command) =>
       "--consistent",
       "with --now: return to the source's newest moment that has arrived whole",
     )
+    .option("-y, --yes", "do not ask")
     .clientOptions()
     .examples([
       "millrace mirrors promote orders",

@@ -7,7 +7,9 @@ import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
+import { isRemovalAccepted } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
+import { withAdmin } from "../../with-admin.js";
 import {
   addRemoteOptions,
   type RemoteOptions,
@@ -17,6 +19,7 @@ import {
 import { noteText, waiting, withMirrors } from "./with-mirrors.js";
 
 interface ReverseOptions extends ClientOptions, RemoteOptions {
+  readonly yes?: boolean;
   readonly from?: string;
 }
 
@@ -55,8 +58,10 @@ async function reverse(
   const onWarning = (message: string): void => void warnings.push(message);
   const settings = { ...remoteSettings(options), ...waiting(context), from, onWarning };
   const bootstrap = options.from ? options.bootstrap : await oldSource(context, name, options);
-  const mirror = await withMirrors(context, { ...options, bootstrap }, (all) =>
-    withEitherPassword(settings, (tried) => all.reverse(name, tried)),
+  const mirror = await withAdmin(context, { ...options, bootstrap }, async ({ mirrors }, client) =>
+    (await isRemovalAccepted(context, client, { kind: "reverseMirror" }, options))
+      ? await withEitherPassword(settings, (tried) => mirrors.reverse(name, tried))
+      : undefined,
   ).catch((error: unknown) => {
     if (options.from || !isMillraceError(error) || !error.code.endsWith("AUTHENTICATION_FAILED")) {
       throw error;
@@ -71,6 +76,9 @@ async function reverse(
       },
     );
   });
+  if (mirror === undefined) {
+    return;
+  }
   const losses = mirror.topics
     .filter(({ lostTopic }) => lostTopic !== null)
     .map(
@@ -92,6 +100,7 @@ export const mirrorsReverseCommand: Definition = (command) =>
     .argument("<name>", "a mirror")
     .option("--from <url>", "the promoted cluster; --bootstrap is then the old source")
     .with(addRemoteOptions)
+    .option("-y, --yes", "do not ask")
     .clientOptions()
     .examples([
       "millrace mirrors reverse orders",

@@ -4,8 +4,9 @@
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { isConfirmed } from "../../terminal/confirm.js";
+import { assertConfirmable, isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { showRemoval } from "../../terminal/removal.js";
 import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "../topics/item-failures.js";
 import { addPartitionOption, type PartitionOptions } from "./partition-option.js";
@@ -28,12 +29,19 @@ async function electLeaders(
   if (partitions !== undefined && topics.length !== 1) {
     throw usageError("--partition needs one topic.");
   }
-  if (unclean && !(await isConfirmed(context, options, QUESTION, "changed"))) {
-    return;
+  if (unclean) {
+    assertConfirmable(context, options);
   }
+  const named = topics.length === 0 ? undefined : topics;
   await withAdmin(context, options, async (admin, client) => {
+    if (unclean) {
+      await showRemoval(context, client, { kind: "uncleanElection", topics: named, partitions });
+      if (!(await isConfirmed(context, options, QUESTION, "changed"))) {
+        return;
+      }
+    }
     const results = await admin.electLeaders(unclean ? "unclean" : "preferred", {
-      topics: topics.length === 0 ? undefined : topics,
+      topics: named,
       partitions,
       signal,
     });

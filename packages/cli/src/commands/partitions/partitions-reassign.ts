@@ -9,6 +9,7 @@ import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
+import { showRemoval } from "../../terminal/removal.js";
 import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "../topics/item-failures.js";
 import { addPartitionOption, type PartitionOptions } from "./partition-option.js";
@@ -84,6 +85,14 @@ async function reassignPartitions(
     } else if (unpin) {
       report(await admin.unpinPartitions(topic, { partitions: options.partition, signal }));
     } else {
+      if (to !== undefined) {
+        await showRemoval(context, client, {
+          kind: "replicas",
+          topic,
+          count: to.length,
+          partitions: options.partition,
+        });
+      }
       const changes = namedChanges(partitions, options);
       const results = await admin.alterPartitionReassignments(topic, changes, { signal });
       const changed = results.flatMap((item) => (item.ok ? [item.partition] : []));

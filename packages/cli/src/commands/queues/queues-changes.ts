@@ -8,6 +8,7 @@ import type { CommandContext } from "../../context.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
+import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 
@@ -104,14 +105,13 @@ async function retry(
 async function clear(context: CommandContext, queue: string, options: Options): Promise<void> {
   const { signal } = context;
   const { topic } = options;
-  await withAdmin(context, options, async (admin) => {
+  await withAdmin(context, options, async (admin, client) => {
     const all = await admin.describeQueue(queue, { signal });
     const partitions = all.filter((each) => each.topic === (topic ?? each.topic));
     // A delayed record belongs to its topic, which only a defined queue owns.
     const ownsTopic = partitions.every((each) => each.topic === queue);
-    const jobs = partitions.reduce((sum, { delayed, waiting }) => sum + delayed + waiting, 0);
-    const delayed = ownsTopic ? ", and all its delayed jobs" : "";
-    const question = `This removes ${counted(jobs, "waiting or retrying job")} of the queue ${escapeControls(queue)}${delayed}. Remove them?`;
+    await showRemoval(context, client, { kind: "clearQueue", queue, topic });
+    const question = `Clear the queue ${escapeControls(queue)}?`;
     if (await isConfirmed(context, options, question, "changed")) {
       const states = ["waiting", "retrying", ...(ownsTopic ? ["delayed" as const] : [])] as const;
       report(

@@ -9,6 +9,7 @@ import type { CommandContext } from "../../context.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
+import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { describeSideTopics, sideTopicsOf } from "./side-topics.js";
@@ -68,11 +69,12 @@ async function deleteQueue(
       signal,
     });
     const readers = `${describeSideTopics(own)}${describeReaders(dependents)}`;
-    const question = `This deletes the queue ${shown} and its topic, with ${losses}.${readers} Permanently delete it?`;
+    const topics = hasTopic ? [name, ...own] : own;
+    await showRemoval(context, client, { kind: "deleteTopics", topics });
+    const question = `Permanently delete the queue ${shown} and its topic?${readers}`;
     if (!(await isConfirmed(context, options, question, "deleted"))) {
       return;
     }
-    const topics = hasTopic ? [name, ...own] : own;
     // The group goes last: the topic must not be left without it, and another run can go on while it exists.
     for (const topic of topics) {
       await admin.deleteTopic(topic, { signal });

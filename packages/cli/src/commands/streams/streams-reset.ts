@@ -1,11 +1,16 @@
 // `millrace streams reset NAME`
 
-import { resetApplication } from "@millrace/streams/internal";
+import {
+  describeApplication,
+  internalTopicsOf,
+  resetApplication,
+} from "@millrace/streams/internal";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { isConfirmed } from "../../terminal/confirm.js";
+import { assertConfirmable, isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { showRemoval } from "../../terminal/removal.js";
 
 interface ResetOptions extends ClientOptions {
   readonly keepOffsets?: boolean;
@@ -19,15 +24,21 @@ async function reset(context: CommandContext, name: string, options: ResetOption
     ? "Its next start continues at its offsets, without the records that wait in its keyBy topics."
     : "Its next start reads all inputs again, and repeats its output.";
   const question = `${outcome} Delete the state of ${name}?`;
-  if (!(await isConfirmed(context, options, question, "deleted"))) {
-    return;
-  }
-  const deletedTopics = await withClient(context, options, (client) =>
-    resetApplication(client, name, { keepOffsets, signal }),
-  );
-  terminal.out(
-    options.json ? jsonText({ name, deletedTopics, keepOffsets }) : `Reset ${name}. ${outcome}`,
-  );
+  assertConfirmable(context, options);
+  await withClient(context, options, async (client) => {
+    const application = await describeApplication(client, name, { signal });
+    const { foreign, own } = await internalTopicsOf(client, application, { signal });
+    await showRemoval(context, client, { kind: "deleteTopics", topics: own });
+    for (const topic of foreign) {
+      terminal.note(`The topic ${topic} stays, because the application has not created it.`);
+    }
+    if (await isConfirmed(context, options, question, "deleted")) {
+      const deletedTopics = await resetApplication(client, name, { keepOffsets, signal });
+      terminal.out(
+        options.json ? jsonText({ name, deletedTopics, keepOffsets }) : `Reset ${name}. ${outcome}`,
+      );
+    }
+  });
 }
 
 export const streamsResetCommand: Definition = (command) =>

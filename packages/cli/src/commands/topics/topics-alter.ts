@@ -2,6 +2,7 @@
 // shows before and after; or how many replicas it has.
 
 import type { Admin, ConfigEntry } from "@millrace/client-admin";
+import type { ClusterClient } from "@millrace/client-core";
 import { pasteable } from "@millrace/protocol/internal";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -9,6 +10,7 @@ import type { CommandContext } from "../../context.js";
 import { parsePositiveCount } from "../../parse.js";
 import { topicConfigText } from "../../terminal/config-text.js";
 import { jsonText } from "../../terminal/json.js";
+import { isRemovalAccepted, showRemoval } from "../../terminal/removal.js";
 import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
@@ -23,6 +25,7 @@ import {
 
 interface AlterOptions extends ClientOptions, SetOptions {
   readonly delete?: readonly string[];
+  readonly yes?: boolean;
   readonly dryRun?: boolean;
   readonly replicationFactor?: number;
 }
@@ -48,12 +51,13 @@ const columns: readonly Column<ChangedKey>[] = [
 const byKey = (entries: readonly ConfigEntry[]): ReadonlyMap<string, ConfigEntry> =>
   new Map(entries.map((entry) => [entry.key, entry]));
 
+/** Returns undefined if the user declines. */
 async function alter(
   context: CommandContext,
-  admin: Admin,
+  { admin, client }: { readonly admin: Admin; readonly client: ClusterClient },
   topic: string,
   options: AlterOptions,
-): Promise<readonly ChangedKey[]> {
+): Promise<readonly ChangedKey[] | undefined> {
   const { signal } = context;
   const set = settingsOf(options);
   const deleted = options.delete ?? [];
@@ -62,7 +66,20 @@ async function alter(
     byKey((await admin.describeConfig({ topic }, { keys, signal })).entries);
   const before = await describe();
   const change = { set, delete: deleted };
-  await admin.alterConfig({ topic }, change, { validateOnly: options.dryRun ?? false, signal });
+  await admin.alterConfig({ topic }, change, { validateOnly: true, signal });
+  if (
+    !(await isRemovalAccepted(
+      context,
+      client,
+      { kind: "settings", resource: { topic }, change },
+      options,
+    ))
+  ) {
+    return undefined;
+  }
+  if (options.dryRun !== true) {
+    await admin.alterConfig({ topic }, change, { signal });
+  }
   const after = options.dryRun === true ? undefined : await describe();
   if (after !== undefined) {
     await noteIdleKeys(context, admin, { set, topic });
@@ -70,7 +87,7 @@ async function alter(
   return keys.map((key) => ({
     key,
     before: before.get(key)?.value ?? null,
-    // A dry run cannot know what a deleted key falls back to.
+    // A dry run has no value for a deleted key.
     after: after === undefined ? (set[key] ?? null) : (after.get(key)?.value ?? null),
     source: after?.get(key)?.source ?? (set[key] === undefined ? "default" : "topic"),
   }));
@@ -83,9 +100,10 @@ async function alterReplicas(
 ): Promise<void> {
   const { terminal, signal } = context;
   const { topic, replicationFactor } = change;
-  await withAdmin(context, options, (admin) =>
-    admin.alterReplicationFactor(topic, replicationFactor, { signal }),
-  );
+  await withAdmin(context, options, async (admin, client) => {
+    await showRemoval(context, client, { kind: "replicas", topic, count: replicationFactor });
+    await admin.alterReplicationFactor(topic, replicationFactor, { signal });
+  });
   const text = `Topic ${topic} gets ${replicationFactor === 1 ? "a single replica" : `${replicationFactor} replicas`} of each partition; \`${pasteable`millrace topics describe ${topic}`}\` shows how far it is.`;
   terminal.out(options.json ? jsonText(change) : text);
 }
@@ -116,8 +134,13 @@ async function alterTopic(
     throw usageError(`${twice} is both set and deleted.`);
   }
   const changes = await explainingKeys(set, () =>
-    withAdmin(context, options, (admin) => alter(context, admin, topic, options)),
+    withAdmin(context, options, (admin, client) =>
+      alter(context, { admin, client }, topic, options),
+    ),
   );
+  if (changes === undefined) {
+    return;
+  }
   const { terminal } = context;
   const isDryRun = options.dryRun === true;
   if (options.json) {
@@ -144,6 +167,7 @@ export const topicsAlterCommand: Definition = (command) =>
       parsePositiveCount,
     )
     .option("--dry-run", "ask the broker whether it would accept this, and change nothing")
+    .option("-y, --yes", "do not ask before a change that deletes records")
     .with(addSetOption)
     .clientOptions()
     .examples([

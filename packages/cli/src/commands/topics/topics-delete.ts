@@ -5,8 +5,9 @@ import type { Admin } from "@millrace/client-admin";
 import { pasteable } from "@millrace/protocol/internal";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { isConfirmed } from "../../terminal/confirm.js";
+import { assertConfirmable, isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { showRemoval } from "../../terminal/removal.js";
 import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "./item-failures.js";
 
@@ -38,11 +39,13 @@ async function deleteTopics(
   options: DeleteOptions,
 ): Promise<void> {
   const { terminal, signal } = context;
-  const question = `Permanently delete ${names.join(", ")}?`;
-  if (!(await isConfirmed(context, options, question, "deleted"))) {
-    return;
-  }
+  assertConfirmable(context, options);
   await withAdmin(context, options, async (admin, client) => {
+    await showRemoval(context, client, { kind: "deleteTopics", topics: names });
+    const question = `Permanently delete ${names.join(", ")}?`;
+    if (!(await isConfirmed(context, options, question, "deleted"))) {
+      return;
+    }
     const backedUp = await backupTimes(admin, names, context);
     const results = await admin.deleteTopics(names, { signal });
     const deleted = results.filter((item) => item.ok);

@@ -8,6 +8,7 @@ import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatMs, formatTimestamp } from "../../terminal/numbers.js";
+import { isRemovalAccepted } from "../../terminal/removal.js";
 import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
@@ -138,19 +139,30 @@ async function describeTransaction(
 async function abortTransaction(
   context: CommandContext,
   name: string,
-  options: ClientOptions,
+  options: ClientOptions & { readonly yes?: boolean },
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { producerEpoch, producerId } = await withAdmin(context, options, async (admin) => {
+  await withAdmin(context, options, async (admin, client) => {
     const found = await find(admin, name, signal);
+    const { partitions, producerEpoch, producerId } = found;
+    const topics = partitions.map(({ topic }) => topic);
+    if (
+      !(await isRemovalAccepted(
+        context,
+        client,
+        { kind: "abortTransaction", producerId, topics },
+        options,
+      ))
+    ) {
+      return;
+    }
     await admin.transactions.abort(found, { signal });
-    return found;
+    terminal.out(
+      options.json
+        ? jsonText({ producerId, producerEpoch })
+        : `Rolled back the transaction of producer ${producerId}.`,
+    );
   });
-  terminal.out(
-    options.json
-      ? jsonText({ producerId, producerEpoch })
-      : `Rolled back the transaction of producer ${producerId}.`,
-  );
 }
 
 export const transactionsListCommand: Definition = (command) =>
@@ -166,6 +178,7 @@ export const transactionsDescribeCommand: Definition = (command) =>
 export const transactionsAbortCommand: Definition = (command) =>
   command
     .argument("<producer>", "the id of the producer, or its transactional id")
+    .option("-y, --yes", "do not ask")
     .clientOptions()
     .examples(["millrace transactions abort 8589934592"])
     .runs(abortTransaction);

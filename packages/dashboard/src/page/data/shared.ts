@@ -7,6 +7,8 @@ export {
   type GroupHealth,
   hasLogin,
   type PartitionLag,
+  type Removal,
+  type RemovalPlan,
   recentValue,
   topicState,
   trafficProblems,

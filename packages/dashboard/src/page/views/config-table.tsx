@@ -1,15 +1,21 @@
 // Settings with their meaning, edited in place. Values that differ from the default come first.
 
-import { type ConfigEntry, type ConfigResource, isMillraceError } from "millrace";
+import {
+  type ConfigChange,
+  type ConfigEntry,
+  type ConfigResource,
+  isMillraceError,
+} from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { bytes, duration } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { pasteable, plainSetting } from "../data/shared.js";
+import { pasteable, plainSetting, type RemovalPlan } from "../data/shared.js";
 import { Button, notify, Pending, Problem } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
 import { Command } from "./command.js";
+import { PlanText, planOf } from "./removal.js";
 import "./config-table.css";
 
 const sources: Readonly<Record<string, string>> = {
@@ -130,19 +136,36 @@ function EditSetting({
 }): JSX.Element {
   const [value, setValue] = useState(entry.value ?? "");
   const { command, source } = scopeOf(resource, `${entry.key}=${value}`);
-  const done = (): void => {
+  const [asked, setAsked] = useState<{ change: ConfigChange; plan: RemovalPlan }>();
+  const apply = async (change: ConfigChange): Promise<void> => {
+    await admin.alterConfig(resource, change);
     onClose();
     onChange();
     notify(`${entry.key} is changed.`);
   };
-  const save = async (): Promise<void> => {
-    await admin.alterConfig(resource, { set: { [entry.key]: plainSetting(entry.key, value) } });
-    done();
+  const propose = async (change: ConfigChange): Promise<void> => {
+    await admin.alterConfig(resource, change, { validateOnly: true });
+    const plan = await planOf({ kind: "settings", resource, change });
+    if (plan.lines.length === 0) {
+      await apply(change);
+    } else {
+      setAsked({ change, plan });
+    }
   };
-  const reset = async (): Promise<void> => {
-    await admin.alterConfig(resource, { delete: [entry.key] });
-    done();
-  };
+  const save = (): Promise<void> =>
+    propose({ set: { [entry.key]: plainSetting(entry.key, value) } });
+  const reset = (): Promise<void> => propose({ delete: [entry.key] });
+  if (asked !== undefined) {
+    return (
+      <Dialog title={entry.key} onClose={onClose}>
+        <ConfirmChange
+          plan={asked.plan}
+          onBack={() => setAsked(undefined)}
+          onConfirm={() => apply(asked.change)}
+        />
+      </Dialog>
+    );
+  }
   return (
     <Dialog title={entry.key} onClose={onClose}>
       <Form action="Change" disabled={value === entry.value} onSubmit={save}>
@@ -165,9 +188,39 @@ function EditSetting({
             onClick={() => reset().catch((error: unknown) => notify(String(error)))}
           >
             Reset to default
+            {entry.fallback === undefined ? null : (
+              <>: {readable({ ...entry, value: entry.fallback })}</>
+            )}
           </Button>
         ) : null}
       </Form>
     </Dialog>
+  );
+}
+
+/** The box keeps a double click on "Change" from confirming the loss too. */
+function ConfirmChange({
+  onBack,
+  onConfirm,
+  plan,
+}: {
+  readonly plan: RemovalPlan;
+  readonly onBack: () => void;
+  readonly onConfirm: () => Promise<void>;
+}): JSX.Element {
+  const [isAccepted, setAccepted] = useState(!plan.losesRecords);
+  return (
+    <Form action="Change anyway" look="danger" disabled={!isAccepted} onSubmit={onConfirm}>
+      <PlanText plan={plan} />
+      {plan.losesRecords && (
+        <label class="check">
+          <input type="checkbox" checked={isAccepted} onChange={() => setAccepted(!isAccepted)} />
+          Delete this data permanently
+        </label>
+      )}
+      <Button look="link" onClick={onBack}>
+        Choose another value
+      </Button>
+    </Form>
   );
 }

@@ -16,6 +16,7 @@ import { type Column, Table } from "../ui/table.js";
 import { GroupState } from "./group-state.js";
 import { LagChart } from "./lag-chart.js";
 import { MoveGroup } from "./move-group.js";
+import { PlannedRemoval } from "./removal.js";
 
 const columns: readonly Column<PartitionLag>[] = [
   {
@@ -176,6 +177,7 @@ function DeleteGroup({
             ? `It has ${plural(members.length, "member")}: stop them first.`
             : "Its committed offsets are deleted. The records stay."}
         </p>
+        <PlannedRemoval removal={{ kind: "deleteGroup", group: groupId }} />
       </Form>
     </Dialog>
   );

@@ -25,7 +25,7 @@ import { boundOf, useTopicStats } from "./record-count.js";
 
 const ConfigTable = later(async () => (await import("./config-table.js")).ConfigTable);
 const PartitionsTable = later(async () => (await import("./partitions-table.js")).PartitionsTable);
-const TopicUsers = later(async () => (await import("./topic-users.js")).TopicUsers);
+const PlannedRemoval = later(async () => (await import("./removal.js")).PlannedRemoval);
 const Undelivered = later(async () => (await import("./undelivered.js")).Undelivered);
 const TopicGroups = later(async () => (await import("./topic-groups.js")).TopicGroups);
 
@@ -259,7 +259,7 @@ function DeleteTopic({
             {new Date(backupMs).toLocaleString()}.
           </p>
         )}
-        <TopicUsers topic={topic} />
+        <PlannedRemoval removal={{ kind: "deleteTopics", topics: [topic] }} />
         <TextField
           label={`Type its name: ${topic}`}
           spellcheck={false}

@@ -1,0 +1,32 @@
+// Shows what a command would remove, before it acts.
+
+import { planRemoval, type Removal, type RemovalPlan } from "@millrace/client-admin/internal";
+import type { ClusterClient } from "@millrace/client-core";
+import type { CommandContext } from "../context.js";
+import { isConfirmed } from "./confirm.js";
+import { escapeControls } from "./text.js";
+
+/** Writes the plan to standard error. */
+export async function showRemoval(
+  { signal, terminal }: CommandContext,
+  client: ClusterClient,
+  removal: Removal,
+): Promise<RemovalPlan> {
+  const plan = await planRemoval(client, removal, signal);
+  for (const line of plan.lines) {
+    terminal.note(escapeControls(line));
+  }
+  return plan;
+}
+
+/** Shows the plan, and asks on a terminal if records would go. Scripts run such a command without `--yes`. */
+export async function isRemovalAccepted(
+  context: CommandContext,
+  client: ClusterClient,
+  removal: Removal,
+  options: { readonly yes?: boolean; readonly dryRun?: boolean },
+): Promise<boolean> {
+  const { losesRecords } = await showRemoval(context, client, removal);
+  const asks = losesRecords && context.terminal.isInteractive && options.dryRun !== true;
+  return !asks || (await isConfirmed(context, options, "Continue?", "changed"));
+}

@@ -1,0 +1,158 @@
+// Plans every action that removes records: how many, from which topics, and which groups have not
+// read them. The command line and the dashboard show this plan before they act.
+
+import {
+  AbortSource,
+  type ClusterClient,
+  linkSignals,
+  throwIfAborted,
+} from "@millrace/client-core";
+import { reasonOf } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import { Admin } from "../admin.js";
+import type { ConfigChange, ConfigResource } from "../topics/configs.js";
+import {
+  planAbort,
+  planClear,
+  planElection,
+  planGroupDeletion,
+  planPromotion,
+  planReplicas,
+  REVERSAL_PLAN,
+} from "./removal-effects.js";
+import {
+  counted,
+  describeLosses,
+  lossOf,
+  type Planner,
+  type RemovalPlan,
+  visibleTopics,
+} from "./removal-losses.js";
+import { planSettings } from "./removal-settings.js";
+
+type Partitions = readonly number[] | undefined;
+
+export type Removal =
+  | { readonly kind: "deleteTopics"; readonly topics: readonly string[] }
+  /** `starts` has the first offset to keep, by partition. */
+  | { readonly kind: "trim"; readonly topic: string; readonly starts: ReadonlyMap<number, number> }
+  | { readonly kind: "settings"; readonly resource: ConfigResource; readonly change: ConfigChange }
+  | { readonly kind: "deleteGroup"; readonly group: string }
+  | { readonly kind: "clearQueue"; readonly queue: string; readonly topic: string | undefined }
+  | {
+      readonly kind: "abortTransaction";
+      readonly producerId: number;
+      readonly topics: readonly string[];
+    }
+  | { readonly kind: "promoteNow"; readonly mirror: string; readonly isConsistent: boolean }
+  | { readonly kind: "reverseMirror" }
+  | {
+      readonly kind: "replicas";
+      readonly topic: string;
+      readonly count: number;
+      readonly partitions?: Partitions;
+    }
+  | {
+      readonly kind: "uncleanElection";
+      readonly topics: readonly string[] | undefined;
+      readonly partitions: Partitions;
+    };
+
+/** A cluster in trouble must not hold up the command that may mend it. */
+const LOOK_UP_MS = 3_000;
+const PLAN_MS = 10_000;
+
+async function planDeletion(planner: Planner, names: readonly string[]): Promise<RemovalPlan> {
+  const { admin, options } = planner;
+  const topics = await visibleTopics(planner, names);
+  const [plan, delayed, schedules] = await Promise.all([
+    describeLosses(
+      planner,
+      topics.map((topic) => ({ ...lossOf(topic), isDeleted: true })),
+    ),
+    admin.scheduled.list({ limit: 0, ...options }).catch(() => undefined),
+    admin.schedules.list(options).catch(() => []),
+  ]);
+  const pending = topics.flatMap(({ name }) => {
+    const records = delayed?.counts.get(name) ?? 0;
+    const { length } = schedules.filter(({ topic }) => topic === name);
+    return [
+      ...(records > 0
+        ? [`${counted(records, "delayed record")} for ${name} will not be delivered.`]
+        : []),
+      ...(length > 0 ? [`This deletes ${counted(length, "schedule")} for ${name}.`] : []),
+    ];
+  });
+  return {
+    losesRecords: plan.losesRecords || pending.length > 0,
+    lines: [...plan.lines, ...pending],
+  };
+}
+
+async function planTrim(
+  planner: Planner,
+  name: string,
+  starts: ReadonlyMap<number, number>,
+): Promise<RemovalPlan> {
+  const topic = await planner.admin.describeTopic(name, planner.options);
+  const partitions = topic.partitions.filter(({ partition }) => starts.has(partition));
+  const loss = lossOf({ ...topic, partitions }, ({ partition }) => starts.get(partition) ?? 0);
+  const plan = await describeLosses(planner, [loss]);
+  const keepsSome = partitions.some(
+    ({ highWatermark, partition }) => starts.get(partition) !== highWatermark,
+  );
+  const onDisk =
+    "Only whole segments leave the disk. Records that share a segment with a kept one become unreadable, but their bytes stay until retention or a later trim deletes the rest of that segment.";
+  return plan.losesRecords && keepsSome ? { ...plan, lines: [...plan.lines, onDisk] } : plan;
+}
+
+function planOf(planner: Planner, removal: Removal): Promise<RemovalPlan> {
+  switch (removal.kind) {
+    case "deleteTopics":
+      return planDeletion(planner, removal.topics);
+    case "trim":
+      return planTrim(planner, removal.topic, removal.starts);
+    case "settings":
+      return planSettings(planner, removal.resource, removal.change);
+    case "deleteGroup":
+      return planGroupDeletion(planner, removal.group);
+    case "clearQueue":
+      return planClear(planner, removal.queue, removal.topic);
+    case "abortTransaction":
+      return planAbort(planner, removal.producerId, removal.topics);
+    case "promoteNow":
+      return planPromotion(planner, removal.mirror, removal.isConsistent);
+    case "reverseMirror":
+      return Promise.resolve(REVERSAL_PLAN);
+    case "replicas":
+      return planReplicas(planner, removal.topic, removal.count, removal.partitions);
+    case "uncleanElection":
+      return planElection(planner, removal.topics, removal.partitions);
+  }
+}
+
+/**
+ * Returns what the action would remove, as far as the caller may describe it. A plan that cannot be
+ * made says so, and counts as a loss.
+ * @throws MillraceError only `ABORTED`
+ */
+export async function planRemoval(
+  client: ClusterClient,
+  removal: Removal,
+  signal?: AbortSignalLike,
+): Promise<RemovalPlan> {
+  const deadline = new AbortSource();
+  const timer = client.runtime.clock.setTimer(PLAN_MS, () => deadline.abort("it takes too long"));
+  const linked = linkSignals([signal, deadline.signal]);
+  const options = { signal: linked.signal, timeoutMs: LOOK_UP_MS };
+  const plan = await planOf({ admin: new Admin({ client }), client, options }, removal).catch(
+    (error: unknown) => ({
+      losesRecords: true,
+      lines: [`What this deletes could not be counted: ${reasonOf(error)}`],
+    }),
+  );
+  timer.cancel();
+  linked.unlink();
+  throwIfAborted(signal);
+  return plan;
+}

@@ -1,0 +1,240 @@
+// Plans a change of settings by which topics keep less.
+
+import { errorFromItem } from "@millrace/client-core";
+import { plainSetting } from "@millrace/client-core/internal";
+import type { ConfigChange, ConfigResource } from "../topics/configs.js";
+import type { TopicDescription } from "../topics/topics.js";
+import {
+  counted,
+  describeLosses,
+  lossOf,
+  NO_LOSS,
+  type Planner,
+  type RemovalPlan,
+  type TopicLoss,
+  visibleTopics,
+} from "./removal-losses.js";
+import { mapBounded } from "./work-sources.js";
+
+type Settings = ReadonlyMap<string, string>;
+
+/** The cluster's settings that are defaults for the keys of topics. */
+const topicKeyOf: Settings = new Map([
+  ["log.retention.ms", "retention.ms"],
+  ["log.retention.bytes", "retention.bytes"],
+  ["log.cleanup.policy", "cleanup.policy"],
+  ["log.cleaner.delete.retention.ms", "delete.retention.ms"],
+  ["log.cleaner.min.compaction.lag.ms", "min.compaction.lag.ms"],
+]);
+const TIERING = "remote.storage.enable";
+const ID_WINDOW = "deduplication.window.ms";
+
+/** The cluster's other limits, with the effect of a lower value. */
+const otherLimits: Settings = new Map([
+  ["group.share.delivery.count.limit", "Queues give up on a job after fewer deliveries."],
+  ["offsets.retention.minutes", "The offsets of groups without members are deleted sooner."],
+  ["transactional.id.expiration.ms", "Idle transactional ids are deleted sooner."],
+  ["remote.storage.backup.retention.ms", "Older backups are deleted."],
+]);
+
+const decidingKeys = new Set([
+  ...[...topicKeyOf].flat(),
+  TIERING,
+  ID_WINDOW,
+  ...otherLimits.keys(),
+]);
+
+const units = [
+  ["day", 86_400_000],
+  ["hour", 3_600_000],
+  ["minute", 60_000],
+  ["second", 1_000],
+] as const;
+
+function durationText(ms: number): string {
+  const [unit, unitMs] = units.find(([, size]) => ms % size === 0) ?? ["millisecond", 1];
+  return counted(ms / unitMs, unit);
+}
+
+function limitIn(settings: Settings, key: string): number {
+  const limit = Number(settings.get(key));
+  return limit >= 0 && limit < Number.MAX_SAFE_INTEGER ? limit : Number.POSITIVE_INFINITY;
+}
+
+function settingText(settings: Settings, key: string): string {
+  if (!key.endsWith(".ms") && !key.endsWith(".bytes")) {
+    return settings.get(key) || "empty";
+  }
+  const limit = limitIn(settings, key);
+  if (!Number.isFinite(limit)) {
+    return "unlimited";
+  }
+  return key.endsWith(".ms") ? durationText(limit) : counted(limit, "byte");
+}
+
+const hasPolicy = (settings: Settings, policy: string): boolean =>
+  settings.get("cleanup.policy")?.includes(policy) === true;
+
+/** Says which records go, if they can lie anywhere in the log. */
+function scatteredLoss(before: Settings, after: Settings): string | undefined {
+  const falls = (key: string): boolean => limitIn(after, key) < limitIn(before, key);
+  if (before.get(TIERING) === "true" && after.get(TIERING) !== "true") {
+    return "those that are only in the object store";
+  }
+  if (!hasPolicy(after, "compact")) {
+    return undefined;
+  }
+  if (!hasPolicy(before, "compact")) {
+    return "those without a key, and all but the newest of each key";
+  }
+  if (falls("min.compaction.lag.ms") || falls(ID_WINDOW)) {
+    return "the older values of each key that compaction has spared so far";
+  }
+  return falls("delete.retention.ms")
+    ? `the tombstones, after ${settingText(after, "delete.retention.ms")}`
+    : undefined;
+}
+
+/** Returns the limit of retention if the change makes it stricter. */
+function stricterLimit(before: Settings, after: Settings, key: string): number | undefined {
+  const inForce = (settings: Settings): number =>
+    hasPolicy(settings, "delete") ? limitIn(settings, key) : Number.POSITIVE_INFINITY;
+  return inForce(after) < inForce(before) ? inForce(after) : undefined;
+}
+
+/** Returns the first offset of each partition that is at most this old. A partition without one is left out. */
+async function offsetsByAge(
+  { admin, client, options }: Planner,
+  topic: TopicDescription,
+  ageMs: number,
+): Promise<Map<number, number | null>> {
+  const timestamp = Math.max(0, Math.floor(client.runtime.clock.nowMs() - ageMs));
+  const partitions = lossOf(topic).ranges.map(({ partition }) => partition);
+  // Without an answer, all records count as old.
+  const found =
+    partitions.length === 0
+      ? []
+      : await admin
+          .listOffsets(topic.name, { timestamp }, { ...options, partitions })
+          .catch(() => []);
+  return new Map(found.map(({ offset, partition }) => [partition, offset]));
+}
+
+/** Returns nothing if the topic keeps as much as before. */
+async function lossesBy(
+  planner: Planner,
+  topic: TopicDescription,
+  changed: Settings,
+): Promise<TopicLoss[]> {
+  if (topic.config.length === 0) {
+    return [{ ...lossOf(topic), which: "it depends on settings that you may not read" }];
+  }
+  const before = new Map(topic.config.map(({ key, value }) => [key, String(value)]));
+  const after = new Map([...before, ...changed]);
+  const scattered = scatteredLoss(before, after);
+  const ageMs = stricterLimit(before, after, "retention.ms");
+  const bytes = stricterLimit(before, after, "retention.bytes");
+  const reasons = [
+    ...(scattered === undefined ? [] : [scattered]),
+    ...(ageMs === undefined ? [] : [`those older than ${durationText(ageMs)}`]),
+    ...(bytes === undefined
+      ? []
+      : [`the oldest, down to ${counted(bytes, "byte")} in each partition`]),
+  ];
+  const young = ageMs === undefined ? undefined : await offsetsByAge(planner, topic, ageMs);
+  const loss = lossOf(topic, ({ highWatermark, logStartOffset, partition, sizeBytes }) => {
+    // Records differ in size, and a tiered partition has more than its disk shows.
+    const isTooLarge = bytes !== undefined && (sizeBytes > bytes || before.get(TIERING) === "true");
+    if (scattered !== undefined || isTooLarge) {
+      return highWatermark;
+    }
+    return young === undefined ? logStartOffset : (young.get(partition) ?? highWatermark);
+  });
+  return reasons.length === 0 ? [] : [{ ...loss, which: reasons.join("; ") }];
+}
+
+/** Returns the values of these keys now and after the change. @throws if one cannot be known */
+async function valuesOf(
+  { client, options }: Planner,
+  topic: string | undefined,
+  keys: readonly string[],
+  { set = {} }: ConfigChange,
+): Promise<{ readonly before: Settings; readonly after: Settings }> {
+  const type = topic === undefined ? "cluster" : "topic";
+  const resources = [{ type, name: topic ?? "", keys }] as const;
+  const [described] = (await client.request("any", "describeConfigs", { resources }, options)).body
+    .resources;
+  if (described !== undefined && described.errorCode !== 0) {
+    throw errorFromItem(described, {});
+  }
+  const before = new Map<string, string>();
+  const after = new Map<string, string>();
+  for (const { fallback, key, source, value } of described?.entries ?? []) {
+    const inherited = source === type ? fallback : value;
+    const next = key in set ? plainSetting(key, String(set[key])) : inherited;
+    if (typeof next !== "string") {
+      throw new Error(`the broker does not say which value of ${key} would apply`);
+    }
+    // Until this key is set, offsets also stay as long as their records.
+    const isUnlimited = key === "offsets.retention.minutes" && source === "default" && key in set;
+    before.set(key, isUnlimited ? "-1" : String(value));
+    after.set(key, next.trim().toLowerCase());
+  }
+  return { before, after };
+}
+
+/** Returns the changes of the cluster that reach a topic, under the topic's keys. */
+function inheritedBy({ config }: TopicDescription, cluster: Settings): Settings {
+  const own = new Set(config.filter(({ source }) => source === "topic").map(({ key }) => key));
+  const changes = [...cluster].flatMap(([setting, value]) => {
+    const key = topicKeyOf.get(setting);
+    return key === undefined || own.has(key) ? [] : [[key, value] as const];
+  });
+  return new Map(changes);
+}
+
+export async function planSettings(
+  planner: Planner,
+  resource: ConfigResource,
+  change: ConfigChange,
+): Promise<RemovalPlan> {
+  const keys = [...Object.keys(change.set ?? {}), ...(change.delete ?? [])].filter((key) =>
+    decidingKeys.has(key),
+  );
+  // None of these keys can be set for a single broker.
+  if (keys.length === 0 || (resource !== "cluster" && "broker" in resource)) {
+    return NO_LOSS;
+  }
+  const name = resource === "cluster" ? undefined : resource.topic;
+  const { after, before } = await valuesOf(planner, name, keys, change);
+  const reachesTopics = keys.some((key) => !otherLimits.has(key));
+  const topics =
+    name === undefined
+      ? await visibleTopics(planner, reachesTopics ? undefined : [])
+      : [await planner.admin.describeTopic(name, planner.options)];
+  const stored = topics.filter(({ partitions }) =>
+    partitions.some(({ highWatermark }) => highWatermark !== 0),
+  );
+  const losses = (
+    await mapBounded(stored, (topic) =>
+      lossesBy(planner, topic, name === undefined ? inheritedBy(topic, after) : after),
+    )
+  ).flat();
+  const effects = keys.flatMap((key) =>
+    limitIn(after, key) < limitIn(before, key) ? (otherLimits.get(key) ?? []) : [],
+  );
+  if (losses.length + effects.length === 0) {
+    return NO_LOSS;
+  }
+  const plan = await describeLosses(planner, losses);
+  const losesRecords = plan.losesRecords || effects.length > 0;
+  const lines = [
+    ...keys.map((key) => `${key} becomes ${settingText(after, key)}.`),
+    ...effects,
+    ...plan.lines,
+  ];
+  return {
+    losesRecords,
+    lines: losesRecords ? lines : [...lines, "No stored record is beyond that limit yet."],
+  };
+}
