@@ -9,6 +9,7 @@ import {
   momentAssumption,
   parseDuration,
   parseMoment,
+  parseOffsetOrPosition,
   parseCount as parseSharedCount,
   parseStartPosition as parseSharedPosition,
   type StartPosition,
@@ -140,6 +141,14 @@ const dayAssumption =
 export const parseFrom = assuming(dayAssumption("today"), (text: string) =>
   parseStartPosition(text),
 );
+
+/** As `parseFrom`, where a bare number is an offset. An offset is returned as a number. */
+export const parseBefore = assuming(dayAssumption("today"), (text: string): Before => {
+  const position = asArgument(() => parseOffsetOrPosition(text, Date.now()));
+  return typeof position === "object" && "offset" in position ? position.offset : position;
+});
+
+export type Before = number | Exclude<StartPosition, { readonly offset: number }>;
 
 /** A moment in the past. A time of day means its last occurrence. */
 export const parsePastMoment = assuming(dayAssumption("last"), (text: string): number =>

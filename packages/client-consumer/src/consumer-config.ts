@@ -20,7 +20,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration, searchedMoment } from "@millrace/client-core/internal";
+import { commonPosition, duration } from "@millrace/client-core/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { AroundAttempt } from "./attempts/record-handler.js";
 import type { OnSlowClose } from "./attempts/supervisor.js";
@@ -128,25 +128,7 @@ const names = listOf(name);
 const topics: Rule<string | readonly string[]> = (value, option) =>
   Array.isArray(value) ? names(value, option) : name(value, option);
 
-/** Where to begin; for `seek`, too. */
-export const startPosition: Rule<StartPosition> = (value, option, warn) => {
-  const { offset, timestamp } = Object(value);
-  if (offset === undefined && timestamp !== undefined) {
-    return { timestamp: searchedMoment(timestamp, `${option}.timestamp`, warn) };
-  }
-  if (value === "earliest" || value === "latest" || isStartObject(value)) {
-    return value;
-  }
-  const expected =
-    '"earliest", "latest", { offset }, { timestamp } or { last } with an integer of at least 0';
-  throw refusal(mismatch(option, expected, value));
-};
-
-function isStartObject(value: unknown): value is Exclude<StartPosition, string> {
-  const { offset, last } = Object(value);
-  const number = offset ?? last;
-  return Number.isSafeInteger(number) && number >= 0;
-}
+export const startPosition: Rule<StartPosition> = commonPosition;
 
 const assignedPartition = {
   topic: name,

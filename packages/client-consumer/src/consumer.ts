@@ -1,7 +1,7 @@
 // The public API of a consumer: an async iterable of records, with its positions.
 
 import type { Duration } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { partitionPosition, warnerOf } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import { type ReaderCloseOptions, readCloseOptions } from "./attempts/close-options.js";
 import type {
@@ -11,7 +11,7 @@ import type {
 } from "./attempts/record-handler.js";
 import type { ConsumerIterationOptions } from "./bounds/until.js";
 import type { ConsumerBatch } from "./consumer-batch.js";
-import { type ConsumerConstructorOptions, startPosition } from "./consumer-config.js";
+import type { ConsumerConstructorOptions } from "./consumer-config.js";
 import { ConsumerCore } from "./consumer-core.js";
 import type { ConsumerEvents } from "./consumer-events.js";
 import type { ConsumerRecord } from "./consumer-record.js";
@@ -168,7 +168,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    */
   seek(topic: string, partition: number, to: Offset | StartPosition<Duration>): void {
     const warn = warnerOf(this.#core.client.runtime.logger);
-    const start = startPosition(typeof to === "number" ? { offset: to } : to, "to", warn);
+    const start = partitionPosition(typeof to === "number" ? { offset: to } : to, "to", warn);
     this.#core.seek({ topic, partition }, start);
   }
 

@@ -29,6 +29,7 @@ export {
 } from "./moment-rule.js";
 export { type PasswordKeys, passwordKeys } from "./password-keys.js";
 export { plainConfig, plainSetting } from "./plain-setting.js";
+export { commonPosition, partitionPosition } from "./position-rule.js";
 export { parseCount, parseOffset, parseRate, sizePerSecond, tryParseSize } from "./quantity.js";
 export {
   base64Of,
@@ -46,6 +47,7 @@ export { settlesWithin } from "./settles-within.js";
 export {
   momentAssumption,
   parseMoment,
+  parseOffsetOrPosition,
   parseStartPosition,
   type StartPosition,
 } from "./start-position.js";

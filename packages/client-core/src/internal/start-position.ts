@@ -1,4 +1,4 @@
-// Moments and start positions, for the command line and the dashboard.
+// Moments and start positions, as text: for the command line, HTTP and the dashboard.
 
 import {
   formatMoment,
@@ -105,6 +105,12 @@ export function momentAssumption(
 const noPosition = (text: string): InputError =>
   new InputError("malformed", `Expected ${POSITION_FORMS}, got ${quoteInput(text)}.`);
 
+const negativePosition = (text: string): InputError =>
+  new InputError(
+    "ambiguous",
+    `${text} can mean the start, the end, or a number of records back. Expected earliest, latest or last:${text.slice(1)}.`,
+  );
+
 /** Reads the N of `offset:N` or `last:N`. @throws InputError */
 function countIn(position: string, text: string): number {
   // A program may print a count as JavaScript writes it: `1e3`, `0x10`, `+5`.
@@ -119,13 +125,16 @@ function countIn(position: string, text: string): number {
 }
 
 /**
- * Reads `earliest`, `latest`, `offset:42`, `last:10`, and every form of {@link parseMoment}.
+ * Reads `earliest`, `latest` or `end`, `offset:42`, `last:10`, and every form of {@link parseMoment}.
  * @throws InputError
  */
 export function parseStartPosition(text: string, nowMs: number): StartPosition {
   const word = text.trim().toLowerCase();
   if (word === "earliest" || word === "latest") {
     return word;
+  }
+  if (word === "end") {
+    return "latest";
   }
   const [, kind, argument] = /^(offset|last):(.+)$/.exec(word) ?? [];
   if (argument !== undefined) {
@@ -134,7 +143,20 @@ export function parseStartPosition(text: string, nowMs: number): StartPosition {
   }
   const timestamp = tryParseMoment(text.trim(), nowMs, "today");
   if (timestamp === undefined) {
-    throw noPosition(text);
+    throw /^-\d+$/.test(word) ? negativePosition(word) : noPosition(text);
   }
   return { timestamp };
+}
+
+/** As {@link parseStartPosition}, for a place where a bare number is an offset. @throws InputError */
+export function parseOffsetOrPosition(text: string, nowMs: number): StartPosition {
+  try {
+    return { offset: parseOffset(text) };
+  } catch (error) {
+    // A number that is no valid offset must not become a time.
+    if (/^[\d_,]*\.?[\d_,]+\s*[kmg]?$/i.test(text.trim())) {
+      throw error;
+    }
+    return parseStartPosition(text, nowMs);
+  }
 }

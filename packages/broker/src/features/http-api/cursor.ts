@@ -89,7 +89,7 @@ export class Cursor {
       starts.get(partition)?.length === branchIds.length;
     if (scope === undefined || positions.length > PARTITIONS_MAX || !positions.every(isValid)) {
       throw invalid(
-        `offset must be -1, now, or the cursor of an earlier response, got ${quoteInput(text)}`,
+        `offset must be a position, or the unchanged cursor of an earlier response, got ${quoteInput(text)}`,
       );
     }
     const topicId = id.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");

@@ -172,7 +172,7 @@ const read = (): Json => ({
     query(
       "offset",
       { ...string, default: "-1" },
-      "-1 for the start, now, a cursor, or an offset of one partition.",
+      "earliest or -1, latest or now, last:N, a time, a cursor, or an offset of one partition.",
     ),
     query(
       "partition",

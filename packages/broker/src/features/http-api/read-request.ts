@@ -1,6 +1,12 @@
 // Converts a GET to the place and the way of reading.
 
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "@millrace/protocol";
+import {
+  InputError,
+  momentAssumption,
+  parseStartPosition,
+  quoteInput,
+  type StartPosition,
+} from "@millrace/client-core/internal";
 import type { RouteRequest } from "../../http/route.js";
 import { Cursor } from "./cursor.js";
 import { encodings } from "./encode-line.js";
@@ -13,8 +19,8 @@ export const liveModes = ["long-poll", "sse"] as const;
 
 export interface ReadRequest extends ReadOptions {
   readonly topic: string;
-  /** The timestamp is that of `listOffsets` for the earliest or the latest offset. */
-  readonly start: Cursor | { readonly timestamp: number } | { readonly offset: number };
+  /** A position is a function of the time, because it may count back from now. */
+  readonly start: Cursor | ((nowMs: number) => StartPosition);
   /** Undefined for the whole topic, or for the cursor's partitions. */
   readonly partitions: readonly number[] | undefined;
   readonly live: (typeof liveModes)[number] | undefined;
@@ -38,12 +44,35 @@ export function decodeRead({ http, params, query }: RouteRequest): ReadRequest {
   };
 }
 
-function startOf(text: string, partitions: readonly number[] | undefined): ReadRequest["start"] {
+/** @throws MillraceError `INVALID_REQUEST` */
+function positionOf(text: string, nowMs: number): StartPosition {
   if (text === "-1" || text === "now") {
-    return { timestamp: text === "now" ? LATEST_TIMESTAMP : EARLIEST_TIMESTAMP };
+    return text === "now" ? "latest" : "earliest";
   }
   if (/^\d+$/.test(text)) {
     return { offset: wholeNumber("offset", text, 0, Number.MAX_SAFE_INTEGER) };
+  }
+  try {
+    const position = parseStartPosition(text, nowMs);
+    // The reader does not know the broker's time zone.
+    if (momentAssumption(text, nowMs) !== undefined) {
+      throw invalid(
+        `offset ${quoteInput(text)} needs a date and a time zone, as in 2026-01-31T12:00Z`,
+      );
+    }
+    return position;
+  } catch (error) {
+    throw error instanceof InputError
+      ? invalid(
+          `offset must be a number, the cursor of an earlier response, or a position. ${error.message}`,
+        )
+      : error;
+  }
+}
+
+function startOf(text: string, partitions: readonly number[] | undefined): ReadRequest["start"] {
+  if (!text.includes("~")) {
+    return (nowMs) => positionOf(text, nowMs);
   }
   const cursor = Cursor.parse(text);
   const own = cursor.positions.map(({ partition }) => partition).join();

@@ -1,6 +1,7 @@
 // One HTTP reader's way through a topic. Each step runs through the request pipeline, so a reader
 // that stays for days obeys the current ACLs and quotas.
 
+import type { StartPosition } from "@millrace/client-core/internal";
 import type { TopicImage } from "@millrace/controller";
 import { EARLIEST_TIMESTAMP, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Caller } from "../../requests/caller.js";
@@ -18,6 +19,7 @@ import {
   POLL_MS,
   type SharedReads,
 } from "./shared-reads.js";
+import { startPositions } from "./start-positions.js";
 import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
 
 /** The reader's position is not in the log. */
@@ -67,6 +69,7 @@ export class TopicReader {
   readonly #broker: HttpApiBroker;
   readonly #shared: SharedReads;
   readonly #request: ReadRequest;
+  readonly #start: Cursor | StartPosition;
   readonly #caller: Caller;
   readonly #operation: Operation<undefined, Step> = {
     authorize: { topic: "read" },
@@ -81,7 +84,9 @@ export class TopicReader {
     this.#shared = shared;
     this.#request = request;
     this.#caller = caller;
-    this.#cursor = request.start instanceof Cursor ? request.start : undefined;
+    const { start } = request;
+    this.#start = start instanceof Cursor ? start : start(broker.runtime.clock.nowMs());
+    this.#cursor = start instanceof Cursor ? start : undefined;
   }
 
   /** False once the client has left, or the broker stops. */
@@ -201,20 +206,15 @@ export class TopicReader {
   }
 
   async #firstCursor(topic: TopicImage): Promise<Cursor> {
-    const { partitions, start } = this.#request;
+    const { partitions } = this.#request;
+    const start = this.#start;
     if (start instanceof Cursor) {
       return start;
     }
     const chosen = selection(topic, partitions);
-    if ("offset" in start && chosen.length > 1) {
-      throw invalid(
-        "each partition has its own offsets: add partition=N, or use offset=-1 for the start",
-      );
-    }
-    const positions =
-      "timestamp" in start
-        ? await this.#list(topic, chosen, start.timestamp)
-        : chosen.map((partition) => ({ partition, offset: start.offset, epoch: -1 }));
+    const positions = await startPositions(start, chosen, (timestamp) =>
+      this.#list(topic, chosen, timestamp),
+    );
     return await new CursorHistory(this.#broker, topic).begin(partitions === undefined, positions);
   }
 

@@ -1,7 +1,7 @@
 // `millrace consume TOPIC`: prints records as they arrive, or keeps them in files.
 
 import { formatMoment } from "@millrace/client-core/internal";
-import { Option } from "commander";
+import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -16,6 +16,7 @@ import {
   type RecordFormat,
   templateHelp,
 } from "../../terminal/record-template.js";
+import { noteIgnoredStart } from "./group-start.js";
 import { readQueue } from "./read-queue.js";
 import { type ReadOptions, readRecords } from "./read-records.js";
 import { createRecordFiles, type RecordFiles } from "./record-files.js";
@@ -60,6 +61,7 @@ async function consume(
   context: CommandContext,
   topic: string,
   options: ConsumeOptions,
+  command: Command,
 ): Promise<void> {
   const { terminal } = context;
   if (options.outPer === "record" && options.out === undefined) {
@@ -70,7 +72,7 @@ async function consume(
       "--partition cannot be used with --group: the group shares the partitions out.",
     );
   }
-  const { from } = options;
+  const { from, group } = options;
   if (terminal.showsProgress && typeof from === "object" && "timestamp" in from) {
     terminal.note(terminal.noteColors.dim(`From ${formatMoment(from.timestamp)} on.`));
   }
@@ -88,15 +90,18 @@ async function consume(
     }
   };
   try {
-    await withClient(context, options, (client, waiting) =>
-      (options.queue ? readQueue : readRecords)(context, client, {
+    await withClient(context, options, async (client, waiting) => {
+      if (group !== undefined && command.getOptionValueSource("from") === "cli") {
+        await noteIgnoredStart(context, client, { group, topic });
+      }
+      await (options.queue ? readQueue : readRecords)(context, client, {
         topic,
         options: { ...options, raw, replays },
         sink,
         waiting,
         onBatch,
-      }),
-    );
+      });
+    });
   } finally {
     progress.stop();
     await sink.close();

@@ -1,23 +1,21 @@
 // `millrace topics trim NAME`: permanently deletes the oldest records of one partition, or of all.
 
-import type { Admin, RecordDeletion } from "@millrace/client-admin";
-import { parseOffset } from "@millrace/client-core/internal";
+import type { Admin, OffsetSpec, PartitionOffset, RecordDeletion } from "@millrace/client-admin";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { asArgument, parsePartitions } from "../../parse.js";
+import { type Before, parseBefore, parsePartitions } from "../../parse.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
+import { showRemoval } from "../../terminal/removal.js";
 import { noteTable, printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { withAdmin } from "../../with-admin.js";
 
-type TrimPosition = number | "end";
-
 interface TrimOptions extends ClientOptions {
   readonly partition?: readonly number[];
-  readonly before: TrimPosition;
+  readonly before: Before;
   readonly yes?: boolean;
   readonly dryRun?: boolean;
 }
@@ -40,8 +38,22 @@ const columns: readonly Column<TrimPlan>[] = [
   { title: "Deleted", value: (row) => formatCount(row.deletedOffsets), align: "right" },
 ];
 
-function parseTrimPosition(text: string): TrimPosition {
-  return text === "end" ? text : asArgument(() => parseOffset(text));
+/** Returns the first offset to keep in each partition. Null stands for its end. */
+async function offsetsAt(
+  position: Before,
+  ends: readonly PartitionOffset[],
+  list: (at: OffsetSpec) => Promise<readonly PartitionOffset[]>,
+): Promise<readonly (number | null)[]> {
+  if (position === "latest" || typeof position === "number") {
+    return ends.map(() => (position === "latest" ? null : position));
+  }
+  if (position === "earliest" || "timestamp" in position) {
+    // A record that has arrived since the ends were listed lies beyond them.
+    return (await list(position)).map(({ offset }, index) =>
+      offset === null ? null : Math.min(offset, ends[index]?.offset ?? 0),
+    );
+  }
+  return ends.map(({ offset }) => (offset ?? 0) - position.last);
 }
 
 /** Returns the ranges that trimming would delete at the current offsets. */
@@ -51,19 +63,22 @@ async function planTrim(
   topic: string,
   options: TrimOptions,
 ): Promise<readonly TrimPlan[]> {
-  const partitions = options.partition;
-  const starts = await admin.listOffsets(topic, "earliest", { partitions, signal });
-  const ends = await admin.listOffsets(topic, "latest", { partitions, signal });
-  if (partitions === undefined && options.before !== "end" && starts.length > 1) {
+  const { before, partition: partitions } = options;
+  const list = (at: OffsetSpec): Promise<readonly PartitionOffset[]> =>
+    admin.listOffsets(topic, at, { partitions, signal });
+  const starts = await list("earliest");
+  const ends = await list("latest");
+  if (partitions === undefined && typeof before === "number" && starts.length > 1) {
     throw usageError(
       `${topic} has ${starts.length} partitions, and an offset means something else in each.`,
       "Add --partition P, or use --before end for all of them.",
     );
   }
+  const kept = await offsetsAt(before, ends, list);
   return starts.map(({ partition, offset }, index) => {
     const startOffset = offset ?? 0;
     const endOffset = ends[index]?.offset ?? startOffset;
-    const wanted = options.before === "end" ? endOffset : options.before;
+    const wanted = kept[index] ?? endOffset;
     if (wanted > endOffset) {
       throw new CliError(`Partition ${partition} of ${topic} ends at offset ${endOffset}.`, {
         code: "OFFSET_OUT_OF_RANGE",
@@ -78,10 +93,12 @@ async function planTrim(
 
 async function trim(context: CommandContext, topic: string, options: TrimOptions): Promise<void> {
   const { terminal } = context;
-  await withAdmin(context, options, async (admin) => {
+  await withAdmin(context, options, async (admin, client) => {
     const plan = await planTrim(context, admin, topic, options);
     const total = plan.reduce((sum, row) => sum + row.deletedOffsets, 0);
     const isDryRun = options.dryRun === true;
+    const starts = new Map(plan.map((row) => [row.partition, row.newStartOffset]));
+    await showRemoval(context, client, { kind: "trim", topic, starts });
     if (!isDryRun && total > 0 && options.yes !== true) {
       if (terminal.isInteractive) {
         noteTable(terminal, plan, columns);
@@ -127,7 +144,11 @@ async function applyPlan(
 export const topicsTrimCommand: Definition = (command) =>
   command
     .argument("<name>", "an existing topic")
-    .requiredOption("--before <offset>", "the first offset to keep, or end", parseTrimPosition)
+    .requiredOption(
+      "--before <position>",
+      "the first record to keep: an offset, end, last:N, 7d (back from now), or a date",
+      parseBefore,
+    )
     .option("-p, --partition <list>", "these partitions: 0 or 0,2,5-7", parsePartitions)
     .option("-y, --yes", "do not ask")
     .option("--dry-run", "show what would go, and delete nothing")

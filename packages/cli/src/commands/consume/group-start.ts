@@ -1,0 +1,24 @@
+// Tells the user when a group's committed offsets take the place of `--from`.
+
+import { Admin } from "@millrace/client-admin";
+import type { ClusterClient } from "@millrace/client-core";
+import { pasteable } from "@millrace/protocol/internal";
+import type { CommandContext } from "../../context.js";
+
+const LOOK_UP_MS = 3_000;
+
+export async function noteIgnoredStart(
+  { signal, terminal }: CommandContext,
+  client: ClusterClient,
+  { group, topic }: { readonly group: string; readonly topic: string },
+): Promise<void> {
+  // The consumer reports a group that cannot be read.
+  const offsets = await new Admin({ client })
+    .listGroupOffsets(group, { signal, timeoutMs: LOOK_UP_MS })
+    .catch(() => []);
+  if (offsets.some((each) => each.topic === topic)) {
+    terminal.note(
+      `--from is ignored, because the group continues at its committed offsets. To move it: ${pasteable`millrace groups reset-offsets ${group} --topic ${topic} --to POSITION`}`,
+    );
+  }
+}
