@@ -32,7 +32,7 @@ async function scene(config: Record<string, string> = { "retention.ms": "-1" }) 
       isTerminal: answer !== undefined,
     });
   const settings = async () => (await admin.describeConfig({ topic })).entries;
-  return { admin, client, run, settings };
+  return { client, run, settings };
 }
 
 const compact = { "cleanup.policy": "compact" };
@@ -101,18 +101,4 @@ it("counts the delayed jobs of a queue", async () => {
     /not finished 1 record.*1 delayed record/s,
   );
   expect((await run("queues clear mails --yes")).stderr).toMatch(/1 waiting.*1 delayed job/s);
-});
-
-it("asks before it aborts a transaction", async () => {
-  const { admin, client, run } = await scene();
-  await client.transaction(async (transaction) => {
-    transaction.send({ topic: "events", value: "open" });
-    const stored = async () => (await admin.describeTopic("events")).partitions[0].logEndOffset;
-    await expect.poll(stored).toBe(11);
-    const [{ producerId }] = await admin.transactions.list();
-    expect(await run(`transactions abort ${producerId}`, "n")).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining("up to 1 record "),
-    });
-  });
 });

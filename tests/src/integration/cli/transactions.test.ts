@@ -41,6 +41,11 @@ it("says whom readers wait for, and ends it", async () => {
     expect((await run("transactions", "list")).stderr).toContain("No transaction is open");
     await run("topics", "create", "orders");
     const producer = String(await beginTransaction(client));
+    const abort = ["transactions", "abort", producer, "-b", broker.url];
+    expect(await millrace(abort, { isTerminal: true, input: "n\n" })).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("up to 1 record "),
+    });
     const described = await run("topics", "describe", "orders");
     expect(described.stdout).toContain("readers wait at offset 0 for a transaction");
     expect(described.stdout).toContain(`millrace transactions describe ${producer}`);
