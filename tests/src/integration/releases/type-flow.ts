@@ -58,8 +58,30 @@ function hasRequiredOf(type: ts.Type, other: ts.Type): boolean {
     .every((member) => member.flags & ts.SymbolFlags.Optional || keys.has(keyOf(member)));
 }
 
-const shortest = (results: readonly Mismatch[][]): Mismatch[] | undefined =>
-  results.toSorted((one, other) => one.length - other.length)[0];
+/** Returns those of the `others` that share the most members with the type. */
+function mostAlike(type: ts.Type, others: readonly ts.Type[]): ts.Type[] {
+  const counts = others.map(
+    (other) => other.getProperties().filter(({ name }) => type.getProperty(name)).length,
+  );
+  const most = Math.max(...counts);
+  return others.filter((_, index) => counts[index] === most);
+}
+
+/** Returns the mismatches of the choice that has the fewest; undefined if there is no choice. */
+function fewest<T>(
+  choices: readonly T[],
+  compare: (choice: T) => Mismatch[],
+): Mismatch[] | undefined {
+  let best: Mismatch[] | undefined;
+  for (const choice of choices) {
+    const found = compare(choice);
+    if (found.length === 0) {
+      return found;
+    }
+    best = best !== undefined && best.length <= found.length ? best : found;
+  }
+  return best;
+}
 
 export class TypeFlow {
   readonly #checker: ts.TypeChecker;
@@ -82,17 +104,27 @@ export class TypeFlow {
 
   #ofVariant(from: ts.Type, to: ts.Type, at: At): Mismatch[] {
     const targets = variantsOf(to);
-    if (targets.includes(from) || (isOpaque(from) && targets.some(isOpaque))) {
+    // The compiler infers a call's type parameter from whatever the program passes.
+    const isInferred =
+      at.direction === "writes" && to.isTypeParameter() && hasFlag(from, ts.TypeFlags.Unknown);
+    if (targets.includes(from) || isInferred || (isOpaque(from) && targets.some(isOpaque))) {
       return [];
     }
+    if (from.isIntersection() && isOpaque(from)) {
+      return fewest(from.types, (part) => this.#ofVariant(part, to, at)) ?? [];
+    }
     const candidates = isObject(from) ? this.#candidates(from, targets.filter(isObject), at) : [];
-    const nearest = shortest(candidates.map((target) => this.#ofObjects(from, target, at)));
+    const nearest = fewest(candidates, (target) => this.#ofObjects(from, target, at));
     if (nearest !== undefined || this.#checker.isTypeAssignableTo(from, to)) {
       return nearest ?? [];
     }
     const text = this.#checker.typeToString(from);
     // Each release has its own copy of a primitive's brand.
-    if (!isObject(from) && targets.some((target) => this.#checker.typeToString(target) === text)) {
+    if (
+      from.isIntersection() &&
+      !isObject(from) &&
+      targets.some((target) => this.#checker.typeToString(target) === text)
+    ) {
       return [];
     }
     if (at.direction === "writes") {
@@ -114,7 +146,7 @@ export class TypeFlow {
     const isRelated = (to: ts.Type): boolean =>
       this.#hasTagsOf(from, to) &&
       (hasRequiredOf(from, to) || (direction === "writes" && hasRequiredOf(to, from)));
-    return namesakes.length > 0 ? namesakes : alike.filter(isRelated);
+    return namesakes.length > 0 ? namesakes : mostAlike(from, alike.filter(isRelated));
   }
 
   #isForeign(type: ts.Type): boolean {
@@ -127,7 +159,8 @@ export class TypeFlow {
     const isList = to.symbol?.name === "ReadonlyArray" && this.#checker.isArrayType(from);
     const areTuples =
       [from, to].every((type) => this.#checker.isTupleType(type)) &&
-      this.#argumentsOf(from).length === this.#argumentsOf(to).length;
+      this.#argumentsOf(from).length <= this.#argumentsOf(to).length &&
+      (from as ts.TupleTypeReference).target.minLength >= (target as ts.TupleType).minLength;
     return (
       isList || areTuples || (target !== undefined && target === (from as ts.TypeReference).target)
     );
@@ -216,7 +249,7 @@ export class TypeFlow {
       .filter((to) => !to.getJsDocTags().some(({ name }) => name === "internal"))
       .flatMap(
         (to) =>
-          shortest(given.map((from) => this.#ofCall(from, to, at))) ?? [
+          fewest(given, (from) => this.#ofCall(from, to, at)) ?? [
             { ...at, problem: "is a function in only one release", isGrowth: false },
           ],
       );

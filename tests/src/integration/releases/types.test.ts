@@ -12,15 +12,17 @@ import { type TypeChange, typeChanges } from "./type-changes.js";
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "millrace-types-")));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const { exceptions, mayGrow } = JSON.parse(
+const { exceptions, mayGrow, superseded } = JSON.parse(
   readFileSync(join(recordsFolder, "type-changes.json"), "utf8"),
 );
 const growing: string[] = Object.values(mayGrow).flat();
 const textOf = ({ place, problem }: TypeChange) => `${place} ${problem}`;
 
 function isAccepted(change: TypeChange, release: string): boolean {
+  const [type] = change.place.split(/\W/);
   return (
-    (change.isGrowth && growing.includes(change.place.split(/\W/)[0])) ||
+    superseded[release]?.includes(type) ||
+    (change.isGrowth && growing.includes(type)) ||
     exceptions.some(
       ({ changes, releases = [release] }) =>
         releases.includes(release) &&
@@ -65,6 +67,8 @@ it("accepts the changes that break no program", () => {
       ["function c(a: number): { a: 1 };", "function c(a: number | string): { a: 1; b: 2 };"],
       ["interface D { ms: number }", "interface D<Time = number> { ms: Time }"],
       ["function e(on: (a: 1) => void): void;", "function e(on: (a: 1, b: 2) => void): 3;"],
+      ["function f(a: [A]): void;", "function f(a: [A, 2?]): void;"],
+      ["function g<T>(): A;", "function g<T>(): A & T;"],
       ['const version = "1";', 'const version = "2";'],
     ),
   ).toEqual([]);
