@@ -66,7 +66,7 @@ export interface BrokerConnectionEvents {
   /** A response is due, and nothing comes. */
   onSilent(): void;
   /** A slow transfer has advanced, in either direction. */
-  onTransfer(): void;
+  onTransfer?(): void;
   /** Once, last of all, after every request in flight was rejected. */
   onClosed(error: MillraceError, cause: "idle" | "broken"): void;
 }
@@ -398,7 +398,7 @@ export class BrokerConnection implements RequestHolder {
     for (const request of [...this.#inFlight.values()].filter(isWaiting)) {
       request.noteProgress();
     }
-    this.#events?.onTransfer();
+    this.#events?.onTransfer?.();
   }
 
   #onAnswer(message: Uint8Array, release: (() => void) | undefined): void {
