@@ -1,9 +1,10 @@
-// npm run test:previous -- [VERSION] [FILTER...] [--list] [--workers COUNT] [--checkout FOLDER]
+// npm run test:previous -- [VERSION] [FILTER...] [--list] [--verbose] [--workers COUNT] [--checkout FOLDER]
 //
 // Runs a release's own tests of public behaviour against today's build, to find a change that breaks
 // the programs of that release. VERSION names a folder of tests/releases that has a tests.json, and
 // the default is the newest. A test that fails is a break, unless tests.json explains the difference.
-// `--list` names the files that are left out, and runs nothing. `--checkout` tests another built checkout.
+// `--list` names the files that are left out, and runs nothing. `--verbose` prints each test as it ends.
+// `--checkout` tests another built checkout.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -44,6 +45,7 @@ const { positionals, values: flags } = parseArgs({
   options: {
     checkout: { type: "string", default: root },
     list: { type: "boolean" },
+    verbose: { type: "boolean" },
     // Most tests wait for timers, so three workers fit two cores.
     workers: { type: "string", default: "3" },
   },
@@ -135,11 +137,14 @@ function prepare(folder, files) {
 function runTests(folder, filters) {
   const report = join(folder, "report.json");
   const vitest = join(checkout, "node_modules", "vitest", "vitest.mjs");
-  const options = ["--reporter=json", `--outputFile=${report}`, "--silent=true"];
+  const options = ["--reporter=json", `--outputFile.json=${report}`, "--silent=true"];
+  if (flags.verbose) {
+    options.push("--reporter=verbose");
+  }
   const { stderr } = spawnSync(process.execPath, [vitest, "run", ...options, ...filters], {
     cwd: folder,
     encoding: "utf8",
-    stdio: ["ignore", "ignore", "pipe"],
+    stdio: ["ignore", flags.verbose ? "inherit" : "ignore", "pipe"],
     maxBuffer: 2 ** 28,
   });
   if (!existsSync(report)) {
