@@ -146,8 +146,8 @@ interface Dependent {
   readonly batchBytes: number;
   readonly idempotent: boolean;
   readonly requestTimeoutMs: number;
-  /** Which timeouts the user has left to the SDK. */
-  readonly isIdleTimeout: Readonly<Record<"block" | "delivery" | "request", boolean>>;
+  /** @internal Which timeouts the user has left to the SDK. */
+  readonly isIdleTimeout?: Readonly<Record<"block" | "delivery" | "request", boolean>>;
 }
 
 /**

@@ -156,7 +156,7 @@ export class Producer implements AsyncDisposable {
       space: this.#space,
       partitioner: this.#partitioner,
       maxWaitMs: Math.min(this.#config.maxBlockMs, this.#config.deliveryTimeoutMs),
-      freezes: config.isIdleTimeout.block ? freezes : undefined,
+      freezes: config.isIdleTimeout?.block ? freezes : undefined,
       cachedTopic: (name) => this.#client.metadata.cachedTopic(name),
       mayCompress: config.compression !== "none" || config.compressToFit,
       findTopic: (name, { signal, onFailure }) => this.#findTopic(name, signal, onFailure),
@@ -382,7 +382,7 @@ export class Producer implements AsyncDisposable {
       client: this.#client,
       partitioner: this.#partitioner,
       timeoutMs: Math.min(maxBlockMs, deliveryTimeoutMs),
-      isIdleTimeout: this.#config.isIdleTimeout.block,
+      isIdleTimeout: this.#config.isIdleTimeout?.block,
       signal: this.#closed.signal,
     });
     return new DelayedSends(envelopes, this.#intake, acks === "all");

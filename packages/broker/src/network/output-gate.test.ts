@@ -58,6 +58,21 @@ describe("the output gate", () => {
       expect(done).toEqual([1, 2, 3]);
     }));
 
+  it("believes a client's receipts, but not for ever", () =>
+    simulated(async ({ events, gate }, simulation) => {
+      gate.send(bytes(5000));
+      const receiveFor = async (ms: number) => {
+        for (let leftMs = ms; leftMs > 0; leftMs -= 250) {
+          gate.noteReceipt();
+          await simulation.sleep(250);
+        }
+      };
+      await receiveFor(5000);
+      expect(events).toEqual([]);
+      await receiveFor(1500);
+      expect(events).toEqual(["stalled"]);
+    }));
+
   it("notices room without any drain event", () =>
     simulated(async ({ connection, events, gate }, simulation) => {
       gate.send(bytes(101));

@@ -15,7 +15,7 @@ import type { ClusterPort } from "../cluster-port.js";
 import { type ConsumerConfig, isolationLevels } from "../consumer-config.js";
 import { type PartitionState, partitionKey } from "./partition-state.js";
 
-type QueryOptions = Pick<ConsumerConfig, "isolation" | "requestTimeoutMs">;
+type QueryOptions = Pick<ConsumerConfig, "isIdleTimeout" | "isolation" | "requestTimeoutMs">;
 
 export interface OffsetQuery {
   readonly state: PartitionState;
@@ -81,8 +81,8 @@ export async function queryOffsets<Query extends OffsetQuery>(
     for (let from = 0; from < own.length; from += OFFSET_LOOKUPS_MAX) {
       const part = own.slice(from, from + OFFSET_LOOKUPS_MAX);
       const byKey = new Map(part.map((query) => [query.state.key, query]));
-      const { isolation, requestTimeoutMs } = options;
-      const request = { isolation, nodeId, requestTimeoutMs };
+      const { isIdleTimeout, isolation, requestTimeoutMs } = options;
+      const request = { isIdleTimeout, isolation, nodeId, requestTimeoutMs };
       for (const answer of await askLeader(client, request, part)) {
         const query = byKey.get(partitionKey(answer.topicId, answer.partition));
         if (query !== undefined) {
@@ -132,8 +132,11 @@ async function askLeader(
     timestamp,
     currentLeaderEpoch: state.leaderEpoch,
   }));
-  const { isolation, nodeId, requestTimeoutMs: timeoutMs } = request;
+  const { isIdleTimeout, isolation, nodeId, requestTimeoutMs: timeoutMs } = request;
   const body = { isolationLevel: isolationLevels[isolation], partitions };
-  const answer = await client.request({ nodeId }, "listOffsets", body, { timeoutMs });
+  const answer = await client.request({ nodeId }, "listOffsets", body, {
+    timeoutMs,
+    isIdleTimeout,
+  });
   return answer.body.partitions;
 }

@@ -174,7 +174,7 @@ export class ProduceRequester {
       {
         records,
         timeoutMs,
-        isIdleTimeout: config.isIdleTimeout.request,
+        isIdleTimeout: config.isIdleTimeout?.request,
         onTransfer: () => this.#progressAtMs.set(nodeId, client.runtime.clock.monotonicMs()),
         channel: "default",
         followedBy: deduplicate ? "findRecord" : undefined,

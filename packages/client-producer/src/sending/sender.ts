@@ -199,7 +199,7 @@ export class Sender {
   /** The default delivery timeout starts again while the upload to the partition's leader advances. */
   #timeoutStartMs(sentMs: number, { keepsFailing, partition, topic }: PartitionQueue): number {
     const { config, freezes } = this.#options;
-    if (!config.isIdleTimeout.delivery) {
+    if (!config.isIdleTimeout?.delivery) {
       return sentMs;
     }
     // To upload a refused batch again and again is no progress.

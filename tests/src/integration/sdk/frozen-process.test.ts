@@ -54,6 +54,17 @@ it("keeps the connections of a reader", () =>
     expect(warnings).toEqual([]);
   }));
 
+it("takes a response that has arrived during the freeze", () =>
+  withFarClient({}, async ({ far, machine, sleep, world }) => {
+    const consumer = far.consumer({ topics: "in" });
+    await consumer.ready();
+    world.simulation.network.setLink(machine, "prod-1", { minLatencyMs: 100, maxLatencyMs: 100 });
+    const ends = consumer.endOffsets();
+    await sleep(50);
+    machine.pause(FREEZE_MS);
+    expect(await ends).toMatchObject([{ offset: 0 }]);
+  }));
+
 it("counts the freeze against the user's own timeout", () =>
   withFarClient({}, async ({ far, machine }) => {
     const sent = far.producer({ deliveryTimeoutMs: 60_000 }).send(record);
