@@ -79,12 +79,12 @@ const KEPT_BUFFERS_SHARE = 0.25;
 // only the one that it tried last. It tries an earlier declaration's last, and still takes
 // `Parameters` and `ReturnType` from the class.
 export interface Producer {
-  /** @internal */
+  /** @hidden */
   send(
     input: ProducerRecord<Duration> | ProducerRecord<Duration>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords>;
-  /** @internal */
+  /** @hidden */
   send(
     input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
     options?: SendOptions,

@@ -91,14 +91,14 @@ const topicTypes = {
 // These overloads give a wrong call one error, as those before the class `Producer` do.
 // biome-ignore lint/correctness/noUnusedVariables: it must repeat the type parameters of its class.
 export interface Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
-  /** @internal */
+  /** @hidden */
   send(
     input:
       | TypedProducerRecord<KeyIn, ValueIn, Duration>
       | TypedProducerRecord<KeyIn, ValueIn, Duration>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords>;
-  /** @internal */
+  /** @hidden */
   send(
     input:
       | TypedProducerRecord<KeyIn, ValueIn, Duration>

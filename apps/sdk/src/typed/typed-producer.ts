@@ -47,7 +47,7 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
     records: readonly TypedProducerRecord<Key, Value, Duration>[],
     options?: SendOptions,
   ): Promise<SentRecords>;
-  /** @internal With a fourth overload, TypeScript reports only the error of the last one. */
+  /** @hidden With a fourth overload, TypeScript reports only the error of the last one. */
   send(
     records: TypedProducerRecord<Key, Value, Duration>[],
     options?: SendOptions,
