@@ -19,7 +19,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 120
     # The script installs its tools from Debian's packages, as root.
     container:
       image: node:20-bookworm
