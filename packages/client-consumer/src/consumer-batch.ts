@@ -23,9 +23,7 @@ export interface CorruptRange extends TopicPartition {
 export type OnCorrupt = (range: CorruptRange, cause: unknown) => void;
 
 /** The records that a batch leaves out. */
-export interface RecordFilter {
-  /** Undefined: the replays for any group are handed out. */
-  readonly replays?: OwnReplays | undefined;
+export interface RecordFilter extends OwnReplays {
   /** Undefined: expired records are handed out. */
   readonly expiry?: Expiry | undefined;
 }
@@ -90,7 +88,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
 
   /** @internal A run checks each record's expiry when its turn comes. */
   withExpired(): IterableIterator<ConsumerRecord> {
-    return this.#records({ replays: this.#filter.replays });
+    return this.#records({ ...this.#filter, expiry: undefined });
   }
 
   /** @internal Whether a replay for one group is left out. */
@@ -100,7 +98,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
       // The reader's own iteration reports what is corrupt.
       return [...new BatchRecords(this, walker, () => {}, filter)].length;
     };
-    return count({ replays: this.#filter.replays }) < count({});
+    return count({ ...this.#filter, expiry: undefined }) < count({});
   }
 
   #records(filter: RecordFilter): IterableIterator<ConsumerRecord> {
@@ -113,7 +111,7 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
   readonly #batch: ConsumerBatch;
   readonly #walker: RecordWalker;
   readonly #onCorrupt: OnCorrupt;
-  readonly #replays: OwnReplays | undefined;
+  readonly #replays: OwnReplays;
   readonly #expiry: Expiry | undefined;
   #isSkipped = false;
 
@@ -121,13 +119,13 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
     batch: ConsumerBatch,
     walker: RecordWalker,
     onCorrupt: OnCorrupt,
-    { expiry, replays }: RecordFilter,
+    filter: RecordFilter,
   ) {
     this.#batch = batch;
     this.#walker = walker;
     this.#onCorrupt = onCorrupt;
-    this.#replays = replays;
-    this.#expiry = expiry;
+    this.#replays = filter;
+    this.#expiry = filter.expiry;
   }
 
   [Symbol.iterator](): this {
@@ -142,8 +140,7 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
         if (!walker.next() || walker.offset > batch.lastOffset) {
           break;
         }
-        const isForOthers =
-          this.#replays !== undefined && isSkippedReplay(walker, batch.topic, this.#replays);
+        const isForOthers = isSkippedReplay(walker, batch.topic, this.#replays);
         if (walker.offset >= batch.firstOffset && !isForOthers) {
           const record = new ConsumerRecord(batch, walker);
           if (this.#expiry?.hasExpired(record) !== true) {

@@ -14,13 +14,22 @@ export function isForOtherGroup(record: RecordWalker, topic: string, groupId: st
   return (replayGroupOf(record, topic) ?? groupId) !== groupId;
 }
 
-/** The replays of a batch that its reader gets: those for its group, from an offset on. */
+/** The replays of a batch that its reader gets. Without either field, it gets those for any group. */
 export interface OwnReplays {
-  readonly groupId: string | undefined;
-  readonly fromOffset: number;
+  /** The consumer's group. Records that were replayed for another group are left out. */
+  readonly groupId?: string | undefined;
+  /** The group has had its replays below this offset. */
+  readonly replaysFrom?: number | undefined;
 }
 
-export function isSkippedReplay(record: RecordWalker, topic: string, own: OwnReplays): boolean {
-  const groupId = replayGroupOf(record, topic);
-  return groupId !== undefined && (groupId !== own.groupId || record.offset < own.fromOffset);
+export function isSkippedReplay(
+  record: RecordWalker,
+  topic: string,
+  { groupId, replaysFrom }: OwnReplays,
+): boolean {
+  if (groupId === undefined && replaysFrom === undefined) {
+    return false;
+  }
+  const target = replayGroupOf(record, topic);
+  return target !== undefined && (target !== groupId || record.offset < (replaysFrom ?? 0));
 }

@@ -5,7 +5,12 @@ import type { ConsumerRecord, Millrace } from "millrace";
 /** By partition, then by offset. The records are copies: they may be kept. */
 export async function readTopic(client: Millrace, topic: string): Promise<ConsumerRecord[]> {
   const records: ConsumerRecord[] = [];
-  await using consumer = client.consumer({ topics: topic, from: "earliest", onExpired: "deliver" });
+  await using consumer = client.consumer({
+    topics: topic,
+    from: "earliest",
+    onExpired: "deliver",
+    onReplay: "deliver",
+  });
   for await (const record of consumer.records({ until: "end" })) {
     records.push(record.copy());
   }

@@ -167,7 +167,11 @@ export class TestBroker implements AsyncDisposable {
     // `ready()` would also set the limit, which the test may have changed.
     await client.queue(definition).counts();
     const topic = client.topic(definition.name, { value: definition.data });
-    const consumer = topic.consumer({ from: "earliest", onExpired: "deliver" });
+    const consumer = topic.consumer({
+      from: "earliest",
+      onExpired: "deliver",
+      onReplay: "deliver",
+    });
     const jobs: Out[] = [];
     try {
       for await (const { value } of consumer.records({ until: "end" })) {

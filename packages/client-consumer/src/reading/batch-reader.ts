@@ -185,7 +185,7 @@ export class BatchReader {
     // A log that has lost records gives their offsets to new ones, which the group has not read.
     const isSameLog =
       pass !== undefined && leaderEpoch <= pass.leaderEpoch && pass.offset <= state.highWatermark;
-    return { expiry, replays: { groupId, fromOffset: isSameLog ? pass.offset : 0 } };
+    return { expiry, groupId, replaysFrom: isSameLog ? pass.offset : 0 };
   }
 
   #corrupt(state: PartitionState, header: BatchHeader, cause: unknown): void {
