@@ -18,7 +18,7 @@ export const serverExitCodes = {
    * (EX_CANTCREAT).
    */
   DATA_DIRECTORY: 73,
-  /** The disk failed: nothing more could be acknowledged (EX_IOERR). */
+  /** The disk failed or is full, which can pass: nothing more could be acknowledged (EX_IOERR). */
   STORAGE_FAILED: 74,
   /** A second signal cut the shutdown short (128 + SIGINT). */
   INTERRUPTED: 130,
@@ -44,9 +44,26 @@ export class NodeExitedError extends Error {
   }
 }
 
+/** The errors of a device or its connection. `IO_ERROR` also covers a wrong path, such as `ENOTDIR`. */
+const deviceErrors: ReadonlySet<unknown> = new Set([
+  "EIO",
+  "ENXIO",
+  "ENODEV",
+  "ESTALE",
+  "ETIMEDOUT",
+]);
+
+/** Whether the disk has caused the error in a way that can end by itself, so that a restart can help. */
+function mayPass(error: unknown): boolean {
+  if (error instanceof FileError) {
+    return error.code === "STORAGE_FULL" || deviceErrors.has(Object(error.cause).code);
+  }
+  return isMillraceError(error) && (error.code === "STORAGE_FULL" || mayPass(error.cause));
+}
+
 /** The exit code for what a start or a run ended with. */
 export function serverExitCodeOf(error: unknown): ServerExitCode {
-  if (error instanceof StorageFailedError) {
+  if (error instanceof StorageFailedError || mayPass(error)) {
     return serverExitCodes.STORAGE_FAILED;
   }
   if (error instanceof NodeExitedError) {
@@ -64,7 +81,6 @@ export function serverExitCodeOf(error: unknown): ServerExitCode {
       case "INVALID_CONFIG_VALUE":
         return serverExitCodes.USAGE;
       case "KAFKA_STORAGE_ERROR":
-      case "STORAGE_FULL":
       case "UNSUPPORTED_VERSION":
       case "INCONSISTENT_CLUSTER_ID":
       case "CORRUPT_MESSAGE":

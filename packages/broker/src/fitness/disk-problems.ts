@@ -1,16 +1,18 @@
-// Names the disks that hang or are slow, but whose brokers keep their work: because the broker is
-// alone, because the other disks are no better, or because the controller has not acted yet. Pure.
+// Names the disks that hang, fail or are slow, but whose brokers keep their work: because the broker
+// is alone, because the other disks are no better, or because the controller has not acted yet. Pure.
 
 import type { ClusterProblem } from "@millrace/controller";
-import { SLOW_DISK_MS } from "@millrace/controller/internal";
+import { faultCode, faultText, SLOW_DISK_MS } from "@millrace/controller/internal";
 import type { NodeId } from "@millrace/protocol";
 import type { DiskCondition } from "@millrace/protocol/internal";
 
 const seconds = (durationMs: number): string => `${(durationMs / 1000).toFixed(1)} s`;
 
-/** Whether the disk hangs or is slow, whatever the other brokers' disks do. */
-export const isImpaired = ({ pendingMs, slowForMs }: DiskCondition, patienceMs: number): boolean =>
-  pendingMs >= patienceMs || slowForMs >= SLOW_DISK_MS;
+/** Whether the disk hangs, fails or is slow, whatever the other brokers' disks do. */
+export const isImpaired = (
+  { error, pendingMs, slowForMs }: DiskCondition,
+  patienceMs: number,
+): boolean => error !== undefined || pendingMs >= patienceMs || slowForMs >= SLOW_DISK_MS;
 
 /** Returns the problem of an impaired disk. */
 export function diskProblem(
@@ -18,6 +20,11 @@ export function diskProblem(
   disk: DiskCondition,
   patienceMs: number,
 ): ClusterProblem {
+  if (disk.error !== undefined) {
+    const fault = { kind: "stalled-disk", peers: [], error: disk.error } as const;
+    const message = `${faultText(nodeId, fault)}, so requests for its partitions fail. Check that disk, and the space on it.`;
+    return { code: faultCode(fault), severity: "error", message };
+  }
   const subject = `The disk of broker ${nodeId}`;
   return disk.pendingMs >= patienceMs
     ? {
@@ -28,6 +35,6 @@ export function diskProblem(
     : {
         code: "slow-disk",
         severity: "warning",
-        message: `${subject} needs ${seconds(disk.syncMs)} for each sync, which slows all writes to its partitions. Check that disk, and what else uses it.`,
+        message: `${subject} needs ${seconds(disk.syncMs)} for each sync, write or read, which slows all writes to its partitions. Check that disk, and what else uses it.`,
       };
 }

@@ -7,7 +7,7 @@ function withFile(play) {
   const watch = new DiskWatch(runtime.clock);
   return simulation.run(async () => {
     const file = await watch.watch(runtime.fileSystem).open("/file", "createNew");
-    await play({ disk: node.disk, file, sleep: (ms) => simulation.sleep(ms), watch });
+    await play({ disk: node.disk, file, node, sleep: (ms) => simulation.sleep(ms), watch });
   });
 }
 
@@ -47,4 +47,25 @@ it("forgets an operation that fails", () =>
     await file.close();
     await expect(file.sync()).rejects.toMatchObject({ code: "IO_ERROR" });
     expect(watch.read().pendingMs).toBe(0);
+  }));
+
+it("counts slow writes, although the syncs are quick", () =>
+  withFile(async ({ disk, file, watch }) => {
+    disk.impair({ kind: "write", delayMs: 1_000 });
+    for (let round = 0; round < 5; round++) {
+      await file.write([new Uint8Array(1)], 0);
+      await file.sync();
+      watch.read();
+    }
+    expect(watch.read().slowForMs).toBeGreaterThanOrEqual(4_000);
+  }));
+
+it("does not blame the disk for a process that hardly runs", () =>
+  withFile(async ({ file, node, watch }) => {
+    for (let round = 0; round < 30; round++) {
+      const synced = file.sync();
+      node.pause(700);
+      await synced;
+      expect(watch.read().slowForMs).toBe(0);
+    }
   }));

@@ -1,32 +1,79 @@
-// Measures how long the operations on a broker's data directory take. The figures live in memory,
-// so the broker can report a disk that has stopped responding.
+// Measures how long the operations on a broker's data directory take, and passes their errors on.
+// The figures live in memory, so the broker can report a disk that has stopped responding.
 
 import type { DiskCondition } from "@millrace/protocol/internal";
 import type { Clock, FileHandle, FileSystem } from "@millrace/runtime";
+import { RunningTime } from "./running-time.js";
 
-/** A sync that takes this long is slow. A disk that works well needs a hundredth of that. */
-const SLOW_SYNC_MS = 500;
+/** An operation that takes this long is slow. A disk that works well needs a hundredth of that. */
+const SLOW_MS = 500;
 /** The figures of ended operations count for this long. */
 const MEMORY_MS = 10_000;
 
 export const IDLE_DISK: DiskCondition = { pendingMs: 0, longestMs: 0, syncMs: 0, slowForMs: 0 };
 
-interface Operation {
-  readonly startMs: number;
+/** The durations of one kind of operation. Quick ones of another kind must not hide slow ones. */
+class Durations {
+  /** The mean of the latest operations that a reading has seen, and the time of that reading. */
+  meanMs = 0;
+  atMs = Number.NEGATIVE_INFINITY;
+  #slowSinceMs: number | undefined;
+  #count = 0;
+  #slowCount = 0;
+  #totalMs = 0;
+
+  /** It grows only with further slow operations, and only quick ones end it. */
+  get slowForMs(): number {
+    return this.#slowSinceMs === undefined ? 0 : this.atMs - this.#slowSinceMs;
+  }
+
+  add(durationMs: number): void {
+    this.#count += 1;
+    this.#slowCount += durationMs >= SLOW_MS ? 1 : 0;
+    this.#totalMs += durationMs;
+  }
+
+  summarize(nowMs: number): void {
+    if (this.#count > 0) {
+      const isSlow = this.#slowCount * 2 >= this.#count;
+      this.#slowSinceMs = isSlow ? (this.#slowSinceMs ?? nowMs) : undefined;
+      this.meanMs = Math.max(1, this.#totalMs / this.#count);
+      this.atMs = nowMs;
+      this.#count = 0;
+      this.#slowCount = 0;
+      this.#totalMs = 0;
+    }
+  }
+}
+
+/** The bytes that a read has asked for. */
+export interface ReadRange {
+  readonly position: number;
+  readonly length: number;
+}
+
+export interface DiskListener {
+  onSlow(): void;
+  /** @param range undefined for any operation but a read */
+  onError(error: unknown, range: ReadRange | undefined): void;
 }
 
 export class DiskWatch {
-  readonly #clock: Pick<Clock, "monotonicMs">;
+  #listener: DiskListener | undefined;
+  readonly #time: RunningTime;
   /** In the order in which they began. */
-  readonly #pending = new Set<Operation>();
-  /** The syncs that have ended since the last reading. */
-  #syncs = { count: 0, slowCount: 0, totalMs: 0 };
+  readonly #pending = new Set<{ readonly startMs: number }>();
+  readonly #syncs = new Durations();
+  readonly #writes = new Durations();
+  readonly #reads = new Durations();
   #longest = { durationMs: 0, atMs: 0 };
-  #latestSyncs = { meanMs: 0, atMs: 0 };
-  #slowSinceMs: number | undefined;
 
-  constructor(clock: Pick<Clock, "monotonicMs">) {
-    this.#clock = clock;
+  constructor(clock: Pick<Clock, "monotonicMs" | "setTimer">) {
+    this.#time = new RunningTime(clock);
+  }
+
+  reportTo(listener: DiskListener): void {
+    this.#listener = listener;
   }
 
   /**
@@ -36,13 +83,13 @@ export class DiskWatch {
   watch(fileSystem: FileSystem): FileSystem {
     return {
       open: async (path, mode, options) =>
-        this.#watchFile(await this.#time(fileSystem.open(path, mode, options))),
-      readFile: (path) => this.#time(fileSystem.readFile(path)),
-      status: (path) => this.#time(fileSystem.status(path)),
-      createDirectory: (path) => this.#time(fileSystem.createDirectory(path)),
-      readDirectory: (path) => this.#time(fileSystem.readDirectory(path)),
-      rename: (from, to) => this.#time(fileSystem.rename(from, to)),
-      syncDirectory: (path) => this.#time(fileSystem.syncDirectory(path)),
+        this.#watchFile(await this.#measure(fileSystem.open(path, mode, options))),
+      readFile: (path) => this.#measure(fileSystem.readFile(path)),
+      status: (path) => this.#measure(fileSystem.status(path)),
+      createDirectory: (path) => this.#measure(fileSystem.createDirectory(path)),
+      readDirectory: (path) => this.#measure(fileSystem.readDirectory(path)),
+      rename: (from, to) => this.#measure(fileSystem.rename(from, to)),
+      syncDirectory: (path) => this.#measure(fileSystem.syncDirectory(path)),
       removeFile: (path) => fileSystem.removeFile(path),
       removeDirectory: (path) => fileSystem.removeDirectory(path),
       lockDirectory: (path) => fileSystem.lockDirectory(path),
@@ -50,73 +97,90 @@ export class DiskWatch {
     };
   }
 
-  /** Returns the disk's condition now. */
+  /** Returns the disk's times now. */
   read(): DiskCondition {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#time.nowMs();
     const [oldest] = this.#pending;
     const pendingMs = oldest === undefined ? 0 : nowMs - oldest.startMs;
-    this.#summarizeSyncs(nowMs);
-    const isRecent = ({ atMs }: { readonly atMs: number }): boolean => nowMs - atMs < MEMORY_MS;
-    if (!isRecent(this.#latestSyncs)) {
-      this.#slowSinceMs = undefined;
+    let worst = this.#syncs;
+    // The other operations come in bursts, such as a new topic's, and then wait for each other.
+    for (const kind of [this.#syncs, this.#writes, this.#reads]) {
+      kind.summarize(nowMs);
+      worst = kind.slowForMs > worst.slowForMs ? kind : worst;
     }
+    const isRecent = ({ atMs }: { readonly atMs: number }): boolean => nowMs - atMs < MEMORY_MS;
     const endedMs = isRecent(this.#longest) ? this.#longest.durationMs : 0;
     return {
       pendingMs: Math.ceil(pendingMs),
       longestMs: Math.ceil(Math.max(pendingMs, endedMs)),
-      syncMs: isRecent(this.#latestSyncs) ? Math.ceil(this.#latestSyncs.meanMs) : 0,
-      // It grows only with further slow syncs, so a single one never makes a slow disk.
-      slowForMs: Math.ceil(this.#latestSyncs.atMs - (this.#slowSinceMs ?? this.#latestSyncs.atMs)),
+      syncMs: isRecent(worst) || worst.slowForMs > 0 ? Math.ceil(worst.meanMs) : 0,
+      slowForMs: Math.ceil(worst.slowForMs),
     };
-  }
-
-  #summarizeSyncs(nowMs: number): void {
-    const { count, slowCount, totalMs } = this.#syncs;
-    if (count > 0) {
-      this.#syncs = { count: 0, slowCount: 0, totalMs: 0 };
-      this.#latestSyncs = { meanMs: Math.max(1, totalMs / count), atMs: nowMs };
-      this.#slowSinceMs = slowCount * 2 >= count ? (this.#slowSinceMs ?? nowMs) : undefined;
-    }
   }
 
   #watchFile(file: FileHandle): FileHandle {
     return {
       path: file.path,
-      read: (target, position) => this.#time(file.read(target, position)),
-      write: (chunks, position) => this.#time(file.write(chunks, position)),
-      // While this call blocks, no heartbeat leaves, so the broker's session covers it.
-      writeSync: (chunks, position) => file.writeSync(chunks, position),
+      read: (target, position) => {
+        const range = { position, length: target.length };
+        return this.#measure(file.read(target, position), this.#reads, undefined, range);
+      },
+      write: (chunks, position) => this.#measure(file.write(chunks, position), this.#writes),
+      writeSync: (chunks, position) => {
+        const startMs = this.#time.nowMs();
+        try {
+          return file.writeSync(chunks, position);
+        } catch (error) {
+          this.#listener?.onError(error, undefined);
+          throw error;
+        } finally {
+          this.#time.countBlocked();
+          this.#ended(this.#writes, startMs);
+        }
+      },
       sync: (options) => {
         // A sync that may block has ended when the call returns.
-        const startMs = this.#clock.monotonicMs();
-        return this.#time(file.sync(options), { startMs, isSync: true });
+        const startMs = this.#time.nowMs();
+        const synced = file.sync(options);
+        this.#time.countBlocked();
+        return this.#measure(synced, this.#syncs, startMs);
       },
-      truncate: (size) => this.#time(file.truncate(size)),
-      size: () => this.#time(file.size()),
+      truncate: (size) => this.#measure(file.truncate(size)),
+      size: () => this.#measure(file.size()),
       close: () => file.close(),
     };
   }
 
   /** Returns `work` itself, so that its caller waits for no further promise. */
-  #time<Result>(
+  #measure<Result>(
     work: Promise<Result>,
-    operation = { startMs: this.#clock.monotonicMs(), isSync: false },
+    kind?: Durations,
+    startMs: number = this.#time.nowMs(),
+    range?: ReadRange,
   ): Promise<Result> {
+    const operation = { startMs };
     this.#pending.add(operation);
     const end = (): void => {
-      const atMs = this.#clock.monotonicMs();
-      const durationMs = atMs - operation.startMs;
       this.#pending.delete(operation);
-      if (durationMs >= this.#longest.durationMs || atMs - this.#longest.atMs >= MEMORY_MS) {
-        this.#longest = { durationMs, atMs };
-      }
-      if (operation.isSync) {
-        this.#syncs.count++;
-        this.#syncs.slowCount += durationMs >= SLOW_SYNC_MS ? 1 : 0;
-        this.#syncs.totalMs += durationMs;
-      }
+      this.#ended(kind, startMs);
     };
-    work.then(end, end);
+    work.then(end, (error: unknown) => {
+      end();
+      this.#listener?.onError(error, range);
+    });
     return work;
+  }
+
+  #ended(kind: Durations | undefined, startMs: number): void {
+    const atMs = this.#time.nowMs();
+    const durationMs = atMs - startMs;
+    if (durationMs >= this.#longest.durationMs || atMs - this.#longest.atMs >= MEMORY_MS) {
+      this.#longest = { durationMs, atMs };
+    }
+    kind?.add(durationMs);
+    if (durationMs >= SLOW_MS) {
+      this.#time.watchFor(MEMORY_MS);
+      this.#listener?.onSlow();
+    }
   }
 }

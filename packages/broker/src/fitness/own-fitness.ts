@@ -20,6 +20,7 @@ import type { Clock, Logger } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import { type ConditionSource, HEARTBEATS_PER_SESSION } from "../nodes/registration.js";
 import { isImpaired } from "./disk-problems.js";
+import type { DiskTrial } from "./disk-trial.js";
 import { type DiskWatch, IDLE_DISK } from "./disk-watch.js";
 import { LinkWatch } from "./link-watch.js";
 
@@ -34,6 +35,7 @@ export interface OwnFitnessOptions {
   readonly nodes: NodeRequests;
   /** Without it the disk counts as idle. */
   readonly disk: DiskWatch | undefined;
+  readonly trial: DiskTrial;
   readonly sessionTimeoutMs: number;
 }
 
@@ -68,7 +70,8 @@ export class OwnFitness implements ConditionSource {
   }
 
   get disk(): DiskCondition {
-    return this.#options.disk?.read() ?? IDLE_DISK;
+    const { disk, trial } = this.#options;
+    return { ...(disk?.read() ?? IDLE_DISK), ...trial.verdict };
   }
 
   get condition(): BrokerCondition {
@@ -128,6 +131,7 @@ export class OwnFitness implements ConditionSource {
   /** To be called before each heartbeat. */
   check(isControllerSilent: boolean): void {
     const nowMs = this.#options.runtime.clock.monotonicMs();
+    this.#options.trial.check();
     const { disk } = this;
     const isDiskImpaired = isImpaired(disk, this.patienceMs);
     this.links.check(isControllerSilent || isDiskImpaired);
@@ -157,9 +161,11 @@ export class OwnFitness implements ConditionSource {
     this.#disconnectIfDue();
   }
 
-  #logDisk({ pendingMs, syncMs }: DiskCondition): void {
+  #logDisk({ error, pendingMs, syncMs }: DiskCondition): void {
     const { logger } = this.#options.runtime;
-    if (this.#wasDiskImpaired) {
+    if (error !== undefined) {
+      logger.error({ error }, "the disk fails: see millrace cluster health");
+    } else if (this.#wasDiskImpaired) {
       logger.warn(
         { pendingMs, syncMs },
         "the disk hangs or is very slow: see millrace cluster health",

@@ -1,7 +1,7 @@
 // The faults that this broker sees by itself, and that its metadata does not show.
 
 import type { ClusterMetadata, ClusterProblem } from "@millrace/controller";
-import { isFault, isSound } from "@millrace/controller/internal";
+import { faultCode, isFault, isSound } from "@millrace/controller/internal";
 import type { NodeId } from "@millrace/protocol";
 import type { DiskCondition } from "@millrace/protocol/internal";
 import { diskProblem, isImpaired } from "./disk-problems.js";
@@ -16,7 +16,13 @@ export function suspicions(fitness: OwnFitness, controller: ClusterMetadata): Cl
   const { fault, isOutdated, patienceMs, whyUnfit } = fitness;
   const isRecorded = (nodeId: NodeId): boolean => isFault(image.brokers.get(nodeId)?.fault);
   const own: ClusterProblem[] = isOutdated
-    ? [{ code: fault?.kind ?? "cut-off", severity: "error", message: `${whyUnfit}. ${OUTDATED}` }]
+    ? [
+        {
+          code: fault === undefined ? "cut-off" : faultCode(fault),
+          severity: "error",
+          message: `${whyUnfit}. ${OUTDATED}`,
+        },
+      ]
     : [];
   const disks = [...impairedDisks(fitness, ownId)]
     .filter(([nodeId]) => !isRecorded(nodeId) && !(nodeId === ownId && fault !== undefined))
@@ -45,7 +51,7 @@ export async function findUnreliable(
   const running = [...image.brokers.values()].filter(({ isFenced }) => !isFenced);
   const unresponsive = await fitness.links.findUnresponsive(running.map(({ nodeId }) => nodeId));
   const stalled = [...impairedDisks(fitness, ownId)]
-    .filter(([, { pendingMs }]) => pendingMs >= fitness.patienceMs)
+    .filter(([, { error, pendingMs }]) => error !== undefined || pendingMs >= fitness.patienceMs)
     .map(([nodeId]) => nodeId);
   return [...unresponsive, ...stalled];
 }

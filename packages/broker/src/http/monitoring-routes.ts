@@ -85,9 +85,11 @@ function whyNotReady({ fault, host, status }: Health): string | undefined {
 }
 
 /** Returns why a rolling update must not stop the next broker yet. */
-function whyBehind({ notReachedBy = [], replicasBehind = 0 }: Health): string | undefined {
+function whyBehind({ disk, notReachedBy = [], replicasBehind = 0 }: Health): string | undefined {
   if (replicasBehind > 0) {
-    return `${replicasBehind} replicas are catching up`;
+    return disk === "full"
+      ? `the disk is full, and ${replicasBehind} replicas are out of sync`
+      : `${replicasBehind} replicas are catching up`;
   }
   return notReachedBy.length > 0
     ? `waiting to be reached by ${brokerNames(notReachedBy, "and")}`

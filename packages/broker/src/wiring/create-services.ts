@@ -9,7 +9,9 @@ import { LocalCuts } from "../cuts/local-cuts.js";
 import type { Extensions } from "../extensions.js";
 import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "../fetching/fetch-session.js";
 import { ParkedFetches } from "../fetching/parked-fetches.js";
+import { DiskTrial } from "../fitness/disk-trial.js";
 import { OwnFitness } from "../fitness/own-fitness.js";
+import { UnreadableFiles } from "../fitness/unreadable-files.js";
 import { EncodedTopics } from "../handlers/cluster/metadata.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
 import { BrokerMetrics, unknownProcess } from "../monitoring/broker-metrics.js";
@@ -50,11 +52,18 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
   const { logs, controller, config, nodes, runtime } = options;
   const incarnationId = randomUuid(runtime.random);
   const sessionTimeoutMs = config["broker.session.timeout.ms"];
+  const trial = new DiskTrial({
+    fileSystem: runtime.fileSystem,
+    dataDirectory: logs.path,
+    unreadable: new UnreadableFiles(runtime),
+  });
+  options.diskWatch?.reportTo(trial);
   const fitness = new OwnFitness({
     runtime,
     controller,
     nodes: nodes ?? noNodes,
     disk: options.diskWatch,
+    trial,
     sessionTimeoutMs,
   });
   const registration = new Registration({

@@ -1,5 +1,5 @@
 // Decides which brokers are unfit, from three facts that each broker reports with its heartbeats:
-// how long its disk takes, which brokers it reaches, and thereby which brokers reach it. Pure.
+// how its disk works, which brokers it reaches, and thereby which brokers reach it. Pure.
 //
 // The verdict is always relative. A disk is faulty only if most other disks are far better, so a
 // load that slows all brokers moves nothing. Of two brokers that cannot reach each other exactly
@@ -35,10 +35,16 @@ export function findFaults(image: MetadataImage, facts: Facts): ReadonlyMap<Node
   const faults = new Map<NodeId, BrokerFault>();
   for (const [nodeId, { disk }] of facts.conditions) {
     const others = othersOf(facts.conditions, nodeId);
-    if (isSlow(disk, others) && !isReceivingReplicas(image, nodeId)) {
+    const { error } = disk;
+    const known = image.brokers.get(nodeId)?.fault;
+    if (error !== undefined && areMost(others, (other) => other.error === undefined)) {
+      faults.set(nodeId, { kind: "stalled-disk", peers: [], error });
+    } else if (isSlow(disk, others) && !isReceivingReplicas(image, nodeId)) {
       faults.set(nodeId, { kind: "slow-disk", peers: [] });
     } else if (hasStalled(disk, others, facts.patienceMs)) {
       faults.set(nodeId, { kind: "stalled-disk", peers: [] });
+    } else if (isDiskFault(known) && lacksProof(disk, others)) {
+      faults.set(nodeId, known);
     }
   }
   return new Map([...faults, ...findLinkFaults(image, facts, new Set(faults.keys()))]);
@@ -49,6 +55,14 @@ const othersOf = (conditions: ReadonlyMap<NodeId, BrokerCondition>, own: NodeId)
 
 const areMost = (disks: readonly DiskCondition[], isBetter: (disk: DiskCondition) => boolean) =>
   disks.filter(isBetter).length * 2 > disks.length;
+
+const isDiskFault = (fault: BrokerFault | undefined): fault is BrokerFault =>
+  fault?.kind === "slow-disk" || fault?.kind === "stalled-disk";
+
+/** A fault ends on proof that the disk works, or when the other disks are no better. */
+const lacksProof = (disk: DiskCondition, others: readonly DiskCondition[]): boolean =>
+  disk.isInDoubt === true &&
+  areMost(others, ({ error, slowForMs }) => error === undefined && slowForMs < SLOW_DISK_MS);
 
 const hasStalled = (
   { pendingMs }: DiskCondition,

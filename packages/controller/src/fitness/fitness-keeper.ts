@@ -192,7 +192,11 @@ export class FitnessKeeper {
 }
 
 const isAlarming = ({ disk, links }: BrokerCondition, patienceMs: number): boolean =>
-  disk.pendingMs >= patienceMs || links.some(({ state }) => state === "unreached");
+  disk.pendingMs >= patienceMs ||
+  disk.error !== undefined ||
+  links.some(({ state }) => state === "unreached");
 
 const isSameFault = (one: BrokerFault | undefined, other: BrokerFault | undefined): boolean =>
-  one?.kind === other?.kind && isEqual(one?.peers ?? [], other?.peers ?? []);
+  one?.kind === other?.kind &&
+  one?.error === other?.error &&
+  isEqual(one?.peers ?? [], other?.peers ?? []);

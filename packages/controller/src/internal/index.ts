@@ -120,7 +120,7 @@ export {
 } from "../mirrors/mirror-entries.js";
 export { hasPlainSecrets } from "../mirrors/plain-secrets.js";
 export { schemaIdRange } from "../mirrors/schema-id-range.js";
-export { faultText } from "../partitions/broker-faults.js";
+export { faultCode, faultText } from "../partitions/broker-faults.js";
 export {
   type DiskReport,
   diskReportOf,
@@ -134,6 +134,7 @@ export {
   isInService,
   isSound,
   mayJoinIsr,
+  takesRecords,
 } from "../partitions/fitness.js";
 export { isStrandedOn } from "../partitions/former-disks.js";
 export { brokerNames } from "../partitions/health-text.js";

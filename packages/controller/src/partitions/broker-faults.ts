@@ -6,10 +6,28 @@ import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { brokerNames, counted, examples, type Found } from "./health-text.js";
 import type { Problem } from "./problem.js";
 
+type FaultCode = BrokerFault["kind"] | "disk-full" | "failing-disk";
+
+/**
+ * Returns the code that health shows. A disk that returns errors is stored as a stalled one, because
+ * the cluster treats both alike, and every release with faults knows that kind.
+ */
+export function faultCode({ error, kind }: BrokerFault): FaultCode {
+  if (error === undefined) {
+    return kind;
+  }
+  return error === "STORAGE_FULL" ? "disk-full" : "failing-disk";
+}
+
 /** Returns a sentence without its full stop, which names the broker first. */
-export function faultText(nodeId: NodeId, { kind, peers }: BrokerFault, place = ""): string {
+export function faultText(nodeId: NodeId, fault: BrokerFault, place = ""): string {
   const id = `${nodeId}${place}`;
-  switch (kind) {
+  const { error, peers } = fault;
+  switch (faultCode(fault)) {
+    case "disk-full":
+      return `The disk of broker ${id} is full`;
+    case "failing-disk":
+      return `The disk of broker ${id} fails with ${error}`;
     case "stalled-disk":
       return `The disk of broker ${id} has stopped responding`;
     case "slow-disk":
@@ -23,7 +41,9 @@ export function faultText(nodeId: NodeId, { kind, peers }: BrokerFault, place = 
   }
 }
 
-const remedies: Readonly<Record<Exclude<BrokerFault["kind"], "recovering">, string>> = {
+const remedies: Readonly<Record<Exclude<FaultCode, "recovering">, string>> = {
+  "disk-full": "Free space there, or give it a larger disk",
+  "failing-disk": "Check that disk or its volume, and the kernel's log",
   "stalled-disk": "Check that disk or its volume",
   "slow-disk": "Check that disk, and what else uses it",
   unreachable: "Check its --node-url, the DNS answer for that name, and firewalls",
@@ -43,11 +63,12 @@ export function* brokerFaults(
       continue;
     }
     const text = faultText(nodeId, fault, placeOf(broker));
-    if (fault.kind !== "recovering") {
+    const code = faultCode(fault);
+    if (code !== "recovering") {
       const led = partitions.filter(({ partition }) => partition.leader === nodeId);
-      const message = `${text}. ${effectOf(nodeId, partitions, led)}. ${remedies[fault.kind]}; the broker returns by itself when the fault ends.`;
+      const message = `${text}. ${effectOf(nodeId, partitions, led)}. ${remedies[code]}; the broker returns by itself when the fault ends.`;
       const isBlocking = led.length > 0 && fault.kind === "stalled-disk";
-      yield { code: fault.kind, severity: isBlocking ? "error" : "warning", message };
+      yield { code, severity: isBlocking ? "error" : "warning", message };
     } else if (!isFenced) {
       const message = `${text}, and leads again after a quiet period: nothing to do.`;
       yield { code: "recovering", severity: "notice", message };

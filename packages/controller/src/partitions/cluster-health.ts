@@ -197,8 +197,9 @@ function returnAdvice({ brokers }: MetadataImage, missing: readonly NodeId[]): s
 }
 
 function* disksFull(image: MetadataImage, partitions: readonly Found[]): Iterable<Problem> {
-  for (const { nodeId, isDiskFull, isFenced, nodeUrl } of image.brokers.values()) {
-    if (isDiskFull && !isFenced) {
+  for (const { fault, nodeId, isDiskFull, isFenced, nodeUrl } of image.brokers.values()) {
+    // A disk without room for the metadata is among the brokers' faults.
+    if (isDiskFull && !isFenced && fault?.error === undefined) {
       const led = partitions.filter(({ partition }) => partition.leader === nodeId);
       const effect =
         led.length === 0

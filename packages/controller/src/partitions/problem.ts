@@ -15,6 +15,7 @@ export interface ClusterProblem {
 /** The page on troubleshooting has a row for each. */
 export const problemCodes = [
   "stalled-disk",
+  "failing-disk",
   "slow-disk",
   "unreachable",
   "broken-link",

@@ -48,6 +48,7 @@ export {
   type BrokerCondition,
   type BrokerFault,
   brokerFault,
+  DISK_ERROR_BYTES_MAX,
   type DiskCondition,
   type LinkState,
 } from "../messages/fitness.js";

@@ -8,6 +8,7 @@ import {
   map,
   oneOf,
   sparse,
+  text,
   tuple,
   withOptional,
 } from "../schema.js";
@@ -16,16 +17,27 @@ import { int32, safeInteger } from "./fields.js";
 const BROKERS_MAX = 10_000;
 const durationMs = integer(0);
 
-export const diskCondition = map({
-  /** The age of the oldest operation that has not ended; 0 without one. */
-  pendingMs: durationMs,
-  /** The longest operation of the last few seconds, ended or not. */
-  longestMs: durationMs,
-  /** The mean duration of the latest syncs; 0 if the disk has been idle. */
-  syncMs: durationMs,
-  /** The time for which most syncs have been slow; 0 if they are quick. */
-  slowForMs: durationMs,
-});
+export const DISK_ERROR_BYTES_MAX = 32;
+const diskError = sparse<string | undefined>(text(DISK_ERROR_BYTES_MAX), undefined);
+
+export const diskCondition = withOptional(
+  map({
+    /** The age of the oldest operation that has not ended; 0 without one. */
+    pendingMs: durationMs,
+    /** The longest operation of the last few seconds, ended or not. */
+    longestMs: durationMs,
+    /** The mean duration of the latest syncs, or of the writes or reads if those are slow; 0 if the disk has been idle. */
+    syncMs: durationMs,
+    /** The time for which most syncs, writes or reads have been slow; 0 if they are quick. */
+    slowForMs: durationMs,
+    /** An operation has been slow or has failed, and the disk has not passed a test since. */
+    isInDoubt: sparse<boolean | undefined>(boolean, undefined),
+    /** The error with which the disk fails its tests, such as `EIO` or `STORAGE_FULL`. */
+    error: diskError,
+  }),
+  "error",
+  "isInDoubt",
+);
 export type DiskCondition = Infer<typeof diskCondition>;
 
 /** `doubtful`: the other broker is new or has been silent, but not yet for too long. */
@@ -44,12 +56,17 @@ export const brokerCondition = withOptional(
 );
 export type BrokerCondition = Infer<typeof brokerCondition>;
 
-export const brokerFault = map({
-  /** `recovering`: the fault has ended, and the broker is a follower until it has proved steady. */
-  kind: oneOf("stalled-disk", "slow-disk", "unreachable", "broken-link", "recovering"),
-  /** The brokers at the other end of the links that fail. */
-  peers: array(int32, BROKERS_MAX),
-});
+export const brokerFault = withOptional(
+  map({
+    /** `recovering`: the fault has ended, and the broker is a follower until it has proved steady. */
+    kind: oneOf("stalled-disk", "slow-disk", "unreachable", "broken-link", "recovering"),
+    /** The brokers at the other end of the links that fail. */
+    peers: array(int32, BROKERS_MAX),
+    /** The error with which a `stalled-disk` ends its operations; absent if they hang. */
+    error: diskError,
+  }),
+  "error",
+);
 export type BrokerFault = Infer<typeof brokerFault>;
 
 export const probeBrokerRequest = map({

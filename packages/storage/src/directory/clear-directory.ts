@@ -14,6 +14,7 @@ import {
   RECOVERY_POINT_FILE,
   RESERVE_FILE,
   TEMPORARY_SUFFIX,
+  TRIAL_FILE,
 } from "../files/segment-name.js";
 import { SCRUB_PLACE_FILE } from "./scrubber.js";
 
@@ -26,6 +27,7 @@ const OWN_FILES: readonly string[] = [
   RECOVERY_POINT_FILE,
   RESERVE_FILE,
   SCRUB_PLACE_FILE,
+  TRIAL_FILE,
   DIRECTORY_METADATA_FILE,
 ];
 

@@ -4,8 +4,9 @@
  */
 export { KeyHash } from "../compaction/key-hash.js";
 export { clearDataDirectory } from "../directory/clear-directory.js";
-export { replaceFile } from "../files/files.js";
+export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export { assertInvariant } from "../files/invariant.js";
+export { TRIAL_FILE } from "../files/segment-name.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
 export { visibleSlice } from "../read/visible-slice.js";
 export { placeholderBatches } from "../segment/placeholder-batch.js";

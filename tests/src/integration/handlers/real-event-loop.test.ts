@@ -1,10 +1,10 @@
 // Node's streams, async contexts and order of tasks, which need the real event loop.
 
-import { silentLogger } from "@millrace/runtime";
-import { createNodeRuntime } from "@millrace/runtime/node";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { PassThrough, Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { silentLogger } from "@millrace/runtime";
+import { createNodeRuntime } from "@millrace/runtime/node";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
 import { json, Millrace, pipeRecords } from "millrace";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -133,27 +133,30 @@ it("does its background work outside the context of the request that has first u
   expect(warnings.filter((warning) => warning.request !== undefined)).toEqual([]);
 });
 
-it.each(readers)("lets %s start many handlers in each turn of a busy event loop", async (_, open) => {
-  // Each turn seems to take 20 ms, and the handlers none.
-  const node = createNodeRuntime({ logger: silentLogger });
-  const startTurns = [];
-  let turn = 0;
-  const work = () => {
-    turn += 1;
-    return startTurns.length < 100 && setImmediate(work);
-  };
-  await client.close();
-  const runtime = { ...node, clock: { ...node.clock, monotonicMs: () => 20 * turn } };
-  client = new Millrace({ bootstrap: broker.url, runtime });
-  const consumer = open();
-  const handle = () => {
-    if (startTurns.push(turn) === 1) {
-      work();
-    }
-    return new Promise(() => undefined);
-  };
-  void consumer.run(handle, { concurrency: 100, ...("seek" in consumer && { orderBy: "key" }) });
-  await expect.poll(() => startTurns.length).toBe(100);
-  await consumer.close({ timeoutMs: 0 });
-  expect(startTurns.at(-1)).toBeLessThan(8);
-});
+it.each(readers)(
+  "lets %s start many handlers in each turn of a busy event loop",
+  async (_, open) => {
+    // Each turn seems to take 20 ms, and the handlers none.
+    const node = createNodeRuntime({ logger: silentLogger });
+    const startTurns = [];
+    let turn = 0;
+    const work = () => {
+      turn += 1;
+      return startTurns.length < 100 && setImmediate(work);
+    };
+    await client.close();
+    const runtime = { ...node, clock: { ...node.clock, monotonicMs: () => 20 * turn } };
+    client = new Millrace({ bootstrap: broker.url, runtime });
+    const consumer = open();
+    const handle = () => {
+      if (startTurns.push(turn) === 1) {
+        work();
+      }
+      return new Promise(() => undefined);
+    };
+    void consumer.run(handle, { concurrency: 100, ...("seek" in consumer && { orderBy: "key" }) });
+    await expect.poll(() => startTurns.length).toBe(100);
+    await consumer.close({ timeoutMs: 0 });
+    expect(startTurns.at(-1)).toBeLessThan(8);
+  },
+);

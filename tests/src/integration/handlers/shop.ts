@@ -36,16 +36,14 @@ export class Shop {
         ["orders", "invoices"].map((name) => ({ name, partitions })),
       );
       await using client = new Millrace(shop.app().options);
-      await client
-        .producer()
-        .send(
-          Array.from({ length: records }, (_, n) => ({
-            topic: "orders",
-            partition: n % partitions,
-            key: `${n}`,
-            value: `${n}`,
-          })),
-        );
+      await client.producer().send(
+        Array.from({ length: records }, (_, n) => ({
+          topic: "orders",
+          partition: n % partitions,
+          key: `${n}`,
+          value: `${n}`,
+        })),
+      );
       await test(shop);
     });
   }

@@ -120,6 +120,16 @@ const cases = {
     provoke: afflicted(({ machines }) => machines[2].disk.hang()),
     remedies: { "mend the volume": ({ machines }) => machines[2].disk.resume() },
   },
+  "failing-disk": {
+    async provoke(scene) {
+      await afflicted(({ machines }) =>
+        machines[2].disk.impair({ kind: "read", code: "IO_ERROR" }),
+      )(scene);
+      // A slow operation makes the broker test its disk, although its readers use the cache.
+      scene.machines[2].disk.stallNext(600);
+    },
+    remedies: { "mend the volume": ({ machines }) => machines[2].disk.impair(undefined) },
+  },
   "slow-disk": {
     provoke: afflicted(({ machines }) => machines[2].disk.delaySyncs(1_000)),
     remedies: { "relieve the disk": ({ machines }) => machines[2].disk.delaySyncs(0) },

@@ -9,6 +9,7 @@ export type HttpApiBroker = Needs<
   | "controller"
   | "extensions"
   | "figures"
+  | "fitness"
   | "freshMetadata"
   | "groups"
   | "logins"

@@ -7,7 +7,7 @@ import {
   type MetadataImage,
   type QuorumStatus,
 } from "@millrace/controller";
-import { balanceHints, isInService, roundsOf } from "@millrace/controller/internal";
+import { balanceHints, faultCode, isInService, roundsOf } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { suspicions } from "../../fitness/suspicions.js";
@@ -54,7 +54,7 @@ export const describeCluster: NativeOperation<"describeCluster", Services> = {
         softwareVersion,
         leaderCount: leaders.get(nodeId) ?? 0,
         replicaCount: replicas.get(nodeId) ?? 0,
-        fault: mayLookCloser ? entry.fault?.kind : undefined,
+        fault: mayLookCloser ? entry.fault && faultCode(entry.fault) : undefined,
       };
     });
     return {

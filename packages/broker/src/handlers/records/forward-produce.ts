@@ -17,6 +17,7 @@ type Services = Needs<
   | "controller"
   | "extensions"
   | "figures"
+  | "fitness"
   | "groups"
   | "logins"
   | "nodeId"

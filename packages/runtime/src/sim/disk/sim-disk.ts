@@ -37,6 +37,17 @@ export interface InFlight {
   abandon(prng: Prng): void;
 }
 
+/** A lasting fault of one kind of operation. */
+export interface Impairment {
+  readonly kind: OperationKind;
+  /** The error of each such operation; absent if they succeed. */
+  readonly code?: FileErrorCode;
+  /** Only files with this text in their path get the error. Default: all. */
+  readonly inPath?: string;
+  /** The time that each such asynchronous operation takes longer. */
+  readonly delayMs?: number;
+}
+
 interface PlannedFault {
   readonly kind: OperationKind;
   readonly code: FileErrorCode;
@@ -79,6 +90,7 @@ export class SimDisk {
   #openFileCount = 0;
   #usedBytes = 0;
   #stallMs: number | undefined;
+  #impairment: Impairment | undefined;
   #syncDelayMs = 0;
   /** The operations that wait for `resume`; undefined while the disk works. */
   #hanging: (() => void)[] | undefined;
@@ -149,6 +161,11 @@ export class SimDisk {
     this.#syncDelayMs = delayMs;
   }
 
+  /** Gives the disk a fault that lasts, also after a restart of the machine. Undefined ends it. */
+  impair(impairment: Impairment | undefined): void {
+    this.#impairment = impairment;
+  }
+
   /**
    * No asynchronous operation ends until `resume`, as on a network volume that is cut off. A
    * synchronous write still succeeds, because it only fills the page cache.
@@ -174,7 +191,8 @@ export class SimDisk {
       return;
     }
     const isSync = kind === "sync" || kind === "syncDirectory";
-    start(this.drawLatencyMs() + (isSync ? this.#syncDelayMs : 0));
+    const delayMs = this.#impairment?.kind === kind ? (this.#impairment.delayMs ?? 0) : 0;
+    start(this.drawLatencyMs() + delayMs + (isSync ? this.#syncDelayMs : 0));
   }
 
   /** Called before each mutation; may crash the node. Returns the unsubscribe function. */
@@ -301,8 +319,11 @@ export class SimDisk {
     const index = this.#planned.findIndex(
       (fault) => fault.kind === kind && (fault.path === undefined || fault.path === path),
     );
-    if (index !== -1) {
-      const code = this.#planned.splice(index, 1)[0]?.code ?? "IO_ERROR";
+    const lasting = this.#impairment;
+    const isImpaired = lasting?.kind === kind && path.includes(lasting.inPath ?? "");
+    const [planned] = index === -1 ? [] : this.#planned.splice(index, 1);
+    const code = planned?.code ?? (isImpaired ? lasting.code : undefined);
+    if (code !== undefined) {
       countFault(this.#world, `disk.${kind}.error`);
       return new FileError(code, path, `${path}: simulated ${code} in ${kind}`);
     }

@@ -1,0 +1,75 @@
+// Disks that fail at once, or only for one kind of operation, under every kind of user.
+
+import { Simulation } from "@millrace/simulation";
+import { describe, expect, it } from "vitest";
+import { loadModules } from "../everything/load-modules.js";
+import { Cluster } from "./cluster.js";
+import { checkBlame, checkProgress, checkReadiness } from "./judge.js";
+import { Progress } from "./progress.js";
+import { Users } from "./users.js";
+
+async function withUsers(play) {
+  await loadModules();
+  const simulation = new Simulation({ seed: 1, maxVirtualMs: 600_000 });
+  const cluster = new Cluster({ simulation, brokers: 3, planted: {}, log: undefined });
+  const progress = new Progress(() => simulation.nowMs);
+  const users = new Users(cluster, progress, undefined);
+  await simulation.run(async () => {
+    await cluster.start();
+    await users.start();
+    await cluster.untilHealthy();
+    const sinceMs = simulation.nowMs;
+    await cluster.until("all users progress", () => progress.hasAllSince(sinceMs));
+    const controller = await cluster.controller();
+    const [other, witness] = cluster.members.filter((member) => member !== controller);
+    progress.begin();
+    await play({ cluster, controller, other, progress, simulation, witness });
+    users.stop();
+    for (const { machine } of cluster.members) {
+      machine.disk.impair(undefined);
+      machine.disk.setCapacity(Number.POSITIVE_INFINITY);
+    }
+    await cluster.untilHealthy();
+    await cluster.until("every acknowledged record is read", () =>
+      [...users.acknowledged].every((value) => users.handled.has(value)),
+    );
+  });
+}
+
+/** Space that the broker frees is gone at once, as if another program took it. */
+const fill = (disk) => disk.setCapacity(0);
+
+describe.each(["controller", "other"])("the disk of the %s broker", (role) => {
+  it.each([
+    ["is full", /^disk-full$/, fill],
+    [
+      "needs 12 s for a sync",
+      /^(slow|stalled)-disk$/,
+      (disk) => disk.impair({ kind: "sync", delayMs: 12_000 }),
+    ],
+  ])("stops no user if it %s, and stays named", (_, code, inflict) =>
+    withUsers(async (scene) => {
+      const { cluster, progress, simulation, witness } = scene;
+      const victim = scene[role];
+      inflict(victim.machine.disk);
+      await simulation.sleep(8_000);
+      for (let look = 0; look < 5; look++) {
+        await simulation.sleep(1_500);
+        expect((await cluster.problemsAt(witness))[0].code).toMatch(code);
+        await checkReadiness(cluster, [victim]);
+      }
+      await checkBlame(cluster, [victim]);
+      checkProgress(progress);
+    }),
+  );
+});
+
+it("keeps the brokers ready when all disks are full, so that users can delete records", () =>
+  withUsers(async ({ cluster, simulation }) => {
+    for (const { machine } of cluster.members) {
+      fill(machine.disk);
+    }
+    await simulation.sleep(10_000);
+    const areReady = await Promise.all(cluster.members.map((member) => cluster.isReady(member)));
+    expect(areReady).toEqual([true, true, true]);
+  }));
