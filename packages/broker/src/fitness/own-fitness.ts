@@ -14,7 +14,7 @@ import {
   isSound,
   patienceOf,
 } from "@millrace/controller/internal";
-import type { NodeId } from "@millrace/protocol";
+import type { NodeId, TopicId } from "@millrace/protocol";
 import type { BrokerCondition, BrokerFault, DiskCondition } from "@millrace/protocol/internal";
 import type { Clock, Logger } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
@@ -101,6 +101,20 @@ export class OwnFitness implements ConditionSource {
     return this.isCutOff || !isRecorded || fault.kind === "stalled-disk";
   }
 
+  /**
+   * Returns what this broker knows of the partition's leader in its metadata. It is `replaced` if the
+   * cluster is known to go on without this broker, and `doubtful` if all other brokers are silent.
+   */
+  leaderStatus(topicId: TopicId, partition: number): "current" | "doubtful" | "replaced" {
+    const state = this.#options.controller.image.topicsById.get(topicId)?.partitions[partition];
+    const hasHeir =
+      state !== undefined && state.isr.length + state.eligibleLeaderReplicas.length > 1;
+    if (!hasHeir || !this.isOutdated) {
+      return "current";
+    }
+    return this.#isClusterAlive ? "replaced" : "doubtful";
+  }
+
   /** Why clients should not be sent to this broker; undefined if they may be. */
   get whyUnfit(): string | undefined {
     const { fault } = this;
@@ -175,6 +189,10 @@ export class OwnFitness implements ConditionSource {
     }
   }
 
+  get #isClusterAlive(): boolean {
+    return !this.isCutOff || this.#isOtherControllerKnown;
+  }
+
   get #isOtherControllerKnown(): boolean {
     return [...this.links.reports.values()].some(({ hasController }) => hasController === true);
   }
@@ -198,8 +216,9 @@ export class OwnFitness implements ConditionSource {
     if (!this.isOutdated) {
       this.#disconnection = { dueAtMs: 0, pauseMs: 0 };
     } else if (nowMs >= dueAtMs) {
-      const isCertain = !this.isCutOff || this.#isOtherControllerKnown;
-      const grownMs = isCertain ? 0 : Math.min(1.5 * lastPauseMs, DISCONNECT_PAUSE_MS_MAX);
+      const grownMs = this.#isClusterAlive
+        ? 0
+        : Math.min(1.5 * lastPauseMs, DISCONNECT_PAUSE_MS_MAX);
       const pauseMs = Math.max(this.patienceMs, grownMs);
       this.#disconnection = { dueAtMs: nowMs + pauseMs, pauseMs };
       this.disconnectClients(this.whyUnfit ?? "");

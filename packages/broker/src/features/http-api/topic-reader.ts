@@ -201,7 +201,11 @@ export class TopicReader {
     const sizeBytes = reads
       .flatMap(({ records }) => records)
       .reduce((sum, record) => sum + record.sizeBytes, 0);
-    const isUpToDate = reads.every(({ isAtEnd }) => isAtEnd);
+    const { fitness } = this.#broker;
+    const isUpToDate = reads.every(
+      ({ isAtEnd, next }) =>
+        isAtEnd && fitness.leaderStatus(topic.topicId, next.partition) === "current",
+    );
     return { cursor, reads, sizeBytes, isUpToDate, problem: errors[0] };
   }
 

@@ -17,7 +17,7 @@ import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import type { NativeOperation } from "../base/handler.js";
 
-type Services = Needs<"partitions">;
+type Services = Needs<"fitness" | "partitions">;
 
 type Wanted = RequestOf<"listOffsets">["partitions"][number];
 type Listed = ResponseOf<"listOffsets">["partitions"][number];
@@ -86,6 +86,11 @@ async function list(broker: Services, wanted: Wanted, question: Question): Promi
   const epochProblem = partition.epochProblem(wanted.currentLeaderEpoch);
   if (epochProblem !== undefined) {
     return refuse(wanted, epochProblem, null);
+  }
+  const isReplaced = broker.fitness.leaderStatus(wanted.topicId, wanted.partition) === "replaced";
+  if (isReplaced && wanted.timestamp !== EARLIEST_TIMESTAMP) {
+    const reason = `${broker.fitness.whyUnfit}, so another broker may have newer records`;
+    return refuse(wanted, "NOT_LEADER_OR_FOLLOWER", reason);
   }
   try {
     const found = await find(partition, wanted.timestamp, question);

@@ -87,6 +87,24 @@ describe("disks", () => {
     }));
 });
 
+it("a replaced leader with a hanging disk names no stale end", () =>
+  withCluster({}, async ({ cluster, load, simulation }) => {
+    const { machine } = await cluster.controller();
+    await load(1_000);
+    machine.disk.hang();
+    await load(8_000);
+    await simulation.sleep(2_000);
+    const address = `${machine.name}:9092`;
+    const exporter = simulation.node("exporter");
+    const client = new Millrace({ runtime: exporter.runtime(), bootstrap: `ws://${address}` });
+    const consumer = client.consumer({ topics: "orders", from: "earliest" });
+    let count = 0;
+    for await (const _ of consumer.records({ until: "end" })) {
+      count += 1;
+    }
+    expect(count).toBe(54);
+  }));
+
 describe("the last broker of a cluster", () => {
   const readAll = async (client) => {
     const consumer = client.consumer({ topics: "local", from: "earliest" });
