@@ -4,6 +4,7 @@
 
 import { isMillraceError, MillraceError, parseToken } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { contextsOf, type InContext } from "@millrace/runtime/internal";
 import { underSignal } from "../abort.js";
 import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";
 import { describeError } from "../error-text.js";
@@ -43,6 +44,8 @@ export class TokenLogin {
   readonly #token: TokenAuth["token"];
   readonly #runtime: ClientRuntime;
   readonly #closing: AbortSignalLike | undefined;
+  /** A token serves all callers, so its function runs in the context in which it was passed. */
+  readonly #inContext: InContext;
   #callCount = 0;
   /** The number of the latest call that has brought a token. */
   #heldCall = 0;
@@ -53,6 +56,7 @@ export class TokenLogin {
     this.#closing = closing;
     this.#token = token;
     this.#runtime = runtime;
+    this.#inContext = contextsOf(runtime).capture();
   }
 
   /**
@@ -134,7 +138,7 @@ export class TokenLogin {
 
   async #call(getToken: () => string | Promise<string>): Promise<string> {
     try {
-      return await getToken();
+      return await this.#inContext(getToken);
     } catch (error) {
       const message = `auth.token got no token: ${describeError(error)}`;
       throw new MillraceError("CONNECTION_FAILED", message, { cause: error });
