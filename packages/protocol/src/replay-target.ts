@@ -26,15 +26,32 @@ export function replayGroupIn(headers: readonly RecordHeader[], topic: string): 
   return target.startsWith(`${topic}/`) ? target.slice(topic.length + 1) : undefined;
 }
 
-/** As `replayGroupIn`, for the walker's record. */
+/** Returns the one group for which the walker's record was replayed to this topic, if any. */
 export function replayGroupOf(record: RecordWalker, topic: string): string | undefined {
+  const headers = ownHeadersOf(record);
+  return headers && replayGroupIn(headers, topic);
+}
+
+/**
+ * Returns whether compaction must not let the record replace its key's earlier values. A header that
+ * names another topic may be that of a topic which was restored under a new name, so the earlier value
+ * stays then too. A forwarded tombstone must still delete it.
+ */
+export function mayRepeatOldValue(record: RecordWalker, topic: string): boolean {
+  return record.valueLength < 0
+    ? replayGroupOf(record, topic) !== undefined
+    : ownHeadersOf(record)?.some(({ key }) => key === REPLAY_TARGET_HEADER) === true;
+}
+
+/** Returns the record's headers if one of them may be Millrace's own. */
+function ownHeadersOf(record: RecordWalker): readonly RecordHeader[] | undefined {
   const { bytes, end, offset } = record;
   const start = record.valueStart + Math.max(0, record.valueLength);
   if (!mayHaveOwnHeader(bytes, start, end)) {
     return undefined;
   }
   try {
-    return replayGroupIn(readRecordHeaders({ bytes, start, end, offset }), topic);
+    return readRecordHeaders({ bytes, start, end, offset });
   } catch {
     // Malformed headers fail the reader that asks for them, and must not stop compaction.
     return undefined;

@@ -2,8 +2,7 @@
 // both follow this plan.
 
 import type { ClusterClient } from "@millrace/client-core";
-import { SOFTWARE_VERSION } from "@millrace/client-core/internal";
-import { isMillraceError } from "@millrace/protocol";
+import { isMillraceError, type NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { FailedRecord } from "../dead-letter-source.js";
 import { findGenuine, findOutdated, mayWritersRepeat, type Source } from "./replay-evidence.js";
@@ -28,6 +27,8 @@ export interface ReplayVerdict {
   readonly doubt?: "unproven" | "outdated" | "unchecked";
 }
 
+const RELEASE_CHECK_MS = 5_000;
+
 type Verdicts = Map<FailedRecord, ReplayVerdict>;
 
 /** A letter can claim any name, and the caller needs no right to look at it. */
@@ -38,13 +39,19 @@ function undefinedIfRefused(error: unknown): undefined {
   throw error;
 }
 
-/** The compaction of brokers up to 0.6.0 takes a replay for one group as its key's newest value. */
-async function hasOlderBrokers({ client, signal }: Source): Promise<boolean> {
-  const { body } = await client.request("any", "describeCluster", {}, { signal });
-  return [body, ...body.brokers].some(
-    ({ softwareVersion }) =>
-      softwareVersion !== SOFTWARE_VERSION && /^0\.([0-5]\.|6\.0$)/.test(softwareVersion),
+/**
+ * The compaction of brokers up to 0.6.0 takes a replay for one group as its key's newest value. Those
+ * brokers also lack `renewTxn`, which needs no right to find out. A silent broker may be one of them.
+ */
+async function hasOlderBrokers(
+  { client, signal }: Source,
+  replicas: readonly NodeId[],
+): Promise<boolean> {
+  const options = { followedBy: "renewTxn", signal, timeoutMs: RELEASE_CHECK_MS } as const;
+  const asked = Array.from(new Set(replicas), (nodeId) =>
+    client.request({ nodeId }, "metadata", { topics: [], topicIds: [] }, options),
   );
+  return (await Promise.allSettled(asked)).some(({ status }) => status === "rejected");
 }
 
 /** Returns the letters that may go to their own group, although no name vouches for their source. */
@@ -68,7 +75,8 @@ async function protectNewerValues(source: Source, verdicts: Verdicts): Promise<v
   if (metadata?.deleteRetentionMs === undefined) {
     return;
   }
-  const isGroupSafe = (await hasOlderBrokers(source).catch(undefinedIfRefused)) !== true;
+  const replicas = metadata.partitions.flatMap((partition) => partition.replicas);
+  const isGroupSafe = !(await hasOlderBrokers(source, replicas));
   const risky = [...verdicts].filter(
     ([, { audience }]) => audience === "all" || (audience === "group" && !isGroupSafe),
   );

@@ -3,7 +3,6 @@
  * @packageDocumentation
  */
 
-export { SOFTWARE_VERSION } from "../connection/software.js";
 export { describeCauses, describeError } from "../error-text.js";
 export { FROZEN_FROM_MS, IdleTimer, isIdleTimeout, withIdleTimeouts } from "../idle-timeout.js";
 export {

@@ -101,6 +101,7 @@ export {
 export {
   isReplayForOthers,
   mayHaveOwnHeader,
+  mayRepeatOldValue,
   REPLAY_TARGET_HEADER,
   replayGroupIn,
   replayGroupOf,

@@ -77,24 +77,27 @@ describe("cleaning a compacted log", () => {
     });
   });
 
-  it("lets no replay for one group replace a value, and removes it with its key's next value", async () => {
-    await inWorld(async ({ put, clean, log, runtime }) => {
-      const header = replayTargetHeader(log.topic, "mailer");
-      const cleaned = async (): Promise<string> => {
-        for (const value of "123") {
-          await put("other", value);
-        }
-        await clean();
-        return brief((await recordsOf(log, runtime.compute)).filter(({ key }) => key === "a"));
-      };
-      await put("a", "old");
-      await put("a", "new");
-      await appendKeyed(log, { records: [{ key: "a", value: "old", header }] }, runtime.compute);
-      expect(await cleaned()).toBe("1:a=new 2:a=old");
-      await put("a", "newer");
-      expect(await cleaned()).toBe("6:a=newer");
-    });
-  });
+  it.each(["", "-before-restore"])(
+    "lets no replay to the topic%s replace a value, and removes it with its key's next value",
+    async (suffix) => {
+      await inWorld(async ({ put, clean, log, runtime }) => {
+        const header = replayTargetHeader(log.topic + suffix, "mailer");
+        const cleaned = async (): Promise<string> => {
+          for (const value of "123") {
+            await put("other", value);
+          }
+          await clean();
+          return brief((await recordsOf(log, runtime.compute)).filter(({ key }) => key === "a"));
+        };
+        await put("a", "old");
+        await put("a", "new");
+        await appendKeyed(log, { records: [{ key: "a", value: "old", header }] }, runtime.compute);
+        expect(await cleaned()).toBe("1:a=new 2:a=old");
+        await put("a", "newer");
+        expect(await cleaned()).toBe("6:a=newer");
+      });
+    },
+  );
 
   it("fills the offsets of what went, so that reading from any offset leads to the next record", async () => {
     await inWorld(async ({ put, clean, log, runtime }) => {
