@@ -1,23 +1,15 @@
 // A handler may return nothing, which JSON cannot express. Such a result is stored as an empty value.
 
-import {
-  innerOfNullable,
-  json,
-  type Serde,
-  type SerdeLike,
-  toSerde,
-  validate,
-} from "../typed/serde.js";
+import { innerOfNullable, type Serde, type SerdeLike, toSerde, validate } from "../typed/serde.js";
 
-/** A validator decides whether the result may be missing. Serdes of other formats stay as they are. */
+/** Only a validator can allow a missing result. With `json<T>()`, a forgotten `return` must fail. */
 export function resultSerde<In, Out>(like: SerdeLike<In, Out>): Serde<In, Out> {
   const serde = toSerde(like);
   const inner = innerOfNullable(like) ?? like;
-  const isPlainJson = "serialize" in inner && inner.serialize === json().serialize;
-  if (!(isPlainJson || "~standard" in inner)) {
+  if (!("~standard" in inner)) {
     return serde;
   }
-  const nothing = (): Out => ("~standard" in inner ? validate(inner, undefined) : undefined) as Out;
+  const nothing = (): Out => validate(inner, undefined) as Out;
   return {
     serialize(data) {
       if (data !== undefined) {

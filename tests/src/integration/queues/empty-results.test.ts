@@ -5,7 +5,6 @@ import { simulated } from "../sdk/sdk-world.js";
 
 it.each([
   ["z.void()", z.void(), undefined, undefined],
-  ["json<void>()", json<void>(), undefined, undefined],
   ["a nullable validator", nullable(z.string().optional()), undefined, undefined],
   ["a default", z.string().default("none"), undefined, "none"],
   ["an optional text that is empty", z.string().optional(), "", ""],
@@ -20,10 +19,14 @@ it.each([
   }),
 );
 
-it("fails a job without a result, if the validator demands one", () =>
+it.each([
+  ["a validator that demands one", z.string()],
+  ["json()", json()],
+])("fails a job without a result under %s", (_, result) =>
   simulated(async ({ client }) => {
-    const queue = client.queue(defineQueue("emails", { result: z.string() }));
+    const queue = client.queue(defineQueue("emails", { result }));
     void queue.work(() => {});
     const { jobId } = await queue.add("welcome");
     await expect(queue.result(jobId)).rejects.toMatchObject({ code: "JOB_FAILED" });
-  }));
+  }),
+);
