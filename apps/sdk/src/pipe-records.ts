@@ -14,15 +14,21 @@ import { MillraceError } from "@millrace/protocol";
 
 /** The parts of Node's `Writable` that `pipeRecords` uses. */
 export interface NodeSink {
+  /** Calls back when the sink has taken the chunk. */
   write(chunk: never, callback: (error?: Error | null) => void): unknown;
+  /** Calls back when the sink has finished. */
   end(callback: (error?: Error | null) => void): unknown;
+  /** Ends the sink after an error. */
   destroy(): unknown;
+  /** Adds a listener. */
   on(event: "close" | "error", listener: (error?: unknown) => void): unknown;
+  /** Removes a listener. */
   off(event: "close" | "error", listener: (error?: unknown) => void): unknown;
 }
 
 /** The parts of a web `WritableStream` that `pipeRecords` uses. */
 export interface WebSink<Chunk> {
+  /** Locks the stream for one writer. */
   getWriter(): {
     readonly closed: Promise<unknown>;
     write(chunk: Chunk): Promise<void>;

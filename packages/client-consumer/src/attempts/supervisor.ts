@@ -100,7 +100,8 @@ export class Supervisor {
     const wantedMs = this.#closing?.loopTimeoutMs ?? (isCommitting ? GRACE_MS : 0);
     const waitMs = Math.min(wantedMs, this.#remainingMs);
     if (waitMs > 0 && !(await settlesWithin(ended, clock, waitMs, { keepsAlive: true }))) {
-      logger.warn({ waitedMs: Math.round(waitMs) }, BODY_UNFINISHED);
+      // It is no warning, because a program may have taken one record by `next()` on purpose.
+      logger.info({ waitedMs: Math.round(waitMs) }, BODY_UNFINISHED);
     }
   }
 

@@ -13,7 +13,7 @@ import type { SimNode } from "@millrace/simulation";
 export class UserProcess {
   readonly machine: SimNode;
   readonly runtime: ClientRuntime;
-  /** The messages that the SDK has logged as warnings or errors. */
+  /** The messages that the SDK has logged at the default level, which includes `info`. */
   readonly warnings: string[] = [];
   /** The longest time for which the process has computed without a turn of its event loop. */
   longestStallMs = 0;
@@ -22,7 +22,7 @@ export class UserProcess {
 
   constructor(machine: SimNode, extras: Partial<ClientRuntime> = {}) {
     const warn = (_: object, message: string): void => void this.warnings.push(message);
-    const logger: Logger = { ...silentLogger, warn, error: warn, child: () => logger };
+    const logger: Logger = { ...silentLogger, info: warn, warn, error: warn, child: () => logger };
     const runtime = machine.runtime({ logger });
     const { clock } = runtime;
     this.machine = machine;
