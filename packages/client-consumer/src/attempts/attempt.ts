@@ -32,16 +32,6 @@ const noTransaction = (): never => {
 
 /** The handler's second argument. */
 class HandlerContext implements RecordTransactionScope {
-  /** A getter of the class would be missing in `{ ...context }`, so each context gets this one. */
-  static readonly #signalProperty: PropertyDescriptor = {
-    enumerable: true,
-    configurable: true,
-    get(this: HandlerContext): AbortSignalLike {
-      return this.#owner.takeSignal();
-    },
-  };
-
-  declare readonly signal: PlatformAbortSignal;
   readonly attempt: number;
   readonly cancel: Cancel;
   readonly send: Send;
@@ -52,9 +42,27 @@ class HandlerContext implements RecordTransactionScope {
     this.attempt = number;
     this.cancel = cancel ?? noTransaction;
     this.send = send ?? noTransaction;
-    Object.defineProperty(this, "signal", HandlerContext.#signalProperty);
+  }
+
+  get signal(): PlatformAbortSignal {
+    return this.#owner.takeSignal() as PlatformAbortSignal;
+  }
+
+  /** Makes `signal` an own property, because `{ ...context }` leaves out a getter of the class. */
+  static exposeSignal(context: HandlerContext): void {
+    const get = (): AbortSignalLike => context.#owner.takeSignal();
+    Reflect.defineProperty(context, "signal", { configurable: true, enumerable: true, get });
   }
 }
+
+/** Defining a getter costs ten times as much as a proxy, so it waits until a context is copied. */
+const copyable: ProxyHandler<HandlerContext> = {
+  get: (context, key) => Reflect.get(context, key),
+  ownKeys(context) {
+    HandlerContext.exposeSignal(context);
+    return Reflect.ownKeys(context);
+  },
+};
 
 export class Attempt {
   readonly record: ConsumerRecord;
@@ -72,7 +80,7 @@ export class Attempt {
     this.record = options.record;
     this.#lease = options.lease;
     this.#abandoned = abandoned;
-    this.context = new HandlerContext(this, options);
+    this.context = new Proxy(new HandlerContext(this, options), copyable);
   }
 
   /** The error of its time limit; undefined unless that has passed. */

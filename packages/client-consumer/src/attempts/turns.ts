@@ -11,7 +11,7 @@ const SLICE_MS = 4;
 /** One `defer` can come before the timers. After work this long, the reader waits for a second one. */
 const LONG_MS = 50;
 /** Reading the clock costs as much as a trivial record, so such records share a reading. */
-const TRIVIAL_MS = 0.02;
+const TRIVIAL_MS = 0.1;
 const UNTIMED_STEPS_MAX = 7;
 
 export class Turns {

@@ -11,6 +11,7 @@ import type { Offset } from "@millrace/protocol";
 import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import { ReadyLanes } from "./ready-lanes.js";
 import { hasRoom, type RunRoomOptions } from "./run-capacity.js";
 import {
   type Lane,
@@ -36,7 +37,7 @@ export class RunSchedule {
    * running.
    */
   readonly #lanes = new YoungMap<unknown, Lane>();
-  readonly #readyLanes = new YoungSet<Lane>();
+  readonly #readyLanes = new ReadyLanes();
   readonly #restingLanes = new Set<Lane>();
   #running = 0;
   #setAside = 0;
@@ -113,7 +114,9 @@ export class RunSchedule {
 
   /** Whether the record is under suspicion. */
   isCareful({ partitionState, record }: RunTask): boolean {
-    return record.offset < (this.#progress.get(partitionState)?.carefulTo ?? 0);
+    return (
+      this.#careful.size > 0 && record.offset < (this.#progress.get(partitionState)?.carefulTo ?? 0)
+    );
   }
 
   /** Takes in the next record of its partition, which was tried `attempts` times before. */
@@ -135,8 +138,9 @@ export class RunSchedule {
     };
     progress.tasks.push(task);
     progress.readTo = record.offset + 1;
-    progress.pendingRecords++;
-    this.#occupied.add(progress);
+    if (++progress.pendingRecords === 1) {
+      this.#occupied.add(progress);
+    }
     progress.pendingBytes += bytes;
     lane.bytes += bytes;
     lane.tasks.push(task);
@@ -249,7 +253,9 @@ export class RunSchedule {
   /** Taken in and not done, or done out of turn, in the order of the offsets. */
   tasksOf(state: PartitionState): readonly RunTask[] {
     const progress = this.#progress.get(state);
-    return progress?.generation === state.generation ? progress.tasks : [];
+    return progress?.generation === state.generation
+      ? progress.tasks.slice(progress.firstOpen)
+      : [];
   }
 
   /** Partitions with records taken in and not done. */
@@ -274,8 +280,11 @@ export class RunSchedule {
 
   /** The first of these that may run. */
   #ready(isWanted: (task: RunTask) => boolean): RunTask | undefined {
-    for (const lane of this.#readyLanes) {
+    for (let lane = this.#readyLanes.first; lane !== undefined; ) {
+      // `#head` may take the lane off the list.
+      const { nextReady }: Lane = lane;
       const task = this.#head(lane);
+      lane = nextReady;
       if (task !== undefined && !task.partitionState.isPaused && isWanted(task)) {
         return task;
       }
@@ -332,16 +341,19 @@ export class RunSchedule {
 
   #advance(state: PartitionState, progress: PartitionProgress): void {
     const { tasks } = progress;
-    let doneCount = 0;
-    while (tasks[doneCount]?.state === "done") {
-      doneCount++;
+    while (progress.firstOpen < tasks.length && tasks[progress.firstOpen]?.state === "done") {
+      progress.firstOpen++;
     }
-    tasks.splice(0, doneCount);
-    if ((tasks[0]?.record.offset ?? progress.readTo) >= progress.carefulTo) {
+    if (2 * progress.firstOpen >= tasks.length) {
+      tasks.splice(0, progress.firstOpen);
+      progress.firstOpen = 0;
+    }
+    const processedTo = tasks[progress.firstOpen]?.record.offset ?? progress.readTo;
+    if (this.#careful.size > 0 && processedTo >= progress.carefulTo) {
       this.#careful.delete(state);
     }
     if (progress.generation === state.generation) {
-      state.processed(tasks[0]?.record.offset ?? progress.readTo);
+      state.processed(processedTo);
     }
   }
 

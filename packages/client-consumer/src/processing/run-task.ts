@@ -26,12 +26,17 @@ export interface Lane {
   restsUntilMs: number | undefined;
   /** One of its records had to be tried again, and it was not empty since. */
   isSlow: boolean;
+  /** Its neighbours in `ReadyLanes`. */
+  previousReady: Lane | undefined;
+  nextReady: Lane | undefined;
 }
 
 /** The unfinished records of one partition. */
 export interface PartitionProgress {
-  /** In the order of their offsets; the first is not done. */
+  /** In the order of their offsets. It is empty, or has a task that is not done. */
   readonly tasks: RunTask[];
+  /** The index of the first task that is not done. Removing each earlier one would move all others. */
+  firstOpen: number;
   readonly generation: number;
   /** Behind the last record, and the empty offsets after it. */
   readTo: Offset;
@@ -51,10 +56,13 @@ export const newLane = (key: unknown): Lane => ({
   bytes: 0,
   restsUntilMs: undefined,
   isSlow: false,
+  previousReady: undefined,
+  nextReady: undefined,
 });
 
 export const newProgress = (generation: number): PartitionProgress => ({
   tasks: [],
+  firstOpen: 0,
   generation,
   readTo: -1,
   pendingRecords: 0,

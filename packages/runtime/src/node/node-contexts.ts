@@ -5,13 +5,15 @@ import { AsyncResource } from "node:async_hooks";
 import type { AsyncContexts, InContext } from "../async-context.js";
 
 const RESOURCE_TYPE = "Millrace";
+/** Looking up the default trigger is a third of the cost of a call. */
+const NO_TRIGGER = 0;
 
 /**
  * Up to Node 22, `enterWith` changes the current resource. With `AsyncLocalStorage.snapshot()`, one
  * call's store would therefore reach the next call, so each call gets a resource of its own.
  */
 const inOwnResource = <T>(work: () => T): T =>
-  new AsyncResource(RESOURCE_TYPE).runInAsyncScope(work);
+  new AsyncResource(RESOURCE_TYPE, NO_TRIGGER).runInAsyncScope(work);
 
 function capture(): InContext {
   const captured = new AsyncResource(RESOURCE_TYPE);

@@ -43,15 +43,13 @@ function compute(): void {
 async function fill(bootstrap: string): Promise<void> {
   await using client = new Millrace(bootstrap);
   await client.admin().createTopics(["orders", "invoices"].map((name) => ({ name })));
-  await client
-    .producer()
-    .send(
-      Array.from({ length: RECORD_COUNT }, (_, n) => ({
-        topic: "orders",
-        key: `${n}`,
-        value: `${n}`,
-      })),
-    );
+  await client.producer().send(
+    Array.from({ length: RECORD_COUNT }, (_, n) => ({
+      topic: "orders",
+      key: `${n}`,
+      value: `${n}`,
+    })),
+  );
 }
 
 const column = (value: number): string => value.toFixed(1).padStart(12);

@@ -1,0 +1,54 @@
+// The lanes whose first record may start, in the order in which they became ready. A lane leaves and
+// joins them for each of its records, which a linked list does without the hashing of a `Set`.
+
+import type { Lane } from "./run-task.js";
+
+export class ReadyLanes {
+  #first: Lane | undefined;
+  #last: Lane | undefined;
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Each lane's `nextReady` leads to the others. */
+  get first(): Lane | undefined {
+    return this.#first;
+  }
+
+  has(lane: Lane): boolean {
+    return lane.previousReady !== undefined || this.#first === lane;
+  }
+
+  /** A lane that is ready already keeps its place. */
+  add(lane: Lane): void {
+    if (!this.has(lane)) {
+      this.#link(this.#last, lane);
+      this.#last = lane;
+      this.#size += 1;
+    }
+  }
+
+  delete(lane: Lane): void {
+    if (this.has(lane)) {
+      this.#link(lane.previousReady, lane.nextReady);
+      lane.previousReady = undefined;
+      lane.nextReady = undefined;
+      this.#size -= 1;
+    }
+  }
+
+  #link(before: Lane | undefined, after: Lane | undefined): void {
+    if (before === undefined) {
+      this.#first = after;
+    } else {
+      before.nextReady = after;
+    }
+    if (after === undefined) {
+      this.#last = before;
+    } else {
+      after.previousReady = before;
+    }
+  }
+}
