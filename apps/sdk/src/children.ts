@@ -14,9 +14,9 @@ interface Child {
  * Producers, consumers or admin clients to close with the client, while they are referenced.
  * An unreferenced producer has nothing left to send, because records in flight reference it.
  */
-export class Children {
-  readonly #references = new Set<WeakRef<Child>>();
-  readonly #registry = new FinalizationRegistry<WeakRef<Child>>((reference) => {
+export class Children<Kind extends Child = Child> {
+  readonly #references = new Set<WeakRef<Kind>>();
+  readonly #registry = new FinalizationRegistry<WeakRef<Kind>>((reference) => {
     this.#references.delete(reference);
   });
 
@@ -24,17 +24,20 @@ export class Children {
     return this.#references.size === 0;
   }
 
-  add<T extends Child>(child: T): T {
+  add<T extends Kind>(child: T): T {
     const reference = new WeakRef(child);
     this.#references.add(reference);
     this.#registry.register(child, reference);
     return child;
   }
 
+  list(): Kind[] {
+    return [...this.#references].flatMap((reference) => reference.deref() ?? []);
+  }
+
   /** Closes all children, whatever happens to one. Resolves to their errors. */
   async close(options: ReaderCloseOptions): Promise<unknown[]> {
-    const open = [...this.#references].flatMap((reference) => reference.deref() ?? []);
-    const outcomes = await Promise.allSettled(open.map((child) => child.close(options)));
+    const outcomes = await Promise.allSettled(this.list().map((child) => child.close(options)));
     return outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason] : []));
   }
 }

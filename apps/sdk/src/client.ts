@@ -152,8 +152,9 @@ export abstract class Client implements AsyncDisposable {
   readonly schemas: SchemaRegistry;
   readonly #cluster: ClusterClient;
   readonly #lookUps: PendingWork;
-  /** Consumers and tables close first, because their handlers may still send. */
+  /** Consumers close first, because their handlers may still send, and use tables. */
   readonly #readers = new Children();
+  readonly #tables = new Children<Table<never, unknown, never, unknown>>();
   readonly #others = new Children();
   readonly #queues = new WeakMap<object, object>();
   /** By name, because a program may define the same queue in each of its requests. */
@@ -383,7 +384,14 @@ export abstract class Client implements AsyncDisposable {
     const cluster = this.#openForReaders;
     const { codecs, name } = resolveTopic(topic, options);
     const all = codecs === undefined ? options : { ...copyOptions(options), ...codecs };
-    return this.#readers.add(new Table(this, { cluster, lookUps: this.#lookUps }, name, all));
+    return this.#tables.add(
+      new Table<never, unknown, never, unknown>(
+        this,
+        { cluster, lookUps: this.#lookUps },
+        name,
+        all,
+      ),
+    );
   }
 
   /**
@@ -507,9 +515,14 @@ export abstract class Client implements AsyncDisposable {
 
   async #close({ loopTimeoutMs = GRACE_MS, timeoutMs }: ReaderCloseOptions): Promise<void> {
     const remaining = closeBudget(this.#cluster.runtime.clock, { timeoutMs });
-    const errors = this.#readers.isEmpty
-      ? []
-      : await this.#readers.close({ timeoutMs, loopTimeoutMs });
+    const errors: unknown[] = [];
+    if (!this.#readers.isEmpty || !this.#tables.isEmpty) {
+      const limits = { timeoutMs, loopTimeoutMs };
+      const loops = this.#tables.list().map((table) => Table.endLoops(table, limits));
+      errors.push(...(await this.#readers.close(limits)));
+      await Promise.all(loops);
+      errors.push(...(await this.#tables.close(remaining())));
+    }
     this.#areReadersClosed = true;
     if (!this.#lookUps.isIdle) {
       await this.#lookUps.beforeClose(remaining());

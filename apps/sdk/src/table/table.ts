@@ -233,17 +233,25 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     return this.#events.add(name, listener);
   }
 
+  /** @internal Ends the loops over changes, and waits for their bodies. The table stays open. */
+  static async endLoops<KeyIn, KeyOut, ValueIn, ValueOut>(
+    table: Table<KeyIn, KeyOut, ValueIn, ValueOut>,
+    limits: ReaderCloseOptions,
+  ): Promise<void> {
+    const loops = [...table.#feeds].flatMap((feed) => feed.finish() ?? []);
+    table.#supervisor.beginClose(limits);
+    await table.#supervisor.awaitLoop(Promise.all(loops), { isCommitting: false });
+  }
+
   /** Sends the pending writes, stops reading and frees the entries. Idempotent. */
   async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
     const { loopTimeoutMs: given, ...others } = options;
     const loopTimeoutMs = loopTimeoutOption(given, "loopTimeoutMs");
     this.#isUnopened = false;
     this.#events.close();
-    const loops = [...this.#feeds].flatMap((feed) => feed.finish() ?? []);
-    if (loops.length > 0 && loopTimeoutMs !== undefined) {
+    if (loopTimeoutMs !== undefined) {
       const timeoutMs = millisecondsOf(others.timeoutMs, "timeoutMs");
-      this.#supervisor.beginClose({ loopTimeoutMs, timeoutMs });
-      await this.#supervisor.awaitLoop(Promise.all(loops), { isCommitting: false });
+      await Table.endLoops(this, { loopTimeoutMs, timeoutMs });
     }
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
@@ -291,7 +299,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   #read(): TableReader<KeyOut, ValueOut> {
-    // The table closes this consumer itself, because the loops over its changes may still write.
+    // The table closes this consumer itself, because handlers may use the table during a shutdown.
     const consumer = new Consumer({
       client: this.#cluster,
       topics: [this.name],

@@ -193,3 +193,20 @@ it("lets the loop over a table's changes write to it while the client closes", (
     await closed;
     expect(await shop.site.records("orders")).toHaveLength(2);
   }));
+
+it("keeps a table open until the handlers of a closing client have ended", () =>
+  Shop.run({ records: 1 }, async (shop) => {
+    const app = shop.app();
+    const client = new Millrace(app.options);
+    const table = client.table("invoices");
+    const seen = [];
+    await client.consumer(group).run(async () => {
+      void client.close();
+      await app.process.sleep(10_000);
+      await table.set("last", 7);
+      seen.push(table.get("last"));
+    });
+    await client.close();
+    expect(seen).toEqual([7]);
+    expect(() => table.get("last")).toThrow(expect.objectContaining({ code: "CLOSED" }));
+  }));
