@@ -152,7 +152,9 @@ describe.each(examples)("the example $section of $release", ({ code, release, se
 it("refuses an example whose user lacks a right", async () => {
   const url = await startBroker();
   const code = 'await client.producer().send({ topic: "orders", value: "paid" });';
-  await expect(run(code, url, await userWith(url, ["read topic:orders", "write topic:invoices"]))).rejects.toMatchObject({
+  await expect(
+    run(code, url, await userWith(url, ["read topic:orders", "write topic:invoices"])),
+  ).rejects.toMatchObject({
     code: "TOPIC_AUTHORIZATION_FAILED",
   });
 });

@@ -7,13 +7,14 @@ const INSTRUCTION =
 const CORRECTION = /\bThis corrects \w/;
 const CONFLICT = /compatibility\.md#([\w-]+)\)/g;
 
-/** Returns the text between a heading, given with its `#` signs, and the next one of that level or above. */
+/** Returns the texts between each such heading, given with its `#` signs, and the next one of that level or above. */
 function sectionOf(page: string, heading: string): string {
-  const [, rest] = page.split(`\n${heading}\n`);
-  if (rest === undefined) {
+  const [, ...rests] = page.split(`\n${heading}\n`);
+  if (rests.length === 0) {
     throw new Error(`cannot check the upgrade notes: the heading "${heading}" is missing`);
   }
-  return rest.split(new RegExp(`^#{1,${heading.indexOf(" ")}} `, "m"))[0] ?? "";
+  const nextHeading = new RegExp(`^#{1,${heading.indexOf(" ")}} `, "m");
+  return rests.map((rest) => rest.split(nextHeading)[0]).join("\n");
 }
 
 /** Returns the items of lists, and the rows of tables. */
