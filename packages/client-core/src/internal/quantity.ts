@@ -73,7 +73,7 @@ export function parseOffset(text: string): number {
   if (quantityOf(text)?.unit === "m") {
     throw new InputError(
       "ambiguous",
-      `${quoteInput(text)} can mean minutes or millions. Write a number of records in digits.`,
+      `${quoteInput(text)} can mean minutes or millions. Write a number in digits, or minutes as in 10min where a time is allowed.`,
     );
   }
   return parseCount(text);

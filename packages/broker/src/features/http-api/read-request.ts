@@ -64,7 +64,7 @@ function positionOf(text: string, nowMs: number): StartPosition {
   } catch (error) {
     throw error instanceof InputError
       ? invalid(
-          `offset must be a number, the cursor of an earlier response, or a position. ${error.message}`,
+          `offset must be a number, the cursor of an earlier response, or a position. ${error.message} A date needs its time zone here, with + written as %2B.`,
         )
       : error;
   }

@@ -44,7 +44,10 @@ it("deletes all data of a stopped broker, and no file of the user", async () => 
   await prepareData(folder, true, note);
   await expectUnchanged(folder, { ...project, ...photos });
   expect((await readdir(dataDirectory)).sort()).toEqual(["app.sqlite", "photos-2024"]);
-  expect(note.mock.calls).toEqual([[expect.stringContaining("app.sqlite and 1 more")]]);
+  expect(note.mock.calls).toEqual([
+    [expect.stringContaining("has deleted")],
+    [expect.stringContaining("app.sqlite and 1 more")],
+  ]);
 });
 
 it("leaves a data directory of Kafka alone", async () => {

@@ -53,6 +53,11 @@ export async function prepareData(
   note: (text: string) => void,
 ): Promise<string> {
   const directory = join(folder, "data");
+  if (await isMillraces(folder)) {
+    note(
+      `${folder} has the data of millrace start, which dev leaves alone. Its own are in ${directory}.`,
+    );
+  }
   // The current folder is the project's, even while it is empty.
   if (resolve(folder) === process.cwd() || !(await hideIfEmpty(folder))) {
     await hideIfEmpty(directory);
@@ -60,6 +65,7 @@ export async function prepareData(
   if (isFresh && existsSync(directory)) {
     if (await isMillraces(directory)) {
       await clear(directory);
+      note(`--fresh has deleted all topics, groups and settings in ${directory}.`);
     }
     const kept = (await readdir(directory)).filter((name) => !name.startsWith("."));
     if (kept.length > 0) {

@@ -133,7 +133,9 @@ function banner(
 ): string {
   const { bold, cyan, dim, green } = colors;
   const data =
-    dev.data === undefined ? [] : [`  data      ${dev.data}, kept (--fresh starts empty)`];
+    dev.data === undefined
+      ? []
+      : [`  data      ${dev.data}, kept for the next run (--fresh starts empty)`];
   return [
     "",
     `  ${bold("Millrace")} is ready`,

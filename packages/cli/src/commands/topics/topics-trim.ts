@@ -71,7 +71,7 @@ async function planTrim(
   if (partitions === undefined && typeof before === "number" && starts.length > 1) {
     throw usageError(
       `${topic} has ${starts.length} partitions, and an offset means something else in each.`,
-      "Add --partition P, or use --before end for all of them.",
+      "Add --partition P, or name a time, as in --before 7d.",
     );
   }
   const kept = await offsetsAt(before, ends, list);
@@ -98,6 +98,10 @@ async function trim(context: CommandContext, topic: string, options: TrimOptions
     const total = plan.reduce((sum, row) => sum + row.deletedOffsets, 0);
     const isDryRun = options.dryRun === true;
     const starts = new Map(plan.map((row) => [row.partition, row.newStartOffset]));
+    const { before } = options;
+    if (typeof before === "object" && "timestamp" in before && before.timestamp > Date.now()) {
+      terminal.note("--before names a time in the future, so the newest records go too.");
+    }
     await showRemoval(context, client, { kind: "trim", topic, starts });
     if (!isDryRun && total > 0 && options.yes !== true) {
       if (terminal.isInteractive) {
