@@ -11,9 +11,12 @@ import {
   withDefault,
 } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
 
 /** The parts of Node's `Writable` that `pipeRecords` uses. */
 export interface NodeSink {
+  /** True once the sink has closed. */
+  readonly destroyed?: boolean;
   /** Calls back when the sink has taken the chunk. */
   write(chunk: never, callback: (error?: Error | null) => void): unknown;
   /** Calls back when the sink has finished. */
@@ -57,6 +60,18 @@ const pipeOptions = { end: withDefault(trueOrFalse, true) } satisfies OptionTabl
 const hasMethod = (value: unknown, name: string | symbol): boolean =>
   typeof Object(value)[name] === "function";
 
+/** A socket is the end of a chain. Any other stream that can be read passes its chunks on. */
+const isRelay = (sink: unknown): boolean =>
+  hasMethod(sink, "read") && !hasMethod(sink, "setNoDelay");
+
+/** A consumer's loop takes a signal, which ends it even while it waits for a record. */
+interface Reader<Chunk> extends AsyncIterable<Chunk> {
+  records(options: { readonly signal: AbortSignalLike }): AsyncIterator<Chunk>;
+}
+
+const isConsumer = <Chunk>(source: AsyncIterable<Chunk>): source is Reader<Chunk> =>
+  hasMethod(source, "records") && hasMethod(source, "health");
+
 const sourceRule = rule<unknown>(
   "a consumer, or an async generator over one, but no stream, because a stream reads ahead",
   (value) =>
@@ -65,10 +80,10 @@ const sourceRule = rule<unknown>(
     !hasMethod(value, "pipeTo"),
 );
 const sinkRule = rule<unknown>(
-  "a Writable or a WritableStream, but no Transform, because that only buffers what it takes",
+  "a Writable or a WritableStream, but no Transform or other Duplex except a socket, because those confirm what they have only buffered",
   (value) =>
     hasMethod(value, "getWriter") ||
-    (hasMethod(value, "write") && hasMethod(value, "on") && !hasMethod(value, "_transform")),
+    (hasMethod(value, "write") && hasMethod(value, "on") && !isRelay(value)),
 );
 
 function nodeWriter<Chunk>(sink: NodeSink, onFailed: (error: unknown) => void): Writer<Chunk> {
@@ -83,13 +98,19 @@ function nodeWriter<Chunk>(sink: NodeSink, onFailed: (error: unknown) => void): 
     new Promise((resolve) => start((error) => (error ? fail(error) : resolve())));
   sink.on("error", fail);
   sink.on("close", onClose);
+  if (sink.destroyed === true) {
+    onClose();
+  }
   return {
     write: (chunk) => confirmed((done) => sink.write(chunk as never, done)),
     end: () => {
       sink.off("close", onClose);
       return confirmed((done) => sink.end(done));
     },
-    destroy: () => void sink.destroy(),
+    destroy: () => {
+      hasFailed = true;
+      sink.destroy();
+    },
     release: () => {
       sink.off("close", onClose);
       // A stream emits its error after the write's callback, and that must not end the process.
@@ -136,7 +157,9 @@ export async function pipeRecords<Chunk>(
   const onFailed = (error: unknown): void => failed.abort(error);
   const writer =
     "getWriter" in sink ? webWriter(sink, onFailed) : nodeWriter<Chunk>(sink, onFailed);
-  const records = source[Symbol.asyncIterator]();
+  const records = isConsumer(source)
+    ? source.records({ signal: failed.signal })
+    : source[Symbol.asyncIterator]();
   const next = (): Promise<IteratorResult<Chunk>> => underSignal(records.next(), failed.signal);
   let isWriting = false;
   try {
@@ -151,8 +174,8 @@ export async function pipeRecords<Chunk>(
   } catch (thrown) {
     const error = failed.signal.aborted ? failed.signal.reason : thrown;
     const left = records.return?.().catch(() => undefined);
-    // A generator that waits for a record returns only when that record has come.
-    if (isWriting) {
+    // The user's generator that waits for a record returns only when that record has come.
+    if (isWriting || isConsumer(source)) {
       await left;
     }
     if (end) {

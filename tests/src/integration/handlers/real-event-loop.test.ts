@@ -1,7 +1,7 @@
 // Node's streams, async contexts and order of tasks, which need the real event loop.
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { PassThrough, Readable, Writable } from "node:stream";
+import { compose, PassThrough, Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
@@ -87,15 +87,24 @@ describe("pipeRecords", () => {
     expect([sink.writableFinished, sink.listenerCount("error")]).toEqual([end, 0]);
   });
 
-  it("rejects when the sink fails while no record comes", async () => {
-    const sink = nodeSink(async () => undefined);
-    const piped = pipeRecords(client.consumer({ ...group, from: "latest" }), sink);
-    sink.destroy(down);
-    await expect(piped).rejects.toBe(down);
-  });
+  it.each([{}, { mode: "queue" }])(
+    "frees an idle consumer %j when its sink fails",
+    async (mode) => {
+      const consumer = client.consumer({ ...group, ...mode, from: "latest" });
+      for (let round = 0; round < 2; round++) {
+        const sink = nodeSink(async () => undefined);
+        const piped = pipeRecords(consumer, sink);
+        await consumer.ready();
+        sink.destroy(down);
+        await expect(piped).rejects.toBe(down);
+      }
+    },
+  );
 
   it("refuses a source or a sink that would buffer records", async () => {
     const refusal = { code: "INVALID_ARGUMENT" };
+    const composed = compose(new PassThrough(), nodeSink(failAt20));
+    await expect(pipeRecords(client.consumer(group), composed)).rejects.toMatchObject(refusal);
     await expect(pipeRecords(Readable.from([]), nodeSink(failAt20))).rejects.toMatchObject(refusal);
     await expect(pipeRecords(client.consumer(group), new PassThrough())).rejects.toMatchObject(
       refusal,
