@@ -43,6 +43,20 @@ async function isLog(files: FileSystem, directory: string, name: string): Promis
   return entries.length === 0 || entries.some(isOfLog);
 }
 
+/** Returns a folder that is named like a partition, such as `photos-2024`, but holds no log. */
+export async function findFalsePartition(
+  files: FileSystem,
+  directory: string,
+): Promise<string | undefined> {
+  for (const { kind, name } of await files.readDirectory(directory)) {
+    const isNamedSo = kind === "directory" && parsePartitionDirectory(name) !== undefined;
+    if (isNamedSo && !(await isLog(files, directory, name))) {
+      return name;
+    }
+  }
+  return undefined;
+}
+
 /**
  * Deletes the partitions, the checkpoints and the identity. No broker may be using the directory.
  * @param furtherFiles the names of the caller's own files, which are deleted too

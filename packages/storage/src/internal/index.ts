@@ -3,7 +3,7 @@
  * @packageDocumentation
  */
 export { KeyHash } from "../compaction/key-hash.js";
-export { clearDataDirectory } from "../directory/clear-directory.js";
+export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export { assertInvariant } from "../files/invariant.js";
 export { TRIAL_FILE } from "../files/segment-name.js";

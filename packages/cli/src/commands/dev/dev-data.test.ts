@@ -38,12 +38,12 @@ it("deletes all data of a stopped broker, and no file of the user", async () => 
   } finally {
     await server.stop();
   }
-  const photos = { "data/photos-2024/cat.jpg": "cat" };
+  const photos = { "data/photos/cat.jpg": "cat" };
   await write(folder, photos);
 
   await prepareData(folder, true, note);
   await expectUnchanged(folder, { ...project, ...photos });
-  expect((await readdir(dataDirectory)).sort()).toEqual(["app.sqlite", "photos-2024"]);
+  expect((await readdir(dataDirectory)).sort()).toEqual(["app.sqlite", "photos"]);
   expect(note.mock.calls).toEqual([
     [expect.stringContaining("has deleted")],
     [expect.stringContaining("app.sqlite and 1 more")],
@@ -67,4 +67,12 @@ it("hides only its own data from git", async () => {
   await prepareData(folder, false, vi.fn());
   const names = await readdir(folder, { recursive: true });
   expect(names.sort()).toEqual(["app.js", "data", join("data", ".gitignore")]);
+});
+
+it("refuses a folder of the user's that is named like a partition", async () => {
+  const folder = await newFolder();
+  const photos = { "data/photos-2024/cat.jpg": "cat" };
+  await write(folder, photos);
+  await expect(prepareData(folder, true, vi.fn())).rejects.toThrow("photos-2024 for a partition");
+  await expectUnchanged(folder, photos);
 });

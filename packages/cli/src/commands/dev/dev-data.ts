@@ -7,7 +7,7 @@ import { join, resolve } from "node:path";
 import { KEYRING_FILE, RESTORE_PLAN_FILE } from "@millrace/broker/internal";
 import { FileError } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { clearDataDirectory } from "@millrace/storage/internal";
+import { clearDataDirectory, findFalsePartition } from "@millrace/storage/internal";
 import { CliError } from "../../cli-error.js";
 
 const IGNORE_FILE = ".gitignore";
@@ -36,6 +36,16 @@ async function clear(directory: string): Promise<void> {
   }
 }
 
+/** @throws CliError for a folder of the user's that the broker would set aside as a stray partition */
+async function assertNoFalsePartition(directory: string): Promise<void> {
+  const name = await findFalsePartition(createNodeRuntime().fileSystem, directory);
+  if (name !== undefined) {
+    throw new CliError(`The broker would take ${join(directory, name)} for a partition.`, {
+      hint: "Move that folder, or name another one with --data-dir.",
+    });
+  }
+}
+
 /** Creates the folder, and hides it from git if it is empty. Returns whether it has hidden it. */
 async function hideIfEmpty(folder: string): Promise<boolean> {
   await mkdir(folder, { recursive: true });
@@ -57,6 +67,9 @@ export async function prepareData(
     note(
       `${folder} has the data of millrace start, which dev leaves alone. Its own are in ${directory}.`,
     );
+  }
+  if (existsSync(directory)) {
+    await assertNoFalsePartition(directory);
   }
   // The current folder is the project's, even while it is empty.
   if (resolve(folder) === process.cwd() || !(await hideIfEmpty(folder))) {
