@@ -140,8 +140,10 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
         if (!walker.next() || walker.offset > batch.lastOffset) {
           break;
         }
-        const isForOthers = isSkippedReplay(walker, batch.topic, this.#replays);
-        if (walker.offset >= batch.firstOffset && !isForOthers) {
+        if (
+          walker.offset >= batch.firstOffset &&
+          !isSkippedReplay(walker, batch.topic, this.#replays)
+        ) {
           const record = new ConsumerRecord(batch, walker);
           if (this.#expiry?.hasExpired(record) !== true) {
             return { done: false, value: record };

@@ -73,6 +73,7 @@ export class ConsumerCore {
   onPassed: ((state: PartitionState) => void) | undefined;
   /** Called when compaction may have removed tombstones before the consumer has read them. */
   onMissedTombstones: (() => void) | undefined;
+  #hasSkippedReplay = false;
   #hasStarted = false;
   #closing: Promise<void> | undefined;
 
@@ -96,6 +97,7 @@ export class ConsumerCore {
       compute: runtime.compute,
       buffer: this.#buffer,
       groupId: config.group?.id,
+      onOwnSkipped: (topic, offset) => this.#noteSkippedReplay(topic, offset),
       firstPassOf: (state) => this.group?.positions.firstPassOf(state),
       expiry: this.expiry,
       tombstones: new TombstoneWatch({
@@ -249,6 +251,17 @@ export class ConsumerCore {
       });
     }
     this.#fetcher.wake();
+  }
+
+  /** The group may have been moved past the replay, and then has never had it. */
+  #noteSkippedReplay(topic: string, offset: number): void {
+    if (!this.#hasSkippedReplay) {
+      this.#hasSkippedReplay = true;
+      this.client.runtime.logger.warn(
+        { group: this.config.group?.id, topic, offset },
+        'the group was moved back, so it skips the dead letters that were replayed for it earlier, and reads their originals if it passes them; onReplay: "deliver" delivers all replays',
+      );
+    }
   }
 
   /** After any gap but retention's, the offsets that a run has finished may hold other records. */

@@ -10,7 +10,7 @@ import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
 import { findRepeats, type Repeats } from "./dead-letter-repeats.js";
 import { type Entry, type FailedRecord, LetterSource, storyOf } from "./dead-letter-source.js";
 import { type DeadLetter, originalHeaders } from "./processing/dead-letters.js";
-import { replayTargetHeader } from "./replay-target.js";
+import { replaySealHeader, replayTargetHeader } from "./replay-target.js";
 
 export type { FailedRecord };
 
@@ -28,7 +28,10 @@ export function originalOf(
   options?: { readonly group?: string | undefined },
 ): Omit<DeadLetter, "timestamp"> {
   warnOfUnknown(options ?? {}, ["group"], warnerOf());
-  const target = options?.group === undefined ? [] : [replayTargetHeader(topic, options.group)];
+  const target =
+    options?.group === undefined
+      ? []
+      : [replaySealHeader(record.key, record.value), replayTargetHeader(topic, options.group)];
   const headers = [...originalHeaders(record), ...target];
   return { topic, key: record.key, value: record.value, headers };
 }

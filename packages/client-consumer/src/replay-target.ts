@@ -1,11 +1,13 @@
 // Decides which readers get a dead letter that was replayed for one group.
 
 import type { RecordWalker } from "@millrace/protocol";
-import { replayGroupOf } from "@millrace/protocol/internal";
+import { isSealed, replayGroupOf } from "@millrace/protocol/internal";
 
 export {
   mayHaveOwnHeader,
+  REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
+  replaySealHeader,
   replayTargetHeader,
 } from "@millrace/protocol/internal";
 
@@ -20,16 +22,28 @@ export interface OwnReplays {
   readonly groupId?: string | undefined;
   /** The group has had its replays below this offset. */
   readonly replaysFrom?: number | undefined;
+  /** Hears of each such replay that is left out. */
+  readonly onOwnSkipped?: ((topic: string, offset: number) => void) | undefined;
 }
 
 export function isSkippedReplay(
   record: RecordWalker,
   topic: string,
-  { groupId, replaysFrom }: OwnReplays,
+  { groupId, onOwnSkipped, replaysFrom }: OwnReplays,
 ): boolean {
   if (groupId === undefined && replaysFrom === undefined) {
     return false;
   }
   const target = replayGroupOf(record, topic);
-  return target !== undefined && (target !== groupId || record.offset < (replaysFrom ?? 0));
+  if (target === undefined) {
+    return false;
+  }
+  if (target !== groupId) {
+    return groupId !== undefined || isSealed(record);
+  }
+  const isRepeated = record.offset < (replaysFrom ?? 0) && isSealed(record);
+  if (isRepeated) {
+    onOwnSkipped?.(topic, record.offset);
+  }
+  return isRepeated;
 }

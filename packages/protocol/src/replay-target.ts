@@ -1,14 +1,21 @@
-// A replayed dead letter can address one consumer group. A header names the topic and the group,
-// and all other readers pass over the record. The topic is part of it so that the header
-// means nothing when a handler copies it to a record of another topic.
+// A replayed dead letter can address one consumer group. Two headers say so:
+//
+// - The target names the topic and the group, and other groups pass over the record. The topic is part
+//   of it so that the header means nothing when a handler copies it to a record of another topic.
+// - The seal makes all other readers pass over it too. It has a version, and hashes of the key and the
+//   value, so it means nothing on another record. Replays up to 0.6.0 have no seal and stay visible,
+//   because that release's compaction may have left one as its key's only value.
 
 import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
+import { murmur2 } from "./murmur2.js";
 import { readRecordHeaders } from "./record-batch/decode.js";
 import type { RecordHeader } from "./record-batch/record.js";
 import type { RecordWalker } from "./record-batch/record-walker.js";
 
 export const REPLAY_TARGET_HEADER = "__dlq.replay.for";
+export const REPLAY_SEAL_HEADER = "__dlq.replay.seal";
 
+const SEAL_VERSION = 1;
 const UNDERSCORE = 0x5f;
 const OWN_HEADER_BYTES_MIN = 12;
 
@@ -18,6 +25,29 @@ const decoder = createTextDecoder();
 export function replayTargetHeader(topic: string, groupId: string): RecordHeader {
   return { key: REPLAY_TARGET_HEADER, value: encoder.encode(`${topic}/${groupId}`) };
 }
+
+const sealOf = (key: Uint8Array | null, value: Uint8Array | null): string =>
+  [SEAL_VERSION, key && murmur2(key), value && murmur2(value)].join(":");
+
+export function replaySealHeader(key: Uint8Array | null, value: Uint8Array | null): RecordHeader {
+  return { key: REPLAY_SEAL_HEADER, value: encoder.encode(sealOf(key, value)) };
+}
+
+/** Whether the walker's record has a seal that fits its key and value. */
+export function isSealed(record: RecordWalker): boolean {
+  const seal = ownHeadersOf(record)?.findLast(({ key }) => key === REPLAY_SEAL_HEADER)?.value;
+  if (seal === null || seal === undefined) {
+    return false;
+  }
+  const { bytes, keyLength, keyStart, valueLength, valueStart } = record;
+  const key = keyLength < 0 ? null : bytes.subarray(keyStart, keyStart + keyLength);
+  const value = valueLength < 0 ? null : bytes.subarray(valueStart, valueStart + valueLength);
+  return decoder.decode(seal) === sealOf(key, value);
+}
+
+/** Whether readers outside the replay's group pass over the walker's record. */
+export const isHiddenReplay = (record: RecordWalker, topic: string): boolean =>
+  replayGroupOf(record, topic) !== undefined && isSealed(record);
 
 /** Returns the one group for which a record was replayed to this topic; undefined for other records. */
 export function replayGroupIn(headers: readonly RecordHeader[], topic: string): string | undefined {
@@ -33,14 +63,14 @@ export function replayGroupOf(record: RecordWalker, topic: string): string | und
 }
 
 /**
- * Returns whether compaction must not let the record replace its key's earlier values. A header that
- * names another topic may be that of a topic which was restored under a new name, so the earlier value
- * stays then too. A forwarded tombstone must still delete it.
+ * Returns whether compaction must not let the record replace its key's earlier values. A seal alone is
+ * enough, because the topic may have been restored under a new name. A tombstone that readers see must
+ * delete those values, or they would return when it expires.
  */
 export function mayRepeatOldValue(record: RecordWalker, topic: string): boolean {
   return record.valueLength < 0
-    ? replayGroupOf(record, topic) !== undefined
-    : ownHeadersOf(record)?.some(({ key }) => key === REPLAY_TARGET_HEADER) === true;
+    ? isHiddenReplay(record, topic)
+    : replayGroupOf(record, topic) !== undefined || isSealed(record);
 }
 
 /** Returns the record's headers if one of them may be Millrace's own. */

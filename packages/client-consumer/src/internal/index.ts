@@ -23,4 +23,4 @@ export { type Claim, claimOf } from "./claims.js";
 export { onMissedTombstones, onPassedOffsets } from "./passed-offsets.js";
 export { epochBefore } from "./read-epoch.js";
 export { recordProbeOf } from "./record-probe.js";
-export { describeReplay, planReplay, type ReplayVerdict } from "./replay-plan.js";
+export { describeReplay, planReplay, type ReplayVerdict, replayOf } from "./replay-plan.js";

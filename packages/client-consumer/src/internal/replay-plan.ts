@@ -5,6 +5,8 @@ import type { ClusterClient } from "@millrace/client-core";
 import { isMillraceError, type NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { FailedRecord } from "../dead-letter-source.js";
+import { originalOf } from "../dead-letter-topic.js";
+import { REPLAY_SEAL_HEADER } from "../replay-target.js";
 import { findGenuine, findOutdated, mayWritersRepeat, type Source } from "./replay-evidence.js";
 import { unprovenSource } from "./replay-sources.js";
 
@@ -25,6 +27,8 @@ export interface ReplayVerdict {
    * compacted topic. `"unchecked"`: that may be so, but the caller may not read the topic.
    */
   readonly doubt?: "unproven" | "outdated" | "unchecked";
+  /** An older broker's compaction may leave only the replay, so tables must go on seeing it. */
+  readonly staysVisible?: boolean;
 }
 
 const RELEASE_CHECK_MS = 5_000;
@@ -87,13 +91,11 @@ async function protectNewerValues(source: Source, verdicts: Verdicts): Promise<v
     source,
     risky.map(([letter]) => letter),
   ).catch(undefinedIfRefused);
-  if (outdated === undefined) {
-    for (const [letter, { audience }] of risky) {
-      verdicts.set(letter, { audience, doubt: "unchecked" });
-    }
-    return;
+  for (const [letter, verdict] of risky) {
+    const doubt = outdated === undefined && ({ doubt: "unchecked" } as const);
+    verdicts.set(letter, { ...verdict, ...doubt, staysVisible: !isGroupSafe });
   }
-  for (const letter of outdated) {
+  for (const letter of outdated ?? []) {
     const audience = isGroupSafe && letter.group !== null ? "group" : "nobody";
     verdicts.set(letter, { audience, doubt: "outdated" });
   }
@@ -131,8 +133,21 @@ export async function planReplay(
   return new Map(plans.flatMap((plan) => [...plan]));
 }
 
+/** Returns the record to send for a letter. Without a verdict, it goes to all readers. */
+export function replayOf(
+  letter: FailedRecord,
+  topic: string,
+  verdict: ReplayVerdict | undefined,
+): ReturnType<typeof originalOf> {
+  const group = verdict?.audience === "group" ? (letter.group ?? undefined) : undefined;
+  const record = originalOf(letter, topic, { group });
+  return verdict?.staysVisible === true
+    ? { ...record, headers: record.headers.filter(({ key }) => key !== REPLAY_SEAL_HEADER) }
+    : record;
+}
+
 /** Returns what the operator should know about letters with this verdict. */
-export function describeReplay({ audience, doubt }: ReplayVerdict): string[] {
+export function describeReplay({ audience, doubt, staysVisible }: ReplayVerdict): string[] {
   const sentences: string[] = [];
   if (doubt === "outdated") {
     const fate = audience === "group" ? "go only to the group that failed" : "stay open";
@@ -148,7 +163,11 @@ export function describeReplay({ audience, doubt }: ReplayVerdict): string[] {
       "Letters whose dead-letter topic is not named after their source go only to the group that failed.",
     );
   }
-  if (audience === "group") {
+  if (audience === "group" && staysVisible === true) {
+    sentences.push(
+      "A replica of the compacted source is silent or runs an older release, so only the SDK's other groups skip the replay.",
+    );
+  } else if (audience === "group") {
     sentences.push(
       "Other readers skip a replay for one group. Kafka's clients still see it, and so do older SDKs (up to 0.6.0) outside a group.",
     );

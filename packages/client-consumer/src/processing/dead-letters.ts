@@ -6,7 +6,7 @@ import { MillraceError, type RecordHeader } from "@millrace/protocol";
 import { EXPIRY_HEADER, headersOfCopy } from "@millrace/protocol/internal";
 import { createTextEncoder } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
-import { REPLAY_TARGET_HEADER } from "../replay-target.js";
+import { REPLAY_SEAL_HEADER, REPLAY_TARGET_HEADER } from "../replay-target.js";
 import type { ResultsOutlet, TransactionalReader } from "./results-outlet.js";
 
 /** A record for a dead-letter topic. */
@@ -63,6 +63,7 @@ export const deadLetterHeaders = {
 
 const addedHeaders = new Set<string>([
   ...Object.values(deadLetterHeaders),
+  REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
   EXPIRY_HEADER,
 ]);

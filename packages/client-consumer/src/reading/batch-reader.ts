@@ -21,7 +21,7 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import { DecompressAhead, isWorthDecompressingAhead } from "./decompress-ahead.js";
 import type { TombstoneWatch } from "./tombstone-watch.js";
 
-export interface BatchReaderOptions extends Pick<RecordFilter, "expiry"> {
+export interface BatchReaderOptions extends Pick<RecordFilter, "expiry" | "onOwnSkipped"> {
   readonly groupId: string | undefined;
   readonly onReplay: "skip" | "deliver";
   firstPassOf(state: PartitionState): FirstPass | undefined;
@@ -177,7 +177,7 @@ export class BatchReader {
   }
 
   #filterFor(state: PartitionState, { leaderEpoch }: BatchHeader): RecordFilter {
-    const { expiry, groupId, onReplay } = this.#options;
+    const { expiry, groupId, onOwnSkipped, onReplay } = this.#options;
     if (onReplay === "deliver") {
       return { expiry };
     }
@@ -185,7 +185,7 @@ export class BatchReader {
     // A log that has lost records gives their offsets to new ones, which the group has not read.
     const isSameLog =
       pass !== undefined && leaderEpoch <= pass.leaderEpoch && pass.offset <= state.highWatermark;
-    return { expiry, groupId, replaysFrom: isSameLog ? pass.offset : 0 };
+    return { expiry, groupId, onOwnSkipped, replaysFrom: isSameLog ? pass.offset : 0 };
   }
 
   #corrupt(state: PartitionState, header: BatchHeader, cause: unknown): void {

@@ -99,12 +99,16 @@ export {
   withoutRecordId,
 } from "../record-id.js";
 export {
+  isHiddenReplay,
   isReplayForOthers,
+  isSealed,
   mayHaveOwnHeader,
   mayRepeatOldValue,
+  REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
   replayGroupIn,
   replayGroupOf,
+  replaySealHeader,
   replayTargetHeader,
 } from "../replay-target.js";
 export {

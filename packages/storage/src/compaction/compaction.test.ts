@@ -1,4 +1,4 @@
-import { replayTargetHeader } from "@millrace/protocol/internal";
+import { replaySealHeader, replayTargetHeader } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
@@ -77,11 +77,14 @@ describe("cleaning a compacted log", () => {
     });
   });
 
-  it.each(["", "-before-restore"])(
-    "lets no replay to the topic%s replace a value, and removes it with its key's next value",
-    async (suffix) => {
+  it.each(["target", "seal"])(
+    "lets no replay with only its %s replace a value, and removes it with its key's next value",
+    async (kind) => {
       await inWorld(async ({ put, clean, log, runtime }) => {
-        const header = replayTargetHeader(log.topic + suffix, "mailer");
+        const header =
+          kind === "seal"
+            ? replaySealHeader(Buffer.from("a"), Buffer.from("old"))
+            : replayTargetHeader(log.topic, "mailer");
         const cleaned = async (): Promise<string> => {
           for (const value of "123") {
             await put("other", value);

@@ -2,7 +2,7 @@
 
 import { Streams } from "@millrace/streams";
 import { createTestBroker } from "@millrace/testing";
-import { type Consumer, type ConsumerOptions, deadLetterHeaders, json } from "millrace";
+import { type Consumer, type ConsumerOptions, deadLetterHeaders, json, originalOf } from "millrace";
 import { expect, it, onTestFinished } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
 
@@ -137,4 +137,16 @@ it("neither holds up nor changes the table of a stream application", async () =>
   await expect.poll(() => read({ topics: "out" })).toEqual(["2"]);
   stop.abort();
   await running;
+});
+
+it("hides neither a replay of 0.6.0 nor a record that has copied a replay's headers", async () => {
+  const { client } = await scene();
+  const [letter] = (await client.deadLetters("rows-dead")).open;
+  const replay = originalOf(letter, "rows", { group: "mailer" });
+  const headers = [{ key: "__dlq.replay.for", value: "rows/mailer" }];
+  await client
+    .producer()
+    .send([replay, { ...replay, value: "copied" }, { ...replay, value: "earlier", headers }]);
+  const reader = client.consumer({ topics: "rows", from: "earliest" });
+  expect(await valuesOf(reader)).toEqual(["1", "2", "copied", "earlier"]);
 });

@@ -9,7 +9,7 @@ import {
   MillraceError,
   RecordWalker,
 } from "@millrace/protocol";
-import { replayGroupOf } from "@millrace/protocol/internal";
+import { isHiddenReplay } from "@millrace/protocol/internal";
 import { inChunks } from "./chunks.js";
 import type { Position } from "./cursor.js";
 import { type Encoding, encodeLine, type RecordAt } from "./encode-line.js";
@@ -211,7 +211,7 @@ export class SharedReads {
           if (isFull()) {
             return { records, next, isAtEnd: false };
           }
-          if (record.offset >= from.offset && replayGroupOf(record, topic) === undefined) {
+          if (record.offset >= from.offset && !isHiddenReplay(record, topic)) {
             const line = this.#line(record, { topicId, at: next, encoding });
             next = { partition, offset: record.offset + 1, epoch };
             records.push({ ...line, next });

@@ -3,7 +3,8 @@
 // source is only a claim stays open until --allow or --to names its target. So does a record that
 // names no source, unless --to is given.
 
-import { type DeadLetterTopic, type FailedRecord, originalOf } from "@millrace/client-consumer";
+import { type DeadLetterTopic, type FailedRecord } from "@millrace/client-consumer";
+import { replayOf } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
@@ -94,11 +95,8 @@ async function sendAll(
     for await (const page of pages) {
       const { letters, verdicts } = page;
       const chosen = lettersToSend(page);
-      const send = (letter: FailedRecord): Promise<unknown> => {
-        const group =
-          verdicts.get(letter)?.audience === "group" ? (letter.group ?? undefined) : undefined;
-        return producer.send(originalOf(letter, topicFor(letter, options), { group }));
-      };
+      const send = (letter: FailedRecord): Promise<unknown> =>
+        producer.send(replayOf(letter, topicFor(letter, options), verdicts.get(letter)));
       for (let from = 0; from < chosen.length && errors.every(isOfOneRecord); from += STEP) {
         signal.throwIfAborted();
         const step = chosen.slice(from, from + STEP);

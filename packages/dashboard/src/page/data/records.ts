@@ -6,7 +6,12 @@ import { type Millrace, Producer } from "millrace";
 import type { RecordSource } from "../records/read-ranges.js";
 import { cluster } from "./cluster.js";
 
-export { describeReplay, planReplay, type ReplayVerdict } from "@millrace/client-consumer/internal";
+export {
+  describeReplay,
+  planReplay,
+  type ReplayVerdict,
+  replayOf,
+} from "@millrace/client-consumer/internal";
 
 /** One for each login. */
 const producers = new WeakMap<object, Producer>();

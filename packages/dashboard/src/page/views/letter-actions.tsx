@@ -1,12 +1,18 @@
 // Replays or drops dead letters, after a confirmation.
 
-import { type DeadLetterTopic, type FailedRecord, originalOf } from "millrace";
+import type { DeadLetterTopic, FailedRecord } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { admin, cluster } from "../data/cluster.js";
 import { count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { describeReplay, planReplay, type ReplayVerdict, sharedProducer } from "../data/records.js";
+import {
+  describeReplay,
+  planReplay,
+  type ReplayVerdict,
+  replayOf,
+  sharedProducer,
+} from "../data/records.js";
 import { hasLogin } from "../data/shared.js";
 import { Button, notify } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
@@ -35,9 +41,7 @@ async function replay(
 ): Promise<void> {
   const all = permitted.filter((letter) => open.has(letter));
   const send = async (letter: FailedRecord): Promise<void> => {
-    const group =
-      verdicts.get(letter)?.audience === "all" ? undefined : (letter.group ?? undefined);
-    await sharedProducer().send(originalOf(letter, letter.origin?.topic ?? "", { group }));
+    await sharedProducer().send(replayOf(letter, letter.origin?.topic ?? "", verdicts.get(letter)));
     open.delete(letter);
   };
   letters.checkFinish(all);
