@@ -23,25 +23,24 @@ const compressedCopies = {
   },
 };
 
-const QUEUE_ADMIN_IMPORT = 'import { QueueAdmin } from "./features/queues.js";';
+/** The imports of the admin client's parts that the first page does not need. */
+const LATER_IMPORTS = /import \{ ((?:Queue|Mirror|Schedule|Scheduled)Admin) \} from (".+?");/g;
 
-/** All methods of the class return promises, so each call can wait for its code. */
-const LATER_QUEUE_ADMIN = `
-function QueueAdmin(context) {
+/** All methods of these classes return promises, so each call can wait for its code. */
+const LATER_CLASS = `
+function $1(context) {
   const call = async (name, args) => {
-    const module = await import("./features/queues.js");
-    return new module.QueueAdmin(context)[name](...args);
+    const module = await import($2);
+    return new module.$1(context)[name](...args);
   };
   return new Proxy({}, { get: (_, name) => (...args) => call(name, args) });
 }`;
 
-/** Loads `admin.queues` at its first call, because the first page does not need it. */
-const laterQueueAdmin = {
-  name: "later-queue-admin",
+/** Loads such a part, for example `admin.queues`, at its first call. */
+const laterAdmins = {
+  name: "later-admins",
   transform: (code, id) =>
-    /client-admin.dist.admin\.js$/.test(id)
-      ? code.replace(QUEUE_ADMIN_IMPORT, LATER_QUEUE_ADMIN)
-      : undefined,
+    /client-admin.dist.admin\.js$/.test(id) ? code.replace(LATER_IMPORTS, LATER_CLASS) : undefined,
 };
 
 /** All that the first page imports statically, which is smaller in one file than in several. */
@@ -56,7 +55,7 @@ export default defineConfig({
   root: fileURLToPath(new URL("src/page/", import.meta.url)),
   // Relative: the page also works behind a proxy that adds a path.
   base: "./",
-  plugins: [laterQueueAdmin, compressedCopies],
+  plugins: [laterAdmins, compressedCopies],
   build: {
     outDir,
     emptyOutDir: true,
