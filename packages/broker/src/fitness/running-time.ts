@@ -1,4 +1,4 @@
-// A clock that stands still while the process does not run. An operation's callback waits for the
+// A clock that stops while the process does not run. An operation's callback waits for the
 // event loop too, and on an overloaded machine that wait would be blamed on the disk.
 //
 // It notices a pause by a timer that comes late. That timer runs only after `watchFor`, so a broker

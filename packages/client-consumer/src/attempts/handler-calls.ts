@@ -25,7 +25,7 @@ import type { AroundAttempt, RecordHandler } from "./record-handler.js";
 import { isCausedByClose, stopReasons } from "./stop-reasons.js";
 import type { Supervisor } from "./supervisor.js";
 
-/** What `HandlerCalls.call` throws for a stopped attempt. It never reaches the user. */
+/** The error of a stopped attempt. It never reaches the user. */
 export class AttemptStopped extends Error {}
 
 export interface HandlerCallsOptions {

@@ -3,7 +3,7 @@
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
 
 /**
- * The time that work gets when nobody has set a limit: a handler in a rebalance, and a loop's body
+ * The time that work gets if the user has set no limit: a handler in a rebalance, and a loop's body
  * at `close`. With the last commit, it fits into the ten seconds that a stopping container has.
  */
 export const GRACE_MS = 3_000;
