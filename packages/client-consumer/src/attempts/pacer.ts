@@ -57,6 +57,13 @@ export class Pacer {
     }
   }
 
+  /** Resolves in a task of its own with time left. Await it if a started handler had to wait first. */
+  async ownTurn(): Promise<void> {
+    do {
+      await new Promise<void>((resolve) => this.#clock.defer(resolve));
+    } while (this.#turns.isSpentNow());
+  }
+
   readonly #startDeferred = (): void => {
     this.#deferredCount -= 1;
     this.startNow();

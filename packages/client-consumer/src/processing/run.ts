@@ -304,6 +304,7 @@ export class Run implements LoopOwner {
       const watched = this.#watch.next(partitionState, record.offset);
       if (watched !== undefined) {
         await watched;
+        await this.#pacer.ownTurn();
       }
       if (isCareful) {
         await this.#countBefore(task);
@@ -447,7 +448,10 @@ export class Run implements LoopOwner {
 
   /** The run ends with this error, once the running handlers are done. */
   fail(error: unknown): void {
-    this.#failure ??= { error };
+    // A commit that `close` has given up is no failure of the run, and `close` has warned of it.
+    if (!this.#context.supervisor.abandoned.aborted) {
+      this.#failure ??= { error };
+    }
     this.end();
   }
 

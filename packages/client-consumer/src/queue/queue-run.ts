@@ -221,7 +221,11 @@ export class QueueRun implements JobSink {
       if (record.topic === deadLetter) {
         // A pattern may match the run's own dead-letter topic.
         job.settle(queueActions.accept);
-      } else if (results !== undefined && job.interruptions > 0 && (await results.has(job))) {
+      } else if (
+        results !== undefined &&
+        job.interruptions > 0 &&
+        (await this.#hasResult(results, job))
+      ) {
         // Its last worker died between the result and the acknowledgement.
         job.settle(queueActions.accept);
       } else if (expiry?.hasExpired(record) === true) {
@@ -251,6 +255,12 @@ export class QueueRun implements JobSink {
     }
     this.#freeSlot();
     this.#pacer.startNow();
+  }
+
+  async #hasResult(results: ResultKeeper, job: Job): Promise<boolean> {
+    const hasResult = await results.has(job);
+    await this.#pacer.ownTurn();
+    return hasResult;
   }
 
   /**

@@ -63,4 +63,8 @@ export const regressions: Readonly<Record<string, readonly Regression[]>> = {
       found: "a run ended because its new producer was forgotten before it had written anything",
     },
   ],
+  handlers: [
+    { seed: 151, found: "a transactional run rejected after its close had timed out" },
+    { seed: 192, found: "handlers that waited for one commit computed in one turn" },
+  ],
 };
