@@ -2,20 +2,20 @@
 //
 // Measuring a handler's call is not enough. An async handler returns at its first `await`, and may
 // compute in a later microtask. Twenty handlers that start together would then compute in one turn.
-// So only the successor of a handler starts at once. Each additional handler starts in a task of its
-// own, when the microtasks of the others have run.
+// So only the successor of the latest handler starts at once. Any other handler starts in a task of
+// its own, when the microtasks of the others have run.
 
 import type { Clock } from "@millrace/runtime";
 import type { Turns } from "./turns.js";
 
 /** The additional handlers that start in one turn of the event loop. */
-const DEFERRED_STARTS_MAX = 64;
+const DEFERRED_STARTS_MAX = 256;
 
 export interface PacedRun {
   /** Returns how many handlers could start now, or more. */
   countStartable(): number;
-  /** Starts one handler, and returns whether one could start. */
-  startNext(nowMs: number): boolean;
+  /** Starts one handler, and returns its task or job. Returns undefined if none can start. */
+  startNext(nowMs: number): object | undefined;
   /** Called after a start that had to wait. */
   onCaughtUp?(): void;
 }
@@ -25,6 +25,7 @@ export class Pacer {
   readonly #turns: Turns;
   readonly #run: PacedRun;
   #deferredCount = 0;
+  #latest: object | undefined;
 
   constructor(clock: Pick<Clock, "defer" | "monotonicMs">, turns: Turns, run: PacedRun) {
     this.#clock = clock;
@@ -37,14 +38,29 @@ export class Pacer {
     return this.#deferredCount > 0;
   }
 
-  /** Starts one handler at once, and the others soon. Call it when a handler has ended, or none runs. */
+  /** Starts one handler at once, and the others soon. Call it when no handler runs. */
   startNow(): void {
     if (this.#run.countStartable() === 0) {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
+    if (!this.#turns.isSpentAt(nowMs)) {
+      const started = this.#run.startNext(nowMs);
+      if (started === undefined) {
+        return;
+      }
+      this.#latest = started;
+    }
     // The deferred starts come after the end of this slice.
-    if (this.#turns.isSpentAt(nowMs) || this.#run.startNext(nowMs)) {
+    this.startSoon();
+  }
+
+  /** Starts a successor for a task or job that has ended. One response can end many at once. */
+  replace(ended: object): void {
+    if (ended === this.#latest) {
+      this.#latest = undefined;
+      this.startNow();
+    } else {
       this.startSoon();
     }
   }

@@ -266,20 +266,20 @@ export class Run implements LoopOwner {
     }
   }
 
-  #startNext(nowMs: number): boolean {
+  #startNext(nowMs: number): RunTask | undefined {
     if (this.#results?.isFull === true) {
-      return false;
+      return undefined;
     }
     this.#context.delivery.checkSession();
     const task = this.#schedule.next();
     if (task === undefined) {
-      return false;
+      return undefined;
     }
     task.startedAtMs = nowMs;
     this.#intake.fill(task.partitionState);
     const isExpired = this.#context.expiry?.hasExpired(task.record) === true;
     void (isExpired ? this.#expire(task) : this.#handleRecord(task));
-    return true;
+    return task;
   }
 
   /** Never rejects. */
@@ -324,10 +324,10 @@ export class Run implements LoopOwner {
     this.#afterTask(task);
   }
 
-  #afterTask({ partitionState }: RunTask): void {
+  #afterTask(task: RunTask): void {
     this.#context.delivery.checkLeavers();
-    this.#intake.fill(partitionState);
-    this.#pacer.startNow();
+    this.#intake.fill(task.partitionState);
+    this.#pacer.replace(task);
     this.#afterStarts();
   }
 

@@ -185,15 +185,15 @@ export class QueueRun implements JobSink {
     }
   }
 
-  #startNext(): boolean {
+  #startNext(): Job | undefined {
     for (let job = this.#waiting.shift(); job !== undefined; job = this.#waiting.shift()) {
       if (!job.isLost && !this.#context.fetcher.isPaused) {
         void this.#handleRecord(job);
-        return true;
+        return job;
       }
       this.#return(job);
     }
-    return false;
+    return undefined;
   }
 
   /** Gives back a job that no handler has begun. */
@@ -254,7 +254,7 @@ export class QueueRun implements JobSink {
       await job.burial;
     }
     this.#freeSlot();
-    this.#pacer.startNow();
+    this.#pacer.replace(job);
   }
 
   async #hasResult(results: ResultKeeper, job: Job): Promise<boolean> {

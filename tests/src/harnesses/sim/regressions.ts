@@ -66,5 +66,6 @@ export const regressions: Readonly<Record<string, readonly Regression[]>> = {
   handlers: [
     { seed: 151, found: "a transactional run rejected after its close had timed out" },
     { seed: 192, found: "handlers that waited for one commit computed in one turn" },
+    { seed: 253, found: "the successors of handlers that ended together computed in one turn" },
   ],
 };
