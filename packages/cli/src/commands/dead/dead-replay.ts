@@ -3,7 +3,7 @@
 // source is only a claim stays open until --allow or --to names its target. So does a record that
 // names no source, unless --to is given.
 
-import { type DeadLetterTopic, type FailedRecord } from "@millrace/client-consumer";
+import type { DeadLetterTopic, FailedRecord } from "@millrace/client-consumer";
 import { replayOf } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
