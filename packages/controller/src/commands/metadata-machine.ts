@@ -157,14 +157,19 @@ function leadingTimers(
   const sessionMs = sessionTimeoutMs(context);
   const leftMs = sessionMs - (former?.silentMs ?? 0);
   const formerMs = Math.min(Math.max(leftMs, sessionMs / 8), sessionMs / 2);
+  const delayOf = (nodeId: number): number => {
+    if (nodeId === former?.nodeId) {
+      return formerMs;
+    }
+    // A broker without a vote hears of no election. It looks for the new controller only when a
+    // heartbeat to the former one has timed out, which takes a whole session.
+    const mustSearch = former !== undefined && !image.voters.some((it) => it.nodeId === nodeId);
+    return mustSearch ? 2 * sessionMs : sessionMs;
+  };
   const live = [...image.brokers.values()].filter((broker) => !broker.isFenced);
   const partitions = [...image.topicsById.values()].flatMap((topic) => topic.partitions);
   return [
-    ...live.flatMap((broker) =>
-      broker.nodeId === former?.nodeId
-        ? sessionTimer(broker, context, { delayMs: formerMs })
-        : sessionTimer(broker, context),
-    ),
+    ...live.flatMap((broker) => sessionTimer(broker, context, { delayMs: delayOf(broker.nodeId) })),
     ...balanceTimer(partitions, context),
   ];
 }
