@@ -1,5 +1,8 @@
-# docs/operate/kubernetes.md explains these values. The release's name is the name of the
-# StatefulSet and of the service for clients.
+# docs/operate/kubernetes.md explains these values.
+
+# The name of the StatefulSet and of the service for clients. Empty: the release's name.
+# Never change it later, because the volumes are named after it.
+fullnameOverride: ""
 
 image:
   # Build deploy/Dockerfile, push it to your own registry, and name it here.
@@ -16,7 +19,12 @@ drainedPods: []
 # ValidatingAdmissionPolicy, which needs Kubernetes 1.30 and the rights of a cluster administrator.
 admissionPolicy: false
 
-# The secret whose key `secret` holds the cluster secret. Empty: the release's name.
+# How long a deleted pod keeps running while another one is not ready. 0 turns that off.
+stopWaitSeconds: 3600
+# Lets `helm upgrade` change the pods while one is not ready. Set it only for an upgrade that repairs that pod.
+upgradeWhileNotReady: false
+
+# The secret whose key `secret` holds the cluster secret. Empty: the StatefulSet's name.
 clusterSecret: ""
 
 # TLS, logins and ACLs. Name either a secret or an issuer.
@@ -61,7 +69,7 @@ nodeIdFromPod: true
 # Gives each broker a load balancer, for clients outside Kubernetes. Needs `secure`.
 external:
   enabled: false
-  # Clients reach pod N as RELEASE-N.DOMAIN:9092.
+  # Clients reach pod N as NAME-N.DOMAIN:9092.
   domain: ""
   annotations: {}
   # Address ranges that may connect. Empty: all.

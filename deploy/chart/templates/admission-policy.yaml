@@ -1,5 +1,5 @@
 {{- if .Values.admissionPolicy }}
-{{- $name := printf "millrace-scale-down.%s.%s" .Release.Namespace .Release.Name }}
+{{- $name := printf "millrace-scale-down.%s.%s" .Release.Namespace (include "millrace.name" .) }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -16,7 +16,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [statefulsets, statefulsets/scale]
-        resourceNames: [{{ .Release.Name }}]
+        resourceNames: [{{ include "millrace.name" . }}]
   variables:
     - { name: before, expression: "oldObject.spec.?replicas.orValue(0)" }
     - { name: after, expression: "object.spec.?replicas.orValue(0)" }

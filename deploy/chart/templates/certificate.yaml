@@ -2,7 +2,7 @@
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "millrace.name" . }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
 spec:
@@ -11,11 +11,13 @@ spec:
   privateKey: { algorithm: ECDSA, rotationPolicy: Always }
   usages: [digital signature, server auth]
   dnsNames:
-    - {{ .Release.Name }}
-    - {{ .Release.Name }}.{{ .Release.Namespace }}
-    - {{ .Release.Name }}.{{ .Release.Namespace }}.svc
-    - {{ include "millrace.serviceHost" . }}
-    - "*.{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}"
+    {{- range list (include "millrace.name" .) (printf "%s-ready" (include "millrace.name" .)) }}
+    - {{ . }}
+    - {{ . }}.{{ $.Release.Namespace }}
+    - {{ . }}.{{ $.Release.Namespace }}.svc
+    - {{ . }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
+    {{- end }}
+    - "*.{{ include "millrace.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}"
     {{- if .Values.external.enabled }}
     - "*.{{ .Values.external.domain }}"
     {{- end }}

@@ -1,7 +1,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "millrace.name" . }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
 spec:

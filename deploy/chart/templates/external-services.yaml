@@ -1,6 +1,6 @@
 {{- if .Values.external.enabled }}
 {{- range until (int .Values.replicas) }}
-{{- $pod := printf "%s-%d" $.Release.Name . }}
+{{- $pod := printf "%s-%d" (include "millrace.name" $) . }}
 ---
 apiVersion: v1
 kind: Service

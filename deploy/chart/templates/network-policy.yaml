@@ -2,7 +2,7 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "millrace.name" . }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
 spec:

@@ -3,7 +3,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "millrace.name" . }}
   labels:
     {{- toYaml $labels | nindent 4 }}
 spec:
@@ -30,7 +30,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "millrace.name" . }}
   labels:
     {{- toYaml $labels | nindent 4 }}
 spec:
@@ -40,9 +40,9 @@ spec:
       rules:
         # A pod that cannot be scheduled is no target, so MillraceNodeGone does not see it.
         - alert: MillracePodMissing
-          expr: (count(up{job="millrace", namespace="{{ .Release.Namespace }}", pod=~"{{ .Release.Name }}-[0-9]+"}) or vector(0)) < {{ int .Values.replicas }}
+          expr: (count(up{job="millrace", namespace="{{ .Release.Namespace }}", pod=~"{{ include "millrace.name" . }}-[0-9]+"}) or vector(0)) < {{ int .Values.replicas }}
           for: 5m
           labels: { severity: critical }
           annotations:
-            summary: "A pod of {{ .Release.Namespace }}/{{ .Release.Name }} does not run; kubectl describe pod names the cause"
+            summary: "A pod of {{ .Release.Namespace }}/{{ include "millrace.name" . }} does not run; kubectl describe pod names the cause"
 {{- end }}

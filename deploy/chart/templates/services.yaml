@@ -2,7 +2,21 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "millrace.name" . }}
+  labels:
+    {{- include "millrace.labels" . | nindent 4 }}
+spec:
+  # Clients must find a broker also when none is ready, for example to delete records from full disks.
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "millrace.selector" . | nindent 4 }}
+  ports: [{ name: ws, port: 9092, targetPort: ws }]
+---
+# For an ingress and for HTTP clients, which do not try another broker by themselves.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "millrace.name" . }}-ready
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
 spec:
@@ -14,7 +28,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
+  name: {{ include "millrace.name" . }}-nodes
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
 spec:

@@ -1,6 +1,8 @@
-{{- $name := .Release.Name }}
+{{- $name := include "millrace.name" . }}
 {{- $scheme := include "millrace.scheme" . }}
 {{- $isSecure := .Values.secure.enabled }}
+{{- /* `helm upgrade --reuse-values` leaves out the defaults that an earlier chart did not have. */}}
+{{- $stopWaitSeconds := hasKey .Values "stopWaitSeconds" | ternary .Values.stopWaitSeconds 3600 | int }}
 {{- $probeScheme := ternary "HTTPS" "HTTP" $isSecure -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -8,15 +10,16 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "millrace.labels" . | nindent 4 }}
-  {{- with .Values.drainedPods }}
   annotations:
+    millrace/pod-settings: {{ include "millrace.podSettings" . | quote }}
+    {{- with .Values.drainedPods }}
     millrace/drained-pods: {{ join "," . | quote }}
-  {{- end }}
+    {{- end }}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ int .Values.replicas }}
   podManagementPolicy: Parallel
-  # Clients may have a restarted pod's old address in a DNS cache for this long.
+  # Older releases of Kubernetes ignore this under the policy Parallel, and so does an eviction.
   minReadySeconds: 30
   selector:
     matchLabels:
@@ -37,7 +40,7 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: {{ add $stopWaitSeconds 60 }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- with .Values.serviceAccountName }}
@@ -138,11 +141,28 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A broker that hangs must not get the long grace period of the preStop hook.
+            terminationGracePeriodSeconds: 60
           # A rolling update stops the next broker only when this one has caught up.
           readinessProbe:
             httpGet: { path: /caughtupz, port: ws, scheme: {{ $probeScheme }} }
+            # Clients may have a restarted pod's old address in a DNS cache for 30 seconds.
+            initialDelaySeconds: 35
             periodSeconds: 5
             timeoutSeconds: 5
+          {{- if $stopWaitSeconds }}
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - node
+                  - --eval
+                  - |
+                    {{- .Files.Get "files/safe-stop.cjs" | trim | replace "\n\n" "\n" | nindent 20 }}
+                  - {{ $name }}-nodes
+                  - {{ quote $stopWaitSeconds }}
+                  - /proc/1/fd/2
+          {{- end }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

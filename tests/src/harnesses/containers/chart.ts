@@ -12,6 +12,7 @@ export const inProject = (path: string): string =>
 
 export interface Probe {
   readonly httpGet: { readonly path: string; readonly scheme?: string };
+  readonly initialDelaySeconds?: number;
   readonly periodSeconds: number;
   readonly timeoutSeconds?: number;
   readonly failureThreshold?: number;
@@ -27,12 +28,14 @@ export interface Container {
   readonly env: readonly Variable[];
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
+  readonly lifecycle?: {
+    readonly preStop: { readonly exec: { readonly command: readonly string[] } };
+  };
 }
 
 export interface StatefulSetSpec {
   readonly serviceName: string;
   readonly replicas: number;
-  readonly minReadySeconds?: number;
   readonly template: {
     readonly spec: {
       readonly terminationGracePeriodSeconds: number;
@@ -43,6 +46,8 @@ export interface StatefulSetSpec {
 
 export interface Manifest {
   readonly statefulSet: StatefulSetSpec;
+  /** Whether the service for clients also leads to pods that are not ready. */
+  readonly publishesUnreadyPods: boolean;
   /** The names that the chart asks cert-manager for. */
   readonly certificateNames: readonly string[];
 }
@@ -53,7 +58,9 @@ export function parseManifest(text: string): Manifest {
   );
   const specOf = (kind: string): unknown => objects.find((object) => object?.kind === kind)?.spec;
   const certificate = specOf("Certificate") as { dnsNames: string[] } | undefined;
+  const service = specOf("Service") as { publishNotReadyAddresses?: boolean };
   return {
+    publishesUnreadyPods: service.publishNotReadyAddresses === true,
     statefulSet: specOf("StatefulSet") as StatefulSetSpec,
     certificateNames: certificate?.dnsNames ?? [],
   };

@@ -12,16 +12,16 @@ const AUTHORITATIVE_RESPONSE = 0x8580;
 const NO_SUCH_NAME = 3;
 const POINTER_TO_QUESTION = 0xc000 + HEADER_BYTES;
 
-type Resolve = (name: string) => string | undefined;
+type Resolve = (name: string) => readonly string[];
 
 /** Wraps `resolve` in a cache. */
 export function cached(resolve: Resolve, cacheMs: number): Resolve {
-  const answers = new Map<string, { address: string | undefined; untilMs: number }>();
+  const answers = new Map<string, { addresses: readonly string[]; untilMs: number }>();
   return (name) => {
     if ((answers.get(name)?.untilMs ?? 0) <= performance.now()) {
-      answers.set(name, { address: resolve(name), untilMs: performance.now() + cacheMs });
+      answers.set(name, { addresses: resolve(name), untilMs: performance.now() + cacheMs });
     }
-    return answers.get(name)?.address;
+    return answers.get(name)?.addresses ?? [];
   };
 }
 
@@ -42,10 +42,9 @@ function responseTo(query: Buffer, resolve: Resolve): Buffer {
     labels.push(query.toString("ascii", offset, offset + length));
     offset += length;
   }
-  const address = resolve(labels.join(".").toLowerCase());
-  const records =
-    address !== undefined && query.readUInt16BE(offset) === TYPE_A ? [recordOf(address)] : [];
-  const flags = AUTHORITATIVE_RESPONSE + (address === undefined ? NO_SUCH_NAME : 0);
+  const addresses = resolve(labels.join(".").toLowerCase());
+  const records = query.readUInt16BE(offset) === TYPE_A ? addresses.map(recordOf) : [];
+  const flags = AUTHORITATIVE_RESPONSE + (addresses.length === 0 ? NO_SUCH_NAME : 0);
   const header = words(query.readUInt16BE(0), flags, 1, records.length, 0, 0);
   return Buffer.concat([header, query.subarray(HEADER_BYTES, offset + 4), ...records]);
 }

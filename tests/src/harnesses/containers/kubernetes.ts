@@ -5,6 +5,7 @@
 //
 // Every step must deliver all records, fail no send, and leave pod N as broker N. The rolling update
 // must also start no job twice, and keep each pause short. Otherwise the exit code is 1.
+// With --faulty, the machine of pod 1 dies before each operation, and is replaced during it.
 
 import { randomBytes, X509Certificate } from "node:crypto";
 import { once } from "node:events";
@@ -12,7 +13,9 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "node:tls";
+import { silentLogger } from "@millrace/runtime";
 import { createCertificate } from "@millrace/runtime/node";
+import { Millrace, type MillraceOptions } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
 import { directoryInside, namespacesProblem, runInNamespaces } from "../chaos/namespaces.js";
@@ -21,6 +24,11 @@ import { Load } from "./load.js";
 import { SERVICE_HOST, StatefulSet } from "./stateful-set.js";
 
 const FIRST_PODS = [0, 1, 2];
+const FAULTY_POD = 1;
+/** How long an operation runs beside the dead machine. */
+const FAULT_MS = 30_000;
+/** The manual promises that everything works again this soon after a fault. */
+const FAILOVER_MS = 10_000;
 const validity = { days: 30, nowMs: Date.now() };
 const authority = createCertificate({ name: "authority", ...validity });
 
@@ -29,6 +37,7 @@ const secureChart = (...values: string[]): Manifest =>
 
 interface Scene {
   readonly set: StatefulSet;
+  readonly client: MillraceOptions;
   /** Runs the command line in the first pod, as the user admin. */
   readonly millrace: (command: string) => Promise<string>;
 }
@@ -51,37 +60,81 @@ async function fingerprintAt(host: string): Promise<string> {
   return fingerprint256;
 }
 
-const steps: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
-  "rolling-update": ({ set }) => set.rollingUpdate(),
-  certificate: async ({ set }) => {
-    const fingerprint = issueCertificate(set);
-    for (const { address } of set.pods.values()) {
-      const isRenewed = async (): Promise<boolean> =>
-        (await fingerprintAt(address)) === fingerprint;
-      await set.until(`${address} shows the new certificate`, isRenewed);
+/** Returns how long a new client needs for its first answer through the service. */
+async function firstAnswerMs({ client: options }: Scene): Promise<number> {
+  const startMs = performance.now();
+  const client = new Millrace({ ...options, logger: silentLogger });
+  await client.admin().listTopics();
+  const elapsedMs = performance.now() - startMs;
+  await client.close();
+  return elapsedMs;
+}
+
+async function loseMachine({ set }: Scene): Promise<void> {
+  set.pods.get(FAULTY_POD)?.loseMachine();
+  await sleep(FAILOVER_MS);
+}
+
+/** Runs an operation. With --faulty, it must stop no broker until the dead pod has been replaced. */
+async function operate(scene: Scene, operation: () => Promise<void>): Promise<void> {
+  if (!values.faulty) {
+    return await operation();
+  }
+  await loseMachine(scene);
+  const sound = [...scene.set.pods.values()].filter((pod) => pod.isRunning);
+  const repair = async (): Promise<void> => {
+    await sleep(FAULT_MS);
+    if (!sound.every((pod) => pod.isRunning)) {
+      throw new Error(`a second broker was stopped while pod ${FAULTY_POD} was down`);
     }
-  },
-  "lost-volume": ({ set }) => set.replace([0], { losesVolume: true }),
+    // The service leads one of these to the dead machine.
+    const waits = await Promise.all([...scene.set.pods].map(() => firstAnswerMs(scene)));
+    console.log(`      new clients waited up to ${(Math.max(...waits) / 1_000).toFixed(1)} s`);
+    if (Math.max(...waits) > FAILOVER_MS) {
+      throw new Error("a new client has waited too long for the dead machine");
+    }
+    await scene.set.replace([FAULTY_POD]);
+  };
+  await Promise.all([operation(), repair()]);
+}
+
+async function renewCertificate(set: StatefulSet): Promise<void> {
+  const fingerprint = issueCertificate(set);
+  for (const { address } of [...set.pods.values()].filter((pod) => pod.isRunning)) {
+    const isRenewed = async (): Promise<boolean> => (await fingerprintAt(address)) === fingerprint;
+    await set.until(`${address} shows the new certificate`, isRenewed);
+  }
+}
+
+const steps: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
+  "rolling-update": (scene) => operate(scene, () => scene.set.rollingUpdate()),
+  certificate: (scene) => operate(scene, () => renewCertificate(scene.set)),
+  "lost-volume": (scene) => operate(scene, () => scene.set.replace([0], { losesVolume: true })),
   scale: async (scene) => {
     const { millrace, set } = scene;
-    await set.apply(secureChart("replicas=5"));
+    await operate(scene, () => set.apply(secureChart("replicas=5")));
     await checkNodeIds(scene);
     await millrace("partitions reassign orders --partition 0 --to 2,3,4");
     await millrace("partitions reassign orders --partition 0 --unpin");
     await millrace("brokers drain 4 --wait");
     await millrace("brokers drain 3 --wait");
-    await set.apply(secureChart("replicas=3", "drainedPods={3,4}"));
+    await operate(scene, () => set.apply(secureChart("replicas=3", "drainedPods={3,4}")));
     await millrace("brokers remove 4");
     await millrace("brokers remove 3");
   },
-  secret: async ({ set }) => {
+  secret: async (scene) => {
+    const { set } = scene;
+    if (values.faulty) {
+      await loseMachine(scene);
+    }
     set.secret = randomBytes(32).toString("hex");
-    await set.replace(FIRST_PODS);
+    await set.replace(FIRST_PODS, { skipsHook: true });
   },
 };
 
 const values = commandOptions("kubernetes", "Operates the chart's pods under load.", {
   only: { kind: "list", of: Object.keys(steps), help: "some steps alone, after the first start" },
+  faulty: { kind: "flag", help: "begins each operation with one pod's machine dead" },
   "dns-cache": { kind: "whole", default: 30, help: "seconds for which the DNS keeps an answer" },
   "max-pause": {
     kind: "amount",
@@ -116,7 +169,9 @@ async function judge(name: string, scene: Scene, load: Load): Promise<boolean> {
   await scene.set.until("all records are delivered", () => load.hasDelivered(endMs));
   const { failures, jobsStartedTwice, longestPauseMs, sent } = load.takeTally();
   await checkNodeIds(scene);
-  const isSmooth = jobsStartedTwice === 0 && longestPauseMs <= values["max-pause"] * 1_000;
+  const isSmooth = values.faulty
+    ? longestPauseMs <= FAILOVER_MS
+    : jobsStartedTwice === 0 && longestPauseMs <= values["max-pause"] * 1_000;
   const hasPassed = failures.length === 0 && (isSmooth || name !== "rolling-update");
   console.log(
     `${hasPassed ? "ok  " : "FAIL"}  ${name}: ${sent} records, ${failures.length} failures, ${jobsStartedTwice} jobs started twice, longest pause ${(longestPauseMs / 1_000).toFixed(1)} s`,
@@ -129,18 +184,23 @@ async function main(directory: string): Promise<number> {
   const manifest = secureChart();
   const set = await StatefulSet.create(directory, manifest, values["dns-cache"] * 1_000);
   issueCertificate(set);
-  await set.apply(manifest);
+  const started = set.apply(manifest);
   const password = await adminPassword(set);
   const login = { MILLRACE_USER: "admin", MILLRACE_PASSWORD: password };
   const scene: Scene = {
     set,
+    client: {
+      bootstrap: `wss://${SERVICE_HOST}:9092`,
+      tls: { ca: authority.certificate },
+      auth: { username: "admin", password },
+    },
     millrace: async (command) => (await set.pods.get(0)?.exec(command.split(" "), login)) ?? "",
   };
-  const load = await Load.start({
-    bootstrap: `wss://${SERVICE_HOST}:9092`,
-    tls: { ca: authority.certificate },
-    auth: { username: "admin", password },
-  });
+  await firstAnswerMs(scene);
+  const readyPods = [...set.pods.values()].filter((pod) => pod.isReady).length;
+  console.log(`      the service answered with ${readyPods} ready pods`);
+  await started;
+  const load = await Load.start(scene.client);
   const verdicts = [await judge("first start", scene, load)];
   for (const name of values.only ?? Object.keys(steps)) {
     await steps[name]?.(scene);

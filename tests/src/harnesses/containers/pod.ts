@@ -1,6 +1,6 @@
-// One pod, run as a kubelet runs it: with its own address and resolver, its probes, and its grace
-// period. A kubelet would restart a container that ends or fails its liveness probe. Here that is a
-// failure of the rehearsal, because none of its steps should need a restart.
+// One pod, run as a kubelet runs it: with its own address and resolver, its probes, its preStop hook
+// and its grace period. A kubelet would restart a container that ends or fails its liveness probe.
+// Here that is a failure of the rehearsal, because none of its steps should need a restart.
 
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -33,6 +33,7 @@ export class Pod {
   readonly #child: ChildProcess;
   readonly #exited: Promise<unknown>;
   #isDeleted = false;
+  #isLost = false;
   #log = "";
 
   constructor(options: PodOptions) {
@@ -68,12 +69,36 @@ export class Pod {
     return (await execute(program, [...rest, ...parameters], { env, timeout: 180_000 })).stdout;
   }
 
-  async delete(): Promise<void> {
+  /** Whether its broker runs, and has got no signal. */
+  get isRunning(): boolean {
+    return !this.#child.killed && this.#child.exitCode === null;
+  }
+
+  /** The pod's machine dies. Its address stays in the services until the pod is deleted. */
+  loseMachine(): void {
+    this.#isDeleted = true;
+    this.#isLost = true;
+    this.isReady = false;
+    this.#options.unplug();
+    this.#child.kill("SIGKILL");
+  }
+
+  /**
+   * Follows the kubelet's `killContainer`: the hook runs first, within the grace period.
+   * @param skipsHook stands for the manual's `kill 1`
+   */
+  async delete(skipsHook: boolean): Promise<void> {
+    if (this.#isLost) {
+      return;
+    }
     const { name, spec, unplug } = this.#options;
     this.#isDeleted = true;
     this.isReady = false;
     const graceMs = spec.terminationGracePeriodSeconds * 1_000;
     const timer = setTimeout(() => this.#child.kill("SIGKILL"), graceMs);
+    if (!skipsHook) {
+      await this.#runPreStop();
+    }
     this.#child.kill("SIGTERM");
     await this.#exited;
     clearTimeout(timer);
@@ -83,11 +108,21 @@ export class Pod {
     }
   }
 
-  #inside(script: string): string[] {
+  async #runPreStop(): Promise<void> {
+    const { environment, spec } = this.#options;
+    const command = spec.containers[0].lifecycle?.preStop.exec.command;
+    if (command !== undefined) {
+      // The last argument is the output of process 1, which is not the broker here.
+      const [program = "", ...rest] = this.#inside(...command.slice(1, -1), "/dev/null");
+      await execute(program, rest, { env: environment });
+    }
+  }
+
+  #inside(...parameters: readonly string[]): string[] {
     const { place, resolverFile } = this.#options;
     const withResolver = ["sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"'];
     const through = [...(place.through ?? []), "unshare", "--mount"];
-    return [...through, ...withResolver, resolverFile, process.execPath, script];
+    return [...through, ...withResolver, resolverFile, process.execPath, ...parameters];
   }
 
   #fail(reason: string): void {
@@ -99,6 +134,7 @@ export class Pod {
   /** Reports each success, and each failure from the probe's threshold on. */
   async #watch(probe: Probe, report: (isGood: boolean) => void): Promise<void> {
     let failures = 0;
+    await sleep((probe.initialDelaySeconds ?? 0) * 1_000);
     for (;;) {
       const isGood = await this.#passes(probe);
       if (this.#isDeleted) {

@@ -1,5 +1,8 @@
 // A StatefulSet with its volumes, its services and the cluster's DNS. Each new pod gets a new
 // address. The calling process is a program in another Kubernetes namespace.
+//
+// The rules are those of Kubernetes' source: `updateStatefulSet` under the policy Parallel, and
+// `podToEndpoint` for services. Where its releases differ, the least careful one applies.
 
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -13,7 +16,7 @@ import { cached, serveNames } from "./dns.js";
 import { Pod } from "./pod.js";
 
 /** Enough for all pods that the steps of one rehearsal create. */
-const ADDRESSES = 18;
+const ADDRESSES = 24;
 const WAIT_MS_MAX = 180_000;
 const DOMAIN = `${NAMESPACE}.svc.cluster.local`;
 export const SERVICE_HOST = `millrace.${DOMAIN}`;
@@ -29,14 +32,16 @@ export class StatefulSet {
   secret = randomBytes(32).toString("hex");
   readonly #directory: string;
   readonly #places: readonly Place[];
+  readonly #publishesUnreadyPods: boolean;
   #spec: StatefulSetSpec;
   #createdPods = 0;
   #serviceTurn = 0;
 
-  private constructor(directory: string, places: readonly Place[], spec: StatefulSetSpec) {
+  private constructor(directory: string, places: readonly Place[], manifest: Manifest) {
     this.#directory = directory;
     this.#places = places;
-    this.#spec = spec;
+    this.#spec = manifest.statefulSet;
+    this.#publishesUnreadyPods = manifest.publishesUnreadyPods;
     this.tlsFolder = join(directory, "tls");
     mkdirSync(this.tlsFolder);
   }
@@ -57,11 +62,11 @@ export class StatefulSet {
     writeFileSync(join(directory, "pod-resolver"), resolverOf(NAMESPACE));
     writeFileSync(join(directory, "client-resolver"), resolverOf("shop"));
     execFileSync("mount", ["--bind", join(directory, "client-resolver"), resolver]);
-    const set = new StatefulSet(directory, places, manifest.statefulSet);
-    const podAddress = cached((name) => set.#podAddress(name), cacheMs);
+    const set = new StatefulSet(directory, places, manifest);
+    const podAddresses = cached((name) => set.#podAddresses(name), cacheMs);
     // A real service has a fixed address, so the cache does not apply to it.
     await serveNames(addressOf(0), (name) =>
-      name === SERVICE_HOST ? set.#readyAddress() : podAddress(name),
+      name === SERVICE_HOST ? [set.#serviceAddress()] : podAddresses(name),
     );
     return set;
   }
@@ -78,17 +83,22 @@ export class StatefulSet {
     await this.#createMissing();
   }
 
-  /** Replaces the pods from the highest ordinal down, each when the previous one is available. */
+  /**
+   * Replaces the pods from the highest ordinal down, each when the previous one is ready. It does not
+   * look at the lower ones, and ignores `minReadySeconds`.
+   */
   async rollingUpdate(): Promise<void> {
     for (let ordinal = this.#spec.replicas - 1; ordinal >= 0; ordinal--) {
       await this.replace([ordinal]);
-      await sleep((this.#spec.minReadySeconds ?? 0) * 1_000);
     }
   }
 
   /** Deletes these pods at once, and waits until their successors are ready. */
-  async replace(ordinals: readonly number[], { losesVolume = false } = {}): Promise<void> {
-    await Promise.all(ordinals.map((ordinal) => this.#delete(ordinal)));
+  async replace(
+    ordinals: readonly number[],
+    { losesVolume = false, skipsHook = false } = {},
+  ): Promise<void> {
+    await Promise.all(ordinals.map((ordinal) => this.#delete(ordinal, skipsHook)));
     for (const ordinal of losesVolume ? ordinals : []) {
       rmSync(this.volumeOf(ordinal), { recursive: true });
     }
@@ -111,13 +121,15 @@ export class StatefulSet {
   }
 
   async #createMissing(): Promise<void> {
-    for (let ordinal = 0; ordinal < this.#spec.replicas; ordinal++) {
-      if (!this.pods.has(ordinal)) {
-        this.pods.set(ordinal, this.#create(ordinal));
-      }
-    }
-    await this.until("all pods are ready", () =>
-      [...this.pods.values()].every((pod) => pod.isReady),
+    const all = Array.from({ length: this.#spec.replicas }, (_, ordinal) => ordinal);
+    const missing = all.filter((ordinal) => !this.pods.has(ordinal));
+    const created = missing.map((ordinal) => {
+      const pod = this.#create(ordinal);
+      this.pods.set(ordinal, pod);
+      return pod;
+    });
+    await this.until(`pods ${missing.join(", ")} are ready`, () =>
+      created.every((pod) => pod.isReady),
     );
   }
 
@@ -151,20 +163,22 @@ export class StatefulSet {
     });
   }
 
-  async #delete(ordinal: number): Promise<void> {
-    await this.pods.get(ordinal)?.delete();
+  async #delete(ordinal: number, skipsHook = false): Promise<void> {
+    await this.pods.get(ordinal)?.delete(skipsHook);
     this.pods.delete(ordinal);
   }
 
-  #podAddress(name: string): string | undefined {
-    const nameOf = (ordinal: number): string =>
-      `millrace-${ordinal}.${this.#spec.serviceName}.${DOMAIN}`;
-    return [...this.pods].find(([ordinal]) => nameOf(ordinal) === name)?.[1].address;
+  /** The headless service lists every pod, also one that is not ready or is being deleted. */
+  #podAddresses(name: string): string[] {
+    const service = `${this.#spec.serviceName}.${DOMAIN}`;
+    return [...this.pods]
+      .filter(([ordinal]) => name === service || name === `millrace-${ordinal}.${service}`)
+      .map(([, pod]) => pod.address);
   }
 
-  /** Without a ready pod, a service refuses connections. So does the caller's own address. */
-  #readyAddress(): string {
-    const ready = [...this.pods.values()].filter((pod) => pod.isReady);
-    return ready[this.#serviceTurn++ % ready.length]?.address ?? addressOf(0);
+  /** Without an endpoint, a service refuses connections. So does the caller's own address. */
+  #serviceAddress(): string {
+    const pods = [...this.pods.values()].filter((pod) => this.#publishesUnreadyPods || pod.isReady);
+    return pods[this.#serviceTurn++ % pods.length]?.address ?? addressOf(0);
   }
 }
