@@ -123,6 +123,7 @@ export class BrokerConnection implements RequestHolder {
     settings: ConnectionSettings,
     url: string,
     signal: AbortSignalLike,
+    onDialed?: () => void,
   ): Promise<BrokerConnection> {
     const { clock, network } = settings.runtime;
     const { connectTimeoutMs, maxFrameBytes, isNode } = settings;
@@ -145,6 +146,7 @@ export class BrokerConnection implements RequestHolder {
       if (node === undefined) {
         throw new MillraceError("CONNECTION_FAILED", `${url}: dialing gave no connection`);
       }
+      onDialed?.();
       await node.#sayHello(deadlineMs, signal);
       return node;
     } catch (error) {

@@ -12,6 +12,7 @@ import type { ConnectionLog } from "./connection-log.js";
 import { AllFailed, inTurn } from "./in-turn.js";
 import { WAITING_REQUESTS_MAX } from "./node-channel.js";
 import type { PendingRequest, RequestHolder } from "./pending-request.js";
+import { openWithRedials } from "./redial.js";
 
 export interface NodeSearchOptions {
   readonly settings: ConnectionSettings;
@@ -105,10 +106,15 @@ export class NodeSearch implements RequestHolder {
     const { bootstrapUrls, closing, settings } = this.#options;
     const { clock, random } = settings.runtime;
     const discard = (late: BrokerConnection): void => late.close(unsentError(late.url));
-    const attempts = shuffled(bootstrapUrls(), random).map(
+    const urls = bootstrapUrls();
+    const mayBeBalanced = urls.length === 1 && !settings.isNode;
+    const open: typeof openWithRedials = mayBeBalanced
+      ? openWithRedials
+      : (...given) => BrokerConnection.open(...given);
+    const attempts = shuffled(urls, random).map(
       (url) =>
         (signal: AbortSignalLike): Promise<BrokerConnection> =>
-          BrokerConnection.open(settings, url, signal).catch((error: unknown) => {
+          open(settings, url, signal).catch((error: unknown) => {
             throw connectError(url, error);
           }),
     );
