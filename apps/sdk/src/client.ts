@@ -15,7 +15,6 @@ import {
   readDeadLetters,
   recordTimes,
 } from "@millrace/client-consumer";
-import { GRACE_MS, loopTimeoutOption } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
 import {
   ClusterClient,
@@ -33,7 +32,6 @@ import {
 } from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import {
-  closeOptions,
   LateTransactions,
   Producer,
   type ProducerOptions,
@@ -43,7 +41,6 @@ import {
 import { SchemaRegistry } from "@millrace/client-schemas";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Logger } from "@millrace/runtime";
-import { Children, closeBudget } from "./children.js";
 import { createOutlet } from "./dead-letter-outlet.js";
 import { type ConsoleLike, type LineLogger, loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
@@ -51,6 +48,7 @@ import { Queue } from "./queue/queue.js";
 import { type QueueDefinition, queueDefinition } from "./queue/queue-definition.js";
 import { QueueParts } from "./queue/queue-parts.js";
 import { createSendTracer, type SendTracer, TracedProducer } from "./send-tracer.js";
+import { Shutdown } from "./shutdown.js";
 import { Table, type TableOptions } from "./table/table.js";
 import { type TracedClient, type Tracing, tracedClient, tracingRule } from "./tracing.js";
 import { resolveTopic, Topic, type TopicKey, type TopicTypes } from "./typed/topic.js";
@@ -117,8 +115,6 @@ const millraceOptions = {
   tracing: optional(tracingRule),
 } satisfies OptionTable<MillraceOptions<Duration>>;
 
-const clientCloseOptions = { ...closeOptions, loopTimeoutMs: loopTimeoutOption };
-
 /**
  * Returns whether the options leave the address to the environment. An unknown option may be a
  * misnamed address, which must not lead to another broker.
@@ -144,23 +140,15 @@ function runtimeWith(create: RuntimeFactory, tls: TlsOptions | undefined): Clien
 const ONE_ARGUMENT =
   "new Millrace takes one argument, and the others are ignored; write new Millrace({ bootstrap: url, ...options })";
 
-const closedError = (): MillraceError =>
-  new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
-
 export abstract class Client implements AsyncDisposable {
   /** The cluster's schema registry. */
   readonly schemas: SchemaRegistry;
   readonly #cluster: ClusterClient;
   readonly #lookUps: PendingWork;
-  /** Consumers close first, because their handlers may still send, and use tables. */
-  readonly #readers = new Children();
-  readonly #tables = new Children<Table<never, unknown, never, unknown>>();
-  readonly #others = new Children();
+  readonly #shutdown: Shutdown;
   readonly #queues = new WeakMap<object, object>();
   /** By name, because a program may define the same queue in each of its requests. */
   readonly #queueParts = new Map<string, QueueParts>();
-  #areReadersClosed = false;
-  #closed: Promise<void> | undefined;
   readonly #tracing:
     | { readonly by: Tracing; readonly about: TracedClient; readonly aroundSend: SendTracer }
     | undefined;
@@ -210,6 +198,7 @@ export abstract class Client implements AsyncDisposable {
     });
     this.schemas = new SchemaRegistry(this.#cluster);
     this.#lookUps = new PendingWork(platform.clock);
+    this.#shutdown = new Shutdown(this.#cluster, this.#lookUps);
     for (const warning of warnings) {
       warnerOf(this.#cluster.runtime.logger)(warning);
     }
@@ -223,7 +212,7 @@ export abstract class Client implements AsyncDisposable {
 
   /** @internal */
   static clusterOf(client: Client): ClusterClient {
-    return client.#open;
+    return client.#shutdown.demandOpen();
   }
 
   /** The cluster's id; null until a broker has responded. */
@@ -233,7 +222,7 @@ export abstract class Client implements AsyncDisposable {
 
   /** True once `close` has been called. */
   get isClosed(): boolean {
-    return this.#closed !== undefined;
+    return this.#shutdown.hasBegun;
   }
 
   /**
@@ -269,8 +258,8 @@ export abstract class Client implements AsyncDisposable {
     callback: (transaction: ReportingTransaction) => T | Promise<T>,
     options?: TransactionOptions<Duration>,
   ): Promise<T> {
-    const client = this.#open;
-    this.#transactions ??= this.#others.add(
+    const client = this.#shutdown.demandOpen();
+    this.#transactions ??= this.#shutdown.others.add(
       new LateTransactions(client, this.#tracing?.aroundSend),
     );
     return await this.#transactions.run(callback, options);
@@ -314,7 +303,7 @@ export abstract class Client implements AsyncDisposable {
       admin: () => this.admin(),
       producer: (producerOptions) => this.#createProducer(producerOptions, true),
       aroundSend: this.#tracing?.aroundSend,
-      cluster: this.#open,
+      cluster: this.#shutdown.demandOpen(),
     });
     const tracing = this.#tracing;
     const surroundings: ConsumerSurroundings = {
@@ -325,8 +314,8 @@ export abstract class Client implements AsyncDisposable {
         (({ record, ...attempt }, work) =>
           tracing.by.traceAttempt(record, work, { ...tracing.about, ...attempt })),
     };
-    const all = { ...options, ...surroundings, client: this.#openForReaders };
-    return this.#readers.add(isQueue(all) ? new QueueConsumer(all) : new Consumer(all));
+    const all = { ...options, ...surroundings, client: this.#shutdown.demandOpenForReaders() };
+    return this.#shutdown.readers.add(isQueue(all) ? new QueueConsumer(all) : new Consumer(all));
   }
 
   /**
@@ -381,10 +370,10 @@ export abstract class Client implements AsyncDisposable {
     options?: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
   ): Table<KeyIn, KeyOut, ValueIn, ValueOut>;
   table(topic: string | { readonly name: string }, options: object = {}): object {
-    const cluster = this.#openForReaders;
+    const cluster = this.#shutdown.demandOpenForReaders();
     const { codecs, name } = resolveTopic(topic, options);
     const all = codecs === undefined ? options : { ...copyOptions(options), ...codecs };
-    return this.#tables.add(
+    return this.#shutdown.tables.add(
       new Table<never, unknown, never, unknown>(
         this,
         { cluster, lookUps: this.#lookUps },
@@ -404,7 +393,7 @@ export abstract class Client implements AsyncDisposable {
     options: { readonly signal?: AbortSignalLike | undefined } = {},
   ): Promise<DeadLetterTopic> {
     warnOfUnknown(options, ["signal"], warnerOf(this.#cluster.runtime.logger));
-    return readDeadLetters(this.#open, topic, options.signal);
+    return readDeadLetters(this.#shutdown.demandOpen(), topic, options.signal);
   }
 
   /**
@@ -417,7 +406,7 @@ export abstract class Client implements AsyncDisposable {
     options: { readonly signal: AbortSignalLike },
   ): Promise<ReadonlyMap<string, number>> {
     warnOfUnknown(options, ["signal"], warnerOf(this.#cluster.runtime.logger));
-    return recordTimes(this.#open, places, options.signal);
+    return recordTimes(this.#shutdown.demandOpen(), places, options.signal);
   }
 
   /**
@@ -429,7 +418,9 @@ export abstract class Client implements AsyncDisposable {
    * ```
    */
   admin(options: AdminOptions<Duration> = {}): Admin {
-    return this.#others.add(new Admin({ ...copyOptions(options), client: this.#open }));
+    return this.#shutdown.others.add(
+      new Admin({ ...copyOptions(options), client: this.#shutdown.demandOpen() }),
+    );
   }
 
   /**
@@ -445,41 +436,20 @@ export abstract class Client implements AsyncDisposable {
    * ```
    */
   async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
-    const given = readOptions(
-      options,
-      clientCloseOptions,
-      {},
-      warnerOf(this.#cluster.runtime.logger),
-    );
-    this.#closed ??= this.#close(given);
-    await this.#closed;
+    await this.#shutdown.run(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  get #open(): ClusterClient {
-    if (this.#areReadersClosed) {
-      throw closedError();
-    }
-    return this.#cluster;
-  }
-
-  get #openForReaders(): ClusterClient {
-    if (this.isClosed) {
-      throw closedError();
-    }
-    return this.#cluster;
-  }
-
   #partsOfQueue(name: string): QueueParts {
-    const cluster = this.#open;
+    const cluster = this.#shutdown.demandOpen();
     const known = this.#queueParts.get(name);
     if (known !== undefined) {
       return known;
     }
-    const parts = this.#others.add(
+    const parts = this.#shutdown.others.add(
       new QueueParts(name, {
         cluster,
         lookUps: this.#lookUps,
@@ -492,9 +462,9 @@ export abstract class Client implements AsyncDisposable {
   }
 
   #createProducer(options: ProducerOptions<Duration>, isDeadLetter: boolean): Producer {
-    const all = { ...copyOptions(options), client: this.#open };
+    const all = { ...copyOptions(options), client: this.#shutdown.demandOpen() };
     const tracing = this.#tracing;
-    return this.#others.add(
+    return this.#shutdown.others.add(
       tracing === undefined
         ? new Producer(all)
         : new TracedProducer(all, tracing.aroundSend, isDeadLetter),
@@ -510,27 +480,6 @@ export abstract class Client implements AsyncDisposable {
       if (this.isClosed || name !== closingGroup) {
         parts.endWaitsForClosedWorkers(closingSinceMs);
       }
-    }
-  }
-
-  async #close({ loopTimeoutMs = GRACE_MS, timeoutMs }: ReaderCloseOptions): Promise<void> {
-    const remaining = closeBudget(this.#cluster.runtime.clock, { timeoutMs });
-    const errors: unknown[] = [];
-    if (!this.#readers.isEmpty || !this.#tables.isEmpty) {
-      const limits = { timeoutMs, loopTimeoutMs };
-      const loops = this.#tables.list().map((table) => Table.endLoops(table, limits));
-      errors.push(...(await this.#readers.close(limits)));
-      await Promise.all(loops);
-      errors.push(...(await this.#tables.close(remaining())));
-    }
-    this.#areReadersClosed = true;
-    if (!this.#lookUps.isIdle) {
-      await this.#lookUps.beforeClose(remaining());
-    }
-    errors.push(...(await this.#others.close(remaining())));
-    await this.#cluster.close();
-    if (errors.length > 0) {
-      throw errors[0];
     }
   }
 }
