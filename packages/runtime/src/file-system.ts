@@ -98,7 +98,10 @@ export interface FileSystem {
   createDirectory(path: string): Promise<void>;
   /** In no particular order. */
   readDirectory(path: string): Promise<DirectoryEntry[]>;
-  /** Atomic; replaces an existing file. Durable only after `syncDirectory` of the parent(s). */
+  /**
+   * Atomic; replaces an existing file. Durable only after `syncDirectory` of the parent(s). Windows
+   * neither replaces an open file, nor renames a directory that holds one.
+   */
   rename(from: string, to: string): Promise<void>;
   /** Removes one file. Durable only after `syncDirectory` of the parent. */
   removeFile(path: string): Promise<void>;

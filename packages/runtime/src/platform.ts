@@ -28,8 +28,7 @@ export interface AbortControllerLike {
   abort(reason?: unknown): void;
 }
 
-interface PlatformGlobals {
-  AbortController: new () => AbortControllerLike;
+interface TextCodecs {
   TextEncoder: new () => TextEncoderLike;
   TextDecoder: new (
     label?: string,
@@ -37,15 +36,44 @@ interface PlatformGlobals {
   ) => TextDecoderLike;
 }
 
+interface PlatformGlobals extends Partial<TextCodecs> {
+  AbortController: new () => AbortControllerLike;
+  process?: { readonly platform?: string; getBuiltinModule?(name: "util"): TextCodecs };
+}
+
 const platform = globalThis as unknown as PlatformGlobals;
+
+/** Whether this process runs on Windows. False in a browser. */
+export const isWindows: boolean = platform.process?.platform === "win32";
 
 /** The platform's own, whose signal `fetch` and others take. */
 export const createAbortController = (): AbortControllerLike => new platform.AbortController();
 
+/** Jest's environment jsdom hides these globals, but runs in Node, which has them. */
+function textCodec<Name extends keyof TextCodecs>(name: Name): TextCodecs[Name] {
+  const globals: Partial<TextCodecs> = platform;
+  const codec = globals[name] ?? platform.process?.getBuiltinModule?.("util")[name];
+  if (codec === undefined) {
+    throw new Error(`Millrace needs the global ${name}: load a polyfill for it first`);
+  }
+  return codec;
+}
+
 /** A UTF-8 encoder; the platform's own. */
-export const createTextEncoder = (): TextEncoderLike => new platform.TextEncoder();
+export function createTextEncoder(): TextEncoderLike {
+  const encoder = new (textCodec("TextEncoder"))();
+  if (encoder.encode("") instanceof Uint8Array) {
+    return encoder;
+  }
+  // A test environment has its own `Uint8Array`, which the encoder does not know.
+  return {
+    encode: (input) => new Uint8Array(encoder.encode(input)),
+    encodeInto: (source, destination) => encoder.encodeInto(source, destination),
+  };
+}
 
 /** A UTF-8 decoder; with `fatal` it throws on malformed input instead of writing U+FFFD. */
 export const createTextDecoder = (
   options: { fatal: boolean } = { fatal: false },
-): TextDecoderLike => new platform.TextDecoder("utf-8", { fatal: options.fatal, ignoreBOM: true });
+): TextDecoderLike =>
+  new (textCodec("TextDecoder"))("utf-8", { fatal: options.fatal, ignoreBOM: true });

@@ -16,6 +16,10 @@ const startTimer = (delayMs: number, callback: () => void): (() => void) => {
 
 /** Runs callbacks as tasks, in order, without the 4 ms that browsers add to nested timers. */
 function createDefer(): (callback: () => void) => void {
+  if (typeof MessageChannel === "undefined") {
+    // jsdom has none.
+    return (callback) => void setTimeout(callback, 0);
+  }
   const queue: (() => void)[] = [];
   let channel: MessageChannel | undefined;
   const runNext = (): void => {

@@ -10,6 +10,8 @@ const codes: Readonly<Record<string, FileErrorCode>> = {
   ENOTEMPTY: "NOT_EMPTY",
   EACCES: "PERMISSION_DENIED",
   EPERM: "PERMISSION_DENIED",
+  // A sharing violation: another program has the file open.
+  ...(process.platform === "win32" && { EBUSY: "PERMISSION_DENIED" }),
   EROFS: "PERMISSION_DENIED",
   ENOSPC: "STORAGE_FULL",
   EDQUOT: "STORAGE_FULL",

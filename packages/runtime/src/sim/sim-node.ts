@@ -1,6 +1,7 @@
 // A simulated machine: its disk and its clocks, which stay, and the process on it, which comes and
 // goes.
 
+import { waitingForHeldFiles } from "../held-files.js";
 import {
   type HttpResponse,
   type Logger,
@@ -89,11 +90,16 @@ export class SimNode {
     const process = this.#start();
     const context = { world, disk: this.disk, process, clock: this.clock };
     const network = this.#network;
+    const clock = new SimClock(world, this.clock, process);
+    const files = new SimFileSystem(context);
     return {
-      clock: new SimClock(world, this.clock, process),
+      clock,
       random: process.random,
       network: new NetworkPort({ world, network, process, origin: options.origin }),
-      fileSystem: new SimFileSystem(context),
+      fileSystem:
+        this.disk.windowsRules === undefined
+          ? files
+          : waitingForHeldFiles(files, (delayMs) => clock.sleep(delayMs)),
       compute: new SimCompute(),
       logger: options.logger ?? silentLogger,
       diagnostics: silentDiagnostics,

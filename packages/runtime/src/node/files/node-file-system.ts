@@ -9,7 +9,9 @@ import type {
   FileSystem,
   OpenMode,
 } from "../../file-system.js";
+import { waitingForHeldFiles } from "../../held-files.js";
 import { errnoOf, toFileError } from "../file-errors.js";
+import { setTimeout } from "../real-time.js";
 import { lockDirectory } from "./directory-lock.js";
 import { NodeFile } from "./node-file.js";
 
@@ -102,8 +104,7 @@ async function statusOf(path: string): Promise<FileStatus> {
   return { kind: kindOf(status), size: status.size, modifiedMs: status.mtimeMs };
 }
 
-/** The process's file system. */
-export const nodeFileSystem: FileSystem = {
+const plainFileSystem: FileSystem = {
   async open(path, mode, options): Promise<FileHandle> {
     const permissions = options?.isSecret === true ? SECRET_PERMISSIONS : FILE_PERMISSIONS;
     return new NodeFile(path, await openDescriptor(path, mode, permissions));
@@ -133,3 +134,11 @@ export const nodeFileSystem: FileSystem = {
       return status.bavail * ((status as { frsize?: number }).frsize || status.bsize);
     }),
 };
+
+/** Unlike the clock's timers, this one keeps the process alive, as a file operation does. */
+const sleep = (delayMs: number): Promise<void> =>
+  new Promise((resolve) => setTimeout(resolve, delayMs));
+
+/** The process's file system. */
+export const nodeFileSystem: FileSystem =
+  process.platform === "win32" ? waitingForHeldFiles(plainFileSystem, sleep) : plainFileSystem;

@@ -22,7 +22,8 @@ import { PartialMessages, TURNS_INTERVAL_MS } from "../sockets/partial-messages.
 import { NodeAcceptedConnection } from "../websocket/accepted-connection.js";
 import { DirectSocket } from "../websocket/direct-socket.js";
 import { KEEP_ALIVE_DELAY_MS, webSocketOptions } from "../websocket/websocket-options.js";
-import { type WebSocket, WebSocketServer } from "../websocket/ws.js";
+import { WebSocket, WebSocketServer } from "../websocket/ws.js";
+import { checkWs } from "../websocket/ws-check.js";
 import { sortByFirstByte } from "./first-byte.js";
 import { LengthPrefixedConnection } from "./length-prefixed-connection.js";
 import { bind } from "./listen-error.js";
@@ -86,6 +87,7 @@ class NodeListener implements Listener {
       suspendHandshake: (socket) => this.#handshakes.suspend(socket),
       report: (socket, reason) => this.#report(socket, reason),
     });
+    checkWs(WebSocket);
     this.#server = createServer({
       maxHeaderSize: MAX_HEADER_BYTES,
       headersTimeout: handshakeTimeoutMs,

@@ -21,9 +21,8 @@ export const webSocketOptions = {
 
 /**
  * Changes ws's message limit on an open connection. ws takes it at the start only; the field is
- * private, so the contract case "raises and lowers the limit of one connection" fails when an
- * upgrade of ws renames it. FrameMeter counts against the same limit as a second line: a message
- * that ws let through is cut there.
+ * private, so `checkWs` looks for it. FrameMeter counts against the same limit as a second line: a
+ * message that ws let through is cut there.
  */
 export function setReceiverLimit(webSocket: WebSocket, maxFrameBytes: number): void {
   const { _receiver: receiver } = webSocket as unknown as { _receiver?: { _maxPayload?: number } };
@@ -36,8 +35,7 @@ export function setReceiverLimit(webSocket: WebSocket, maxFrameBytes: number): v
 /**
  * Lets go of what ws has gathered of an unfinished message. A socket that is destroyed stays
  * reachable, with all of that, until the event loop has finished its round, in which a thousand
- * others may deliver as much again. ws has no call for it; should an upgrade rename the fields, the
- * memory is freed a round later as before.
+ * others may deliver as much again. ws has no call for it.
  */
 export function dropUnfinishedMessage(webSocket: WebSocket): void {
   const { _receiver: receiver } = webSocket as unknown as {

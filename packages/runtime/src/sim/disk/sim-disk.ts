@@ -7,6 +7,7 @@ import type { SimProcess } from "../core/sim-process.js";
 import { countFault, type World } from "../core/world.js";
 import type { FileInode, PowerLossModel } from "./file-inode.js";
 import { type DirectoryInode, type Inode, Volume } from "./volume.js";
+import { WindowsRules } from "./windows-rules.js";
 
 /** The operations that change what a crash leaves. */
 export type MutationKind =
@@ -92,6 +93,7 @@ export class SimDisk {
   #stallMs: number | undefined;
   #impairment: Impairment | undefined;
   #syncDelayMs = 0;
+  #windowsRules: WindowsRules | undefined;
   /** The operations that wait for `resume`; undefined while the disk works. */
   #hanging: (() => void)[] | undefined;
 
@@ -134,6 +136,29 @@ export class SimDisk {
   /** Sets the disk's capacity in bytes (default 1 TiB). Below what is used it is simply full. */
   setCapacity(bytes: number): void {
     this.#capacityBytes = bytes;
+  }
+
+  /**
+   * Makes this a disk of Windows: an open file cannot be replaced, a directory with an open file
+   * cannot be renamed, and names ignore case. Call it before the node's `runtime()`.
+   */
+  useWindowsRules(): void {
+    this.#windowsRules ??= new WindowsRules(this.#world);
+    this.#volume.ignoresCase = true;
+  }
+
+  /** @internal */
+  get windowsRules(): WindowsRules | undefined {
+    return this.#windowsRules;
+  }
+
+  /**
+   * Another program opens the file, as a virus scanner does. Under Windows' rules, the file cannot
+   * be opened, renamed, replaced or removed meanwhile.
+   * @throws FileError
+   */
+  hold(path: string, durationMs: number): void {
+    this.#windowsRules?.hold(this.#volume.file(path), durationMs);
   }
 
   /** Opening more files than this fails with `TOO_MANY_OPEN_FILES`. */
@@ -442,6 +467,7 @@ export class SimDisk {
     if (this.#isInUse()) {
       throw new Error(`${this.#nodeName} must be down: crash() it first`);
     }
+    volume.ignoresCase = this.#volume.ignoresCase;
     this.#volume = volume;
     this.#recount();
     countFault(this.#world, kind);

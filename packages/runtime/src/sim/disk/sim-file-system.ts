@@ -56,7 +56,10 @@ export class SimFileSystem implements FileSystem {
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    const perform = (): Uint8Array => this.#disk.peek(path);
+    const perform = (): Uint8Array => {
+      this.#checkAccess(path);
+      return this.#disk.peek(path);
+    };
     return this.#queue.run({ kind: "read", path, perform });
   }
 
@@ -93,6 +96,7 @@ export class SimFileSystem implements FileSystem {
 
   rename(from: string, to: string): Promise<void> {
     const perform = (): void => {
+      this.#disk.windowsRules?.checkRename(from, to, (path) => this.#disk.volume.find(path));
       const replaced = this.#disk.volume.rename(from, to);
       if (replaced !== undefined) {
         this.#disk.releaseUnused(replaced);
@@ -102,12 +106,16 @@ export class SimFileSystem implements FileSystem {
   }
 
   removeFile(path: string): Promise<void> {
-    const perform = (): void => this.#disk.releaseUnused(this.#disk.volume.removeFile(path));
+    const perform = (): void => {
+      this.#checkAccess(path);
+      this.#disk.releaseUnused(this.#disk.volume.removeFile(path));
+    };
     return this.#queue.run({ kind: "removeFile", path, perform });
   }
 
   removeDirectory(path: string): Promise<void> {
     const remove = (stopAfter?: number): void => {
+      this.#checkAccess(path);
       for (const file of this.#disk.volume.removeDirectory(path, stopAfter)) {
         this.#disk.releaseUnused(file);
       }
@@ -140,6 +148,10 @@ export class SimFileSystem implements FileSystem {
     return this.#queue.run({ kind: "status", path, perform });
   }
 
+  #checkAccess(path: string): void {
+    this.#disk.windowsRules?.checkAccess(path, this.#disk.volume.find(path));
+  }
+
   #find(path: string): unknown {
     try {
       return this.#disk.volume.find(path);
@@ -163,6 +175,7 @@ export class SimFileSystem implements FileSystem {
       return file;
     }
     const file = volume.file(path);
+    this.#checkAccess(path);
     this.#disk.openHandle(file);
     return file;
   }

@@ -50,6 +50,8 @@ export function pathNames(path: string): string[] {
 
 export class Volume {
   root: DirectoryInode;
+  /** A name keeps its spelling, but any spelling finds it. */
+  ignoresCase = false;
   #changes: NameChange[] = [];
   #sequence = 0;
 
@@ -60,7 +62,8 @@ export class Volume {
   find(path: string): Inode | undefined {
     let inode: Inode | undefined = this.root;
     for (const name of pathNames(path)) {
-      inode = inode?.kind === "directory" ? inode.entries.get(name) : undefined;
+      inode =
+        inode?.kind === "directory" ? inode.entries.get(this.#spelling(inode, name)) : undefined;
     }
     return inode;
   }
@@ -103,7 +106,7 @@ export class Volume {
     if (parent?.kind !== "directory") {
       throw fileError("NOT_FOUND", path, "no such directory");
     }
-    return { parent, name };
+    return { parent, name: this.#spelling(parent, name) };
   }
 
   createFile(path: string, nowMs: number): FileInode {
@@ -120,7 +123,7 @@ export class Volume {
   createDirectory(path: string, nowMs: number): void {
     let parent = this.root;
     for (const name of pathNames(path)) {
-      let inode = parent.entries.get(name);
+      let inode = parent.entries.get(this.#spelling(parent, name));
       if (inode === undefined) {
         inode = new DirectoryInode(nowMs);
         this.#link({ parent, name }, inode);
@@ -287,6 +290,15 @@ export class Volume {
         stack.push(...inode.entries.values());
       }
     }
+  }
+
+  /** Returns the name as the directory has it, or as it is if the directory lacks it. */
+  #spelling({ entries }: DirectoryInode, name: string): string {
+    if (!this.ignoresCase || entries.has(name)) {
+      return name;
+    }
+    const folded = name.toLowerCase();
+    return [...entries.keys()].find((other) => other.toLowerCase() === folded) ?? name;
   }
 
   #link(location: Location, inode: Inode): void {
