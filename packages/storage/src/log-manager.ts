@@ -353,6 +353,7 @@ export class LogManager {
     const retired = this.#retired.get(log) ?? rename(log, uniqueId);
     this.#retired.set(log, retired);
     await log.stop("the log is being removed");
+    await this.#removals.closeIn(log.directory);
     await this.#directory.renameEntry(name, retired);
     this.#retired.delete(log);
     this.#logs.delete(name);
@@ -392,6 +393,7 @@ export class LogManager {
       fail: (fault) => this.#fail(fault),
       reserve: this.#reserve,
       storeOffsets: () => this.#checkpointer.store(),
+      retire: (segment) => segment.retire(this.#removals.freeEnding(segment)),
       removeLater: (segment, delayMs) => {
         indexCache.forget(segment);
         this.#removals.removeLater(segment, delayMs);

@@ -4,6 +4,7 @@
 
 import { type Clock, FileError, type FileSystem } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
+import { splitPath } from "@millrace/runtime/internal";
 import type { ReadRange } from "./disk-watch.js";
 
 const FILES_MAX = 16;
@@ -34,7 +35,7 @@ export class UnreadableFiles {
   /** One of the errors, if they make the whole disk a failing one. */
   get diskFailure(): FileError | undefined {
     const errors = [...this.#suspects.values()].flatMap(({ error }) => error ?? []);
-    const directories = new Set(errors.map(({ path }) => path.slice(0, path.lastIndexOf("/"))));
+    const directories = new Set(errors.map(({ path }) => splitPath(path).parent));
     return directories.size >= FAILING_DIRECTORIES_MIN ? errors[0] : undefined;
   }
 

@@ -190,8 +190,7 @@ export class LogWriter implements CommitTarget {
           bearsExhaustion: true,
         });
       }
-      const idle = this.#parts.segments.all.filter(({ hasReaders }) => !hasReaders);
-      await Promise.all(idle.map((segment) => segment.close()));
+      await Promise.all(this.#parts.segments.all.map((segment) => segment.closeWhenIdle()));
     });
   }
 

@@ -48,7 +48,7 @@ export async function swapSegments(
   await patiently(log, () => fileSystem.rename(cleaned.path, path + SWAP_SUFFIX));
   await syncDirectory();
   for (const segment of replaced) {
-    await patiently(log, () => segment.retire());
+    await patiently(log, () => log.services.retire(segment));
   }
   await syncDirectory();
   await patiently(log, () => fileSystem.rename(path + SWAP_SUFFIX, path));

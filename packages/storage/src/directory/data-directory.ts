@@ -3,6 +3,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { type DirectoryLock, randomUuid } from "@millrace/runtime";
+import { splitPath } from "@millrace/runtime/internal";
 import {
   emptyDirectory,
   exists,
@@ -238,9 +239,9 @@ async function initialize(options: OpenDirectoryOptions): Promise<DirectoryIdent
 /** The directory, and any above it, may have been created just now: their names must be durable. */
 async function syncAncestors(options: OpenDirectoryOptions): Promise<void> {
   const { fileSystem } = options.runtime;
-  const parts = options.path.split("/");
-  for (let count = parts.length - 1; count > 0; count--) {
-    const ancestor = parts.slice(0, count).join("/") || "/";
+  let ancestor = options.path;
+  while (splitPath(ancestor).parent !== ancestor) {
+    ancestor = splitPath(ancestor).parent;
     try {
       await fileSystem.syncDirectory(ancestor);
     } catch (error) {
@@ -249,9 +250,6 @@ async function syncAncestors(options: OpenDirectoryOptions): Promise<void> {
         throw error;
       }
     }
-  }
-  if (!options.path.startsWith("/")) {
-    await fileSystem.syncDirectory(".");
   }
 }
 

@@ -177,7 +177,8 @@ export class LogCleaner {
         pacer: new CompactionPacer({
           clock,
           maxBytesPerSecond: options.maxBytesPerSecond ?? Number.POSITIVE_INFINITY,
-          isStopped: () => this.#isStopped,
+          // On Windows, the files that a pass has open keep its log from being deleted.
+          isStopped: () => this.#isStopped || log.state === "offline",
           isBusy: this.#options.isBusy,
         }),
         mapBytesMax: options.dedupeBufferBytes ?? DEDUPE_BUFFER_BYTES_DEFAULT,

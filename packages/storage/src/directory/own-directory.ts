@@ -3,6 +3,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { FileSystem } from "@millrace/runtime";
+import { splitPath } from "@millrace/runtime/internal";
 import { exists } from "../files/files.js";
 
 /** Both by the names of their directories. */
@@ -20,7 +21,7 @@ export async function assertOwnDirectory(
   directory: string,
   known: KnownLogs,
 ): Promise<void> {
-  const name = directory.slice(directory.lastIndexOf("/") + 1);
+  const { name } = splitPath(directory);
   const isTwin = (other: string): boolean =>
     other !== name && other.toLowerCase() === name.toLowerCase();
   for (const [other, creating] of known.creating) {

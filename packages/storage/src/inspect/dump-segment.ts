@@ -9,6 +9,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { Compute, FileSystem } from "@millrace/runtime";
+import { splitPath } from "@millrace/runtime/internal";
 import { parseSegmentFileName } from "../files/segment-name.js";
 import { type ScannedBatch, scanBatches } from "../segment/batch-scanner.js";
 import { nextBatch } from "../segment/next-batch.js";
@@ -154,5 +155,5 @@ async function describe(batch: ScannedBatch, options: DumpOptions): Promise<Dump
  * from 0.
  */
 function baseOffsetOf(path: string): number {
-  return parseSegmentFileName(path.slice(path.lastIndexOf("/") + 1))?.baseOffset ?? 0;
+  return parseSegmentFileName(splitPath(path).name)?.baseOffset ?? 0;
 }

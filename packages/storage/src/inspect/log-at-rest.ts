@@ -3,6 +3,7 @@
 // durable there.
 
 import type { Compute, FileSystem } from "@millrace/runtime";
+import { splitPath } from "@millrace/runtime/internal";
 import { hasFiles } from "../directory/found-log.js";
 import { readQuarantine } from "../files/quarantine-marker.js";
 import { FLUSH_OS_FILE, LOG_SUFFIX, segmentBases, segmentFileName } from "../files/segment-name.js";
@@ -61,7 +62,7 @@ export async function openLogAtRest(
   offsets: DirectoryAtRest,
 ): Promise<LogAtRest> {
   const { fileSystem } = runtime;
-  const name = directory.slice(directory.lastIndexOf("/") + 1);
+  const { name } = splitPath(directory);
   const isMissing = !(await hasFiles(fileSystem, directory));
   const logStartOffset = offsets.logStartOffsets?.get(name);
   const entries = isMissing ? [] : await fileSystem.readDirectory(directory);

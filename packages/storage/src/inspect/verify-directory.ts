@@ -2,6 +2,7 @@
 // running broker changes the files under it: what one look finds counts when a second one finds it,
 // too.
 
+import { splitPath } from "@millrace/runtime/internal";
 import { isFileError } from "../files/files.js";
 import { parsePartitionDirectory, RECOVERY_POINT_FILE } from "../files/segment-name.js";
 import { loadStoredOffsets, type StoredOffsets } from "../files/stored-offsets.js";
@@ -37,8 +38,7 @@ export async function* verifyDirectory(
   { path, onProgress = () => undefined }: VerifyOptions,
 ): AsyncGenerator<VerifyItem, void, undefined> {
   const whole = path.replace(/(?<=.)\/+$/, "");
-  const name = whole.slice(whole.lastIndexOf("/") + 1);
-  const parent = whole.slice(0, Math.max(0, whole.lastIndexOf("/"))) || ".";
+  const { name, parent } = splitPath(whole);
   const isPartition =
     parsePartitionDirectory(name) !== undefined && !(await isDataDirectory(runtime, whole));
   const root = isPartition ? parent : whole;

@@ -2,6 +2,7 @@
 // indexes, snapshots, and what belongs there and is gone.
 
 import { isMillraceError, readBatch } from "@millrace/protocol";
+import { splitPath } from "@millrace/runtime/internal";
 import { readTextIfPresent } from "../files/files.js";
 import {
   EPOCH_CHECKPOINT_FILE,
@@ -83,7 +84,7 @@ export class LogVerifier {
   async run(): Promise<VerifiedLog | undefined> {
     const { directory, offsets, runtime } = this.#options;
     const log = await openLogAtRest(runtime, directory, offsets);
-    const name = directory.slice(directory.lastIndexOf("/") + 1);
+    const { name } = splitPath(directory);
     if (log.isMissing && !offsets.names.has(name)) {
       return undefined;
     }

@@ -306,7 +306,7 @@ async function indexPrefix(
 }
 
 async function retire(log: LogState, segment: Segment): Promise<void> {
-  await segment.retire();
+  await log.services.retire(segment);
   // A busy tiered log would fill the disk with evicted files. Their readers keep them open.
   const delayMs = log.uploadedOffset === undefined ? log.config.fileDeleteDelayMs : 0;
   log.services.removeLater(segment, delayMs);

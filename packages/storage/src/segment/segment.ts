@@ -72,6 +72,7 @@ export class Segment {
   #hasIndexFiles = true;
   /** The log appends to it: its indexes must stay in memory, its file open. */
   #isActive: boolean;
+  #closesWhenIdle = false;
   #onIdle: (() => void) | undefined;
 
   constructor(options: SegmentOptions) {
@@ -298,6 +299,10 @@ export class Segment {
   leave(): void {
     this.#readers--;
     if (this.#readers === 0) {
+      if (this.#closesWhenIdle && this.#onIdle === undefined) {
+        // The log is being removed, so a failure loses nothing.
+        this.close().catch(() => undefined);
+      }
       this.#onIdle?.();
       this.#onIdle = undefined;
     }
@@ -305,6 +310,14 @@ export class Segment {
 
   get hasReaders(): boolean {
     return this.#readers > 0;
+  }
+
+  /** From now on the file is open only while it has a reader. Waits for no reader. */
+  async closeWhenIdle(): Promise<void> {
+    this.#closesWhenIdle = true;
+    if (!this.hasReaders) {
+      await this.close();
+    }
   }
 
   /** Opens the file and keeps it open, whatever becomes of its name. */
@@ -322,22 +335,23 @@ export class Segment {
   /**
    * Renames all files to `.deleted`: after a restart they are no longer part of the log. Readers go
    * on.
+   * @param ending ends in `.deleted`, and gives names that no other retired segment has
    */
-  async retire(): Promise<void> {
+  async retire(ending: string = DELETED_SUFFIX): Promise<void> {
     await this.pin();
     await this.leaveIndexFiles();
     for (const suffix of SEGMENT_SUFFIXES) {
       const { fileSystem, directory, baseOffset } = this.#location;
       const path = `${directory}/${segmentFileName(baseOffset, suffix)}`;
       try {
-        await fileSystem.rename(path, path + DELETED_SUFFIX);
+        await fileSystem.rename(path, path + ending);
       } catch (error) {
         if (!isFileError(error, "NOT_FOUND")) {
           throw error;
         }
       }
     }
-    this.#suffix = DELETED_SUFFIX;
+    this.#suffix = ending;
   }
 
   /** Waits for the last reader, then closes and removes the files of a retired segment. */
@@ -347,7 +361,7 @@ export class Segment {
     for (const suffix of SEGMENT_SUFFIXES) {
       await removeIfPresent(
         fileSystem,
-        `${directory}/${segmentFileName(baseOffset, suffix)}${DELETED_SUFFIX}`,
+        `${directory}/${segmentFileName(baseOffset, suffix)}${this.#suffix}`,
       );
     }
   }

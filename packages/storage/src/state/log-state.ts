@@ -46,6 +46,8 @@ export interface LogServices {
   readonly journal: Pick<CommitJournal, "append" | "forget" | "close">;
   /** Stores recovery points and start offsets of all logs, durably. */
   storeOffsets(): Promise<void>;
+  /** Takes the files of a segment out of the log. `removeLater` must follow. */
+  retire(segment: Segment): Promise<void>;
   /** Removes a retired segment's files after `delayMs` and when its last reader left. */
   removeLater(segment: Segment, delayMs: number): void;
   /** A sealed segment's indexes were used: others may have to go. */

@@ -2,6 +2,7 @@
 // has left. After a stop in between, the next start removes them (they are named `.deleted`).
 
 import type { Timer } from "@millrace/runtime";
+import { DELETED_SUFFIX } from "../files/segment-name.js";
 import type { Segment } from "../segment/segment.js";
 import type { StorageRuntime } from "../storage-config.js";
 
@@ -9,17 +10,40 @@ export class Removals {
   readonly #runtime: StorageRuntime;
   readonly #waiting = new Map<Segment, Timer>();
   readonly #running = new Set<Promise<void>>();
+  /** The paths of the retired segments that are not removed yet. */
+  readonly #paths = new Set<string>();
 
   constructor(runtime: StorageRuntime) {
     this.#runtime = runtime;
   }
 
+  /**
+   * Returns the ending with which to retire a segment. An earlier one with the same base offset may
+   * still be open as `.deleted`, and Windows does not replace an open file.
+   */
+  freeEnding({ path }: Segment): string {
+    let ending = DELETED_SUFFIX;
+    for (let count = 1; this.#paths.has(path + ending); count++) {
+      ending = `.${count}${DELETED_SUFFIX}`;
+    }
+    return ending;
+  }
+
   removeLater(segment: Segment, delayMs: number): void {
+    this.#paths.add(segment.path);
     const timer = this.#runtime.clock.setTimer(delayMs, () => {
       this.#waiting.delete(segment);
-      this.run(segment.path, () => segment.remove());
+      this.run(segment.path, () =>
+        segment.remove().finally(() => this.#paths.delete(segment.path)),
+      );
     });
     this.#waiting.set(segment, timer);
+  }
+
+  /** Closes the retired segments of a directory, because Windows renames none with an open file. */
+  async closeIn(directory: string): Promise<void> {
+    const inside = [...this.#waiting.keys()].filter(({ path }) => path.startsWith(`${directory}/`));
+    await Promise.all(inside.map((segment) => segment.closeWhenIdle()));
   }
 
   /** Does `work` in the background; a fault is logged, and the next start tries again. */

@@ -6,6 +6,7 @@ import { suites } from "./suites.js";
 /** A fixed share of each suite, and a planted bug that shows soon. The `sim` harness runs all of them. */
 const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: string }>> = {
   broker: { seeds: 4, bug: "skip-crc-at-recovery" },
+  "storage-windows": { seeds: 10, bug: "skip-crc-on-reads" },
   storage: { seeds: 10, bug: "skip-crc-on-reads" },
   groups: { seeds: 15, bug: "given-out-before-given-up" },
   replication: { seeds: 40, bug: "reports-what-is-pending" },

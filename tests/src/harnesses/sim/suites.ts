@@ -11,7 +11,7 @@ import { operatorSuite } from "./operator/operator-suite.js";
 import { queuesSuite } from "./queues/queues-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
 import { replicationSuite } from "./replication/replication-suite.js";
-import { storageSuite } from "./storage/storage-suite.js";
+import { storageSuite, windowsStorageSuite } from "./storage/storage-suite.js";
 import { streamsSuite } from "./streams/streams-suite.js";
 import type { Suite } from "./suite.js";
 import { transactionRulesSuite } from "./transactions/rules-suite.js";
@@ -21,6 +21,7 @@ import { twinsSuite } from "./twins/twins-suite.js";
 export const suites: readonly Suite[] = [
   brokerSuite,
   storageSuite,
+  windowsStorageSuite,
   groupsSuite,
   replicationSuite,
   raftSuite,

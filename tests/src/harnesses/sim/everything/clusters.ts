@@ -146,7 +146,10 @@ export class Clusters {
   #start(name: string, nodes: number, planted = this.#planted): Promise<Site> {
     const { log } = this.#context;
     for (let number = 1; number <= nodes; number++) {
-      punctualMachine(this.#simulation, `${name}-${number}`);
+      const { disk } = punctualMachine(this.#simulation, `${name}-${number}`);
+      if (this.#simulation.seed % 5 === 0) {
+        disk.useWindowsRules();
+      }
     }
     const logger = log && brokerLog(name, log);
     const options = { nodes, broker, planted, logger, objectStore: this.store };

@@ -1,7 +1,7 @@
 // One life of the process: from a start that succeeded to its end, whatever ends it. What its actors share, and the only
 // way in which they touch a log.
 
-import type { ServerRuntime } from "@millrace/runtime";
+import { FileError, type ServerRuntime } from "@millrace/runtime";
 import type { Simulation } from "@millrace/simulation";
 import type { EpochEnd, Log, LogManager } from "@millrace/storage";
 import type { CompactedModel } from "./compacted-model.js";
@@ -74,8 +74,12 @@ export class Life {
     this.entriesOf = options.entriesOf;
     this.truncateToEpochEnd = options.truncateToEpochEnd;
     this.note = options.note;
-    void this.manager.failed.then(() => {
+    void this.manager.failed.then(({ cause, message }) => {
       this.hasFailed = true;
+      // Only a held file is refused so, and none is held for long.
+      if (cause instanceof FileError && cause.code === "PERMISSION_DENIED") {
+        this.report(new Error(`an open file ended the data directory: ${message}`));
+      }
     });
     this.over = new Promise((resolve) => {
       this.#announceEnd = resolve;

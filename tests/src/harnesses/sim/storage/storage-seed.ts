@@ -4,6 +4,7 @@ import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { drawHazards } from "./hazards.js";
 import { plantStorageBug, type StorageBug } from "./planted-bugs.js";
+import { replacedOpenFile, scanFiles } from "./windows.js";
 import { StorageWorld } from "./world.js";
 
 /** A seed counts only with at least so many batches acknowledged. */
@@ -12,7 +13,10 @@ export const ACKNOWLEDGED_MIN = 20;
 /** Nothing in it takes so long, unless something hangs. */
 const VIRTUAL_MS_MAX = 30 * 60_000;
 
-export async function runStorageSeed(options: SeedOptions<StorageBug>): Promise<SeedResult> {
+export async function runStorageSeed(
+  options: SeedOptions<StorageBug>,
+  system: "linux" | "windows" = "linux",
+): Promise<SeedResult> {
   const { seed, bug, log } = options;
   const simulation = new Simulation({
     seed,
@@ -25,6 +29,11 @@ export async function runStorageSeed(options: SeedOptions<StorageBug>): Promise<
     plant: (runtime) => plantStorageBug(runtime, bug),
     note: (text) => log?.(`${simulation.nowMs.toFixed(3).padStart(12)} -- ${text}`),
   });
+  if (system === "windows") {
+    const { disk } = simulation.node("broker");
+    disk.useWindowsRules();
+    scanFiles(simulation, disk);
+  }
   let problem: string | undefined;
   try {
     await simulation.run(() => world.run());
@@ -40,7 +49,7 @@ export async function runStorageSeed(options: SeedOptions<StorageBug>): Promise<
   const { acknowledged, read } = world.tally;
   return {
     seed,
-    problem,
+    problem: problem ?? replacedOpenFile(simulation),
     counts: acknowledged >= ACKNOWLEDGED_MIN,
     virtualMs: simulation.nowMs,
     eventCount: simulation.eventCount,

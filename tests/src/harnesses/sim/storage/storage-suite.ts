@@ -101,3 +101,18 @@ export const storageSuite: Suite<StorageBug> = {
   faultsSeenWithin: 200,
   run: runStorageSeed,
 };
+
+/** The same seeds on a disk with Windows' rules. */
+export const windowsStorageSuite: Suite<StorageBug> = {
+  ...storageSuite,
+  name: "storage-windows",
+  rareBugs: {},
+  requiredFaults: [
+    "disk.heldFile",
+    "disk.renameOpenDirectory",
+    "cleaning pass",
+    "kill at rename",
+    "powerLoss at rename",
+  ],
+  run: (options) => runStorageSeed(options, "windows"),
+};
