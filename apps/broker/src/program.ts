@@ -4,6 +4,7 @@ import { Command } from "commander";
 import { serverExitCodes } from "./exit-codes.js";
 import { SUPERVISED_ARGUMENT } from "./host/messages.js";
 import { onHangUp } from "./internal/hang-up.js";
+import { onStopRequest } from "./internal/stop-child.js";
 import { runServer } from "./run-server.js";
 import { addServerOptions, serverFlags } from "./settings/command-line.js";
 import { softwareVersion } from "./software-version.js";
@@ -32,6 +33,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     writeError: (text) => void process.stderr.write(text),
     onSignal: (callback) => {
       onHangUp(process, callback);
+      onStopRequest(process, () => callback("the parent's request"));
       process.on("SIGINT", callback).on("SIGTERM", callback);
       return () => void process.off("SIGINT", callback).off("SIGTERM", callback);
     },

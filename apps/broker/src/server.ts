@@ -401,7 +401,7 @@ function warn(config: NodeConfig, logger: Logger): void {
     );
   }
   if (process.platform === "win32") {
-    logger.warn({}, "brokers on Windows are best effort: Linux and macOS are what is tested");
+    logger.warn({}, "brokers on Windows are for development and tests; use Linux in production");
   }
 }
 

@@ -6,6 +6,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { stopChild } from "@millrace/server/internal";
 
 const STOP_TIMEOUT_MS = 30_000;
 /** `utime` and `stime` in /proc/PID/stat count in these (USER_HZ, 100 on every Linux). */
@@ -77,10 +78,8 @@ export class BrokerProcess {
   }
 
   async stop(): Promise<void> {
-    this.#child.kill("SIGTERM");
-    const timer = setTimeout(() => this.kill(), STOP_TIMEOUT_MS);
+    await stopChild(this.#child, STOP_TIMEOUT_MS);
     await this.ended;
-    clearTimeout(timer);
   }
 
   kill(): void {

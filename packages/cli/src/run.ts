@@ -1,7 +1,7 @@
 // Runs the program inside a process: signals, closed pipes, errors and exit codes. The commands
 // below it know nothing of a process.
 
-import { onHangUp } from "@millrace/server/internal";
+import { onHangUp, onStopRequest } from "@millrace/server/internal";
 import { CliError } from "./cli-error.js";
 import { printError, runCommandLine } from "./command-line.js";
 import type { CommandContext } from "./context.js";
@@ -44,6 +44,7 @@ function interruptOn(target: NodeJS.Process, controller: AbortController): void 
     target.on(signal, interrupt);
   }
   onHangUp(target, interrupt);
+  onStopRequest(target, interrupt);
   if (target.channel != null) {
     // Started by another `millrace`, which is gone.
     target.once("disconnect", () => controller.abort(new Error("interrupted")));

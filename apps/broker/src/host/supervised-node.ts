@@ -5,6 +5,7 @@ import type { Health } from "@millrace/broker";
 import type { Logger } from "@millrace/runtime";
 import { NodeExitedError } from "../exit-codes.js";
 import { keepRunning } from "../internal/keep-running.js";
+import { stopChild } from "../internal/stop-child.js";
 import type { ServerSettings } from "../settings/server-options.js";
 import { type FromNode, SUPERVISED_ARGUMENT, type ToNode } from "./messages.js";
 
@@ -81,10 +82,10 @@ export class SupervisedNode {
 
   async stop(): Promise<void> {
     this.#stopping.abort();
-    this.#process?.kill("SIGTERM");
-    const timer = setTimeout(() => this.#process?.kill("SIGKILL"), STOP_TIMEOUT_MS);
+    if (this.#process !== undefined) {
+      await stopChild(this.#process, STOP_TIMEOUT_MS);
+    }
     await this.#ended;
-    clearTimeout(timer);
   }
 
   /** Resolves when the process has ended. */

@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { reasonOf } from "@millrace/protocol";
 import { serverExitCodeOf, serverExitCodes } from "../exit-codes.js";
+import { onStopRequest } from "../internal/stop-child.js";
 import { loggerOf, startServerNode } from "../server.js";
 import type { FromNode, ToNode } from "./messages.js";
 
@@ -23,6 +24,9 @@ export async function runSupervised(): Promise<number> {
   for (const event of ["SIGTERM", "SIGINT"]) {
     process.on(event, () => stopping.abort());
   }
+  onStopRequest(process, () => stopping.abort());
+  // Nothing else keeps the process alive until its settings come.
+  process.channel?.ref();
   // The supervisor decides whether a hang-up stops the nodes.
   process.on("SIGHUP", () => {});
   const [first] = (await Promise.race([once(process, "message"), stopped])) as [ToNode | Event];

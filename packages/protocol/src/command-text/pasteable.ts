@@ -2,6 +2,8 @@
 // may be run by the shell, or be taken for an option by the CLI.
 
 import { createTextEncoder } from "@millrace/runtime";
+import { isWindows } from "@millrace/runtime/internal";
+import { windowsWord } from "./windows-word.js";
 
 type Value = number | string;
 
@@ -36,7 +38,7 @@ export function pasteable(template: TemplateStringsArray, ...parts: CommandPart[
     firstDash < 0
       ? [...texts, ...options]
       : [...texts.slice(0, firstDash), ...options, "--", ...texts.slice(firstDash)];
-  return line.map(shellWord).join(" ");
+  return line.map(isWindows ? windowsWord : shellWord).join(" ");
 }
 
 function wordsOf(template: readonly string[], parts: readonly CommandPart[]): Word[] {

@@ -1,10 +1,11 @@
 // `millrace dev`: a broker for development in the project's folder, demo records on a key, and a
 // program beside it that ends with it. Where a Millrace runs already, that one is used.
 
-import { spawn } from "node:child_process";
 import { developmentConfig } from "@millrace/broker";
 import { Producer } from "@millrace/client-producer";
 import { createPinoLogger, type RunningServer, startServer } from "@millrace/server";
+import { stopChild } from "@millrace/server/internal";
+import spawn from "cross-spawn";
 import { CliError } from "../../cli-error.js";
 import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -162,12 +163,12 @@ const STOP_SIGNALS: readonly NodeJS.Signals[] = ["SIGHUP", "SIGINT", "SIGTERM"];
 function runProgram(program: readonly string[], url: string, stop: AbortSignal): Promise<number> {
   const [command = "", ...parameters] = program;
   return new Promise((resolve, reject) => {
+    // Unlike Node's own, this `spawn` starts a batch file such as `vite.cmd`, and quotes for it.
     const child = spawn(command, parameters, {
       stdio: "inherit",
       env: { ...process.env, MILLRACE_BOOTSTRAP: url },
-      shell: process.platform === "win32",
     });
-    const end = (): void => void child.kill("SIGTERM");
+    const end = (): void => void stopChild(child);
     stop.addEventListener("abort", end, { once: true });
     child.once("error", reject);
     child.once("exit", (code, signal) => {
