@@ -8,7 +8,7 @@
 
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
-import { basename, dirname, isAbsolute, join, resolve } from "node:path";
+import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
 import { build } from "rolldown";
 import { licenceOf } from "./licence.js";
 
@@ -29,7 +29,7 @@ function isExternal(id) {
   if (isBuiltin(id) || /^@?millrace(\/|$)/.test(id)) {
     return true;
   }
-  const file = require.resolve(id);
+  const file = require.resolve(id).replaceAll(sep, "/");
   const [folder, name] = /^.*node_modules[/]((?:@[^/]+[/])?[^/]+)/.exec(file);
   if (!isModule(file) || name in peerDependencies) {
     return true;

@@ -17,9 +17,9 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { checkPackage as checkTypes, createPackageFromTarballData } from "@arethetypeswrong/core";
+import { npmCommand, toolCommand } from "./programs.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const bin = (name) => join(root, "node_modules", ".bin", name);
 const scratch = mkdtempSync(join(tmpdir(), "millrace-pack-"));
 
 function packages() {
@@ -33,8 +33,7 @@ function packages() {
 
 function pack({ path }) {
   const output = execFileSync(
-    "npm",
-    ["pack", "--json", "--ignore-scripts", "--pack-destination", scratch],
+    ...npmCommand("pack", "--json", "--ignore-scripts", "--pack-destination", scratch),
     {
       cwd: path,
       encoding: "utf8",
@@ -84,8 +83,11 @@ function contentProblems({ manifest, path }, tarball) {
   return problems;
 }
 
-function tool(name, args, options = {}) {
-  const result = spawnSync(bin(name), args, { encoding: "utf8", ...options });
+function tool(packageName, name, args, options = {}) {
+  const result = spawnSync(...toolCommand(packageName, name, args), {
+    encoding: "utf8",
+    ...options,
+  });
   return result.status === 0
     ? []
     : [`${name}: ${(result.stdout + result.stderr).trim().split("\n").slice(-15).join("\n    ")}`];
@@ -104,7 +106,7 @@ async function checkPackage(entry) {
   const file = join(scratch, tarball.filename);
   const problems = [
     ...contentProblems(entry, tarball),
-    ...tool("publint", ["run", file, "--strict"]),
+    ...tool("publint", "publint", ["run", file, "--strict"]),
     ...(await typeProblems(file)),
   ];
   const size = `${(tarball.size / 1024).toFixed(1).padStart(7)} KiB packed, ${String(tarball.files.length).padStart(4)} files`;
@@ -147,7 +149,9 @@ function checkDeclarations(entries, { label, compilerOptions, skip }) {
   };
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
-  const problems = tool("tsc", ["-p", join(folder, "tsconfig.json")], { cwd: root });
+  const problems = tool("native-typescript", "tsc", ["-p", join(folder, "tsconfig.json")], {
+    cwd: root,
+  });
   console.log(
     `${problems.length === 0 ? "ok  " : "FAIL"} declarations with ${label} only (${lines.length} entries)`,
   );

@@ -16,6 +16,7 @@ import { Millrace } from "../apps/sdk/dist/index.js";
 import { ClusterClient } from "../packages/client-core/dist/index.js";
 import { passwordKeys } from "../packages/client-core/dist/internal/index.js";
 import { createCertificate, createNodeRuntime } from "../packages/runtime/dist/node/index.js";
+import { npmCommand } from "./programs.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const ports = [9092, 9095, 9098];
@@ -134,12 +135,14 @@ function forward(from, to) {
 
 async function runTests(folder, pattern, outputFile) {
   const options = ["-w", "1", "--forceExit", "--ci", "--json", `--outputFile=${outputFile}`];
-  const jest = spawn("npx", ["jest", ...options, "--testPathPattern", pattern], {
-    cwd: folder,
-    stdio: ["ignore", "ignore", "inherit"],
-    env: { ...process.env, KAFKA_VERSION: "2.4", KAFKAJS_DEBUG_PROTOCOL_BUFFERS: "1" },
-    shell: process.platform === "win32",
-  });
+  const jest = spawn(
+    ...npmCommand("exec", "--", "jest", ...options, "--testPathPattern", pattern),
+    {
+      cwd: folder,
+      stdio: ["ignore", "ignore", "inherit"],
+      env: { ...process.env, KAFKA_VERSION: "2.4", KAFKAJS_DEBUG_PROTOCOL_BUFFERS: "1" },
+    },
+  );
   await once(jest, "close");
   return JSON.parse(readFileSync(outputFile, "utf8"));
 }

@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { copyReached, reachedFiles, withModules } from "./embedded-packages.js";
+import { npmCommand } from "./programs.js";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -48,11 +49,10 @@ function packageFolders() {
 
 /** @param {string} cwd @param {string[]} options @returns {Packed[]} */
 function npmPack(cwd, options) {
-  const output = execFileSync("npm", ["pack", "--json", "--ignore-scripts", ...options], {
+  const output = execFileSync(...npmCommand("pack", "--json", "--ignore-scripts", ...options), {
     cwd,
     env: environment,
     encoding: "utf8",
-    shell: process.platform === "win32",
     maxBuffer: 64 * 1024 * 1024,
   });
   return Object.values(JSON.parse(output));

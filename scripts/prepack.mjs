@@ -5,15 +5,15 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { npmCommand } from "./programs.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const folder = process.cwd();
 
 rmSync(join(folder, "dist"), { recursive: true, force: true });
-execFileSync("npm", ["run", "--silent", "build"], {
+execFileSync(...npmCommand("run", "--silent", "build"), {
   cwd: folder,
   stdio: ["ignore", 2, 2],
-  shell: process.platform === "win32",
 });
 if (!existsSync(join(folder, "dist"))) {
   throw new Error(`${folder}: the build made no dist`);

@@ -24,6 +24,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { entrySources, selectTests } from "./previous-selection.js";
+import { toolCommand } from "./programs.js";
 import { planOf, versions } from "./release-plans.js";
 
 /**
@@ -111,7 +112,7 @@ function prepare(folder, files) {
   };
   const project = { compilerOptions, include: ["src"], exclude: ["**/*.test.ts"] };
   writeFileSync(join(folder, "tests", "tsconfig.json"), JSON.stringify(project));
-  execFileSync(join(root, "node_modules", ".bin", "tsc"), ["-p", "tests"], {
+  execFileSync(...toolCommand("native-typescript", "tsc", ["-p", "tests"]), {
     cwd: folder,
     stdio: "inherit",
   });

@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { npmCommand } from "./programs.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const turbo = join(root, "node_modules", "turbo", "bin", "turbo");
@@ -33,7 +34,6 @@ function run(command, args, why) {
     cwd: root,
     stdio: ["ignore", "pipe", "pipe"],
     encoding: "utf8",
-    shell: process.platform === "win32",
     env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1", DO_NOT_TRACK: "1" },
     maxBuffer: 64 * 1024 * 1024,
   });
@@ -55,8 +55,7 @@ function installDependencies() {
     return;
   }
   run(
-    "npm",
-    ["ci", "--include=dev", "--no-audit", "--no-fund"],
+    ...npmCommand("ci", "--include=dev", "--no-audit", "--no-fund"),
     "installing dependencies (about half a minute)",
   );
   mkdirSync(dirname(stamp), { recursive: true });
@@ -113,8 +112,7 @@ function linkCommands() {
   );
   if (!links.every((link) => existsSync(link))) {
     run(
-      "npm",
-      ["rebuild", "--ignore-scripts", "@millrace/cli", "@millrace/server"],
+      ...npmCommand("rebuild", "--ignore-scripts", "@millrace/cli", "@millrace/server"),
       "linking the commands",
     );
   }

@@ -8,9 +8,10 @@
 
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { npmCommand } from "./programs.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const vitest = join(root, "node_modules", "vitest", "vitest.mjs");
@@ -74,11 +75,10 @@ const home = join(root, "node_modules", ".cache", `${name}-${release}`);
 const bare = { ...process.env, NO_UPDATE_NOTIFIER: "1", DENO_NO_UPDATE_CHECK: "1" };
 
 function npm(...args) {
-  return spawnSync("npm", [...args, "--no-audit", "--no-fund"], {
+  return spawnSync(...npmCommand(...args, "--no-audit", "--no-fund"), {
     cwd: home,
     encoding: "utf8",
     env: bare,
-    shell: process.platform === "win32",
   });
 }
 
@@ -100,7 +100,7 @@ const result = spawnSync(program, [...runtime.arguments, ...suites], {
   cwd: root,
   stdio: "inherit",
   // What the tests start in turn is started by the same program.
-  env: { ...bare, PATH: `${dirname(program)}:${process.env.PATH}` },
+  env: { ...bare, PATH: `${dirname(program)}${delimiter}${process.env.PATH}` },
 });
 console.log(`runtimes: the SDK's tests under ${name} ${version}`);
 process.exitCode = result.status ?? 1;

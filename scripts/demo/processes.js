@@ -5,6 +5,7 @@ import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { stopChild } from "@millrace/server/internal";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const START_TIMEOUT_MS = 20_000;
@@ -38,7 +39,7 @@ export async function startBroker(dataDirectory, { port = 0, options = [] } = {}
         ...["start", "--json", "--port", String(port), "--data-dir", dataDirectory, ...options],
       ],
       // Not of the terminal's group: Ctrl-C is the demo's to handle.
-      { stdio: ["ignore", "pipe", "pipe"], detached: true },
+      { stdio: ["ignore", "pipe", "pipe", "ipc"], detached: true },
     ),
   );
   const log = [];
@@ -69,11 +70,9 @@ export async function killBroker(broker) {
   await gone;
 }
 
-/** SIGTERM, as an operator would. */
+/** Stops the broker in order. */
 export async function stopBroker(broker) {
-  const gone = once(broker.child, "exit");
-  broker.child.kill("SIGTERM");
-  await gone;
+  await stopChild(broker.child);
 }
 
 /** Starts `producer` or `consumer`; its reports go to `onReport`. */
