@@ -14,6 +14,9 @@ export interface TransactionDuplicate {
   readonly differs: boolean;
 }
 
+/** `record` is the dropped record, or the envelope of a delayed one. */
+export type OnDuplicate = (duplicate: TransactionDuplicate, record: TakenRecord) => void;
+
 /** A batch that its leader has acknowledged. */
 export interface StoredBatch {
   readonly records: readonly TakenRecord[];
@@ -32,22 +35,22 @@ interface Committed {
  * The schedule judges a delayed record only after the commit, so those take another request. Its
  * failure is logged, and does not fail the committed transaction.
  */
-export async function duplicatesOf(
+export async function reportDuplicates(
   { batches, delayed }: Committed,
   { envelopes, logger }: { readonly envelopes: Envelopes; readonly logger: Logger },
-): Promise<TransactionDuplicate[]> {
-  const found: TransactionDuplicate[] = [];
+  onDuplicate: OnDuplicate | undefined,
+): Promise<void> {
   const claims: Promise<void>[] = [];
   const confirm = async (enclosed: Enclosed, recordId: string, offset: number): Promise<void> => {
     const first = await envelopes.firstOf(enclosed, offset);
     if (first !== undefined) {
-      found.push({ topic: enclosed.topic, recordId, differs: first.differs });
+      onDuplicate?.({ topic: enclosed.topic, recordId, differs: first.differs }, enclosed.envelope);
     }
   };
   for (const { baseOffset, duplicates, records } of batches) {
     for (const [index, { differs }] of duplicates ?? []) {
-      const { recordId = "", topic } = records[index] as TakenRecord;
-      found.push({ topic, recordId, differs });
+      const record = records[index] as TakenRecord;
+      onDuplicate?.({ topic: record.topic, recordId: record.recordId ?? "", differs }, record);
     }
     for (const [index, record] of delayed.size === 0 ? [] : records.entries()) {
       const enclosed = delayed.get(record);
@@ -63,5 +66,4 @@ export async function duplicatesOf(
     const fields = { reason: reasonOf(failure.reason) };
     logger.warn(fields, "a transaction is committed, but its delayed records may be duplicates");
   }
-  return found;
 }

@@ -7,6 +7,7 @@ import {
   throwIfAborted,
   underSignal,
 } from "@millrace/client-core";
+import { settlesWithin } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
 import { decodeDuplicates } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -19,11 +20,7 @@ import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
 import { type Identity, renewalOf } from "./renewal.js";
 import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-batches.js";
-import {
-  duplicatesOf,
-  type StoredBatch,
-  type TransactionDuplicate,
-} from "./transaction-duplicates.js";
+import { type OnDuplicate, reportDuplicates, type StoredBatch } from "./transaction-duplicates.js";
 
 /** The time limit for retrying the end of a transaction, after which its outcome is unknown. */
 const END_TIMEOUT_MS = 120_000;
@@ -47,7 +44,9 @@ export interface StoreOptions {
   /** With them the commit is asked for until its fate is known, however long that takes. */
   readonly offsets?: GroupOffsets | undefined;
   /** Receives the records that were dropped for their ids, after the commit. */
-  readonly onDuplicates?: (duplicates: readonly TransactionDuplicate[]) => void;
+  readonly onDuplicate?: OnDuplicate;
+  /** The records are those of several callers, so a failure is reported without long waits. */
+  readonly isShared?: boolean;
 }
 
 /** A partition that a transaction has written to. */
@@ -74,6 +73,13 @@ interface SendOptions extends StoreOptions {
 const PRODUCERS_MAX = 100;
 /** A caller whose signal has aborted waits this long for the rollback. */
 const ABORTED_ROLLBACK_MS = 1_000;
+/** The members of a shared transaction wait this long for its rollback. */
+const SHARED_ROLLBACK_MS = 250;
+/**
+ * The producer id of a shared transaction is not used for this long after a rollback. Its next
+ * transaction would wait for a marker in the partition that has held up the shared one.
+ */
+const ID_REST_MS = 30_000;
 const CONFLICT_PAUSE_MS = 50;
 const CONFLICT_PAUSE_MS_MAX = 2_000;
 
@@ -124,8 +130,7 @@ export class TransactionStore {
     if (given.some(({ recordId }) => recordId !== undefined)) {
       const committed = { batches: written.flatMap(({ batches }) => batches), delayed };
       const services = { envelopes: this.#envelopes, logger: this.#client.runtime.logger };
-      const duplicates = await duplicatesOf(committed, services);
-      options.onDuplicates?.(duplicates);
+      await reportDuplicates(committed, services, options.onDuplicate);
     }
     return written.map(({ endOffset, partition, topic }) => ({ topic, partition, endOffset }));
   }
@@ -147,7 +152,7 @@ export class TransactionStore {
         for (const { topic } of given.filter(isDelayed)) {
           this.#envelopes.doubt(topic);
         }
-        if (isMillraceError(error) && error.code === "RECORD_ID_PENDING") {
+        if (isMillraceError(error) && error.code === "RECORD_ID_PENDING" && !options.isShared) {
           await this.#yieldIds(error, conflicts++, options);
         } else if (++forgotten === PRODUCERS_MAX || !isForgotten(error)) {
           throw error;
@@ -205,15 +210,30 @@ export class TransactionStore {
       }
       throwIfAborted(options.signal);
     } catch (error) {
-      // It ends by its timeout if this cannot be said.
-      const limitMs = options.signal?.aborted ? ABORTED_ROLLBACK_MS : options.timeoutMs;
-      const timeoutMs = Math.min(limitMs, this.#patience(options).timeoutMs);
-      await this.#end(producer, false, { timeoutMs }).catch(() => undefined);
+      await this.#rollBack(producer, options);
       throw nothingCommitted(error);
     }
     const { offsets } = options;
     await this.#end(producer, true, offsets ? { offsets } : { timeoutMs: END_TIMEOUT_MS });
     return stored;
+  }
+
+  async #rollBack(producer: Identity, options: StoreOptions): Promise<void> {
+    if (options.isShared) {
+      // It goes on through a failover, because readers of the members' records wait behind it.
+      const ended = this.#end(producer, false, { timeoutMs: END_TIMEOUT_MS, restsId: true });
+      const { clock } = this.#client.runtime;
+      await settlesWithin(
+        ended.catch(() => undefined),
+        clock,
+        SHARED_ROLLBACK_MS,
+      );
+      return;
+    }
+    // It ends by its timeout if this cannot be said.
+    const limitMs = options.signal?.aborted ? ABORTED_ROLLBACK_MS : options.timeoutMs;
+    const timeoutMs = Math.min(limitMs, this.#patience(options).timeoutMs);
+    await this.#end(producer, false, { timeoutMs }).catch(() => undefined);
   }
 
   async #topicsOf(
@@ -402,7 +422,7 @@ export class TransactionStore {
   async #end(
     producer: Identity,
     committed: boolean,
-    { offsets, timeoutMs }: Partial<StoreOptions>,
+    { offsets, restsId, timeoutMs }: Partial<StoreOptions> & { readonly restsId?: boolean },
   ): Promise<void> {
     const { producerEpoch, producerId } = producer;
     const request = { producerId, producerEpoch, committed, offsets: offsets ?? null };
@@ -416,7 +436,13 @@ export class TransactionStore {
         { timeoutMs, isIdleTimeout: committed, operation: "ending a transaction" },
       );
       if (body.producerEpoch >= 0) {
-        this.#idle.push({ ...producer, producerEpoch: body.producerEpoch });
+        const release = (): void =>
+          void this.#idle.push({ ...producer, producerEpoch: body.producerEpoch });
+        if (restsId) {
+          this.#client.runtime.clock.setTimer(ID_REST_MS, release);
+        } else {
+          release();
+        }
       }
     } catch (error) {
       throw isMillraceError(error) && refusedCommits.has(error.code)

@@ -87,7 +87,10 @@ it("lets the brokers work on some at a time, and the others wait in order", asyn
   cluster.isHolding = true;
   const transactions = new Transactions(cluster);
   const values = Array.from({ length: 500 }, (_, index) => String(index));
-  const all = values.map((value) => transactions.run((tx) => tx.send(record(value))));
+  // With such a short timeout, they share no commit.
+  const all = values.map((value) =>
+    transactions.run((tx) => tx.send(record(value)), { timeoutMs: 500 }),
+  );
   const aborted = new AbortController();
   const impatient = transactions.run((tx) => tx.send(record("never")), { signal: aborted.signal });
   await settle();

@@ -24,6 +24,7 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerRecord } from "../producer-record.js";
+import { CommitQueue } from "./commit-queue.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
 import type { TransactionDuplicate } from "./transaction-duplicates.js";
 import { nothingCommitted, type StoreOptions, TransactionStore } from "./transaction-store.js";
@@ -82,16 +83,16 @@ const mayRepeat = (error: unknown): boolean =>
 
 export class Transactions {
   readonly #client: ClusterPort;
-  readonly #store: TransactionStore;
-  /** Callbacks have none: one may wait for another transaction. */
-  readonly #turns = new Turns();
+  /** A transaction enters it after its callback, which may wait for another transaction. */
+  readonly #commits: CommitQueue;
   readonly #running = new Set<Promise<unknown>>();
   readonly #aroundSend: AroundSend | undefined;
 
   constructor(client: ClusterPort, aroundSend?: AroundSend) {
     this.#aroundSend = aroundSend;
     this.#client = client;
-    this.#store = new TransactionStore(client);
+    const store = new TransactionStore(client);
+    this.#commits = new CommitQueue({ clock: client.runtime.clock, store, turns: new Turns() });
   }
 
   /**
@@ -128,11 +129,7 @@ export class Transactions {
     }
     const held = new HeldRecords(this.#client.runtime, this.#aroundSend);
     const duplicates: TransactionDuplicate[] = [];
-    const onDuplicates = (found: readonly TransactionDuplicate[]): void => {
-      for (const duplicate of found) {
-        duplicates.push(duplicate);
-      }
-    };
+    const onDuplicate = (found: TransactionDuplicate): void => void duplicates.push(found);
     try {
       const scope = { send: held.send, cancel: held.cancel, duplicates };
       const result = await watchCallback(callback(scope), this.#client.runtime, CALLBACK);
@@ -140,7 +137,7 @@ export class Transactions {
       await held.whenWrapped();
       if (held.records.length > 0) {
         const isIdleTimeout = options.timeoutMs === undefined;
-        await this.#commit(held, { signal, timeoutMs, isIdleTimeout, onDuplicates });
+        await this.#commit(held, { signal, timeoutMs, isIdleTimeout, onDuplicate });
       }
       return result;
     } finally {
@@ -155,9 +152,8 @@ export class Transactions {
       const giveUpAtMs = clock.monotonicMs() + leftMs;
       const timer = new IdleTimer(clock, leftMs);
       try {
-        return await this.#turns.take(held.bytes, options.signal, () =>
-          this.#store.store(held.records, { ...options, giveUpAtMs }),
-        );
+        const { bytes, records } = held;
+        return await this.#commits.commit({ bytes, records, options: { ...options, giveUpAtMs } });
       } catch (error) {
         leftMs = timer.remainingMs;
         if (!(options.isIdleTimeout && timer.wasFrozen && leftMs > 0 && mayRepeat(error))) {

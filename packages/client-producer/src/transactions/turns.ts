@@ -5,7 +5,8 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { nothingCommitted } from "./transaction-store.js";
 
 /** More at a time are hardly faster, and on a busy broker the last of them would time out. */
-const LIMITS = { maxRequests: 64, maxBytes: 32 * 1024 * 1024 };
+export const TURNS_MAX = 64;
+const LIMITS = { maxRequests: TURNS_MAX, maxBytes: 32 * 1024 * 1024 };
 
 interface Waiting {
   readonly sizeBytes: number;

@@ -2,7 +2,7 @@
 // an operator rolls the transaction back just before, and the member has to do its work again.
 
 import { ClusterClient } from "@millrace/client-core";
-import { isMillraceError, type RequestOf } from "@millrace/protocol";
+import { isMillraceError, MillraceError, type RequestOf } from "@millrace/protocol";
 
 type Request = ClusterClient["request"];
 type End = RequestOf<"endTxn">;
@@ -59,6 +59,16 @@ const bugs: Readonly<Record<string, Change>> = {
         await ask({ nodeId }, "offsetCommit", offsets, { channel: "heartbeat" });
       }
       return { ...end, offsets: null };
+    },
+  },
+  /** The members of a shared transaction are then stored a second time. */
+  "a-commit-counts-as-a-rollback": {
+    alter: async (end, ask) => {
+      if (end.committed && end.offsets === null && end.producerEpoch % 4 === 0) {
+        await ask("any", "endTxn", end);
+        throw new MillraceError("TRANSACTION_ABORTABLE", undefined, { retriable: false });
+      }
+      return end;
     },
   },
   "a-rollback-counts-as-a-commit": { ignored: "TRANSACTION_ABORTABLE" },

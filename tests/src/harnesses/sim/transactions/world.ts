@@ -1,5 +1,5 @@
 // Real code: orders come in, members of a group make an invoice of each in transactional runs, and brokers and members fail. In the end
-// each order has one invoice, or one dead letter.
+// each order has one invoice, or one dead letter. Beside them, concurrent callers share commits.
 
 import { Admin } from "@millrace/client-admin";
 import { Consumer } from "@millrace/client-consumer";
@@ -10,6 +10,7 @@ import { type FaultOptions, type Simulation, swarmFaults } from "@millrace/simul
 import { ClusterHost } from "../cluster/cluster-host.js";
 import { describeSchedule, drawSchedule, type Fault } from "../cluster/faults.js";
 import type { Planted } from "../cluster/planted-bugs.js";
+import { Callers, TRANSFERS } from "./callers.js";
 import { groupId, Services } from "./services.js";
 
 export const STORM_MS = 15_000;
@@ -55,7 +56,7 @@ export function drawPlan({ random, seed }: Simulation): Plan {
 
 export interface WorldOptions {
   readonly simulation: Simulation;
-  /** Of the members. */
+  /** Of the members and the callers. */
   readonly Client: typeof ClusterClient;
 }
 
@@ -106,7 +107,7 @@ export class World {
       await simulation.sleep(50);
     }
     const config = { "min.insync.replicas": Math.min(2, nodes) };
-    for (const name of ["orders", ...RESULTS]) {
+    for (const name of ["orders", TRANSFERS, ...RESULTS]) {
       await admin.createTopic(name, { partitions, replicationFactor: nodes, config });
     }
     this.#phase = "stormy";
@@ -116,11 +117,15 @@ export class World {
       bootstrap: host.urls,
       Client: this.#options.Client,
     });
+    const callers = new Callers(simulation, new this.#options.Client(cluster));
+    const calling = callers.run(STORM_MS);
     const sending = this.#send(new Producer({ ...cluster, deliveryTimeoutMs: 600_000 }));
     await Promise.all([host.unleash(schedule, () => undefined), simulation.sleep(STORM_MS)]);
     host.calm();
     this.#phase = "waiting for the orders";
     await sending;
+    this.#phase = "waiting for the callers";
+    await calling;
     await services.settle();
     const orders = await this.#valuesOf("orders", admin, cluster);
     this.orders = orders.length;
@@ -133,8 +138,13 @@ export class World {
     this.#phase = "closing";
     await services.stop();
     results = await this.#results(admin, cluster);
+    // An abandoned transaction hides later ones until its timeout.
+    while ((await admin.transactions.list()).length > 0) {
+      await simulation.sleep(1_000);
+    }
+    const transfers = await this.#valuesOf(TRANSFERS, admin, cluster);
     await admin.close();
-    return services.problem ?? differences(orders, results);
+    return services.problem ?? differences(orders, results) ?? callers.problemWith(transfers);
   }
 
   async #send(producer: Producer): Promise<void> {

@@ -61,11 +61,13 @@ export class Receipts extends Application {
         Promise.all(this.#draw().map((it) => this.#track(it.recordId, producer.send(it)))),
       ),
     );
-    const committing = this.repeat(signal, 2_500, () => {
+    const commit = (): Promise<unknown> => {
       const records = this.#draw();
       const outcome = one.transaction(({ send }) => void records.forEach(send));
       return Promise.all(records.map(({ recordId }) => this.#track(recordId, outcome)));
-    });
+    };
+    // These two share a commit.
+    const committing = this.repeat(signal, 2_500, () => Promise.all([commit(), commit()]));
     await Promise.all([...sending, committing, this.#growOnce(other)]);
   }
 

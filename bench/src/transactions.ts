@@ -1,0 +1,71 @@
+// node bench/dist/transactions.js [--callers 1,64] [--rounds 5] [--seconds 3] [--against CHECKOUT]
+//
+// The rate of concurrent transactions, against plain sends of the same records. Each caller awaits
+// one call after the other, with two keyed records of 200 bytes for a topic of 12 partitions on one
+// broker. All ways take turns. With --against, the SDK of another built checkout takes part.
+
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
+import { Millrace, type ProducerRecord } from "millrace";
+import { ScratchBroker } from "./scratch-broker.js";
+import { printRatios } from "./turns.js";
+
+type Call = (records: readonly ProducerRecord[]) => Promise<unknown>;
+
+const topic = "bench";
+const value = JSON.stringify({ text: "x".repeat(189) });
+
+const { values: options } = parseArgs({
+  options: {
+    against: { type: "string" },
+    callers: { type: "string", default: "1,64" },
+    rounds: { type: "string", default: "5" },
+    seconds: { type: "string", default: "3" },
+  },
+});
+
+async function callsPerSecond(call: Call, callers: number): Promise<number> {
+  const startMs = performance.now();
+  const endMs = startMs + 1_000 * Number(options.seconds);
+  let calls = 0;
+  const repeat = async (): Promise<void> => {
+    while (performance.now() < endMs) {
+      calls += 1;
+      await call([`from-${calls}`, `to-${calls}`].map((key) => ({ topic, key, value })));
+    }
+  };
+  await Promise.all(Array.from({ length: callers }, repeat));
+  return (1_000 * calls) / (performance.now() - startMs);
+}
+
+async function clientOf(checkout: string, url: string): Promise<Millrace> {
+  const { href } = pathToFileURL(resolve(checkout, "apps/sdk/dist/index.js"));
+  const sdk: { Millrace: typeof Millrace } = await import(href);
+  return new sdk.Millrace(url);
+}
+
+const transactionsOf =
+  (sender: Millrace): Call =>
+  (records) =>
+    sender.transaction(({ send }) => void records.forEach(send));
+
+await using broker = await ScratchBroker.start();
+await using client = new Millrace(broker.url);
+await using other = options.against ? await clientOf(options.against, broker.url) : undefined;
+await client.admin().createTopic(topic, { partitions: 12 });
+const producer = client.producer();
+const ways = new Map<string, Call>([
+  ["plain sends", (records) => producer.send(records)],
+  ["transactions", transactionsOf(client)],
+]);
+if (other !== undefined) {
+  ways.set(`transactions of ${options.against}`, transactionsOf(other));
+}
+for (const callers of options.callers.split(",").map(Number)) {
+  const sides = [...ways].map(([name, call]) => ({
+    name,
+    measure: () => callsPerSecond(call, callers),
+  }));
+  await printRatios(`calls a second, ${callers} at a time`, sides, Number(options.rounds));
+}

@@ -1,0 +1,36 @@
+// Measures several sides in turns, so that a change in the machine's load meets them all.
+
+export interface Side {
+  readonly name: string;
+  readonly measure: () => number | Promise<number>;
+}
+
+/** Prints each side's figure, and its ratio to the first side's. A first round only warms up. */
+export async function printRatios(
+  title: string,
+  given: readonly Side[],
+  rounds: number,
+): Promise<void> {
+  const sides = given.map((side) => ({ ...side, figures: [] as number[] }));
+  for (const { measure } of sides) {
+    await measure();
+  }
+  for (let round = 0; round < rounds; round++) {
+    for (const { figures, measure } of round % 2 === 0 ? sides : sides.toReversed()) {
+      figures.push(await measure());
+    }
+  }
+  console.log(title);
+  for (const { figures, name } of sides) {
+    const ratios = figures.map(
+      (figure, round) => figure / (sides[0]?.figures[round] ?? Number.NaN),
+    );
+    console.log(`  ${name}: ${summary(figures, 0)}, ratio ${summary(ratios, 2)}`);
+  }
+}
+
+/** Returns the median and the range. */
+function summary(figures: readonly number[], digits: number): string {
+  const sorted = figures.toSorted((one, other) => one - other).map((it) => it.toFixed(digits));
+  return `${sorted[sorted.length >> 1]} (${sorted[0]} to ${sorted.at(-1)})`;
+}

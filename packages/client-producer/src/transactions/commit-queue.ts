@@ -1,0 +1,168 @@
+// Decides which transactions are committed together. Only those with the same topics and the same
+// timeout are, so a topic that is missing, forbidden or offline delays no transaction without it.
+
+import { onAbort } from "@millrace/client-core";
+import type { Timer } from "@millrace/runtime";
+import {
+  bytesOf,
+  type CommitServices,
+  commitAlone,
+  commitTogether,
+  type Member,
+  type Prepared,
+  rejectIfAborted,
+  SHARED_MS_MAX,
+} from "./shared-commit.js";
+import { SharingWindow } from "./sharing-window.js";
+import { TURNS_MAX } from "./turns.js";
+
+/** With this many commits under way, the next one waits until one ends, or for `LINGER_MS`. */
+const EAGER_COMMITS = 2;
+const LINGER_MS = 10;
+/** A larger transaction gains little from sharing, and would be costly to send twice. */
+const MEMBER_BYTES_MAX = 64 * 1024;
+/** How long nothing is shared after a shared commit has failed, because its cause may last. */
+const SUSPENSION_MS = { refused: 1_000, overdue: 10_000 } as const;
+
+/** Transactions with the same key may share a commit. Returns undefined for one that must not. */
+function sharingKey({ bytes, options, records }: Prepared): string | undefined {
+  if (bytes > MEMBER_BYTES_MAX || options.timeoutMs <= SHARED_MS_MAX) {
+    return undefined;
+  }
+  const targets = new Set<string>();
+  for (const { recordId, schedule, topic } of records) {
+    if (schedule !== undefined && recordId !== undefined) {
+      // Its verdict comes after the commit, and can wait for the transactions of other clients.
+      return undefined;
+    }
+    targets.add(schedule === undefined ? topic : `${topic} delayed`);
+  }
+  return `${options.isIdleTimeout ? "default" : options.timeoutMs},${[...targets].sort().join()}`;
+}
+
+interface LaneServices extends CommitServices {
+  readonly window: SharingWindow;
+}
+
+export class CommitQueue {
+  readonly #services: LaneServices;
+  readonly #lanes = new Map<string, Lane>();
+
+  constructor(services: CommitServices) {
+    this.#services = { ...services, window: new SharingWindow(services.clock) };
+  }
+
+  /** @throws MillraceError as `TransactionStore.store` */
+  commit(transaction: Prepared): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const member: Member = { ...transaction, resolve, reject };
+      if (rejectIfAborted(member)) {
+        return;
+      }
+      const key = sharingKey(member);
+      if (key === undefined) {
+        void commitAlone(member, this.#services);
+        return;
+      }
+      const lane = this.#lanes.get(key) ?? new Lane(this.#services, () => this.#lanes.delete(key));
+      this.#lanes.set(key, lane);
+      lane.add(member);
+    });
+  }
+}
+
+/** The transactions of one sharing key. */
+class Lane {
+  readonly #services: LaneServices;
+  readonly #onIdle: () => void;
+  /** In the order of arrival, each with the function that stops listening to its signal. */
+  readonly #waiting = new Map<Member, () => void>();
+  #running = 0;
+  #isStarting = false;
+  #linger: Timer | undefined;
+  #suspension: Timer | undefined;
+
+  constructor(services: LaneServices, onIdle: () => void) {
+    this.#services = services;
+    this.#onIdle = onIdle;
+  }
+
+  add(member: Member): void {
+    const stopListening = onAbort(member.options.signal, () => {
+      this.#waiting.delete(member);
+      rejectIfAborted(member);
+    });
+    this.#waiting.set(member, stopListening);
+    this.#plan();
+  }
+
+  #plan(): void {
+    const { clock } = this.#services;
+    if (this.#isStarting || this.#running >= TURNS_MAX) {
+      return;
+    }
+    if (this.#waiting.size === 0) {
+      this.#stopLingering();
+      if (this.#running === 0 && this.#suspension === undefined) {
+        this.#onIdle();
+      }
+    } else if (this.#running >= EAGER_COMMITS && this.#suspension === undefined) {
+      this.#linger ??= clock.setTimer(LINGER_MS, this.#start, { keepsAlive: true });
+    } else {
+      this.#stopLingering();
+      this.#isStarting = true;
+      if (this.#running === 0) {
+        // A lone transaction does not wait, but those that began together still meet.
+        void Promise.resolve().then(this.#start);
+      } else {
+        clock.defer(this.#start);
+      }
+    }
+  }
+
+  readonly #start = (): void => {
+    this.#stopLingering();
+    this.#isStarting = false;
+    // The rest of a burst stays here, where it can still share a later commit.
+    while (this.#waiting.size > 0 && this.#running < TURNS_MAX) {
+      void this.#commit(this.#takeNext());
+    }
+    this.#plan();
+  };
+
+  /** Takes the oldest transaction, and as many of the next ones as may share its commit. */
+  #takeNext(): Member[] {
+    const members: Member[] = [];
+    let freeBytes = this.#suspension === undefined ? this.#services.window.freeBytes : 0;
+    for (const [member, stopListening] of this.#waiting) {
+      freeBytes -= member.bytes;
+      if (freeBytes < 0 && members.length > 0) {
+        break;
+      }
+      stopListening();
+      this.#waiting.delete(member);
+      members.push(member);
+    }
+    return members;
+  }
+
+  async #commit(members: readonly Member[]): Promise<void> {
+    const leaveWindow = this.#services.window.enter(bytesOf(members), members.length > 1);
+    this.#running += 1;
+    const outcome = await commitTogether(members, this.#services);
+    this.#running -= 1;
+    leaveWindow(outcome);
+    if (outcome !== "settled") {
+      this.#suspension ??= this.#services.clock.setTimer(SUSPENSION_MS[outcome], () => {
+        this.#suspension = undefined;
+        this.#plan();
+      });
+    }
+    this.#plan();
+  }
+
+  #stopLingering(): void {
+    this.#linger?.cancel();
+    this.#linger = undefined;
+  }
+}
