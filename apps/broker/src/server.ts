@@ -23,7 +23,7 @@ import type { IdentityProvider } from "./security/identity-provider.js";
 import { type OwnAuthority, ownAuthority } from "./security/own-authority.js";
 import { TlsFiles } from "./security/tls-files.js";
 import { type RunningServer, type ServerOptions, serverDefaults } from "./server-types.js";
-import { clusterFlags } from "./settings/flag-scopes.js";
+import { clusterFlags } from "./settings/cluster-flags.js";
 import { refuseUnknown } from "./settings/known-options.js";
 import { parseListeners } from "./settings/listener-option.js";
 import { type ServerSettings, serverOptions } from "./settings/server-options.js";

@@ -2,7 +2,7 @@
 // difference. Each broker still goes by its own, so that logins can be turned on broker by broker.
 
 import type { KeyScope } from "@millrace/controller/internal";
-import { type ServerSettings, serverOptions } from "./server-options.js";
+import type { ServerSettings } from "./server-options.js";
 
 export const flagScopes: Readonly<Record<keyof ServerSettings, KeyScope>> = {
   clampReplication: "cluster",
@@ -48,23 +48,3 @@ export const flagScopes: Readonly<Record<keyof ServerSettings, KeyScope>> = {
   // Each key has a scope of its own.
   config: "node",
 };
-
-/** The paths of these files may differ, so only their presence is compared. */
-const FILES: readonly (keyof ServerSettings)[] = ["tlsClientCa", "tlsClientCrl"];
-
-type Flags = Readonly<Partial<Record<keyof ServerSettings, unknown>>>;
-
-/** Returns the given flags with the scope `cluster`, such as `{ "--require-login": "true" }`. */
-export function clusterFlags(settings: Flags): Record<string, string> {
-  const flags: Record<string, string> = {};
-  for (const option of serverOptions.filter(({ name }) => flagScopes[name] === "cluster")) {
-    const given = [settings[option.name]]
-      .flat()
-      .filter((value) => value !== undefined && value !== false);
-    const text = given.map(String).sort().join(",");
-    if (text !== "" && text !== option.default) {
-      flags[option.flag.replace(/ .*/, "")] = FILES.includes(option.name) ? "a file" : text;
-    }
-  }
-  return flags;
-}
