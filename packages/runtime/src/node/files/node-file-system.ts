@@ -2,6 +2,7 @@
 
 import * as fs from "node:fs";
 import { dirname } from "node:path";
+import { promisify } from "node:util";
 import type {
   DirectoryEntry,
   FileHandle,
@@ -61,11 +62,12 @@ async function syncDirectory(path: string): Promise<void> {
     await promises.stat(path);
     return;
   }
-  const directory = await promises.open(path, constants.O_RDONLY | constants.O_DIRECTORY);
+  // Yarn's Plug'n'Play replaces `promises.open`, and its handles cannot sync.
+  const directory = await promisify(fs.open)(path, constants.O_RDONLY | constants.O_DIRECTORY);
   try {
-    await directory.sync();
+    await promisify(fs.fsync)(directory);
   } finally {
-    await directory.close();
+    await promisify(fs.close)(directory);
   }
 }
 
