@@ -132,8 +132,8 @@ async function useBroker(shell, port) {
 
 /** @param {Shell} shell @param {string} url the broker's */
 async function useTools(shell, url) {
-  await type(shell, "npm install --save-dev jest@30 esbuild@0 vite@8");
-  await type(shell, "npx --no-install jest --runInBand", "5 passed");
+  await type(shell, "npm install --save-dev jest@30 jest-environment-jsdom@30 esbuild@0 vite@8");
+  await type(shell, "npx --no-install jest --runInBand", "7 passed");
 
   const tsc = `node "${join(root, "node_modules/typescript/bin/tsc")}" --noEmit --strict --skipLibCheck --target es2022`;
   await shell.run("cp bundled.mts commonjs.cts");

@@ -117,3 +117,9 @@ it("gives each set of nested export conditions its own `require` and `default`",
     }
   }
 });
+
+it("gives Jest with jsdom the SDK for browsers, and changes nothing for an import", () => {
+  const manifest = readFileSync(new URL("../apps/sdk/package.json", import.meta.url), "utf8");
+  const { browser, node } = JSON.parse(manifest).exports["."];
+  expect(node.browser).toEqual({ require: browser.require, default: node.default });
+});
