@@ -3,8 +3,9 @@
 
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { nodeFileSystem } from "@millrace/runtime/node";
 
 const FOLDER = "nodes";
 export const SECRET_FILE = "cluster-secret";
@@ -47,7 +48,10 @@ export function markLeaving(
 export async function deleteNodeDirectory(dataDirectory: string, index: number): Promise<void> {
   const removed = join(dataDirectory, FOLDER, "removed");
   await rm(removed, { recursive: true, force: true });
-  await rename(join(dataDirectory, FOLDER, String(index)), removed).catch(orIfMissing(undefined));
+  const folder = join(dataDirectory, FOLDER, String(index));
+  if (existsSync(folder)) {
+    await nodeFileSystem.rename(folder, removed);
+  }
   await markLeaving(dataDirectory, index, false);
   await rm(removed, { recursive: true, force: true });
 }
@@ -62,6 +66,6 @@ export async function generated(dataDirectory: string, name: string): Promise<st
   const content = randomUUID();
   await mkdir(join(dataDirectory, FOLDER), { recursive: true });
   await writeFile(`${path}.new`, `${content}\n`, { mode: 0o600, flush: true });
-  await rename(`${path}.new`, path);
+  await nodeFileSystem.rename(`${path}.new`, path);
   return content;
 }

@@ -8,7 +8,8 @@ import { HUNG_SECONDS, SupervisedNode } from "./supervised-node.js";
 const children = async () =>
   (await readFile(`/proc/${process.pid}/task/${process.pid}/children`, "utf8")).split(" ");
 
-it("restarts a node that hangs", async () => {
+// It finds the process in /proc.
+it.runIf(process.platform === "linux")("restarts a node that hangs", async () => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   const dataDirectory = await mkdtemp(join(tmpdir(), "millrace-hung-"));
   const before = await children();

@@ -38,14 +38,19 @@ async function changesAs(uid: number) {
   return lchown.mock.calls.map(([path, ...owner]) => [relative(directory, path), ...owner]);
 }
 
-it("gives root's new entries to the directory's owner, and follows no link", async () => {
-  expect(await changesAs(0)).toEqual([
-    ["orders-1", 1000, 50],
-    ["orders-1/0.log", 1000, 50],
-    ["soft", 1000, 50],
-  ]);
-});
+const hasUserIds = process.geteuid !== undefined;
 
-it("changes nothing for another user", async () => {
+it.runIf(hasUserIds)(
+  "gives root's new entries to the directory's owner, and follows no link",
+  async () => {
+    expect(await changesAs(0)).toEqual([
+      ["orders-1", 1000, 50],
+      ["orders-1/0.log", 1000, 50],
+      ["soft", 1000, 50],
+    ]);
+  },
+);
+
+it.runIf(hasUserIds)("changes nothing for another user", async () => {
   expect(await changesAs(1001)).toEqual([]);
 });

@@ -3,12 +3,12 @@
 // can read them.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { MillraceError } from "@millrace/protocol";
-import { type CertificateAndKey, createCertificate } from "@millrace/runtime/node";
+import { type CertificateAndKey, createCertificate, nodeFileSystem } from "@millrace/runtime/node";
 import type { TlsPaths } from "./tls-files.js";
 
 const DAY_MS = 86_400_000;
@@ -104,7 +104,7 @@ async function store(paths: TlsPaths, pair: CertificateAndKey): Promise<Certific
   for (const part of ["key", "certificate"] as const) {
     const temporary = `${paths[part]}.tmp`;
     await writeFile(temporary, pair[part], { mode: KEY_MODE, flush: true });
-    await rename(temporary, paths[part]);
+    await nodeFileSystem.rename(temporary, paths[part]);
   }
   return pair;
 }

@@ -43,7 +43,10 @@ async function parsed(argv: string[]) {
   return { positionals: command.processedArgs, options: command.opts() };
 }
 
-describe.each([
+// windows-word.test.ts and the tour check the form for Windows.
+const printsForSh = process.platform !== "win32";
+
+describe.runIf(printsForSh).each([
   // Only newer shells can write a line feed at the end of an argument.
   ["sh", textOf([...syntax, ...invisible]).filter((text) => !text.endsWith("\n"))],
   ["bash", textOf([...syntax, ...invisible])],
@@ -88,22 +91,25 @@ describe.each([
     ));
 });
 
-it.each([printable, JSON.stringify])("a command that a log has escaped runs no name", (escaped) => {
-  const names = [
-    "a';millrace;'b",
-    "a\\';millrace;'",
-    'a";millrace;"',
-    "'$(millrace)'",
-    "\nmillrace\n",
-  ];
-  const commands = names.map((name) =>
-    escaped(pasteable`millrace groups describe ${name} --as ${name}`).replace(/^"(.*)"$/, "$1"),
-  );
-  for (const shell of ["sh", "bash"]) {
-    const calls = argumentsOf(shell, commands);
-    expect(calls.map(([first]) => first)).toEqual(names.map(() => "groups"));
-  }
-});
+it.runIf(printsForSh).each([printable, JSON.stringify])(
+  "a command that a log has escaped runs no name",
+  (escaped) => {
+    const names = [
+      "a';millrace;'b",
+      "a\\';millrace;'",
+      'a";millrace;"',
+      "'$(millrace)'",
+      "\nmillrace\n",
+    ];
+    const commands = names.map((name) =>
+      escaped(pasteable`millrace groups describe ${name} --as ${name}`).replace(/^"(.*)"$/, "$1"),
+    );
+    for (const shell of ["sh", "bash"]) {
+      const calls = argumentsOf(shell, commands);
+      expect(calls.map(([first]) => first)).toEqual(names.map(() => "groups"));
+    }
+  },
+);
 
 it("a narrow terminal breaks no command, and loses no text", () => {
   fc.assert(

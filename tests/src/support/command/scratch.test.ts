@@ -13,7 +13,8 @@ const program = `
   setInterval(() => {}, 1_000);
 `;
 
-describe("scratchFolder", () => {
+// On Windows, `kill` cannot stand in for Ctrl-C.
+describe.skipIf(process.platform === "win32")("scratchFolder", () => {
   it("is gone after Ctrl-C", async () => {
     const child = spawn(process.execPath, ["--input-type=module", "--eval", program]);
     const [line] = (await once(child.stdout, "data")) as [Buffer];

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { commandDefaults, earlyOption } from "./profile-defaults.js";
 import { profilePath, readProfileFile, writeProfileFile } from "./profile-file.js";
 
+const hasFileModes = process.platform !== "win32";
 let directory = "";
 
 /** Runs `check` where `path` cannot be entered. Root can enter everything, so root becomes another user for it. */
@@ -74,13 +75,16 @@ describe("the profile that counts", () => {
     expect(authOf(["--cert", pem], variables)).toMatchObject({ username: "bob" });
   });
 
-  it("is none where the file is closed to this user, unless one is named", () => {
-    asUserWithoutAccess(directory, () => {
-      expect(commandDefaults([], env())).toEqual({ bootstrap: undefined, json: false });
-      expect(() => commandDefaults(["--profile", "work"], env())).toThrow(/EACCES/);
-      expect(() => commandDefaults([], env({ MILLRACE_PROFILE: "work" }))).toThrow(/EACCES/);
-    });
-  });
+  it.runIf(hasFileModes)(
+    "is none where the file is closed to this user, unless one is named",
+    () => {
+      asUserWithoutAccess(directory, () => {
+        expect(commandDefaults([], env())).toEqual({ bootstrap: undefined, json: false });
+        expect(() => commandDefaults(["--profile", "work"], env())).toThrow(/EACCES/);
+        expect(() => commandDefaults([], env({ MILLRACE_PROFILE: "work" }))).toThrow(/EACCES/);
+      });
+    },
+  );
 
   it("is none without a home directory", () => {
     expect(commandDefaults([], { HOME: "" })).toEqual({ bootstrap: undefined, json: false });

@@ -4,7 +4,7 @@ import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { drawHazards } from "./hazards.js";
 import { plantStorageBug, type StorageBug } from "./planted-bugs.js";
-import { replacedOpenFile, scanFiles } from "./windows.js";
+import { replacedOpenFile, scanFiles, withLateRemovals } from "./windows.js";
 import { StorageWorld } from "./world.js";
 
 /** A seed counts only with at least so many batches acknowledged. */
@@ -26,7 +26,10 @@ export async function runStorageSeed(
   const world = new StorageWorld({
     simulation,
     hazards: drawHazards(simulation.random),
-    plant: (runtime) => plantStorageBug(runtime, bug),
+    plant: (runtime) => {
+      const planted = plantStorageBug(runtime, bug);
+      return system === "windows" && seed % 4 !== 0 ? withLateRemovals(planted) : planted;
+    },
     note: (text) => log?.(`${simulation.nowMs.toFixed(3).padStart(12)} -- ${text}`),
   });
   if (system === "windows") {
@@ -49,7 +52,7 @@ export async function runStorageSeed(
   const { acknowledged, read } = world.tally;
   return {
     seed,
-    problem: problem ?? replacedOpenFile(simulation),
+    problem: replacedOpenFile(simulation) ?? problem,
     counts: acknowledged >= ACKNOWLEDGED_MIN,
     virtualMs: simulation.nowMs,
     eventCount: simulation.eventCount,

@@ -1,6 +1,7 @@
 // The storage suite on a disk with Windows' rules, beside a program that holds files.
 
 import type { SimDisk, Simulation } from "@millrace/simulation";
+import type { PlantedRuntime } from "./planted-bugs.js";
 
 /** A virus scanner opens a file just before storage renames, replaces or removes it. */
 export function scanFiles(simulation: Simulation, disk: SimDisk): void {
@@ -29,4 +30,12 @@ export function replacedOpenFile({ faultCounts }: Simulation): string | undefine
   return faultCounts.has("disk.replaceOpenFile")
     ? "storage tried to replace a file that it has open"
     : undefined;
+}
+
+/** The compacted log keeps its removed segments open for the default minute, across its cleanings. */
+export function withLateRemovals(planted: PlantedRuntime): PlantedRuntime {
+  return {
+    ...planted,
+    entriesOf: (entries) => ({ ...planted.entriesOf(entries), "file.delete.delay.ms": "60000" }),
+  };
 }
