@@ -9,7 +9,7 @@ module.exports = function runCommand(name) {
   if (main === undefined) {
     console.error(
       `millrace: cannot run ${name}, because it is not built. In a clone, run "npm run setup". ` +
-        `Elsewhere, install again without --ignore-scripts.`,
+        `Elsewhere, install deploy/millrace.tgz, which "npm run pack" writes in a clone.`,
     );
     process.exit(1);
   }

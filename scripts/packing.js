@@ -71,8 +71,54 @@ function packWorkspaces(options) {
  * @param {string} folder an existing one
  * @returns {Packed[]}
  */
-function packSeparately(folder) {
+export function packForRegistry(folder) {
   return packWorkspaces(["--pack-destination", folder]);
+}
+
+/**
+ * Writes a tarball of each package, in which Millrace's other packages are optional peers. For a
+ * dependency, pnpm and Yarn would ask the registry although its tarball is given, and anybody could
+ * register the name there.
+ * @param {string} destination an existing folder
+ * @returns {Packed[]}
+ */
+function packSeparately(destination) {
+  const packages = packWorkspaces(["--dry-run"]);
+  const built = builtPackages(packages);
+  const staging = mkdtempSync(join(tmpdir(), "millrace-pack-"));
+  try {
+    for (const [name, { files, folder, manifest }] of built) {
+      for (const path of files) {
+        cpSync(join(folder, path), join(staging, name, path));
+      }
+      const text = JSON.stringify(withPeers(manifest, built), null, 2);
+      writeFileSync(join(staging, name, "package.json"), text);
+    }
+    const folders = [...built.keys()].map((name) => `./${name}`);
+    npmPack(staging, [...folders, "--pack-destination", destination]);
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+  return packages;
+}
+
+/** @param {Record<string, any>} manifest @param {Map<string, Built>} ours */
+function withPeers(manifest, ours) {
+  // From a registry, such a package would come without its parts, so npm must refuse to publish it.
+  const copy = {
+    peerDependencies: {},
+    peerDependenciesMeta: {},
+    ...structuredClone(manifest),
+    private: true,
+  };
+  for (const [name, range] of Object.entries({ ...copy.dependencies, ...copy.peerDependencies })) {
+    if (ours.has(name)) {
+      delete copy.dependencies?.[name];
+      copy.peerDependencies[name] = range;
+      copy.peerDependenciesMeta[name] = { optional: true };
+    }
+  }
+  return copy;
 }
 
 /** @param {Packed[]} packages @returns {Map<string, Built>} */

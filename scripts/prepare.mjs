@@ -1,18 +1,31 @@
-// The root's `prepare` script. When npm packs the root, as it does to install a git URL, this script
-// builds the packages and copies them into the all-in-one package (see bundle/README.md). npm also
-// runs it after every `npm install` and `npm ci` in a clone; there it does nothing.
+// The root's `prepare` and `prepack` script. When a package manager packs the root, as it does to
+// install a git URL, this script builds the packages and copies them into the all-in-one package (see
+// bundle/README.md). It also runs after every `npm install` and `npm ci` in a clone, and does nothing.
 
 import { execFileSync } from "node:child_process";
 import { existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { environment, fillBundle, root } from "./packing.js";
 
-const { npm_command: command, npm_config_local_prefix: localPrefix } = process.env;
-/** The project in which the user ran npm. For a git URL that is the user's, and `root` is a temporary clone. */
-const project = localPrefix ?? "";
+const {
+  npm_config_local_prefix: project = "",
+  npm_config_user_agent: manager = "",
+  npm_lifecycle_event: event,
+} = process.env;
+
+if (manager.startsWith("yarn/1.")) {
+  // Yarn 1 would leave bundle/node_modules out of the package.
+  console.error(
+    'millrace: Yarn 1 cannot install a git URL. Run "npm run pack" in a clone, and add its deploy/millrace.tgz.',
+  );
+  process.exit(1);
+}
+
+// For a git URL, npm runs only `prepare`, and names the user's project. pnpm and Yarn install in
+// their clone as a developer would, and then run `prepack`.
 const isInClone = existsSync(project) && realpathSync(project) === realpathSync(root);
 
-if (!isInClone || command === "pack") {
+if (!isInClone || event === "prepack") {
   console.error("millrace: building from source, which takes a minute or two");
   execFileSync(process.execPath, [join(root, "scripts", "setup.mjs"), "--packages-only"], {
     env: environment,

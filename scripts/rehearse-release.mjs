@@ -19,7 +19,7 @@ import { join } from "node:path";
 import { freePort } from "../tests/dist/support/process/ports.js";
 import { isServing } from "./newcomer/is-serving.js";
 import { Shell } from "./newcomer/shell.js";
-import { packInto, root } from "./packing.js";
+import { packForRegistry, root } from "./packing.js";
 
 const MILLRACE = "npx --no-install millrace";
 const work = mkdtempSync(join(tmpdir(), "millrace-rehearsal-"));
@@ -64,7 +64,8 @@ async function startRegistry() {
 
 async function publish() {
   const shell = localShell("clone");
-  packInto(shell.folder);
+  mkdirSync(join(shell.folder, "tarballs"));
+  packForRegistry(join(shell.folder, "tarballs"));
   const tarballs = readdirSync(join(shell.folder, "tarballs"));
   for (const name of tarballs) {
     await shell.run(

@@ -1,0 +1,186 @@
+// npm run verify -- installs [MANAGER...] [WAY...]
+//
+// Installs Millrace in each way with each package manager, into a folder with a space. The README's
+// hello.mjs must then run, or the failure must name a way that works. No install may ask a registry
+// for one of Millrace's names. The git URL installs the last commit, not the working tree.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createTestBroker } from "@millrace/testing";
+import { freePort } from "../../tests/dist/support/process/ports.js";
+import { isServing } from "../newcomer/is-serving.js";
+import { Shell } from "../newcomer/shell.js";
+import { packInto, root } from "../packing.js";
+import { npmCommand } from "../programs.js";
+
+/**
+ * @typedef {object} Manager
+ * @property {string} command
+ * @property {string} [release] its package, unless it comes with Node
+ * @property {string} [linker] the `nodeLinker` of Yarn 4
+ * @property {Record<string, RegExp>} [refusals] the message of each way that cannot work
+ */
+const yarn4 = { command: "yarn", release: "@yarnpkg/cli-dist@4.19.0" };
+const namesTarballs = /install tarballs\/\*\.tgz/;
+/** @type {Record<string, Manager>} */
+const managers = {
+  npm: { command: "npm" },
+  pnpm: { command: "pnpm", release: "pnpm@10.34.10" },
+  "yarn-1": {
+    command: "yarn",
+    release: "yarn@1.22.22",
+    refusals: { git: /deploy\/millrace\.tgz/ },
+  },
+  "yarn-4": { ...yarn4, linker: "node-modules" },
+  "yarn-4-pnp": {
+    ...yarn4,
+    linker: "pnp",
+    refusals: { git: namesTarballs, "all-in-one": namesTarballs, sdk: /Required package: @millrace/ },
+  },
+};
+const ways = {
+  git: '"millrace@$GIT_URL"',
+  tarballs: '"$CLONE"/tarballs/*.tgz',
+  "all-in-one": '"$CLONE/deploy/millrace.tgz"',
+  sdk: '"$CLONE/deploy/millrace-sdk.tgz"',
+};
+
+const words = process.argv.slice(2);
+const known = Object.keys({ ...managers, ...ways });
+if (!words.every((word) => known.includes(word))) {
+  console.log(`npm run verify -- installs [${known.join(" | ")}]...`);
+  process.exit(words.includes("--help") ? 0 : 2);
+}
+
+/** Returns the names that the command line picks, or all. @param {object} table */
+function chosenOf(table) {
+  const named = words.filter((word) => word in table);
+  return named.length > 0 ? named : Object.keys(table);
+}
+
+/** @param {string} file @param {string[]} parameters */
+const outputOf = (file, parameters) =>
+  execFileSync(file, parameters, { cwd: root, encoding: "utf8" }).trim();
+
+const work = mkdtempSync(join(tmpdir(), "millrace-installs-"));
+const clone = join(work, "Zoë clone");
+/** Yarn 4 takes no `git+file:` URL, so a daemon serves the repository on loopback. */
+const gitPort = await freePort();
+const gitServer = new Shell(work, {});
+const gitUrl = `git://127.0.0.1:${gitPort}/millrace.git#${outputOf("git", ["rev-parse", "HEAD"])}`;
+const [, hello] = /`hello\.mjs`.*?```js\n(.*?)```/s.exec(
+  readFileSync(join(root, "README.md"), "utf8"),
+);
+const realRegistry = outputOf(...npmCommand("config", "get", "registry")).replace(/\/$/, "");
+
+/** The requests for Millrace's names. The registry in front refuses them, and redirects all others. */
+const forbidden = [];
+const front = createServer(({ url = "" }, response) => {
+  if (/^\/(@|%40)?millrace/.test(url)) {
+    forbidden.push(url);
+    response.writeHead(404).end();
+  } else {
+    response.writeHead(307, { location: realRegistry + url }).end();
+  }
+});
+await once(front.listen(0, "127.0.0.1").unref(), "listening");
+const registry = `http://127.0.0.1:${front.address().port}`;
+
+/** Returns a terminal in a new project. @param {string} name @param {string} way */
+function projectFor(name, way) {
+  const folder = join(work, `${name} ${way}`);
+  mkdirSync(folder);
+  writeFileSync(join(folder, "package.json"), '{ "private": true }');
+  writeFileSync(join(folder, ".npmrc"), `registry=${registry}\n`);
+  writeFileSync(
+    join(folder, "pnpm-workspace.yaml"),
+    `onlyBuiltDependencies: ["millrace@${gitUrl}"]\n`,
+  );
+  const { linker } = managers[name];
+  return new Shell(folder, {
+    CLONE: clone,
+    GIT_URL: gitUrl,
+    PATH: `${join(work, name, "node_modules", ".bin")}:${process.env.PATH}`,
+    XDG_CACHE_HOME: join(work, "cache"),
+    XDG_DATA_HOME: join(work, "data"),
+    ...(linker === undefined
+      ? {
+          YARN_REGISTRY: registry,
+          YARN_IGNORE_ENGINES: "true",
+          YARN_CACHE_FOLDER: join(work, "cache"),
+          YARN_DISABLE_SELF_UPDATE_CHECK: "true",
+        }
+      : {
+          YARN_APPROVED_GIT_REPOSITORIES: "**",
+          YARN_ENABLE_TELEMETRY: "0",
+          YARN_NODE_LINKER: linker,
+          YARN_NPM_REGISTRY_SERVER: registry,
+          YARN_UNSAFE_HTTP_WHITELIST: "127.0.0.1",
+        }),
+  });
+}
+
+/** Installs, and runs hello.mjs against the installed broker. @param {string} name @param {string} way */
+async function sayHello(name, way) {
+  const { command, linker } = managers[name];
+  const shell = projectFor(name, way);
+  await shell.run(`${command} add ${ways[way]}`);
+  const node = linker === "pnp" ? "yarn node" : "node";
+  const millrace = command === "npm" ? "npx --no-install millrace" : `${command} millrace`;
+  const port = await freePort();
+  const ownBroker = way === "sdk" ? await createTestBroker() : undefined;
+  try {
+    const url = ownBroker?.url ?? `ws://127.0.0.1:${port}`;
+    writeFileSync(join(shell.folder, "hello.mjs"), hello.replace("ws://127.0.0.1:9092", url));
+    await shell.run(`${node} --eval 'import("millrace")'`);
+    if (ownBroker === undefined) {
+      await shell.start(`${millrace} start --port ${port}`, () => isServing(port));
+    }
+    assert.match(await shell.run(`${node} hello.mjs`), /^0 hello$/m);
+  } finally {
+    await shell.interruptAll();
+    await ownBroker?.close();
+  }
+}
+
+/** Prints one cell of the table. @param {string} name @param {string} way */
+async function check(name, way) {
+  const refusal = managers[name].refusals?.[way];
+  const failure = await sayHello(name, way).catch((error) => error.message);
+  const advice = failure?.split("\n").findLast((line) => refusal?.test(line));
+  const asked = forbidden.splice(0);
+  let verdict = advice === undefined ? "0 hello" : `refused: ${advice.trim()}`;
+  if (asked.length > 0 || (failure !== undefined && advice === undefined)) {
+    verdict = `FAILED: ${asked.length > 0 ? `it asked for ${asked[0]}` : failure.slice(-1_500)}`;
+    process.exitCode = 1;
+  }
+  console.log(`${name.padEnd(12)}${way.padEnd(12)}${verdict}`);
+}
+
+try {
+  symlinkSync(root, join(work, "millrace.git"));
+  await gitServer.start(
+    `git daemon --verbose --export-all --base-path="$PWD" --listen=127.0.0.1 --port=${gitPort}`,
+    (output) => output.includes("Ready"),
+  );
+  if (chosenOf(ways).some((way) => way !== "git")) {
+    packInto(clone);
+  }
+  for (const name of chosenOf(managers)) {
+    const { release } = managers[name];
+    if (release !== undefined) {
+      outputOf(...npmCommand("install", "--ignore-scripts", "--prefix", join(work, name), release));
+    }
+    for (const way of chosenOf(ways)) {
+      await check(name, way);
+    }
+  }
+} finally {
+  await gitServer.interruptAll();
+  rmSync(work, { recursive: true, force: true });
+}
