@@ -1,4 +1,4 @@
-FROM node:22-slim
+FROM node:24.24.0-slim
 COPY millrace.tgz /tmp/millrace.tgz
 RUN npm install --global --ignore-scripts /tmp/millrace.tgz && npm cache clean --force
 RUN install --directory --group=0 --mode=0775 /var/lib/millrace

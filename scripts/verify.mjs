@@ -29,6 +29,9 @@ const harnesses = new Map([
   ["chaos", ["chaos/main.js", "injects random faults into a real cluster"]],
   ["soak", ["soak/main.js", "looks for leaks under a long load"]],
   ["fuzz", ["fuzz/main.js", "sends mutated requests to a broker"]],
+  ["tour", ["../../../scripts/platforms/tour.mjs", "uses what depends on the operating system"]],
+  ["windows", ["../../../scripts/platforms/windows.mjs", "takes that tour under Wine"]],
+  ["installs", ["../../../scripts/platforms/installs.mjs", "installs with npm, pnpm and Yarn"]],
   ["kafkajs-suite", ["../../../scripts/kafkajs-suite.mjs", "runs the tests of a kafkajs checkout"]],
 ]);
 

@@ -37,3 +37,26 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm install --global npm@11.19.1
       - run: .ci/run ${{ (github.event_name == 'schedule' || inputs.nightly) && '--nightly' || '' }}
+
+  laptops:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    defaults:
+      run:
+        working-directory: Zoë clone
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          path: Zoë clone
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm run demo
+      - run: node scripts/verify.mjs tour
+      - run: npm run pack
+      - run: npm test

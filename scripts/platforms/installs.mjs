@@ -40,7 +40,11 @@ const managers = {
   "yarn-4-pnp": {
     ...yarn4,
     linker: "pnp",
-    refusals: { git: namesTarballs, "all-in-one": namesTarballs, sdk: /Required package: @millrace/ },
+    refusals: {
+      git: namesTarballs,
+      "all-in-one": namesTarballs,
+      sdk: /Required package: @millrace/,
+    },
   },
 };
 const ways = {
