@@ -38,3 +38,8 @@ export function processFigures(pid: number): ProcessFigures {
     peakResidentMegabytes: (kilobytes("VmHWM") * 1024) / MEGABYTE,
   };
 }
+
+/** Returns what a process has read so far, from files and sockets, whether cached or not. */
+export function readMegabytes(pid: number): number {
+  return Number(/^rchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]) / MEGABYTE;
+}

@@ -32,6 +32,7 @@ import { Log } from "./log/log.js";
 import { applyRetentionTo } from "./log/retention-round.js";
 import type { LogConfig } from "./log-config.js";
 import type { LogId, StorageFailure } from "./log-types.js";
+import { NameIndexes } from "./names/name-indexes.js";
 import { type LogEnvironment, recoverLog } from "./recovery/log-recovery.js";
 import { FirstFailure } from "./state/first-failure.js";
 import type { LogServices } from "./state/log-state.js";
@@ -49,6 +50,8 @@ export class LogManager {
   /** As in `DirectoryIdentity`. */
   readonly isController: boolean;
   readonly cleaner: LogCleaner;
+  /** @internal */
+  readonly names: NameIndexes;
   readonly #runtime: StorageRuntime;
   readonly #storage: StorageConfig;
   readonly #firstFailure = new FirstFailure();
@@ -91,6 +94,7 @@ export class LogManager {
     const io = new SmallIo(clock, storage.synchronousBytesMax);
     const journal = new CommitJournal({ runtime, storage, io, path, hasFailed, fail });
     const reserve = this.#reserve;
+    this.names = new NameIndexes(runtime, directory.directoryId, () => reserve.isHeld);
     const bytesMax = storage.writeBehindBytes ?? 0;
     this.#writeBehind = new WriteBehind({ runtime, path, bytesMax, io, reserve, hasFailed, fail });
     const { syncsAtOnceMax: roundsAtOnceMax } = storage;

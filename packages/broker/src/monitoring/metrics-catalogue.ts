@@ -144,7 +144,12 @@ export const metricsCatalogue = {
   millrace_scrub_damages_total: counter("Corruptions that the verification found."),
   millrace_record_ids: gauge("Record ids that this broker remembers."),
   millrace_record_ids_limit: gauge("The value of deduplication.ids.max."),
-  millrace_record_id_index_bytes: gauge("Memory of the indexes of record ids."),
+  millrace_record_id_index_bytes: gauge(
+    "Memory of the indexes in which this broker remembers record ids.",
+  ),
+  millrace_name_index_bytes: gauge(
+    "Memory of all indexes of record ids, jobs and results, those of followers included.",
+  ),
   millrace_duplicate_records_total: counter("Records that were dropped for their record ids."),
   millrace_undelivered_records_total: counter(
     "Acknowledged records that a rule kept from their readers, by topic and reason: duplicate, differing_duplicate, cancelled, replaced, expired, retention, trimmed, compacted. The last three count read records too.",

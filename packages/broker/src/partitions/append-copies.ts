@@ -34,7 +34,6 @@ export function appendCopies(
   const append = (batches: Uint8Array): void => {
     // The log copies a small part, so that it does not keep the whole response in memory.
     const isBorrowed = batches.length < batches.buffer.byteLength / 2;
-    partition.appender.fallBehind();
     const outcome = log.appendAsFollower(batches, { leaderEpoch, isBorrowed });
     if (!outcome.ok) {
       throw new MillraceError(outcome.error, outcome.message);

@@ -21,12 +21,12 @@ import { NODE_PRINCIPAL } from "../security/access.js";
 import { Admission } from "./admission.js";
 import type { CompressedContents } from "./compressed-contents.js";
 import type { ExpiredBatches } from "./expired-batches.js";
+import { BatchNames } from "./names/batch-names.js";
+import type { BrokerNames } from "./names/broker-names.js";
 import type { ProducerOwners } from "./producer-owners.js";
 import type { BrokerIds } from "./record-ids/broker-ids.js";
 import { type Deduplicated, Deduplicator } from "./record-ids/deduplicator.js";
-import { HashedIds } from "./record-ids/hashed-ids.js";
 import { withCopies } from "./record-ids/id-batch.js";
-import { IdFilters } from "./record-ids/id-filters.js";
 import type { IdSender } from "./record-ids/id-sender.js";
 import { type LedPartition, PartitionIds } from "./record-ids/partition-ids.js";
 import { SentIds } from "./record-ids/sent-ids.js";
@@ -67,6 +67,7 @@ export interface AppendServices {
   readonly producers: Pick<ProducerOwners, "problem" | "keep">;
   readonly schemas: { readonly subjects?: SubjectLookup };
   readonly recordIds: BrokerIds;
+  readonly names: BrokerNames;
   readonly expired: ExpiredBatches;
   /** Returns why a mirror keeps producers out of the topic. */
   readonly readOnlyReason: (topicId: string) => string | undefined;
@@ -83,7 +84,8 @@ export type Appended = Deduplicated;
 
 type Limits = ProducedBatchLimits & {
   readonly ids: SentIds | undefined;
-  readonly allIds: HashedIds;
+  /** Undefined if the batch has changed since its validation. The index then reads it. */
+  readonly names: BatchNames | undefined;
 };
 
 interface Validated {
@@ -97,7 +99,6 @@ const refuse = (error: WireErrorName, message: string): Refusal => ({ ok: false,
 
 export class Appender {
   readonly recordIds: PartitionIds;
-  #idFilters: IdFilters | undefined;
   readonly #target: AppendTarget;
   readonly #services: AppendServices;
   readonly #deduplicator: Deduplicator;
@@ -112,23 +113,6 @@ export class Appender {
   /** Forgets what it has derived from the log, because the log or its leader epoch changes. */
   reset(): void {
     this.recordIds.reset();
-    this.#closeFilters();
-  }
-
-  /** Notes that a mirror or a restore appends batches, which do not pass through `append`. */
-  fallBehind(): void {
-    this.recordIds.fallBehind();
-    this.#closeFilters();
-  }
-
-  get idFilters(): IdFilters {
-    this.#idFilters ??= new IdFilters(this.#services.recordIds.filterBlocks);
-    return this.#idFilters;
-  }
-
-  #closeFilters(): void {
-    this.#idFilters?.close();
-    this.#idFilters = undefined;
   }
 
   /** Runs before the log gets a new configuration. */
@@ -235,7 +219,10 @@ export class Appender {
     // A compressed batch can grow by a few bytes, and its sender has done nothing wrong.
     const fits = marked.length <= new Admission(topic, config).maxBatchBytes;
     const batch = fits ? marked : request.batch;
-    const validated = { header: readBatchHeader(batch, 0), limits };
+    const validated = {
+      header: readBatchHeader(batch, 0),
+      limits: { ...limits, names: undefined },
+    };
     return this.#obstacle(request) ?? (await this.#deduplicate({ ...request, batch }, validated));
   }
 
@@ -244,18 +231,24 @@ export class Appender {
     request: AppendRequest,
     { header, limits }: Validated,
   ): Appended | Promise<Appended> {
-    const { allIds, ids: sent, oldest } = limits;
-    if (sent?.hashes === undefined) {
-      return this.#write(request, header, allIds, oldest?.timestamp);
+    const { ids: sent, names, oldest } = limits;
+    if (sent === undefined || sent.hashes.length === 0) {
+      return this.#write(request, header, names, oldest?.timestamp);
     }
     const outcome = this.#deduplicator.append({
       bytes: request.batch,
       header,
-      hashes: sent.hashes,
+      idCount: sent.hashes.length,
       sent,
       // Retention counts from the append of such a batch, so old records need no warning.
       store: (batch, stored) =>
-        this.#obstacle(request) ?? this.#write({ ...request, batch }, stored, allIds, undefined),
+        this.#obstacle(request) ??
+        this.#write(
+          { ...request, batch },
+          stored,
+          batch === request.batch ? names : undefined,
+          undefined,
+        ),
     });
     return outcome instanceof Promise ? outcome.catch(refusalOf) : outcome;
   }
@@ -263,7 +256,7 @@ export class Appender {
   #write(
     request: AppendRequest,
     header: BatchHeader,
-    ids: HashedIds,
+    names: BatchNames | undefined,
     oldestMs: number | undefined,
   ): Appended {
     const { leaderEpoch, log, traffic } = this.#target;
@@ -273,7 +266,9 @@ export class Appender {
       return outcome;
     }
     if (!outcome.isDuplicate) {
-      this.idFilters.noteAppended(outcome.baseOffset, ids.list);
+      if (names !== undefined) {
+        this.#target.names.noteAppended(header, outcome, names);
+      }
       this.#services.producers.keep(header.producerId, request.writer);
       traffic.appended(header.recordCount, batch.length, nowMs);
     }
@@ -304,7 +299,7 @@ export class Appender {
       mayBeTransactional,
       keyPrefixes,
       ids,
-      allIds: new HashedIds(recordIds, ids),
+      names: new BatchNames(recordIds.nameHash, ids),
     });
   }
 }

@@ -38,6 +38,7 @@ import { ExpiredBatches } from "./expired-batches.js";
 import { inParallel } from "./in-parallel.js";
 import { Leaderships, type LeaderWork } from "./leaderships.js";
 import { type LogProblem, LogRemovals, logProblem } from "./log-removals.js";
+import { BrokerNames } from "./names/broker-names.js";
 import { Partition } from "./partition.js";
 import { ProducerOwners } from "./producer-owners.js";
 import { BrokerIds, type IdsRuntime } from "./record-ids/broker-ids.js";
@@ -102,6 +103,7 @@ export class PartitionSet {
   readonly undelivered = new UndeliveredRecords();
   readonly tiering: Tiering;
   readonly recordIds: BrokerIds;
+  readonly names: BrokerNames;
   readonly #appendServices: AppendServices;
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
@@ -124,7 +126,10 @@ export class PartitionSet {
         return extensions?.remoteLogs?.();
       },
     };
+    this.names = new BrokerNames(runtime, controller, options.logs.names);
+    this.names.indexes.cacheFiltersOf(options.recordIdsMax);
     this.recordIds = new BrokerIds(runtime, controller, {
+      nameHash: this.names.indexes.hash,
       idsMax: options.recordIdsMax,
       undelivered: this.undelivered,
     });
@@ -135,6 +140,7 @@ export class PartitionSet {
       producers: new ProducerOwners(controller),
       schemas: extensions ?? {},
       recordIds: this.recordIds,
+      names: this.names,
       expired: new ExpiredBatches(runtime.clock, this.#logger),
       readOnlyReason: (topicId) => readOnlyReason(controller.image, topicId),
     };

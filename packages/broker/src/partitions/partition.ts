@@ -11,6 +11,7 @@ import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
 import { type Acks, Appender, type AppendServices } from "./appender.js";
 import { LogHolds } from "./log-holds.js";
+import { PartitionNames } from "./names/partition-names.js";
 import { PartitionRole } from "./partition-role.js";
 import { Traffic } from "./traffic.js";
 import { WatermarkPause } from "./watermark-pause.js";
@@ -55,6 +56,7 @@ export class Partition {
   readonly traffic: Traffic;
   readonly holds = new LogHolds();
   readonly appender: Appender;
+  readonly names: PartitionNames;
   /** Undefined on a node that is alone, which takes a cut within one turn of its event loop. */
   readonly #pause: WatermarkPause | undefined;
   readonly #onSuspension: PartitionOptions["onSuspension"];
@@ -88,6 +90,7 @@ export class Partition {
     this.#pause = replication && new WatermarkPause();
     const leaderEpoch = (): number => this.leaderEpoch;
     this.wholeLog = new WholeLog(log, { tiering, leaderEpoch, notify: () => this.#notify() });
+    this.names = new PartitionNames(this, services.names);
     this.appender = new Appender(this, services);
     this.#role = new PartitionRole({
       log,

@@ -1,16 +1,30 @@
-// The expiry of record ids, and their metrics.
+// The expiry of record ids, the upkeep of the name indexes, and the metrics of both.
 
 import type { Part, PartContext } from "./part.js";
 
-const EXPIRY_INTERVAL_MS = 1_000;
+const INTERVAL_MS = 1_000;
 
-export const recordIdsPart = ({ partitions: { recordIds } }: PartContext): Part => ({
-  timers: [{ name: "record ids", intervalMs: EXPIRY_INTERVAL_MS, run: () => recordIds.expire() }],
+function maintainNames(partitions: PartContext["partitions"]): void {
+  for (const partition of partitions) {
+    partition.names.maintain();
+  }
+  void partitions.names.indexes.maintain();
+}
+
+export const recordIdsPart = ({
+  partitions,
+  partitions: { names, recordIds },
+}: PartContext): Part => ({
+  timers: [
+    { name: "record ids", intervalMs: INTERVAL_MS, run: () => recordIds.expire() },
+    { name: "name indexes", intervalMs: INTERVAL_MS, run: () => maintainNames(partitions) },
+  ],
   metrics(text) {
     const indexBytes = [...recordIds.windows].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     text.add("millrace_record_ids", recordIds.idCount);
     text.add("millrace_record_ids_limit", recordIds.idsMax);
     text.add("millrace_record_id_index_bytes", indexBytes);
+    text.add("millrace_name_index_bytes", names.indexes.sizeBytes);
     text.add("millrace_duplicate_records_total", recordIds.duplicateCount);
   },
 });

@@ -4,6 +4,7 @@ import type { MetadataImage, TopicImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { pinnedPartitions, unpinRecords } from "../partitions/pins.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "./command.js";
+import { forgetIndexedTopic } from "./indexed-topics.js";
 import { forgetPartitionsAdded } from "./record-ids.js";
 
 export interface DeleteTopicsRequest {
@@ -35,6 +36,7 @@ export function deleteTopics(
     records.push(
       { kind: "removeTopic", body: { topicId } },
       ...forgetPartitionsAdded(image, topicId),
+      ...forgetIndexedTopic(image, topicId),
       ...unpinRecords(topicId, pinnedPartitions(image, topicId)),
     );
     return { ...success, name, topicId };

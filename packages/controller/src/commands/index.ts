@@ -30,6 +30,7 @@ import {
   enableRemovedJobs,
   enableSchedules,
 } from "./enable-features.js";
+import { indexTopic } from "./indexed-topics.js";
 import { alterPartitionReassignments, growInternalTopics } from "./reassign-partitions.js";
 import { enableRecordIds } from "./record-ids.js";
 import { registerBroker } from "./register-broker.js";
@@ -73,6 +74,7 @@ export const commands = {
   enableRemovedJobs,
   enableQueuesAndStreams,
   enableRecordIds,
+  indexTopic,
   alterUsers,
   createToken,
   revokeToken,

@@ -25,6 +25,7 @@ import { aclEnforcement, acls } from "../security/acls.js";
 import { quotas } from "../security/quotas.js";
 import { tokenTables } from "../security/tokens.js";
 import { users } from "../security/users.js";
+import { indexedTopics } from "./indexed-topics.js";
 import { partitionsAdded } from "./record-ids.js";
 
 const tables: readonly DeclaredTable[] = [
@@ -34,6 +35,7 @@ const tables: readonly DeclaredTable[] = [
   backupRoundsTable,
   clusterSettings,
   groupConfigs,
+  indexedTopics,
   mirroredTopicsTable,
   mirrorsTable,
   partitionsAdded,

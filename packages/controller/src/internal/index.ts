@@ -32,6 +32,7 @@ export { ConfigurationKeeper } from "../balancer/configuration-keeper.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export type { StartMovesRequest } from "../commands/balancing.js";
 export { commands } from "../commands/index.js";
+export { isIndexedTopic } from "../commands/indexed-topics.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
 export { patienceOf, SLOW_DISK_MS } from "../fitness/find-faults.js";

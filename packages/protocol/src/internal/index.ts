@@ -86,6 +86,13 @@ export {
   readRecordId,
   turnMarkIntoCopy,
 } from "../record-batch/record-id-reader.js";
+export {
+  LETTER_OFFSET_HEADER,
+  nameKinds,
+  type RecordNameCollector,
+  recordNames,
+  requestName,
+} from "../record-batch/record-names.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
 export {
   BATCH_RECORD_IDS_MAX,

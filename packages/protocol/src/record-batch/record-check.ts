@@ -5,12 +5,13 @@ import { ProtocolError, type WireErrorName } from "../errors.js";
 import type { TimestampMs } from "../ids.js";
 import { walkRecordHeaders } from "./decode.js";
 import type { BatchHeader } from "./header.js";
+import type { EncodedHeaders } from "./record-id-reader.js";
 import {
-  type EncodedHeaders,
+  collectNames,
   isBehindNameKey,
-  readJobToken,
-  readRecordId,
-} from "./record-id-reader.js";
+  type RecordNameCollector,
+  readNameHeaders,
+} from "./record-names.js";
 import { VarintReader } from "./varint.js";
 
 export interface RecordLimits {
@@ -31,8 +32,8 @@ export interface RecordLimits {
   readonly visit?: ((record: VisitedRecord) => void) | undefined;
   /** @internal */
   readonly ids?: RecordIdCollector | undefined;
-  /** @internal Sees the ids of copies and the tokens of jobs too. */
-  readonly allIds?: { add(id: Uint8Array, index: number, isToken?: boolean): void } | undefined;
+  /** @internal Sees each record's names after `ids` has seen its id. */
+  readonly names?: RecordNameCollector | undefined;
 }
 
 export interface RecordIdCollector {
@@ -144,17 +145,13 @@ export class RecordCheck {
 
   #collectId(index: number, start: number, hasKey: boolean): void {
     const { bytes, position: end } = this.#reader;
-    const id = readRecordId(bytes, start, end);
-    if (id !== undefined) {
+    const headers = readNameHeaders(bytes, start, end);
+    const { id, isCopy } = headers;
+    if (id !== undefined && !isCopy) {
       this.#limits.ids?.add(id, { index, hasKey, bytes, start, end });
     }
-    const anyId = id ?? readRecordId(bytes, start, end, true);
-    if (anyId !== undefined) {
-      this.#limits.allIds?.add(anyId, index);
-    }
-    const token = readJobToken(bytes, start, end);
-    if (token !== undefined) {
-      this.#limits.allIds?.add(token, index, true);
+    if (this.#limits.names !== undefined) {
+      collectNames(headers, index, this.#limits.names);
     }
   }
 
@@ -203,7 +200,7 @@ function walkField(reader: VarintReader, end: number, index: number): number {
   return length;
 }
 
-/** Returns whether one of the headers is a record id or a job's token. */
+/** Returns whether one of the headers has a name, such as a record id. */
 function walkHeaders(reader: VarintReader, end: number, index: number): boolean {
   const count = reader.readInt();
   if (count < 0 || count * 2 > end - reader.position) {

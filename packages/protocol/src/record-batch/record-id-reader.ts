@@ -13,7 +13,11 @@ const tokenKey = createTextEncoder().encode(JOB_TOKEN_HEADER);
 const decoder = createTextDecoder();
 
 /** Whether the `length` bytes before the reader's position are `key`. */
-function isBehind({ bytes, position }: VarintReader, length: number, key: Uint8Array): boolean {
+export function isBehind(
+  { bytes, position }: VarintReader,
+  length: number,
+  key: Uint8Array,
+): boolean {
   if (length !== key.length) {
     return false;
   }
@@ -24,13 +28,6 @@ function isBehind({ bytes, position }: VarintReader, length: number, key: Uint8A
   }
   return true;
 }
-
-const isBehindIdKey = (reader: VarintReader, keyLength: number): boolean =>
-  isBehind(reader, keyLength, idKey);
-
-/** Whether the header's key is that of a record id or of a delayed job's token. */
-export const isBehindNameKey = (reader: VarintReader, keyLength: number): boolean =>
-  isBehindIdKey(reader, keyLength) || isBehind(reader, keyLength, tokenKey);
 
 /** Returns a view of the id in a delayed job's header. `start` is the position of the header count. */
 export function readJobToken(
@@ -53,22 +50,20 @@ export function readJobToken(
 /**
  * Returns a view of the record's own id; undefined if it has none, or is a copy. The last of several
  * headers counts, and a null value reads as empty. `start` is the position of the header count.
- * @param includesCopies also returns the id that a copy has inherited
  */
 export function readRecordId(
   bytes: Uint8Array,
   start: number,
   end: number,
-  includesCopies = false,
 ): Uint8Array | undefined {
   const reader = new VarintReader(bytes, start, end);
   let id: Uint8Array | undefined;
   for (let left = reader.readInt(); left > 0 && reader.position < end; left--) {
     const keyLength = skipField(reader);
-    if (!includesCopies && isBehind(reader, keyLength, copyKey)) {
+    if (isBehind(reader, keyLength, copyKey)) {
       return undefined;
     }
-    const isId = isBehindIdKey(reader, keyLength);
+    const isId = isBehind(reader, keyLength, idKey);
     const valueLength = skipField(reader);
     if (isId) {
       id = bytes.subarray(reader.position - valueLength, reader.position);
@@ -116,7 +111,7 @@ export function turnMarkIntoCopy(headers: EncodedHeaders, id: Uint8Array): void 
   }
 }
 
-function skipField(reader: VarintReader): number {
+export function skipField(reader: VarintReader): number {
   const length = Math.max(0, reader.readInt());
   reader.position += length;
   return length;

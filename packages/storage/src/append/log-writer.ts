@@ -342,6 +342,7 @@ export class LogWriter implements CommitTarget {
     services.countQueued(-tail.pendingBytes);
     tail.discardPending();
     marks.discardUnwritten();
+    this.#parts.dependent?.cutTo(marks.end);
     epochs.truncateFromEnd(marks.end);
     this.#waiters.refuseFrom(marks.flushed, error);
     this.notify();

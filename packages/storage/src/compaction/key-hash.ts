@@ -28,6 +28,15 @@ export class KeyHash {
   }
 
   hash(bytes: Uint8Array, start: number, length: number): void {
+    this.hashHalf(bytes, start, length);
+    this.#v1l ^= 0xdd;
+    this.#rounds(4);
+    this.c = (this.#v0l ^ this.#v1l ^ this.#v2l ^ this.#v3l) >>> 0;
+    this.d = (this.#v0h ^ this.#v1h ^ this.#v2h ^ this.#v3h) >>> 0;
+  }
+
+  /** Computes only `a` and `b`. */
+  hashHalf(bytes: Uint8Array, start: number, length: number): void {
     // An array pattern would allocate an iterator for each hash.
     const { 0: k0l = 0, 1: k0h = 0, 2: k1l = 0, 3: k1h = 0 } = this.#k;
     this.#v0l = k0l ^ 0x70736575;
@@ -57,10 +66,6 @@ export class KeyHash {
     this.#rounds(4);
     this.a = (this.#v0l ^ this.#v1l ^ this.#v2l ^ this.#v3l) >>> 0;
     this.b = (this.#v0h ^ this.#v1h ^ this.#v2h ^ this.#v3h) >>> 0;
-    this.#v1l ^= 0xdd;
-    this.#rounds(4);
-    this.c = (this.#v0l ^ this.#v1l ^ this.#v2l ^ this.#v3l) >>> 0;
-    this.d = (this.#v0h ^ this.#v1h ^ this.#v2h ^ this.#v3h) >>> 0;
   }
 
   #word(low: number, high: number): void {
@@ -82,9 +87,9 @@ export class KeyHash {
     let v3h = this.#v3h | 0;
     for (let round = 0; round < count; round++) {
       // v0 += v1; v1 = rotl(v1, 13) ^ v0; v0 = rotl(v0, 32)
-      let sum = (v0l >>> 0) + (v1l >>> 0);
-      v0h = (v0h + v1h + (sum > 0xffffffff ? 1 : 0)) | 0;
-      v0l = sum | 0;
+      let sum = (v0l + v1l) | 0;
+      v0h = (v0h + v1h + carry(v0l, v1l, sum)) | 0;
+      v0l = sum;
       let low = (v1l << 13) | (v1h >>> 19);
       v1h = ((v1h << 13) | (v1l >>> 19)) ^ v0h;
       v1l = low ^ v0l;
@@ -92,23 +97,23 @@ export class KeyHash {
       v0l = v0h;
       v0h = low;
       // v2 += v3; v3 = rotl(v3, 16) ^ v2
-      sum = (v2l >>> 0) + (v3l >>> 0);
-      v2h = (v2h + v3h + (sum > 0xffffffff ? 1 : 0)) | 0;
-      v2l = sum | 0;
+      sum = (v2l + v3l) | 0;
+      v2h = (v2h + v3h + carry(v2l, v3l, sum)) | 0;
+      v2l = sum;
       low = (v3l << 16) | (v3h >>> 16);
       v3h = ((v3h << 16) | (v3l >>> 16)) ^ v2h;
       v3l = low ^ v2l;
       // v0 += v3; v3 = rotl(v3, 21) ^ v0
-      sum = (v0l >>> 0) + (v3l >>> 0);
-      v0h = (v0h + v3h + (sum > 0xffffffff ? 1 : 0)) | 0;
-      v0l = sum | 0;
+      sum = (v0l + v3l) | 0;
+      v0h = (v0h + v3h + carry(v0l, v3l, sum)) | 0;
+      v0l = sum;
       low = (v3l << 21) | (v3h >>> 11);
       v3h = ((v3h << 21) | (v3l >>> 11)) ^ v0h;
       v3l = low ^ v0l;
       // v2 += v1; v1 = rotl(v1, 17) ^ v2; v2 = rotl(v2, 32)
-      sum = (v2l >>> 0) + (v1l >>> 0);
-      v2h = (v2h + v1h + (sum > 0xffffffff ? 1 : 0)) | 0;
-      v2l = sum | 0;
+      sum = (v2l + v1l) | 0;
+      v2h = (v2h + v1h + carry(v2l, v1l, sum)) | 0;
+      v2l = sum;
       low = (v1l << 17) | (v1h >>> 15);
       v1h = ((v1h << 17) | (v1l >>> 15)) ^ v2h;
       v1l = low ^ v2l;
@@ -126,6 +131,10 @@ export class KeyHash {
     this.#v3h = v3h;
   }
 }
+
+/** Returns the carry of a 32-bit sum. A branch on it would be mispredicted half of the time. */
+const carry = (one: number, other: number, sum: number): number =>
+  ((one & other) | ((one | other) & ~sum)) >>> 31;
 
 /** Four bytes, least significant first. */
 function word(bytes: Uint8Array, at: number): number {

@@ -1,4 +1,4 @@
-// One look at one partition's files: every batch with its records, offsets and epochs, both
+// One look at one partition's files: every batch with its records, offsets and epochs, all
 // indexes, snapshots, and what belongs there and is gone.
 
 import { isMillraceError, readBatch } from "@millrace/protocol";
@@ -24,6 +24,7 @@ import {
   type SurveyedSegment,
   surveyLogSegment,
 } from "./log-at-rest.js";
+import { NamesCheck } from "./verify-names.js";
 import { verifySnapshots } from "./verify-snapshots.js";
 
 const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;
@@ -69,6 +70,7 @@ export interface LogVerifierOptions {
 export class LogVerifier {
   readonly findings: Finding[] = [];
   readonly #options: LogVerifierOptions;
+  readonly #names = new NamesCheck((severity, path, problem) => this.#add(severity, path, problem));
   #segments = 0;
   #batches = 0;
   #records = 0;
@@ -117,6 +119,11 @@ export class LogVerifier {
       return;
     }
     await this.#verifyStateFiles();
+    await this.#names.open(
+      runtime,
+      directory,
+      names.map(({ name }) => name),
+    );
     const missing = missingFront(log);
     if (missing !== undefined) {
       const problem = `the segments from offset ${missing.from} to ${missing.to} are missing`;
@@ -208,6 +215,7 @@ export class LogVerifier {
       for (const _ of batch) {
         // A record that does not fit throws.
       }
+      await this.#names.see(batch);
       return undefined;
     } catch (error) {
       if (isMillraceError(error)) {

@@ -2,12 +2,15 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
-export { KeyHash } from "../compaction/key-hash.js";
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export { assertInvariant } from "../files/invariant.js";
 export { TRIAL_FILE } from "../files/segment-name.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
+export { hashAsKind, NameHash } from "../names/entries.js";
+export { type NameIndex, PendingNames } from "../names/name-index.js";
+export type { NameIndexes } from "../names/name-indexes.js";
+export type { NameQuery } from "../names/name-types.js";
 export { visibleSlice } from "../read/visible-slice.js";
 export { placeholderBatches } from "../segment/placeholder-batch.js";
 export { Hold } from "../state/hold.js";

@@ -236,6 +236,8 @@ export async function startAgainAt(
   log.epochs.clear();
   await reserve.useAll(() => log.epochs.store());
   log.marks.startedAgain(offset);
+  // The records before a tiered log's files may be others from now on, too.
+  log.dependent?.cutTo(0);
   await reserve.useAll(() => log.services.storeOffsets());
   log.segments.beginAgain(await Segment.create(segmentLocation(log, offset)));
   await fileSystem.syncDirectory(log.directory);
@@ -258,6 +260,7 @@ function forgetBehind(log: LogState, end: number, landed = end): void {
   log.truncations.cut();
   log.tail.clear();
   log.marks.truncated(end, landed);
+  log.dependent?.cutTo(end);
   // The records that replace them are not compacted, so a tombstone could otherwise be removed
   // before the record that it deletes.
   log.compaction.cleanedTo = Math.min(log.compaction.cleanedTo, end);

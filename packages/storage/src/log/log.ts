@@ -24,7 +24,7 @@ import type {
 import { LogDamage } from "../read/log-damage.js";
 import { LogReader } from "../read/log-reader.js";
 import type { EpochEnd, LeaderEpochs } from "../segment/leader-epochs.js";
-import type { LogState } from "../state/log-state.js";
+import type { LogDependent, LogState } from "../state/log-state.js";
 import type { ProducerEntries } from "../state/producer-state.js";
 import { CommittedMark } from "./committed-mark.js";
 import { expiredEnd, startAgainAt, trimBack, trimByRetention, trimFront } from "./log-trimming.js";
@@ -489,14 +489,23 @@ export class Log {
     return this.#writer.areHintsDue;
   }
 
+  /** @internal The dependent hears of truncations, and is closed with the log. */
+  attach(dependent: LogDependent): void {
+    this.#parts.dependent = dependent;
+    if (this.#parts.isOffline) {
+      void dependent.close({ keepsFiles: false });
+    }
+  }
+
   /** @internal Gives a log whose `partition.metadata` was lost its id back. */
   adopt(topicId: string): void {
     this.#topicId = topicId;
   }
 
   /** @internal Goes offline when what changes files right now has ended. */
-  stop(reason: string): Promise<void> {
-    return this.#writer.stop(reason);
+  async stop(reason: string): Promise<void> {
+    const closed = this.#parts.dependent?.close({ keepsFiles: false });
+    await this.#writer.stop(reason).finally(() => closed);
   }
 
   /** @internal Waits for the last readers. */
@@ -505,8 +514,9 @@ export class Log {
   }
 
   /** @internal Writes and syncs all that is queued, stores the hints and goes offline. */
-  close(): Promise<void> {
-    return this.#writer.close();
+  async close(): Promise<void> {
+    await this.#parts.dependent?.close({ keepsFiles: true });
+    await this.#writer.close();
   }
 
   /** @internal Goes offline without a word to the disk: nothing that waits is acknowledged. */

@@ -66,6 +66,14 @@ export interface Reserve {
   useAll<T>(work: () => Promise<T>): Promise<T>;
 }
 
+/** Something that is derived from a log's records, and has files in its directory. */
+export interface LogDependent {
+  /** The offsets from `end` on may get other records. */
+  cutTo(end: number): void;
+  /** Resolves when it uses no file any more. `keepsFiles` is false for a log that is being removed. */
+  close(options: { readonly keepsFiles: boolean }): Promise<void>;
+}
+
 export interface LogState {
   readonly id: LogId;
   readonly directory: string;
@@ -96,6 +104,8 @@ export interface LogState {
   committedOffset: number;
   /** Set through `Log.hasOtherReplicas`. */
   hasOtherReplicas?: boolean;
+  /** Set by `Log.attach`. */
+  dependent?: LogDependent;
   /** Set through `Log.uploadedOffset`. */
   uploadedOffset?: number | undefined;
   /**

@@ -26,7 +26,7 @@ import type { JobNote, QueueNotes } from "./notes/job-notes.js";
 import type { QueueHolder } from "./queue-holder.js";
 import { QueueSettings, UNCOMMITTED } from "./queue-settings.js";
 import type { QueueRange, QueueWindow } from "./queue-window.js";
-import { searchLog } from "./search/log-search.js";
+import { jobName, visitNamed } from "./search/named-records.js";
 import type { QueueBroker } from "./services.js";
 
 type Page = ResponseOf<"listQueueJobs">;
@@ -203,7 +203,7 @@ interface Search extends NonNullable<RequestOf<"listQueueJobs">["search"]> {
   readonly isolation: Isolation;
 }
 
-/** Reads the log for an id that the index lacks: that of an old job, a replay, or a delayed job's token. */
+/** Lists the jobs with an id or a token, also replays and those older than the window of record ids. */
 async function searchJobs(
   broker: QueueBroker,
   { groupId, limit, offset }: RequestOf<"listQueueJobs">,
@@ -218,8 +218,8 @@ async function searchJobs(
   const skip = (from: Offset): Offset =>
     Math.max(from, Math.min(finishedFrom, window.firstUnfinished(from)));
   const jobs: Job[] = [];
-  const query = { partition, isolation, name: recordId, offset, skip };
-  const nextOffset = await searchLog(broker, query, (record) => {
+  const query = { partition, isolation, name: jobName(recordId), offset, skip };
+  const nextOffset = await visitNamed(broker, query, (record) => {
     const status = statusOf(record, view);
     const isWanted = status !== undefined && (withFinished || status.state < DONE);
     if (isWanted && !isReplayForOthers(record.headers, partition.topic, groupId)) {

@@ -217,6 +217,10 @@ export class Queues {
         }
       },
     });
+    // A queue of `defineQueue` has its topic's name. Other queues get an index at their first look-up.
+    if (groupId === partition.topic) {
+      partition.names.expectLookUps();
+    }
     gate.add(queue);
     this.#gates.set(groupId, gate);
     this.#open.set(partition, queues.set(groupId, queue));

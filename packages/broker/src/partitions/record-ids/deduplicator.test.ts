@@ -8,11 +8,11 @@ import {
   RECORD_MARK_HEADER,
 } from "@millrace/protocol/internal";
 import type { Simulation } from "@millrace/simulation";
+import { NameHash } from "@millrace/storage/internal";
 import { afterEach, expect, it, vi } from "vitest";
 import { createTopic, World } from "../../testing/simulated-broker.js";
 import { SimulatedCluster } from "../../testing/simulated-cluster.js";
 import type { WireClient } from "../../testing/wire-client.js";
-import { BrokerIds } from "./broker-ids.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -102,7 +102,7 @@ it("reports no duplicate of an uncommitted record, whose id a failover frees", (
 
 it("drops no record for an equal hash, and appends nothing for a batch of duplicates", () =>
   World.run(async ({ client, world }) => {
-    vi.spyOn(BrokerIds.prototype, "hash").mockReturnValue(7);
+    vi.spyOn(NameHash.prototype, "of").mockImplementation((_, kind) => kind);
     const send = senderTo(world.simulation, client, await createTopic(client, "t"));
     expect(await send(["a", "b"])).toEqual([0, {}]);
     expect(await send(["b"])).toEqual([1, { 0: 1 }]);

@@ -1,6 +1,6 @@
-// Appends batches that have record ids (ADR 33). A batch whose hashes are all new is appended
-// synchronously. Any other batch needs reads, and such batches take turns, so that no id is stored
-// between a search and the append that relies on it.
+// Appends batches that have record ids (ADR 33). A batch that the index's memory shows to be new is
+// appended synchronously. Any other batch needs reads, and such batches take turns, so that no id
+// is stored between a search and the append that relies on it.
 
 import { type BatchHeader, MillraceError, readBatchHeader } from "@millrace/protocol";
 import {
@@ -14,7 +14,7 @@ import { deduplicationSlackMs } from "@millrace/storage/internal";
 import type { BrokerIds } from "./broker-ids.js";
 import { repeatsAmong, unpack, withGaps } from "./id-batch.js";
 import { type IdRecord, idRecordsOf } from "./id-record.js";
-import type { IdWindow } from "./id-window.js";
+import type { Hits, IdWindow } from "./id-window.js";
 import { findElsewhere, haveIdsMoved, partitionCountOf } from "./other-partitions.js";
 import type { PartitionIds } from "./partition-ids.js";
 import type { SentIds } from "./sent-ids.js";
@@ -23,9 +23,9 @@ import type { SentIds } from "./sent-ids.js";
 export interface IdBatch {
   readonly bytes: Uint8Array;
   readonly header: BatchHeader;
-  /** The hash of each id, by its record's index. */
-  readonly hashes: ReadonlyMap<number, number>;
-  readonly sent: Pick<SentIds, "isPlacedAtRandom" | "requestHashes" | "sender">;
+  /** The ids in `bytes`. */
+  readonly idCount: number;
+  readonly sent: SentIds;
   /** Appends to the log, unless the partition refuses writes by now. */
   store(bytes: Uint8Array, header: BatchHeader): AppendOutcome;
 }
@@ -35,6 +35,9 @@ export type Deduplicated = AppendOutcome & {
   readonly duplicates?: Duplicates;
   readonly warning?: string;
 };
+
+/** Among more ids, one is likely to pass a filter by chance, and the check would be done twice. */
+const QUICK_IDS_MAX = 200;
 
 const noDuplicates: Duplicates = new Map();
 
@@ -75,16 +78,16 @@ export class Deduplicator {
   }
 
   #isNew(batch: IdBatch, window: IdWindow): boolean {
-    const distinct = new Set<number>();
-    for (const hash of batch.hashes.values()) {
-      if (window.mayHave(hash)) {
-        return false;
-      }
-      distinct.add(hash);
-    }
     return (
-      distinct.size === batch.hashes.size &&
-      batch.sent.requestHashes?.some((hash) => window.mayHave(hash)) !== true &&
+      batch.idCount <= QUICK_IDS_MAX &&
+      !window.mayHave(batch.sent.probes) &&
+      this.#dependsOnlyOnWindow(batch, window)
+    );
+  }
+
+  #dependsOnlyOnWindow(batch: IdBatch, window: IdWindow): boolean {
+    return (
+      !batch.sent.hasEqualHashes &&
       !this.#mayBeElsewhere(batch, window) &&
       this.#log.producers.check(batch.header).kind === "in order"
     );
@@ -97,37 +100,43 @@ export class Deduplicator {
       : haveIdsMoved(this.#broker, topicId, windowMs);
   }
 
-  #appendInTurn(
+  async #appendInTurn(
     batch: IdBatch,
     window: IdWindow | undefined,
     ended: Promise<void>,
-  ): Deduplicated | Promise<Deduplicated> {
-    const { bytes, hashes, header } = batch;
+  ): Promise<Deduplicated> {
+    const { bytes, header, sent } = batch;
+    const hits = await window?.lookUp(sent.probes);
     const { kind } = this.#log.producers.check(header);
     if (window === undefined || kind === "refused") {
       return { ...batch.store(bytes, header), duplicates: noDuplicates };
     }
     if (kind === "duplicate") {
-      return this.#repeatAnswer(batch, window);
+      return await this.#repeatAnswer(batch, window, hits);
     }
-    if (this.#isNew(batch, window)) {
+    if (hits?.offsets.size === 0 && this.#dependsOnlyOnWindow(batch, window)) {
       return this.#store(batch, window);
     }
-    this.#ids.claim = { hashes: new Set(hashes.values()), ended };
-    return this.#storeWithoutDuplicates(batch, window);
+    this.#ids.claim = { hashes: new Set(sent.hashes), ended };
+    return await this.#storeWithoutDuplicates(batch, window, hits);
   }
 
-  async #storeWithoutDuplicates(batch: IdBatch, window: IdWindow): Promise<Deduplicated> {
+  async #storeWithoutDuplicates(
+    batch: IdBatch,
+    window: IdWindow,
+    hits?: Hits,
+  ): Promise<Deduplicated> {
     const { compute } = this.#broker.runtime;
     const { partition, topicId } = this.#log;
     const partitionCount = partitionCountOf(this.#broker, topicId);
     const unpacked = await unpack(batch.bytes, compute);
-    const records = idRecordsOf(unpacked).filter(({ offset }) => batch.hashes.has(offset));
+    const indexes = new Set(batch.sent.indexes);
+    const records = idRecordsOf(unpacked).filter(({ offset }) => indexes.has(offset));
     // An SDK of 0.4.0 passes the mark of a replacement on, but only a delivery is one.
     const replaces = (record: IdRecord): boolean =>
       batch.sent.sender === "broker" && record.isReplacement;
     const checked = records.filter((record) => !replaces(record));
-    const duplicates = await this.#firstsOf(checked, batch, window);
+    const duplicates = await this.#firstsOf(checked, batch, window, hits);
     const repeats = repeatsAmong(
       records.filter(({ offset }) => !duplicates.has(offset)),
       replaces,
@@ -145,13 +154,12 @@ export class Deduplicator {
     }
     window.assertOpen();
     const header = readBatchHeader(bytes);
-    const kept = records.filter(({ offset }) => !dropped.has(offset));
-    const hashes = new Map(kept.map((record) => [record.offset, window.hashOf(record)]));
+    const idCount = batch.idCount - dropped.size;
     // A batch without records is needed only for its producer's sequence numbers.
     const outcome =
       header.recordCount === 0 && header.producerId < 0
         ? this.#withoutAppend(duplicates)
-        : this.#store({ ...batch, bytes, header, hashes }, window);
+        : this.#store({ ...batch, bytes, header, idCount }, window);
     if (!outcome.ok) {
       return outcome;
     }
@@ -199,7 +207,7 @@ export class Deduplicator {
   }
 
   /** Answers a retried batch. The gaps in its stored form show which records were duplicates. */
-  async #repeatAnswer(batch: IdBatch, window: IdWindow): Promise<Deduplicated> {
+  async #repeatAnswer(batch: IdBatch, window: IdWindow, hits?: Hits): Promise<Deduplicated> {
     const outcome = batch.store(batch.bytes, batch.header);
     if (!outcome.ok) {
       return outcome;
@@ -208,7 +216,7 @@ export class Deduplicator {
     const gaps = idRecordsOf(await unpack(batch.bytes, this.#broker.runtime.compute)).filter(
       ({ offset }) => stored?.records.has(outcome.baseOffset + offset) === false,
     );
-    const firsts = await this.#firstsOf(gaps, batch, window);
+    const firsts = await this.#firstsOf(gaps, batch, window, hits);
     window.assertOpen();
     const forgotten = { partition: this.#log.partition, offset: -1, timestamp: -1, differs: false };
     const duplicates = new Map(gaps.map(({ offset }) => [offset, firsts.get(offset) ?? forgotten]));
@@ -220,6 +228,7 @@ export class Deduplicator {
     records: readonly IdRecord[],
     batch: IdBatch,
     window: IdWindow,
+    hits: Hits | undefined,
   ): Promise<Map<number, FirstRecord>> {
     const firsts = new Map<number, FirstRecord>();
     const note = (list: readonly IdRecord[], found: Duplicates): void => {
@@ -227,7 +236,7 @@ export class Deduplicator {
         firsts.set((list[place] as IdRecord).offset, first);
       }
     };
-    note(records, await window.find(records, batch.header));
+    note(records, await window.find(records, batch.header, hits));
     const rest = records.filter(({ offset }) => !firsts.has(offset));
     if (rest.length > 0 && this.#mayBeElsewhere(batch, window)) {
       const question = { asker: batch.header, records: rest };
@@ -236,10 +245,10 @@ export class Deduplicator {
     return firsts;
   }
 
-  #store({ bytes, hashes, header, store }: IdBatch, window: IdWindow): Deduplicated {
+  #store({ bytes, header, idCount, store }: IdBatch, window: IdWindow): Deduplicated {
     const { clock, compute } = this.#broker.runtime;
     window.assertOpen();
-    this.#broker.demandRoom(hashes.size);
+    this.#broker.demandRoom(idCount);
     const nowMs = clock.nowMs();
     // The next leader reads the time of the append from the header. The records keep their own.
     const isOld = header.maxTimestamp < nowMs - deduplicationSlackMs(window.windowMs);
@@ -248,9 +257,7 @@ export class Deduplicator {
     }
     const outcome = store(bytes, isOld ? readBatchHeader(bytes) : header);
     if (outcome.ok) {
-      for (const [index, hash] of hashes) {
-        window.add(hash, outcome.baseOffset + index, nowMs);
-      }
+      window.count(idCount, nowMs);
     }
     return { ...outcome, duplicates: noDuplicates, ...this.#retentionWarning(window) };
   }

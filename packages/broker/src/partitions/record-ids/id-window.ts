@@ -1,23 +1,22 @@
-// The record ids within a partition's window, for one leader epoch. The log is the only store: the
-// index is loaded from it, and each match of a hash is confirmed in it.
+// The record ids within a partition's window, for one leader epoch. The partition's name index
+// gives the offsets, and each of them is confirmed in the log.
 
-import {
-  type BatchHeader,
-  batchHeaders,
-  MillraceError,
-  type Offset,
-  reasonOf,
-} from "@millrace/protocol";
-import type { FirstRecord } from "@millrace/protocol/internal";
-import { deduplicationSlackMs } from "@millrace/storage/internal";
+import { type BatchHeader, MillraceError, type Offset, reasonOf } from "@millrace/protocol";
+import { type FirstRecord, nameKinds } from "@millrace/protocol/internal";
+import type { NameIndex, NameQuery } from "@millrace/storage/internal";
+import { windowStartMs } from "../names/partition-names.js";
 import type { WholeLog, WholeSlice } from "../whole-log.js";
 import type { BrokerIds } from "./broker-ids.js";
 import { unpack } from "./id-batch.js";
-import { IdIndex } from "./id-index.js";
+import { IdCount } from "./id-count.js";
 import { type IdQuery, type IdRecord, idRecordsOf } from "./id-record.js";
+import { INDEX_SUBJECT, waitFor } from "./wait-for.js";
 
-const READ_BYTES = 512 * 1024;
-const RUNS_PER_WINDOW = 256;
+/** The offsets of one hash are fetched in pages, because a constant `Idempotency-Key` has very many. */
+const PAGE_OFFSETS = 256;
+/** Up to this lag, indexing is cheaper than searching the log for the window's start. */
+const LAG_OFFSETS_MAX = 4096;
+const PERIODS_PER_WINDOW = 256;
 /** A clock that goes back by less than this is being corrected for its drift. */
 const CLOCK_STEP_MS = 1_000;
 
@@ -37,86 +36,99 @@ interface Candidate {
   readonly offset: Offset;
 }
 
+/** The offsets of the records that the query at `place` may repeat. */
+interface OffsetLists extends Omit<Candidate, "offset"> {
+  /** All with its id. */
+  ids: readonly Offset[];
+  readonly requestHash: number;
+  /** A page of those under `requestHash`. */
+  requests: readonly Offset[];
+}
+
+const candidatesOf = ({ place, query }: OffsetLists, offsets: readonly Offset[]): Candidate[] =>
+  offsets.map((offset) => ({ query, place, offset }));
+
+/** An unreadable log is no fault of the sender's batch, so the sender may try again. */
+function asRetriable(cause: unknown): never {
+  const message = `the record ids cannot be read: ${reasonOf(cause)}`;
+  throw new MillraceError("KAFKA_STORAGE_ERROR", message, { cause });
+}
+
+/** What the index has for some hashes. */
+export interface Hits {
+  readonly asked: readonly number[];
+  /** The first page of offsets, for each hash that has any. */
+  readonly offsets: ReadonlyMap<number, readonly Offset[]>;
+}
+
+const noHits: Hits = { asked: [], offsets: new Map() };
+
 export class IdWindow {
   readonly windowMs: number;
   readonly #log: WholeLog;
   readonly #broker: BrokerIds;
-  readonly #index: IdIndex;
-  /** The first offset that the index may lack; undefined if it lacks none. */
-  #unreadFrom: Offset | undefined = 0;
-  /** Whether `fallBehind` was called since the last load began. */
-  #hasFallenBehind = false;
-  /** The index may lack the ids from before this time. */
+  readonly #index: NameIndex;
+  readonly #count: IdCount;
+  /** The window has no id before this offset. */
+  #from: Offset = 0;
+  /** `#from` and the count may leave out the ids from before this time. */
   #forgottenBeforeMs: number;
   #loading: Promise<void> | undefined;
+  #isCounted = false;
   #isClosed = false;
 
-  constructor(log: WholeLog, broker: BrokerIds, windowMs: number) {
+  constructor(log: WholeLog, index: NameIndex, broker: BrokerIds, windowMs: number) {
     this.windowMs = windowMs;
     this.#log = log;
     this.#broker = broker;
-    this.#index = new IdIndex(windowMs / RUNS_PER_WINDOW);
+    this.#index = index;
+    this.#count = new IdCount(windowMs / PERIODS_PER_WINDOW);
     this.#forgottenBeforeMs = this.#startMs;
     broker.windows.add(this);
   }
 
   get isLoaded(): boolean {
-    return this.#unreadFrom === undefined;
+    return this.#isCounted && this.#index.coveredTo(this.#from) >= this.#log.logEndOffset;
   }
 
-  /** Whether the clock has gone back, so that the window has ids that the index has let expire. */
+  /** Whether the clock has gone back, so that the window has ids that had expired. */
   get hasForgotten(): boolean {
     return this.#startMs < this.#forgottenBeforeMs - CLOCK_STEP_MS;
   }
 
+  /** The index's memory, while the window has ids. */
   get sizeBytes(): number {
-    return this.#index.sizeBytes;
+    return this.#count.total > 0 ? this.#index.sizeBytes : 0;
   }
 
-  /** A batch with an earlier timestamp lies outside the window. */
   get #startMs(): number {
-    const { windowMs } = this;
-    const nowMs = this.#broker.runtime.clock.nowMs();
-    return Math.max(0, nowMs - windowMs - deduplicationSlackMs(windowMs));
+    return windowStartMs(this.#broker.runtime.clock.nowMs(), this.windowMs);
   }
 
-  mayHave(hash: number): boolean {
-    return this.#index.offsetsOf(hash).length > 0;
+  get #query(): NameQuery {
+    return { from: this.#from, sinceMs: this.#startMs, limit: PAGE_OFFSETS };
   }
 
-  add(hash: number, offset: Offset, timeMs: number): void {
-    this.#index.add(hash, offset, timeMs);
-    this.#broker.idCount += 1;
+  /** False means that the window has none of the hashes. */
+  mayHave(hashes: readonly number[]): boolean {
+    return this.#index.mayHave(hashes, this.#query);
   }
 
-  /**
-   * Returns the hash under which a record enters the index. Further requests under one
-   * `Idempotency-Key` get hashes of their own, or a constant key would make each search read them all.
-   */
-  hashOf(record: IdRecord): number {
-    const hash = this.#broker.hash(record.id);
-    const digest = this.mayHave(hash) ? record.digest : undefined;
-    return digest === undefined ? hash : this.#broker.requestHash(record.id, digest);
-  }
-
-  /** Notes that the next batches of the log do not pass through `add`. */
-  fallBehind(): void {
-    const { logEndOffset } = this.#log;
-    this.#unreadFrom = Math.min(this.#unreadFrom ?? logEndOffset, logEndOffset);
-    this.#hasFallenBehind = true;
+  /** Counts ids against the broker's limit. */
+  count(ids: number, timeMs: number): void {
+    this.#count.add(ids, timeMs);
+    this.#broker.idCount += ids;
   }
 
   expire(): void {
-    const before = this.#index.size;
     const startMs = this.#startMs;
-    this.#index.expire(startMs);
     this.#forgottenBeforeMs = Math.max(this.#forgottenBeforeMs, startMs);
-    this.#broker.idCount -= before - this.#index.size;
+    this.#broker.idCount -= this.#count.expire(startMs);
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#broker.idCount -= this.#index.size;
+    this.#broker.idCount -= this.#count.total;
     this.#broker.windows.delete(this);
   }
 
@@ -128,50 +140,90 @@ export class IdWindow {
     }
   }
 
-  /** Reads the ids that the index lacks. After a failure, the next call goes on from there. */
+  /** Indexes what the window lacks. After a failure, the next call goes on from there. */
   load(): Promise<void> {
-    const { partition, topic } = this.#log.local;
-    const { stalls } = this.#broker.runtime;
-    const work = { operation: "loading record ids", subject: `${topic}-${partition}` };
-    this.#loading ??= this.#readToEnd().then(
-      () => {
-        this.#loading = undefined;
-        stalls?.resolved(work);
-      },
-      (error: unknown) => {
-        this.#loading = undefined;
-        stalls?.retrying(work, error);
-        throw error;
-      },
-    );
+    this.#loading ??= this.#load().finally(() => {
+      this.#loading = undefined;
+    });
     return this.#loading;
+  }
+
+  async lookUp(hashes: readonly number[], part?: Partial<NameQuery>): Promise<Hits> {
+    const found = this.#index.find(hashes, { ...this.#query, ...part }).catch(asRetriable);
+    const matches = await waitFor(this.#broker.runtime.clock, INDEX_SUBJECT, found);
+    const offsets = new Map(
+      Array.from(matches, ([place, list]) => [hashes[place] as number, list]),
+    );
+    return { asked: hashes, offsets };
   }
 
   /**
    * Returns the stored record that each query repeats, by the query's place in the list. Of several
    * records that is the oldest, unless the newest is a replacement.
+   * @param known a look-up since which no id was stored
    * @throws MillraceError `RECORD_ID_PENDING` if another producer's open transaction has an id
    */
-  async find(queries: readonly IdQuery[], asker?: Asker): Promise<Map<number, FirstRecord>> {
-    const lists = queries.map((query, place) => this.#candidatesOf(query, place));
-    const newest = lists.flatMap((list) => (list.length > 1 ? list.slice(0, 1) : []));
-    const replacements = await this.#confirm(newest, asker, (record) => record.isReplacement);
-    const others = lists.filter((_, place) => !replacements.has(place)).flat();
-    const firsts = await this.#confirm(others, asker, () => true);
+  async find(
+    queries: readonly IdQuery[],
+    asker?: Asker,
+    known = noHits,
+  ): Promise<Map<number, FirstRecord>> {
+    const lists = await this.#listsOf(queries, known);
+    const newest = lists.flatMap((list) =>
+      list.ids.length + list.requests.length > 1 ? candidatesOf(list, list.ids.slice(-1)) : [],
+    );
+    const found = await this.#confirm(newest, asker, (record) => record.isReplacement);
+    let open = lists.filter(({ place }) => !found.has(place));
+    while (open.length > 0) {
+      const candidates = open.flatMap((list) =>
+        candidatesOf(list, [...list.ids, ...list.requests]),
+      );
+      for (const [place, first] of await this.#confirm(candidates, asker, () => true)) {
+        found.set(place, first);
+      }
+      open = open.filter(
+        ({ place, requests }) => !found.has(place) && requests.length === PAGE_OFFSETS,
+      );
+      for (const list of open) {
+        list.ids = [];
+        list.requests = await this.#offsetsAfter(list.requestHash, list.requests, PAGE_OFFSETS);
+      }
+    }
     this.assertOpen();
-    return new Map([...replacements, ...firsts]);
+    return found;
   }
 
-  /** The newest record under the id's own hash comes first. */
-  #candidatesOf(query: IdQuery, place: number): Candidate[] {
-    const { digest, id } = query;
-    const hashes = [this.#broker.hash(id)];
-    if (digest !== undefined) {
-      hashes.push(this.#broker.requestHash(id, digest));
+  async #listsOf(queries: readonly IdQuery[], known: Hits): Promise<OffsetLists[]> {
+    const hashed = queries.map((query, place) => {
+      const idHash = this.#broker.hash(query.id);
+      return {
+        query,
+        place,
+        idHash,
+        requestHash: this.#broker.requestHash(query.id, idHash, query.digest),
+      };
+    });
+    const hashes = hashed.flatMap(({ idHash, requestHash }) => [idHash, requestHash]);
+    const asked = new Set(known.asked);
+    const { offsets } = hashes.every((hash) => asked.has(hash)) ? known : await this.lookUp(hashes);
+    const lists: OffsetLists[] = [];
+    for (const { idHash, place, query, requestHash } of hashed) {
+      let ids = offsets.get(idHash) ?? [];
+      if (ids.length === PAGE_OFFSETS) {
+        ids = ids.concat(await this.#offsetsAfter(idHash, ids, Number.POSITIVE_INFINITY));
+      }
+      lists.push({ query, place, ids, requestHash, requests: offsets.get(requestHash) ?? [] });
     }
-    return hashes.flatMap((hash) =>
-      this.#index.offsetsOf(hash).map((offset) => ({ query, place, offset })),
-    );
+    return lists;
+  }
+
+  async #offsetsAfter(
+    hash: number,
+    page: readonly Offset[],
+    limit: number,
+  ): Promise<readonly Offset[]> {
+    const from = (page.at(-1) as Offset) + 1;
+    return (await this.lookUp([hash], { from, limit })).offsets.get(hash) ?? [];
   }
 
   /** Reads the candidates in the order of the log, and returns the first match of each query. */
@@ -217,7 +269,7 @@ export class IdWindow {
     const { transactions } = local.producers;
     // The log forgets aborted transactions when it evicts their records, perhaps during the read.
     const abortedBefore = transactions.aborted;
-    const slice = await this.#read(offset, 1);
+    const slice = await this.#read(offset);
     const bytes = new Uint8Array(slice.chunks[0] as Uint8Array);
     slice.release?.();
     const batch = await unpack(bytes, this.#broker.runtime.compute);
@@ -246,58 +298,43 @@ export class IdWindow {
     return true;
   }
 
-  async #readToEnd(): Promise<void> {
+  async #load(): Promise<void> {
     const log = this.#log;
-    const { clock } = this.#broker.runtime;
-    // Producers append no ids meanwhile, so the load need not chase their batches.
-    const endOffset = log.logEndOffset;
-    this.#hasFallenBehind = false;
-    const firstOffset = await log.searchStart(this.#startMs);
-    while (this.#unreadFrom !== undefined) {
-      const offset = Math.max(this.#unreadFrom, firstOffset, log.startOffset);
-      if (offset >= Math.min(endOffset, log.logEndOffset)) {
-        this.#unreadFrom = this.#hasFallenBehind ? offset : undefined;
-        return;
-      }
-      const slice = await this.#read(offset, READ_BYTES);
-      try {
-        for (const chunk of slice.chunks) {
-          await this.#addBatches(chunk);
-        }
-      } finally {
-        slice.release?.();
-      }
-      if (slice.nextOffset < endOffset) {
-        await new Promise<void>((resolve) => clock.defer(resolve));
-      }
+    await this.#index.load().catch(asRetriable);
+    const coveredTo = this.#index.coveredTo(this.#from);
+    const isNew = coveredTo === log.startOffset;
+    if (isNew || log.isRemote(coveredTo) || log.logEndOffset - coveredTo > LAG_OFFSETS_MAX) {
+      this.assertOpen();
+      this.expire();
+      this.#from = await log.searchStart(this.#startMs);
+    }
+    await this.#index.cover(this.#from).catch(asRetriable);
+    this.assertOpen();
+    if (!this.#isCounted) {
+      this.#isCounted = true;
+      this.#countStored();
     }
   }
 
-  /** The budget does not apply here, because these ids are stored already. */
-  async #addBatches(chunk: Uint8Array): Promise<void> {
-    const { clock, compute } = this.#broker.runtime;
-    const startMs = this.#startMs;
-    const nowMs = clock.nowMs();
-    for (const { header, position } of batchHeaders(chunk)) {
-      if (header.maxTimestamp >= startMs && header.recordCount > 0 && !header.isControl) {
-        const batch = await unpack(chunk.subarray(position), compute);
-        this.assertOpen();
-        for (const record of idRecordsOf(batch)) {
-          this.add(this.hashOf(record), record.offset, Math.min(header.maxTimestamp, nowMs));
-        }
-      }
-      this.#unreadFrom = header.lastOffset + 1;
+  /** The limit does not apply here, because these ids are stored already. */
+  #countStored(): void {
+    const nowMs = this.#broker.runtime.clock.nowMs();
+    const ages = [nameKinds.id, nameKinds.requestKey].flatMap((kind) =>
+      this.#index.ages(kind, this.#query),
+    );
+    for (const { count, timeMs } of ages.sort((one, other) => one.timeMs - other.timeMs)) {
+      this.count(count, Math.min(timeMs, nowMs));
     }
   }
 
-  /** Returns at least one batch. Every failure is one after which the sender may try again. */
-  async #read(offset: Offset, maxBytes: number): Promise<WholeSlice> {
+  /** Returns the offset's batch. Every failure is one after which the sender may try again. */
+  async #read(offset: Offset): Promise<WholeSlice> {
     const log = this.#log;
     this.assertOpen();
     let cause = "the log has no batch there";
     try {
       const endOffset = log.logEndOffset;
-      const slice = await log.read({ offset, maxBytes, endOffset, minOneBatch: true });
+      const slice = await log.read({ offset, maxBytes: 1, endOffset, minOneBatch: true });
       if (slice.sizeBytes > 0) {
         return slice;
       }

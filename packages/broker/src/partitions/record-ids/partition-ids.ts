@@ -1,22 +1,22 @@
 // A partition's record ids on its leader: it opens the window when the first id needs it, and
 // answers searches with committed records.
 
-import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
+import { MillraceError, type Offset } from "@millrace/protocol";
 import type { Duplicates } from "@millrace/protocol/internal";
 import type { FlushWaiter, Log } from "@millrace/storage";
-import { within } from "../../util/within.js";
+import type { PartitionNames } from "../names/partition-names.js";
 import type { WholeLog } from "../whole-log.js";
 import type { BrokerIds } from "./broker-ids.js";
 import type { IdQuery } from "./id-record.js";
 import { type Asker, IdWindow } from "./id-window.js";
+import { INDEX_SUBJECT, waitFor } from "./wait-for.js";
 
 const ALL_REPLICAS = -1;
-/** A request waits this long for the index or the replicas, and is then told to try again. */
-const WAIT_MS = 4_000;
 
 export interface LedPartition {
   readonly log: Log;
   readonly wholeLog: WholeLog;
+  readonly names: PartitionNames;
   readonly isLeading: boolean;
   readonly isRemoved: boolean;
   awaitDurability(lastOffset: Offset, acks: -1, waiter: FlushWaiter): void;
@@ -46,15 +46,10 @@ export class PartitionIds {
     return window?.isLoaded === true && !window.hasForgotten ? window : undefined;
   }
 
-  /** Frees the index, because the leader epoch, the log or the window has changed. */
+  /** Ends the window, because the leader epoch, the log or the window has changed. */
   reset(): void {
     this.#window?.close();
     this.#window = undefined;
-  }
-
-  /** Notes that a mirror or a restore appends batches. */
-  fallBehind(): void {
-    this.#window?.fallBehind();
   }
 
   /** Gives the topic its window before its first id. Fails while a broker runs an older release. */
@@ -72,7 +67,7 @@ export class PartitionIds {
 
   /** Returns the window with all ids; undefined if the topic has none. */
   async open(): Promise<IdWindow | undefined> {
-    const { isLeading, isRemoved, log, wholeLog } = this.#partition;
+    const { isLeading, isRemoved, log, names, wholeLog } = this.#partition;
     const { deduplicationWindowMs: windowMs = 0 } = log.config;
     if (!isLeading || isRemoved) {
       throw new MillraceError("LEADER_NOT_AVAILABLE", "another broker leads the partition by now");
@@ -83,11 +78,10 @@ export class PartitionIds {
     if (this.#window?.hasForgotten === true) {
       this.reset();
     }
-    this.#window ??= new IdWindow(wholeLog, this.#broker, windowMs);
+    this.#window ??= new IdWindow(wholeLog, names.index, this.#broker, windowMs);
     const window = this.#window;
-    // A load that is under way may end before batches that a mirror has appended since.
-    for (let loads = 0; loads < 2 && !window.isLoaded; loads++) {
-      await this.#waitFor("the record ids, which it is reading from the log", window.load());
+    if (!window.isLoaded) {
+      await this.#waitFor(INDEX_SUBJECT, window.load());
     }
     return window;
   }
@@ -118,13 +112,7 @@ export class PartitionIds {
     return await this.find(queries, asker);
   }
 
-  async #waitFor(subject: string, work: Promise<unknown>): Promise<void> {
-    try {
-      await within(this.#broker.runtime.clock, WAIT_MS, work);
-    } catch (error) {
-      throw isMillraceError(error) && error.retriable
-        ? new MillraceError("RECORD_ID_PENDING", `the leader waits for ${subject}: ${error.reason}`)
-        : error;
-    }
+  #waitFor(subject: string, work: Promise<unknown>): Promise<unknown> {
+    return waitFor(this.#broker.runtime.clock, subject, work);
   }
 }

@@ -13,10 +13,11 @@ import type { IdSender } from "./id-sender.js";
 
 export class SentIds implements RecordIdCollector {
   readonly sender: IdSender;
-  /** The hash of each id, by its record's index; undefined for a batch without ids. */
-  hashes: Map<number, number> | undefined;
-  /** The hashes of the ids together with their HTTP request. */
-  requestHashes: number[] | undefined;
+  /** The places of the records with ids in the batch, and the hash of each id. */
+  readonly indexes: number[] = [];
+  readonly hashes: number[] = [];
+  /** All hashes under which the index may have a record that one of these repeats. */
+  readonly probes: number[] = [];
   /** Whether a repeat of one of the records may go to any partition. */
   isPlacedAtRandom = false;
   /** Whether a record has an id that another sender chose. `hashes` lacks those. */
@@ -26,6 +27,20 @@ export class SentIds implements RecordIdCollector {
   constructor(broker: BrokerIds, sender: IdSender) {
     this.#broker = broker;
     this.sender = sender;
+  }
+
+  /** Whether two of the ids may be equal. */
+  get hasEqualHashes(): boolean {
+    return (
+      this.hashes.length > 1 &&
+      new Float64Array(this.hashes).sort().some((hash, at, all) => at > 0 && hash === all[at - 1])
+    );
+  }
+
+  /** Returns the hash of a record's id, if that is the last id so far. */
+  lastHashAt(index: number): number | undefined {
+    const last = this.indexes.length - 1;
+    return last >= 0 && this.indexes[last] === index ? this.hashes[last] : undefined;
   }
 
   add(id: Uint8Array, record: IdPlace): void {
@@ -38,17 +53,16 @@ export class SentIds implements RecordIdCollector {
       const message = `the id of record ${index} in the batch has ${id.length} bytes; a record id takes 1 to ${RECORD_ID_BYTES_MAX}`;
       throw new ProtocolError("INVALID_RECORD", message);
     }
-    this.hashes ??= new Map();
-    if (this.hashes.size === BATCH_RECORD_IDS_MAX) {
+    if (this.hashes.length === BATCH_RECORD_IDS_MAX) {
       const message = `a batch takes ${BATCH_RECORD_IDS_MAX} record ids: send fewer records at once`;
       throw new ProtocolError("MESSAGE_TOO_LARGE", message);
     }
-    this.hashes.set(index, this.#broker.hash(id));
+    const hash = this.#broker.hash(id);
+    this.indexes.push(index);
+    this.hashes.push(hash);
     this.isPlacedAtRandom ||= this.sender === "kafka" && !hasKey;
     const mark = this.sender === "http" ? readIdMark(record, id) : undefined;
-    if (mark?.rule === "request") {
-      this.requestHashes ??= [];
-      this.requestHashes.push(this.#broker.requestHash(id, mark.digest));
-    }
+    const digest = mark?.rule === "request" ? mark.digest : undefined;
+    this.probes.push(hash, this.#broker.requestHash(id, hash, digest));
   }
 }

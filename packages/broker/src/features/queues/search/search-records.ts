@@ -1,13 +1,14 @@
 // Finds a record of any age by its name and a header. Clients find a job's result and its dead
-// letter this way, so neither needs an entry in the index of record ids.
+// letter this way.
 
 import { textBytes } from "@millrace/client-core";
 import { type DecodedRecord, MillraceError, type ResponseOf } from "@millrace/protocol";
+import { LETTER_OFFSET_HEADER } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { COMMITTED } from "../../../partitions/partition.js";
 import type { QueueBroker } from "../services.js";
-import { hasHeader, searchLog } from "./log-search.js";
+import { hasHeader, jobName, letterName, visitNamed } from "./named-records.js";
 
 type Found = ResponseOf<"searchRecords">["record"];
 
@@ -40,7 +41,7 @@ export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
   audit: "none",
   quota: "time",
   async handle(broker, request) {
-    const { header, maxBytes, name, sinceMs, wantsLast } = request;
+    const { header, maxBytes, sinceMs, wantsLast } = request;
     const partition = broker.partitions.led(request.topicId, request.partition);
     if (partition.leader?.isCaughtUp === false) {
       throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
@@ -49,8 +50,10 @@ export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
     const offset = Math.max(start, request.offset);
     const wanted = textBytes(header?.value ?? "");
     let found: DecodedRecord | undefined;
+    const letter = header?.key === LETTER_OFFSET_HEADER ? letterName(header.value) : undefined;
+    const name = request.name === null ? letter : jobName(request.name);
     const query = { partition, isolation: COMMITTED, name, offset } as const;
-    const nextOffset = await searchLog(broker, query, (record) => {
+    const nextOffset = await visitNamed(broker, query, (record) => {
       if (record.timestamp < sinceMs || (header && !hasHeader(record, header.key, wanted))) {
         return false;
       }

@@ -1,0 +1,28 @@
+// Collects the names of a produced batch while it is validated, so that the index need not read it.
+
+import { nameKinds, type RecordNameCollector } from "@millrace/protocol/internal";
+import { type NameHash, PendingNames } from "@millrace/storage/internal";
+
+interface HashedIds {
+  lastHashAt(index: number): number | undefined;
+}
+
+export class BatchNames extends PendingNames implements RecordNameCollector {
+  /** Whether a record is a copy or a delayed job. A result and a job's dead letter are copies. */
+  hasAliases = false;
+  readonly #hash: NameHash;
+  readonly #sent: HashedIds | undefined;
+
+  /** @param sent sees each record first, so most ids need no second hashing */
+  constructor(hash: NameHash, sent: HashedIds | undefined) {
+    super();
+    this.#hash = hash;
+    this.#sent = sent;
+  }
+
+  add(name: Uint8Array, kind: number, index: number): void {
+    const known = kind === nameKinds.id ? this.#sent?.lastHashAt(index) : undefined;
+    this.addHash(known ?? this.#hash.of(name, kind), index);
+    this.hasAliases ||= kind === nameKinds.alias;
+  }
+}

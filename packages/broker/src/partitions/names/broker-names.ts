@@ -1,0 +1,50 @@
+// A broker's name indexes, and the mark that makes all replicas of a topic keep one.
+
+import type { ClusterMetadata } from "@millrace/controller";
+import { isIndexedTopic } from "@millrace/controller/internal";
+import type { ServerRuntime } from "@millrace/runtime";
+import type { NameIndexes } from "@millrace/storage/internal";
+
+/** A controller of an earlier release refuses the mark until it is upgraded. */
+const MARK_RETRY_MS = 30_000;
+
+type NamesRuntime = Pick<ServerRuntime, "clock" | "logger">;
+
+export class BrokerNames {
+  readonly runtime: NamesRuntime;
+  readonly indexes: NameIndexes;
+  readonly #controller: ClusterMetadata;
+  /** The topics whose mark was requested since `#requestedSinceMs`. */
+  readonly #requested = new Set<string>();
+  #requestedSinceMs = 0;
+
+  constructor(runtime: NamesRuntime, controller: ClusterMetadata, indexes: NameIndexes) {
+    this.runtime = runtime;
+    this.indexes = indexes;
+    this.#controller = controller;
+  }
+
+  isMarked(topicId: string): boolean {
+    return isIndexedTopic(this.#controller.image, topicId);
+  }
+
+  /** Nobody looks a name up in an internal topic, although delayed records have names there. */
+  isInternal(topicId: string): boolean {
+    return this.#controller.image.topicsById.get(topicId)?.isInternal === true;
+  }
+
+  /** Asks for the mark in the background. Only the speed after a failover depends on it. */
+  mark(topicId: string): void {
+    const { clock, logger } = this.runtime;
+    if (clock.monotonicMs() - this.#requestedSinceMs >= MARK_RETRY_MS) {
+      this.#requestedSinceMs = clock.monotonicMs();
+      this.#requested.clear();
+    }
+    if (!this.isMarked(topicId) && !this.#requested.has(topicId)) {
+      this.#requested.add(topicId);
+      this.#controller.submit("indexTopic", { topicId }).catch((error: unknown) => {
+        logger.info({ topicId, error }, "the followers do not index the topic yet; retrying");
+      });
+    }
+  }
+}

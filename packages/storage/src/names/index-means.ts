@@ -1,0 +1,30 @@
+// What the name indexes of one data directory share.
+
+import type { Mutex } from "@millrace/runtime/internal";
+import type { StorageRuntime } from "../storage-config.js";
+import type { NameHash } from "./entries.js";
+import type { RunMeans } from "./name-run.js";
+
+export interface IndexLimits {
+  /** A table with this many entries becomes a run. */
+  tableEntries: number;
+  /** Beyond this memory of all tables, the largest become runs. At twice as much, indexing waits. */
+  tableBytes: number;
+}
+
+export interface IndexMeans extends RunMeans {
+  readonly runtime: StorageRuntime;
+  readonly hash: NameHash;
+  readonly limits: IndexLimits;
+  /** The memory of all tables. */
+  tableBytes: number;
+  /** Of each kind of background work, one piece runs at a time. */
+  readonly turns: { readonly reading: Mutex; readonly storing: Mutex; readonly merging: Mutex };
+  /** Whether the disk takes records. An index must not use the space that frees a full disk. */
+  hasDiskRoom(): boolean;
+  /** Stores the largest tables, until the others are within their limit. */
+  relieve(): Promise<void>;
+}
+
+export const randomWord = ({ random }: StorageRuntime): number =>
+  new DataView(random.fill(new Uint8Array(4)).buffer).getUint32(0);

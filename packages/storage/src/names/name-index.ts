@@ -1,0 +1,231 @@
+// Finds the offsets of a log's records by the hashes of their names (ADR 47). An offset is a hint,
+// which the caller confirms by its record: hashes collide, and compaction removes records. But no
+// offset is ever missing, because a query is answered only for a range that the index covers.
+
+import { type BatchHeader, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import type { Log } from "../log/log.js";
+import { type LogDependent, logName } from "../state/log-state.js";
+import { FIELDS, OFFSET, SECOND, secondOf } from "./entries.js";
+import { IndexBuilder } from "./index-builder.js";
+import type { IndexMeans } from "./index-means.js";
+import type { IndexPart } from "./index-parts.js";
+import { IndexStore } from "./index-store.js";
+import type { NameTable } from "./name-table.js";
+import type { Matches, NameAge, NameQuery, NameSource } from "./name-types.js";
+import { RunDamage } from "./run-file.js";
+
+/** A resting table for less of the log than this is not worth a file. */
+const STORED_LOG_BYTES_MIN = 256 * 1024;
+/** A query gives up if the files that it has built again are unreadable again and again. */
+const REBUILDS_MAX = 3;
+
+/** The names of a batch that is not appended yet. */
+export class PendingNames {
+  /** Their offsets count from the batch's start, and they have no time. */
+  readonly entries: number[] = [];
+
+  /** @param index the record's place in the batch, which must not fall */
+  addHash(hash: number, index: number): void {
+    this.entries.push(hash, index, 0);
+  }
+}
+
+export type AppendedBatch = Pick<
+  BatchHeader,
+  "baseOffset" | "lastOffset" | "maxTimestamp" | "sizeBytes"
+>;
+
+/** Made by `NameIndexes`. It ends with its log. */
+export class NameIndex implements LogDependent {
+  readonly #log: Log;
+  readonly #source: NameSource;
+  readonly #means: IndexMeans;
+  readonly #store: IndexStore;
+  readonly #builder: IndexBuilder;
+  /** The end of each table at the last `maintain`. */
+  readonly #lastEnds = new WeakMap<NameTable, number>();
+  #following: Promise<void> | undefined;
+
+  constructor(log: Log, source: NameSource, means: IndexMeans) {
+    this.#log = log;
+    this.#source = source;
+    this.#means = means;
+    this.#store = new IndexStore(log, source, means);
+    this.#builder = new IndexBuilder(log, source, means, this.#store);
+  }
+
+  get isClosed(): boolean {
+    return this.#store.isClosed;
+  }
+
+  /** Its memory. */
+  get sizeBytes(): number {
+    return this.#store.parts.all.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  }
+
+  /** The memory that `storeTables` frees. */
+  get tableBytes(): number {
+    return this.#store.parts.tables.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  }
+
+  /** Returns the first offset of the log, from `from` on, that is not indexed. */
+  coveredTo(from: number): number {
+    return this.#store.parts.coveredTo(Math.max(from, this.#source.startOffset()));
+  }
+
+  /**
+   * Reads which ranges the files cover. Until then, no offset counts as indexed.
+   * @throws MillraceError
+   */
+  load(): Promise<void> {
+    return this.cover(Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Indexes the records from `from` up to the log's present end.
+   * @throws MillraceError
+   */
+  async cover(from: number): Promise<void> {
+    try {
+      await this.#builder.cover({ from, to: this.#log.logEndOffset });
+    } catch (error) {
+      throw this.#failure(error);
+    }
+  }
+
+  /** Takes the names of a batch that was just appended, which saves reading it. It may decline. */
+  noteAppended(batch: AppendedBatch, { entries }: PendingNames): void {
+    const { baseOffset: from, lastOffset, maxTimestamp, sizeBytes } = batch;
+    const { isClosed, isLoaded, parts } = this.#store;
+    if (isLoaded && !isClosed && (parts.all.at(-1)?.to ?? from) === from && !this.#builder.isFull) {
+      const second = secondOf(maxTimestamp);
+      for (let at = 0; at < entries.length; at += FIELDS) {
+        (entries[at + OFFSET] as number) += from;
+        entries[at + SECOND] = second;
+      }
+      this.#builder.add({ from, to: lastOffset + 1 }, entries, sizeBytes);
+    }
+  }
+
+  /** Answers from memory. False means that no record has one of the hashes; true means nothing. */
+  mayHave(hashes: readonly number[], query: NameQuery): boolean {
+    return (
+      this.isClosed ||
+      this.coveredTo(query.from) < this.#log.logEndOffset ||
+      this.#partsFor(query).some((part) => hashes.some((hash) => part.mayHave(hash)))
+    );
+  }
+
+  /**
+   * Resolves to the offsets of all records that were appended before the call and have one of the hashes.
+   * @throws MillraceError
+   */
+  async find(hashes: readonly number[], query: NameQuery): Promise<Matches> {
+    const { logEndOffset } = this.#log;
+    for (let rebuilds = 0; ; rebuilds++) {
+      while (this.coveredTo(query.from) < Math.min(logEndOffset, this.#log.logEndOffset)) {
+        await this.cover(query.from);
+      }
+      if (this.isClosed) {
+        throw new MillraceError("KAFKA_STORAGE_ERROR", "the log is closed");
+      }
+      const bounded = { ...query, from: Math.max(query.from, this.#source.startOffset()) };
+      const outcomes = await Promise.allSettled(
+        this.#partsFor(bounded).map(async (part) => await part.find(hashes, bounded)),
+      );
+      if (outcomes.every((outcome) => outcome.status === "fulfilled")) {
+        return joinMatches(
+          outcomes.map(({ value }) => value),
+          query.limit,
+        );
+      }
+      for (const { reason } of outcomes.filter((outcome) => outcome.status === "rejected")) {
+        if (!(reason instanceof RunDamage) || rebuilds === REBUILDS_MAX) {
+          throw this.#failure(reason);
+        }
+        this.#store.discard(reason);
+      }
+    }
+  }
+
+  /** Returns how many names of a kind are indexed since a time, and roughly how old they are. */
+  ages(kind: number, query: NameQuery): NameAge[] {
+    return this.#partsFor(query)
+      .flatMap((part) => part.ages(kind))
+      .filter(({ timeMs }) => timeMs >= query.sinceMs);
+  }
+
+  /** Indexes the flushed records on this disk from `from` on, in the background. Never rejects. */
+  follow(from: number): Promise<void> {
+    const { stalls } = this.#means.runtime;
+    const work = { operation: "updating a name index", subject: logName(this.#log) };
+    this.#following ??= this.#builder
+      .follow(from)
+      .then(
+        () => stalls?.resolved(work),
+        (error: unknown) => stalls?.retrying(work, error),
+      )
+      .finally(() => {
+        this.#following = undefined;
+      });
+    return this.#following;
+  }
+
+  /** Drops what retention has overtaken, stores the tables that rest, and merges. Never rejects. */
+  async maintain(): Promise<void> {
+    const store = this.#store;
+    const start = this.#source.startOffset();
+    store.parts.drop(({ to }) => to <= start);
+    for (const table of store.parts.tables) {
+      table.isSealed ||= this.#lastEnds.get(table) === table.to && isWorthAFile(table);
+      this.#lastEnds.set(table, table.to);
+    }
+    await Promise.allSettled([store.storeSealed(), store.merge()]);
+  }
+
+  /** Turns the tables into runs. */
+  storeTables(isWanted: (table: NameTable) => boolean = () => true): Promise<void> {
+    for (const table of this.#store.parts.tables.filter(isWanted)) {
+      table.isSealed = true;
+    }
+    return this.#store.storeSealed();
+  }
+
+  cutTo(end: number): void {
+    this.#store.cutTo(end);
+  }
+
+  async close({ keepsFiles }: { readonly keepsFiles: boolean }): Promise<void> {
+    if (keepsFiles && this.#log.state === "online") {
+      // After a failure the next start reads these records again.
+      await this.storeTables(isWorthAFile).catch(() => undefined);
+    }
+    await this.#store.close();
+  }
+
+  #partsFor({ from, sinceMs }: NameQuery): IndexPart[] {
+    const since = secondOf(sinceMs);
+    return this.#store.parts.all.filter(
+      (part) => part.count > 0 && part.to > from && part.maxSecond >= since,
+    );
+  }
+
+  #failure(cause: unknown): MillraceError {
+    const message = `the name index of ${logName(this.#log)} cannot be read: ${reasonOf(cause)}`;
+    return isMillraceError(cause)
+      ? cause
+      : new MillraceError("KAFKA_STORAGE_ERROR", message, { cause });
+  }
+}
+
+const isWorthAFile = ({ logBytes }: NameTable): boolean => logBytes >= STORED_LOG_BYTES_MIN;
+
+function joinMatches(lists: readonly Matches[], limit: number): Matches {
+  const joined: Matches = new Map();
+  for (const matches of lists) {
+    for (const [place, offsets] of matches) {
+      joined.set(place, joined.get(place)?.concat(offsets).slice(0, limit) ?? offsets);
+    }
+  }
+  return joined;
+}

@@ -1,0 +1,114 @@
+// The name indexes of one data directory, with one bound on their memory. A log has no index until
+// its owner opens one.
+
+import { uuidToBytes } from "@millrace/protocol";
+import { Mutex } from "@millrace/runtime/internal";
+import type { Log } from "../log/log.js";
+import type { StorageRuntime } from "../storage-config.js";
+import { NameHash } from "./entries.js";
+import type { IndexLimits, IndexMeans } from "./index-means.js";
+import { NameIndex } from "./name-index.js";
+import type { NameSource } from "./name-types.js";
+import { PageCache } from "./page-cache.js";
+
+const MIB = 1024 * 1024;
+/** A name's share of a filter and of the fences, with room for the runs that are partly older. */
+const CACHED_BYTES_PER_NAME = 3.2;
+
+export class NameIndexes {
+  readonly hash: NameHash;
+  /** A table's capacity is a power of two, and its last batch should still fit. */
+  readonly limits: IndexLimits = { tableEntries: 60_000, tableBytes: 16 * MIB };
+  readonly #means: IndexMeans;
+  readonly #indexes = new Map<Log, NameIndex>();
+  #relieving: Promise<void> | undefined;
+
+  /** @param directoryId random and lasting, so it serves as the hash's seed */
+  constructor(runtime: StorageRuntime, directoryId: string, hasDiskRoom: () => boolean) {
+    this.hash = new NameHash(uuidToBytes(directoryId));
+    this.#means = {
+      runtime,
+      hash: this.hash,
+      limits: this.limits,
+      tableBytes: 0,
+      filterCache: new PageCache(8 * MIB),
+      entryCache: new PageCache(2 * MIB),
+      openFiles: new Set(),
+      turns: { reading: new Mutex(), storing: new Mutex(), merging: new Mutex() },
+      hasDiskRoom,
+      relieve: () => this.#relieve(),
+    };
+  }
+
+  /** The memory of all indexes. */
+  get sizeBytes(): number {
+    const { entryCache, filterCache, tableBytes } = this.#means;
+    return tableBytes + filterCache.sizeBytes + entryCache.sizeBytes;
+  }
+
+  /** Lets the cache grow until it holds the filters of this many names. */
+  cacheFiltersOf(names: number): void {
+    const { filterCache } = this.#means;
+    filterCache.bytesMax = Math.max(filterCache.bytesMax, names * CACHED_BYTES_PER_NAME);
+  }
+
+  /** Returns the log's index. It reads nothing before its first use. */
+  open(log: Log, source: NameSource): NameIndex {
+    let index = this.#indexes.get(log);
+    if (index === undefined) {
+      index = new NameIndex(log, source, this.#means);
+      this.#indexes.set(log, index);
+      log.attach(index);
+    }
+    return index;
+  }
+
+  /** The owner calls it about once a second, and need not wait for it. Never rejects. */
+  async maintain(): Promise<void> {
+    for (const file of this.#means.openFiles) {
+      file.closeIfIdle();
+    }
+    for (const [log, index] of this.#indexes) {
+      if (index.isClosed) {
+        this.#indexes.delete(log);
+      }
+    }
+    await Promise.all(this.#usable().map((index) => index.maintain()));
+  }
+
+  #usable(): NameIndex[] {
+    return [...this.#indexes].flatMap(([log, index]) =>
+      log.state === "offline" || index.isClosed ? [] : index,
+    );
+  }
+
+  #relieve(): Promise<void> {
+    if (this.#relieving === undefined) {
+      this.#relieving = this.#storeLargest().finally(() => {
+        this.#relieving = undefined;
+      });
+      // Each index reports its own failure.
+      this.#relieving.catch(() => undefined);
+    }
+    return this.#relieving;
+  }
+
+  /** One index that cannot be stored fails nobody, as long as the others make room. */
+  async #storeLargest(): Promise<void> {
+    const isRelieved = (): boolean => this.#means.tableBytes <= this.limits.tableBytes;
+    const bySize = this.#usable()
+      .map((index) => ({ index, bytes: index.tableBytes }))
+      .filter(({ bytes }) => bytes > 0)
+      .sort((one, other) => other.bytes - one.bytes);
+    const failures: unknown[] = [];
+    for (const { index } of bySize) {
+      await index.storeTables().catch((error: unknown) => failures.push(error));
+      if (isRelieved()) {
+        return;
+      }
+    }
+    if (failures.length > 0) {
+      throw failures[0];
+    }
+  }
+}

@@ -1,0 +1,185 @@
+// The part of an index that is still in memory: a hash table in typed arrays, for the names of one
+// range of offsets. Pure.
+
+import {
+  FIELDS,
+  HASH,
+  HASH_END,
+  KINDS,
+  kindOf,
+  OFFSET,
+  SECOND,
+  SECOND_MAX,
+  secondOf,
+} from "./entries.js";
+import type { Matches, NameAge, NameQuery } from "./name-types.js";
+
+const CAPACITY_MIN = 16;
+const NONE = -1;
+/** One pass of the radix sort orders this many values of a hash's digit. */
+const RADIX = 4096;
+
+export class NameTable {
+  readonly from: number;
+  to: number;
+  /** The size of the batches that a start would have to read again. */
+  logBytes = 0;
+  /** A sealed table takes no more names, and waits to become a run. */
+  isSealed = false;
+  count = 0;
+  minSecond = SECOND_MAX;
+  maxSecond = 0;
+  readonly #multiplier: number;
+  readonly #kindCounts = new Uint32Array(KINDS);
+  #entries = new Float64Array(0);
+  /** For each entry, the next older one in its bucket. */
+  #older = new Int32Array(0);
+  /** For each bucket, its newest entry. */
+  #newest = new Int32Array(0);
+
+  /** @param multiplier a random number, so that even the hash's seed does not reveal the buckets */
+  constructor(from: number, multiplier: number) {
+    this.from = from;
+    this.to = from;
+    this.#multiplier = multiplier | 1;
+  }
+
+  get sizeBytes(): number {
+    return this.#entries.byteLength + this.#older.byteLength + this.#newest.byteLength;
+  }
+
+  /** The offsets must not fall. */
+  add(hash: number, offset: number, second: number): void {
+    if (this.count === this.#older.length) {
+      this.#grow();
+    }
+    const entry = this.count++;
+    this.#entries[entry * FIELDS + HASH] = hash;
+    this.#entries[entry * FIELDS + OFFSET] = offset;
+    this.#entries[entry * FIELDS + SECOND] = second;
+    (this.#kindCounts[kindOf(hash)] as number)++;
+    this.minSecond = Math.min(this.minSecond, second);
+    this.maxSecond = Math.max(this.maxSecond, second);
+    this.#link(entry);
+  }
+
+  /** Forgets the offsets from `end` on. */
+  cutTo(end: number): void {
+    while (this.count > 0 && this.#field(this.count - 1, OFFSET) >= end) {
+      const entry = --this.count;
+      const hash = this.#field(entry, HASH);
+      this.#newest[this.#bucketOf(hash)] = this.#older[entry] as number;
+      (this.#kindCounts[kindOf(hash)] as number)--;
+    }
+    this.to = end;
+  }
+
+  hasKind(kind: number): boolean {
+    return this.#kindCounts[kind] !== 0;
+  }
+
+  mayHave(hash: number): boolean {
+    return this.#newestWith(hash) !== NONE;
+  }
+
+  find(hashes: readonly number[], { from, limit, sinceMs }: NameQuery): Matches {
+    const matches: Matches = new Map();
+    const since = secondOf(sinceMs);
+    for (let place = 0; place < hashes.length; place++) {
+      const hash = hashes[place] as number;
+      let offsets: number[] | undefined;
+      let entry = this.#newestWith(hash);
+      while (entry !== NONE && this.#field(entry, OFFSET) >= from) {
+        if (this.#field(entry, SECOND) >= since) {
+          offsets ??= [];
+          offsets.push(this.#field(entry, OFFSET));
+        }
+        entry = this.#nextWith(hash, this.#older[entry] as number);
+      }
+      if (offsets !== undefined) {
+        matches.set(place, offsets.reverse().slice(0, limit));
+      }
+    }
+    return matches;
+  }
+
+  ages(kind: number): NameAge[] {
+    const counts = new Map<number, number>();
+    for (let entry = 0; entry < this.count; entry++) {
+      if (kindOf(this.#field(entry, HASH)) === kind) {
+        const second = this.#field(entry, SECOND);
+        counts.set(second, (counts.get(second) ?? 0) + 1);
+      }
+    }
+    return Array.from(counts, ([second, count]) => ({ timeMs: (second - 1) * 1000, count }));
+  }
+
+  /** Returns a copy of the entries in the order of hash and offset. */
+  sorted(): Float64Array {
+    let entries = this.#entries.slice(0, this.count * FIELDS);
+    let spare = new Float64Array(entries.length);
+    for (let unit = 1; unit < HASH_END; unit *= RADIX) {
+      sortByDigit(entries, spare, 1 / unit);
+      [entries, spare] = [spare, entries];
+    }
+    return entries;
+  }
+
+  #field(entry: number, field: number): number {
+    return this.#entries[entry * FIELDS + field] as number;
+  }
+
+  #newestWith(hash: number): number {
+    return this.hasKind(kindOf(hash))
+      ? this.#nextWith(hash, this.#newest[this.#bucketOf(hash)] as number)
+      : NONE;
+  }
+
+  #nextWith(hash: number, first: number): number {
+    let entry = first;
+    while (entry !== NONE && this.#field(entry, HASH) !== hash) {
+      entry = this.#older[entry] as number;
+    }
+    return entry;
+  }
+
+  #bucketOf(hash: number): number {
+    return Math.imul(hash, this.#multiplier) >>> (Math.clz32(this.#newest.length) + 1);
+  }
+
+  #link(entry: number): void {
+    const bucket = this.#bucketOf(this.#field(entry, HASH));
+    this.#older[entry] = this.#newest[bucket] as number;
+    this.#newest[bucket] = entry;
+  }
+
+  #grow(): void {
+    const capacity = Math.max(CAPACITY_MIN, 2 * this.count);
+    const entries = new Float64Array(capacity * FIELDS);
+    entries.set(this.#entries);
+    this.#entries = entries;
+    this.#older = new Int32Array(capacity);
+    this.#newest = new Int32Array(capacity).fill(NONE);
+    for (let entry = 0; entry < this.count; entry++) {
+      this.#link(entry);
+    }
+  }
+}
+
+/** A counting sort, which keeps the order of equal digits. `scale` shifts the digit to the end. */
+function sortByDigit(source: Float64Array, target: Float64Array, scale: number): void {
+  const starts = new Int32Array(RADIX + 1);
+  const digitAt = (at: number): number => ((source[at + HASH] as number) * scale) & (RADIX - 1);
+  for (let at = 0; at < source.length; at += FIELDS) {
+    (starts[digitAt(at) + 1] as number)++;
+  }
+  for (let digit = 1; digit < RADIX; digit++) {
+    (starts[digit] as number) += starts[digit - 1] as number;
+  }
+  for (let at = 0; at < source.length; at += FIELDS) {
+    const to = (starts[digitAt(at)] as number)++ * FIELDS;
+    target[to + HASH] = source[at + HASH] as number;
+    target[to + OFFSET] = source[at + OFFSET] as number;
+    target[to + SECOND] = source[at + SECOND] as number;
+  }
+}
