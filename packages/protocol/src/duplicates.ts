@@ -16,6 +16,8 @@ export interface FirstRecord {
   readonly timestamp: TimestampMs;
   /** Whether its key or value differs from the duplicate's. */
   readonly differs: boolean;
+  /** The time that is left of its window. Only its own leader knows it. */
+  readonly restMs?: number;
 }
 
 /** The first record with each duplicate's id, by the duplicate's index. */

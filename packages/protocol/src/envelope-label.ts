@@ -12,6 +12,7 @@ import {
   sparse,
   text,
   tuple,
+  withOptional,
 } from "./schema.js";
 
 /** The header with the id of the schedule that a record is a run of. */
@@ -36,34 +37,42 @@ export type Recurrence = Infer<typeof recurrence>;
 /** The most periods without runs that a schedule remembers. */
 export const SKIPPED_PERIODS_MAX = 8;
 
-export const envelopeLabel = map({
-  /** Only a record and a run are delivered. Clients send only records and cancellations. */
-  kind: oneOf("record", "cancellation", "receipt", "schedule", "run"),
-  /** Empty for a rescheduled record without a record id. */
-  name: envelopeName,
-  /** For a rescheduled record and a receipt: the envelope that the producer sent. */
-  origin: sparse(
-    nullable(tuple({ offset: integer(0), token: text(16), isIdPlace: boolean })),
-    null,
-  ),
-  /** For a receipt: the time at which its record was due. */
-  wasDueAt: sparse(integer(0), 0),
-  /** For a receipt: the checksum of its record's key and value. */
-  checksum: sparse(nullable(integer(0)), null),
-  /** For a replacement with a longest wait: when the first of the records that it stands for was sent. */
-  waitsSince: sparse(integer(0), 0),
-  /** For a receipt: its job was removed at `wasDueAt`, and never delivered. */
-  isRemoval: sparse(boolean, false),
-  /** For a schedule. */
-  recurrence: sparse(nullable(recurrence), null),
-  /** For a schedule: the latest periods whose runs did not take place. A clock that goes back may still run them. */
-  skipped: sparse(
-    array(tuple({ afterMs: integer(0), untilMs: integer(0) }), SKIPPED_PERIODS_MAX),
-    [],
-  ),
-  /** For a schedule whose next run lies in such a period: the first run behind all that took place. */
-  resumesAt: sparse(integer(0), 0),
-});
+export const envelopeLabel = withOptional(
+  map({
+    /** Only a record and a run are delivered. Clients send only records and cancellations. */
+    kind: oneOf("record", "cancellation", "receipt", "schedule", "run"),
+    /** Empty for a rescheduled record without a record id. */
+    name: envelopeName,
+    /** For a rescheduled record and a receipt: the envelope that the producer sent. */
+    origin: sparse(
+      nullable(tuple({ offset: integer(0), token: text(16), isIdPlace: boolean })),
+      null,
+    ),
+    /** For a receipt: the time at which its record was due. */
+    wasDueAt: sparse(integer(0), 0),
+    /** For a receipt: the checksum of its record's key and value. */
+    checksum: sparse(nullable(integer(0)), null),
+    /** For a replacement with a longest wait: when the first of the records that it stands for was sent. */
+    waitsSince: sparse(integer(0), 0),
+    /** For a receipt: its job was removed at `wasDueAt`, and never delivered. */
+    isRemoval: sparse(boolean, false),
+    /** For a removal: the high watermark of its partition. The jobs before that offset are older than the removal. */
+    topicEnd: sparse(nullable(integer(0)), null),
+    /** For a receipt: its record was dropped, because the topic had its id. */
+    isDuplicate: sparse(boolean, false),
+    /** For a schedule. */
+    recurrence: sparse(nullable(recurrence), null),
+    /** For a schedule: the latest periods whose runs did not take place. A clock that goes back may still run them. */
+    skipped: sparse(
+      array(tuple({ afterMs: integer(0), untilMs: integer(0) }), SKIPPED_PERIODS_MAX),
+      [],
+    ),
+    /** For a schedule whose next run lies in such a period: the first run behind all that took place. */
+    resumesAt: sparse(integer(0), 0),
+  }),
+  "topicEnd",
+  "isDuplicate",
+);
 export type EnvelopeLabel = Infer<typeof envelopeLabel>;
 
 export function labelOf(kind: EnvelopeLabel["kind"], name: string): EnvelopeLabel {
@@ -75,6 +84,8 @@ export function labelOf(kind: EnvelopeLabel["kind"], name: string): EnvelopeLabe
     checksum: null,
     waitsSince: 0,
     isRemoval: false,
+    topicEnd: null,
+    isDuplicate: false,
     recurrence: null,
     skipped: [],
     resumesAt: 0,

@@ -17,6 +17,9 @@ import {
   JOB_TOKEN_HEADER,
   MAX_DELAY_HEADER,
   parseJobRecord,
+  RECORD_COPY_HEADER,
+  RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
@@ -111,6 +114,13 @@ export function jobRecordOf<Data>(
     : { ...rest, headers, recordId: id, value };
 }
 
+const idHeaders = new Set([
+  JOB_TOKEN_HEADER,
+  RECORD_COPY_HEADER,
+  RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
+]);
+
 function headersOf(options: AddOptions): AddOptions["headers"] {
   const { headers, maxDelayMs } = options;
   // The producer refuses what is no list.
@@ -118,7 +128,7 @@ function headersOf(options: AddOptions): AddOptions["headers"] {
     return headers;
   }
   // A handler may pass its own job's headers on, and the new job must not get that job's id.
-  const own = [...(headers ?? [])].filter((header) => header?.key !== JOB_TOKEN_HEADER);
+  const own = [...(headers ?? [])].filter((header) => !idHeaders.has(header?.key));
   if (isDelayed(options)) {
     // The producer fills in the value.
     own.push({ key: JOB_TOKEN_HEADER, value: null });

@@ -71,7 +71,7 @@ export class QueueCreation {
   }
 
   /**
-   * The queue knows no job in an added partition until a worker or a creation has started it there.
+   * A broker up to 0.6.0 knows no job in an added partition until a worker or a creation has started it.
    * Returns true once for each new count of partitions, and the next use then repeats the creation.
    */
   hasNewPartitions(): boolean {

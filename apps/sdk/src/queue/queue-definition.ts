@@ -54,7 +54,7 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
    * without a key are not limited. It is set and removed like `maxRunning`.
    */
   readonly maxRunningPerKey?: number | null | undefined;
-  /** The partitions of a new topic. Default: the broker's, or 1 with a limit on running jobs. */
+  /** The partitions of a new topic. Default: 1, which a limit on running jobs needs. */
   readonly partitions?: number | undefined;
 }
 

@@ -36,7 +36,7 @@ export async function createQueue(
   definition: Definition,
 ): Promise<void> {
   const { name } = definition;
-  const { partitions, retentionMs } = definition;
+  const { partitions = 1, retentionMs } = definition;
   const config = retentionMs === undefined ? {} : { "retention.ms": retentionMs };
   await createTopic(admin, name, { partitions, config });
   try {

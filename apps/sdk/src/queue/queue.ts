@@ -167,8 +167,8 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
    * Adds a job, and resolves when it is stored on disk. The first call creates the queue.
    *
    * If the queue has got a job with this `id` within the deduplication window, an hour by default,
-   * the new one is dropped, and the result has `duplicate: true`. A delayed job is compared with
-   * undelayed ones only when it is due, so its result cannot say that.
+   * the new one is dropped, and the result has `duplicate: true`. A delayed job is dropped if its id
+   * will still be taken when it is due.
    * @throws MillraceError `INVALID_RECORD` for data that does not fit the queue's schema, and the
    *   errors of `Producer.send`
    * @example
@@ -228,7 +228,12 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
   /** Deletes a schedule. Resolves to false if the queue has none of that id. */
   async unschedule(id: string, options: QueueCallOptions = {}): Promise<boolean> {
     const given = readOptions(options, callOptions, {}, refuseUnknown);
-    return await this.#admin.schedules.delete(this.#scheduleId(id), given);
+    const { schedules } = this.#admin;
+    // The id that `schedule` returns has the queue's name in front already.
+    return (
+      (await schedules.delete(this.#scheduleId(id), given)) ||
+      (id.startsWith(`${this.name}:`) && (await schedules.delete(id, given)))
+    );
   }
 
   /**
@@ -377,12 +382,12 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
 
   /** Counts the unfinished jobs. */
   async counts(options: QueueCallOptions = {}): Promise<JobCounts> {
-    const [partitions, { counts }] = await this.#call(options, (given) =>
-      Promise.all([
-        this.#admin.describeQueue(this.name, given),
-        this.#admin.scheduled.list({ topic: this.name, limit: 0, ...given }),
-      ]),
-    );
+    const { counts, partitions } = await this.#call(options, async (given) => {
+      // A job moves from the schedule to its topic, so this order cannot miss it.
+      const delayed = await this.#admin.scheduled.list({ topic: this.name, limit: 0, ...given });
+      const all = await this.#admin.describeQueue(this.name, given);
+      return { counts: delayed.counts, partitions: all.filter(({ topic }) => topic === this.name) };
+    });
     const sum = (field: "delayed" | "running" | "waiting"): number =>
       partitions.reduce((total, partition) => total + partition[field], 0);
     return {

@@ -1,6 +1,7 @@
 // The broker's own writes. Each counts when all in-sync replicas have it.
 
 import { errorName, type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
+import { type Duplicates, decodeDuplicates } from "@millrace/protocol/internal";
 import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
 import type { PartitionName } from "../util/partition-map.js";
 import {
@@ -84,18 +85,20 @@ export class InternalProducer {
   }
 
   /** Like `send`, for a partition of any existing topic. */
-  async sendTo({ partition, topicId }: PartitionName, batch: Uint8Array): Promise<void> {
+  async sendTo({ partition, topicId }: PartitionName, batch: Uint8Array): Promise<Duplicates> {
     const { controller, nodes } = this.#services;
     const leader = controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1;
     const request = {
       acks: ALL_REPLICAS,
       timeoutMs: TIMEOUT_MS,
       partitions: [{ topicId, partition, recordsLength: batch.length }],
+      knowsDiffers: true,
     };
     const options = { channel: "control", records: batch, timeoutMs: 2 * TIMEOUT_MS } as const;
     const [produced] = (await nodes.request(leader, "produce", request, options)).body.partitions;
     if (produced !== undefined && produced.errorCode !== 0) {
       throw new MillraceError(errorName(produced.errorCode), produced.errorMessage ?? undefined);
     }
+    return decodeDuplicates(produced?.duplicates ?? new Uint8Array(0));
   }
 }

@@ -30,8 +30,10 @@ interface Question {
 export class Confirmations {
   readonly #options: Options;
   readonly #queues = new Map<string, Question[]>();
+  readonly #onUnchecked: () => void;
 
-  constructor(options: Options) {
+  constructor(options: Options, onUnchecked: () => void) {
+    this.#onUnchecked = onUnchecked;
     this.#options = options;
   }
 
@@ -83,6 +85,10 @@ export class Confirmations {
       throw new MillraceError("LEADER_NOT_AVAILABLE");
     }
     const request = { ...targetPartition, recordIds };
-    return (await client.request({ nodeId }, "confirmScheduled", request, { signal })).body.holders;
+    const { body } = await client.request({ nodeId }, "confirmScheduled", request, { signal });
+    if (body.isUnchecked === true) {
+      this.#onUnchecked();
+    }
+    return body.holders;
   }
 }

@@ -72,7 +72,7 @@ export class DelayedSends {
         call.resolve({ ...sent, duplicate: false });
       } else {
         const { deliverAt: timestamp, differs, partition } = first;
-        // The broker hides a record whose key the sender's token excludes.
+        // The first record was not delayed, or the sender's token excludes its key.
         const id =
           timestamp < 0 ? undefined : scheduleIdOf({ ...first, partition: stored.partition });
         call.resolve({

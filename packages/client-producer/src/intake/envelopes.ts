@@ -88,6 +88,9 @@ type Header = NonNullable<RecordInput["headers"]>[number];
 const asksForToken = ({ key, value }: Header): boolean =>
   key === JOB_TOKEN_HEADER && value === null;
 
+const UNCHECKED =
+  "the broker could not check in time whether a delayed record's topic has its id; if it has, the record is dropped when it is due";
+
 export class Envelopes {
   readonly #options: EnvelopesOptions;
   /** The topics that the broker has approved, with its response. */
@@ -101,7 +104,9 @@ export class Envelopes {
 
   constructor(options: EnvelopesOptions) {
     this.#options = options;
-    this.#confirmations = new Confirmations(options);
+    this.#confirmations = new Confirmations(options, () =>
+      this.#warnings.warn(options.client.runtime.logger, UNCHECKED),
+    );
   }
 
   /**

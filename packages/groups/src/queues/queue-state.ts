@@ -59,6 +59,11 @@ function claimantsOf({ members }: Group, formerLeaderEpoch: number, leaderEpoch:
     : [];
 }
 
+function notStarted({ offsets }: Group, topicId: string): { position: null; readsTopic?: true } {
+  const readsTopic = (offsets.get(topicId)?.size ?? 0) > 0;
+  return { position: null, ...(readsTopic && { readsTopic }) };
+}
+
 export function queueState(
   state: GroupState,
   { request }: CommandOf<"queueState">,
@@ -82,7 +87,8 @@ export function queueState(
   const { sequence, stateEpoch } = claimOf(stored);
   const position = step === steps.claim ? (stored ?? request.position) : request.position;
   if (step === steps.read || position === null) {
-    return { answer: { ...known, stateEpoch, position: stored ? { ...stored, pages } : null } };
+    const found = stored ? { position: { ...stored, pages } } : notStarted(group, topicId);
+    return { answer: { ...known, stateEpoch, ...found } };
   }
   const recordOf = (metadata: string): StateRecord => {
     const body = { offset: position.offset, leaderEpoch, metadata, progress: position.progress };

@@ -389,7 +389,10 @@ export const queueStateResponse = withOptional(
     arePagesFull: sparse(boolean, false),
     /** For a claim after another leader's: the members that will claim their running jobs. */
     claimants: sparse(array(memberId), []),
+    /** Without a position: the group has started in another partition of the topic. */
+    readsTopic: sparse(boolean, false),
   }),
   "claimants",
   "arePagesFull",
+  "readsTopic",
 );

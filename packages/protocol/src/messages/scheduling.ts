@@ -108,14 +108,19 @@ export const findScheduledRequest = withOptional(
   "id",
 );
 
-export const findScheduledResponse = map({
-  /** null: no record waits under this id. */
-  record: nullable(scheduledRecord),
-  /** When a record with this id was removed, if that was within the last hour; else 0. */
-  removedAt: sparse(integer(0), 0),
-  /** The token in the record's header `__job.token`, by which it is recognized in its topic; empty without one. */
-  jobToken: sparse(text(16), ""),
-});
+export const findScheduledResponse = withOptional(
+  map({
+    /** null: no record waits under this id. */
+    record: nullable(scheduledRecord),
+    /** When a record with this id was removed, if that was within the last hour; else 0. */
+    removedAt: sparse(integer(0), 0),
+    /** The token in the record's header `__job.token`, by which it is recognized in its topic; empty without one. */
+    jobToken: sparse(text(16), ""),
+    /** `[partition, offset]`: the end of the removed record's partition at its removal; null if that is unknown. */
+    removedBefore: sparse(nullable(tuple({ partition: count, offset: integer(0) })), null),
+  }),
+  "removedBefore",
+);
 
 export const confirmScheduledRequest = map({
   /** The partition of `__millrace_scheduled` that has acknowledged the envelopes. */
@@ -124,20 +129,25 @@ export const confirmScheduledRequest = map({
   recordIds: array(envelopeName, LISTED_SCHEDULED_MAX),
 });
 
-export const confirmScheduledResponse = map({
-  /** For each id, the first envelope of the record that has it, with the checksum of its key and value; null if the id is free. */
-  holders: array(
-    nullable(
-      tuple({
-        offset: integer(0),
-        token: text(16),
-        partition: count,
-        deliverAt: safeInteger,
-        checksum: optional(nullable(integer(0)), null),
-      }),
+export const confirmScheduledResponse = withOptional(
+  map({
+    /** For each id, the first envelope of the record that has it, with the checksum of its key and value; null if the id is free. `deliverAt` is -1 if that record was not delayed, or is hidden from the caller. */
+    holders: array(
+      nullable(
+        tuple({
+          offset: integer(0),
+          token: text(16),
+          partition: count,
+          deliverAt: safeInteger,
+          checksum: optional(nullable(integer(0)), null),
+        }),
+      ),
     ),
-  ),
-});
+    /** A leader of the topic has not told in time whether it has one of the ids. */
+    isUnchecked: sparse(boolean, false),
+  }),
+  "isUnchecked",
+);
 
 export const changeScheduledRequest = withOptional(
   map({

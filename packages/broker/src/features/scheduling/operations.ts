@@ -2,12 +2,12 @@
 
 import { allBrokersSupport, versionOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import { dueTimeOf } from "@millrace/protocol/internal";
+import { copyOriginOf, dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import type { Lane } from "./delivery/lane.js";
 import { enableLabels, enableReplacements } from "./log/enable-labels.js";
-import { originOf } from "./log/entry.js";
+import { OTHER_CHECKSUM, originOf } from "./log/entry.js";
 import { readChanges } from "./mirroring/schedule-changes.js";
 import { asWriter, mayUseKey } from "./requests/change-checks.js";
 import { checkDueTime, targetTopic } from "./requests/envelope-check.js";
@@ -17,7 +17,13 @@ import { inTime, type SchedulingBroker } from "./services.js";
 export { deleteSchedule, listSchedules, upsertSchedule } from "./requests/schedule-operations.js";
 
 /** A token learns only that a record outside its key prefixes has the id, and differs. */
-const HIDDEN_HOLDER = { offset: 0, token: "", partition: 0, deliverAt: -1, checksum: 2 ** 32 };
+const HIDDEN_HOLDER = {
+  offset: 0,
+  token: "",
+  partition: 0,
+  deliverAt: -1,
+  checksum: OTHER_CHECKSUM,
+};
 
 export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroker> = {
   authorize: { topic: "write", whole: (request) => [request] },
@@ -95,8 +101,13 @@ export const findScheduled: NativeOperation<"findScheduled", SchedulingBroker> =
     const wanted = id ? { ...id, topicId: name.topicId } : name;
     const entry = await inTime(broker, records.get(wanted));
     const record = entry === undefined ? null : previewOf(controller.image, entry);
-    const removedAt = record ? 0 : await inTime(broker, records.removedAt(wanted));
-    return { body: { record, removedAt, jobToken: entry?.jobToken ?? "" } };
+    const removal = record ? undefined : await inTime(broker, records.removal(wanted));
+    const { topicEnd: offset = null, wasDueAt: removedAt = 0 } = removal?.label ?? {};
+    // After a forced promotion, the source's offsets may belong to later jobs.
+    const isOwn = removal !== undefined && copyOriginOf(removal.envelopeKey) === undefined;
+    const removedBefore =
+      isOwn && offset !== null ? { partition: removal.partition, offset } : null;
+    return { body: { record, removedAt, removedBefore, jobToken: entry?.jobToken ?? "" } };
   },
 };
 
@@ -106,8 +117,10 @@ export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBro
   quota: "time",
   async handle(broker, { partition, recordIds, topicId }, { access }) {
     const { records } = await broker.schedulers.of(partition);
-    const names = recordIds.map((recordId) => ({ topicId, recordId }));
-    const entries = await inTime(broker, records.holdersOf(names));
+    const { holders: entries, isUnchecked } = await inTime(
+      broker,
+      records.confirm(topicId, recordIds),
+    );
     const isRestricted = access.keyPrefixes(topicId) !== undefined;
     const keys = await records.keysOf(isRestricted ? entries.flatMap((entry) => entry ?? []) : []);
     const holders = entries.map((entry) => {
@@ -120,10 +133,14 @@ export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBro
       }
       const { offset, token } = originOf(entry);
       const { checksum = null, dueAtMs, label } = entry;
+      if (label?.isDuplicate === true) {
+        // The record that has the id is in the topic, and has no envelope to name.
+        return { ...HIDDEN_HOLDER, partition: entry.partition, checksum };
+      }
       const deliverAt = label?.kind === "receipt" ? label.wasDueAt : dueAtMs;
       return { offset, token, partition: entry.partition, deliverAt, checksum };
     });
-    return { body: { holders } };
+    return { body: { holders, isUnchecked } };
   },
 };
 

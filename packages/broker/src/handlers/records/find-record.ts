@@ -45,6 +45,11 @@ export const findDuplicates: NativeOperation<"findDuplicates", Services> = {
         ...(await idsOf(broker, topicId, partition).findFor(asking, queries, request)),
       ]),
     );
-    return { body: { duplicates: encodeDuplicates(new Map(found.flat()), contents.length > 0) } };
+    const firsts = new Map(found.flat());
+    const restsMs = Array.from(
+      request.wantsRests === true ? firsts.values() : [],
+      ({ restMs = 0 }) => Math.min(restMs, Number.MAX_SAFE_INTEGER),
+    );
+    return { body: { duplicates: encodeDuplicates(firsts, contents.length > 0), restsMs } };
   },
 };

@@ -3,7 +3,7 @@
 
 import { type BatchHeader, MillraceError, type Offset, reasonOf } from "@millrace/protocol";
 import { type FirstRecord, nameKinds } from "@millrace/protocol/internal";
-import type { NameIndex, NameQuery } from "@millrace/storage/internal";
+import { deduplicationSlackMs, type NameIndex, type NameQuery } from "@millrace/storage/internal";
 import { windowStartMs } from "../names/partition-names.js";
 import type { WholeLog, WholeSlice } from "../whole-log.js";
 import type { BrokerIds } from "./broker-ids.js";
@@ -234,6 +234,7 @@ export class IdWindow {
   ): Promise<Map<number, FirstRecord>> {
     const found = new Map<number, FirstRecord>();
     const { partition } = this.#log.local;
+    const nowMs = this.#broker.runtime.clock.nowMs();
     let batch: StoredIds | undefined;
     for (const { offset, place, query } of candidates.toSorted((a, b) => a.offset - b.offset)) {
       if (found.has(place)) {
@@ -250,7 +251,19 @@ export class IdWindow {
         this.#holdsIds(batch, asker)
       ) {
         const { timestamp } = record;
-        found.set(place, { partition, offset, timestamp, differs: record.differsFrom(query) });
+        const restMs = Math.max(
+          0,
+          Math.floor(
+            batch.header.maxTimestamp + this.windowMs + deduplicationSlackMs(this.windowMs) - nowMs,
+          ),
+        );
+        found.set(place, {
+          partition,
+          offset,
+          timestamp,
+          restMs,
+          differs: record.differsFrom(query),
+        });
       }
     }
     return found;

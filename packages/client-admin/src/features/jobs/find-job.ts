@@ -135,13 +135,14 @@ async function byRecordId(
   const jobs = newestFirst(indexed === undefined || isListed ? others : [indexed, ...others]);
   const [newest] = jobs;
   const isForgotten = stored !== undefined && (newest === undefined || byAge(stored, newest) < 0);
-  const newestMs = (isForgotten ? stored : newest)?.timestamp ?? -1;
+  const last = isForgotten ? stored : newest;
+  const newestMs = last?.timestamp ?? -1;
   const { record } = scheduled;
   return {
     jobId,
     delayed:
       record && !hasArrived(scheduled, jobs, newestMs) ? delayedJobOf(record, jobId) : undefined,
-    removedAt: isLastRemoval(scheduled, jobs, newestMs) ? scheduled.removedAt : undefined,
+    removedAt: isLastRemoval(scheduled, jobs, last) ? scheduled.removedAt : undefined,
     jobs,
     forgotten: isForgotten ? { topic, ...stored } : undefined,
   };
@@ -158,18 +159,24 @@ const hasArrived = (
     : jobs.some((job) => tokenOfJob(job) === jobToken);
 
 /**
- * Whether the removal of a delayed job came after all these jobs. A job that was not delayed has its
- * sender's time, which may be behind the broker's, and an id is often added again right after its removal.
+ * Whether the removal of a delayed job came after all these jobs. Within a partition the offsets
+ * decide. Otherwise only times can: a job that was not delayed has its sender's, which may be behind the
+ * broker's, and an id is often added again right after its removal.
  */
 function isLastRemoval(
-  { removedAt }: ScheduledState,
+  { removedAt, removedBefore }: ScheduledState,
   jobs: readonly QueueJob[],
-  newestMs: number,
+  last: Position | undefined,
 ): boolean {
+  if (jobs.some(isUnfinished)) {
+    return false;
+  }
+  if (removedBefore && removedBefore.partition === last?.partition) {
+    return last.offset < removedBefore.offset;
+  }
   const [newest] = jobs;
   const hasBrokersTime = newest !== undefined && tokenOfJob(newest) !== undefined;
-  const latestMs = newestMs + (hasBrokersTime ? 0 : SKEW_MS);
-  return removedAt > Math.max(0, latestMs) && !jobs.some(isUnfinished);
+  return removedAt > Math.max(0, (last?.timestamp ?? -1) + (hasBrokersTime ? 0 : SKEW_MS));
 }
 
 function delayedJobOf(record: ScheduledRecord, jobId: string): DelayedJob {

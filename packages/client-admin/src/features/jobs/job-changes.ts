@@ -189,12 +189,19 @@ export async function sweepJobs(
 ): Promise<number> {
   const { change, groupId, newContext } = jobChange;
   const partitions = await partitionsOfQueue(newContext(), groupId, { ...options, topic });
+  const chosen = { waiting: states.includes("waiting"), retrying: states.includes("retrying") };
+  const topics = new Map(partitions.map((position) => [position.topic, position]));
+  const hasSeveralSteps = states.includes("delayed") || topics.size > 1;
+  if (hasSeveralSteps && (chosen.waiting || chosen.retrying)) {
+    await Promise.all(
+      Array.from(topics.values(), (it) => demandChangeable(jobChange, it, options)),
+    );
+  }
   let count = 0;
   // These go first, so that a job which becomes due meanwhile is found among the waiting ones.
-  for (const name of new Set(states.includes("delayed") ? partitions.map((it) => it.topic) : [])) {
+  for (const name of states.includes("delayed") ? topics.keys() : []) {
     count += await sweepDelayed(jobChange, name, options);
   }
-  const chosen = { waiting: states.includes("waiting"), retrying: states.includes("retrying") };
   for (const position of chosen.waiting || chosen.retrying ? partitions : []) {
     const request = {
       groupId,
@@ -215,6 +222,20 @@ export async function sweepJobs(
     } while (rest !== null);
   }
   return count;
+}
+
+/** A change of no jobs makes the leader check the rights and the ownership, before anything has changed. */
+async function demandChangeable(
+  { change, groupId, newContext }: JobChange,
+  position: Pick<ChosenJob, "partition" | "topic">,
+  options: CallOptions<Duration>,
+): Promise<void> {
+  const context = newContext();
+  const request = { groupId, partition: position.partition, change: jobChanges[change], jobs: [] };
+  await call(context, options, async (attempt) => {
+    const { nodeId, topicId } = await leaderOfJobs(context, position, attempt);
+    await context.client.request({ nodeId }, "changeQueueJobs", { ...request, topicId }, attempt);
+  });
 }
 
 async function sweepDelayed(

@@ -17,7 +17,7 @@ import type { QueueHolder } from "../queue-holder.js";
 import { windowOf } from "../queue-progress.js";
 import { type QueueDefaults, QueueSettings } from "../queue-settings.js";
 import { QueueStore } from "../queue-store.js";
-import { lengthOf, type QueueWindow } from "../queue-window.js";
+import { lengthOf, QueueWindow } from "../queue-window.js";
 import type { QueueBroker } from "../services.js";
 import { FigureReads } from "./figure-reads.js";
 
@@ -57,14 +57,21 @@ function failed(broker: QueueBroker, partitionName: PartitionName, cause: unknow
 }
 
 /**
- * Describes all partitions in which the group has started. Runs on its coordinator.
+ * Describes all partitions of the topics in which the group has started. Runs on its coordinator.
  * @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_COORDINATOR`, ...
  */
 export async function describeGroupQueues(
   broker: QueueBroker,
   groupId: string,
+  { onlyStarted = false } = {},
 ): Promise<QueueFigures[]> {
-  const partitions = await broker.groups.of(groupId).queuePartitions(groupId);
+  const started = await broker.groups.of(groupId).queuePartitions(groupId);
+  const partitions = groupBy(started, ({ topicId }) => topicId).flatMap(([topicId, some]) => {
+    const all = broker.controller.image.topicsById.get(topicId)?.partitions ?? [];
+    return onlyStarted || all.length <= some.length
+      ? some
+      : all.map(({ partition }) => ({ topicId, partition }));
+  });
   const byLeader = groupBy(
     partitions.map(({ partition, topicId }) => ({ topicId, partition })),
     (it) => broker.partitions.currentLeader(it.topicId, it.partition)?.leaderId ?? broker.nodeId,
@@ -181,7 +188,7 @@ async function countUndelivered(
 
 interface QueueState {
   readonly defaults: QueueDefaults;
-  /** Undefined if the queue has not started in the partition. */
+  /** Undefined if the queue does not read the topic. */
   readonly window: QueueWindow<QueueHolder> | undefined;
   readonly arePagesFull: boolean;
 }
@@ -204,6 +211,12 @@ export async function currentState(
     return { defaults: first.defaults, window: used, arePagesFull };
   }
   const { defaults, position } = withPages ? first : await store.read({ withPages: true });
+  if (position === null && first.readsTopic === true) {
+    // No worker has opened this partition yet, so its jobs wait from where the first one will start.
+    const settings = new QueueSettings(groupId, broker);
+    const start = await settings.startOffset(partition, defaults, broker.runtime.clock.nowMs());
+    return { defaults, window: new QueueWindow(start), arePagesFull };
+  }
   const clock = jobClock(broker.runtime.clock);
   const window = position === null ? undefined : windowOf<QueueHolder>(position, clock);
   window?.dropBefore(partition.logStartOffset);

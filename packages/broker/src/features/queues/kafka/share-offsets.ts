@@ -22,7 +22,7 @@ const topicIdOf = (broker: QueueBroker, name: string): string =>
 /** Kafka answers for an unknown group as for one without offsets. */
 async function figuresOf(broker: QueueBroker, groupId: string): Promise<QueueFigures[]> {
   try {
-    return await describeGroupQueues(broker, groupId);
+    return await describeGroupQueues(broker, groupId, { onlyStarted: true });
   } catch (error) {
     if (isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND") {
       return [];

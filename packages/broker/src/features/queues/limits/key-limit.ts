@@ -200,12 +200,26 @@ export class KeyLimit {
 
   /** @param more the jobs of the key that are about to be locked */
   #mustWait(offset: Offset, keyHash: KeyHash, more = 0): boolean {
-    const { next, parked } = this.#queue.window;
     if (keyHash === null || !this.isSet) {
       return false;
     }
-    const wouldOvertake = offset >= next && parked.heldBackKeys.countOf(keyHash) > 0;
-    return wouldOvertake || this.#runningOf(keyHash) + more >= this.#limit;
+    return this.#runningOf(keyHash) + more >= this.#limit || this.#wouldOvertake(offset, keyHash);
+  }
+
+  #wouldOvertake(offset: Offset, keyHash: number): boolean {
+    const { window } = this.#queue;
+    const { next, parked } = window;
+    if (parked.heldBackKeys.countOf(keyHash) === 0) {
+      return false;
+    }
+    // A claim puts new jobs into the window too. There they keep the older ones from returning, so
+    // they may wait only if they can be held back.
+    return (
+      offset >= next ||
+      (window.find(offset)?.attempts === 0 &&
+        this.#hasRoom &&
+        parked.holdsBackBefore(keyHash, offset))
+    );
   }
 
   #runningOf(keyHash: number): number {

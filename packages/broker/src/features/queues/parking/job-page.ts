@@ -96,15 +96,15 @@ export function heldBackCounts({ jobs }: QueuePage): Map<number, number> {
   return counts;
 }
 
-/** Whether the page holds back a job of the key. */
-export function holdsBack({ jobs }: QueuePage, keyHash: number): boolean {
+/** Returns the offset of the key's first job that the page holds back. */
+export function firstHeldBack({ jobs, number }: QueuePage, keyHash: number): Offset | undefined {
   const view = viewOf(jobs);
   for (let at = 0; at < jobs.length; at += JOB_BYTES) {
     if (isHeldBackAt(view, at) && keyHashAt(view, at) === keyHash) {
-      return true;
+      return number * PAGE_OFFSETS + view.getUint8(at);
     }
   }
-  return false;
+  return undefined;
 }
 
 /** @param jobs at least one, in the order of their offsets */

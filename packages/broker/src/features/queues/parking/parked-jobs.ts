@@ -11,7 +11,7 @@ import { groupBy } from "../../../util/group-by.js";
 import { HeldBackKeys } from "./held-back-keys.js";
 import {
   ALWAYS_DUE_MS,
-  holdsBack,
+  firstHeldBack,
   type JobPage,
   jobAt,
   jobsOf,
@@ -208,7 +208,7 @@ export class ParkedJobs {
     const start = this.#indexOf(this.heldBackKeys.startOf(keyHash));
     for (let index = start; index < this.#pages.length; index++) {
       const page = this.#pages[index] as JobPage;
-      if (page.heldBackCount > 0 && holdsBack(page, keyHash)) {
+      if (page.heldBackCount > 0 && firstHeldBack(page, keyHash) !== undefined) {
         const taken: ParkedJob[] = [];
         const kept: ParkedJob[] = [];
         for (const job of jobsOf(page)) {
@@ -220,6 +220,23 @@ export class ParkedJobs {
       }
     }
     return [];
+  }
+
+  /** Whether a job of the key is held back before the offset. */
+  holdsBackBefore(keyHash: number, offset: Offset): boolean {
+    const start = this.heldBackKeys.startOf(keyHash);
+    for (
+      let index = this.#indexOf(start);
+      (this.#pages[index]?.first ?? offset) < offset;
+      index++
+    ) {
+      const page = this.#pages[index] as JobPage;
+      const first = page.heldBackCount > 0 ? firstHeldBack(page, keyHash) : undefined;
+      if (first !== undefined) {
+        return first < offset;
+      }
+    }
+    return false;
   }
 
   /** Returns the offset before which at most `pageCount` pages have jobs from `from` on. */

@@ -1,6 +1,11 @@
 // The requests that retry and remove jobs. They go to the leader of the jobs' partition.
 
-import { brokerWithout, hasMark, removedJobsMark } from "@millrace/controller/internal";
+import {
+  brokerWithout,
+  hasMark,
+  readOnlyReason,
+  removedJobsMark,
+} from "@millrace/controller/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import { changeResults, jobChanges } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
@@ -34,9 +39,17 @@ async function enableRemovals({ controller }: QueueBroker): Promise<void> {
   await controller.submit("enableRemovedJobs", {});
 }
 
+/** @throws MillraceError `POLICY_VIOLATION` if another cluster runs the jobs, whatever happens here */
+function demandOwn({ controller }: QueueBroker, { topicId }: Target): void {
+  const readOnly = readOnlyReason(controller.image, topicId);
+  if (readOnly !== undefined) {
+    throw new MillraceError("POLICY_VIOLATION", `the jobs cannot be changed here: ${readOnly}`);
+  }
+}
+
 /**
  * Opens the queue, also if it has no worker, and resolves when the work's changes are durable.
- * Resolves to undefined if the queue has not started in the partition.
+ * Resolves to undefined if the queue does not read the topic.
  */
 async function withQueue<Result>(
   broker: QueueBroker,
@@ -48,8 +61,10 @@ async function withQueue<Result>(
   if (partition.leader?.isCaughtUp === false) {
     throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
   }
+  demandOwn(broker, target);
   // Opening a queue would fix its start in a topic that it does not read.
-  if ((await new QueueStore(broker, groupId, partition).read()).position === null) {
+  const { position, readsTopic } = await new QueueStore(broker, groupId, partition).read();
+  if (position === null && readsTopic !== true) {
     return undefined;
   }
   if (target.change === jobChanges.remove) {
@@ -62,6 +77,8 @@ async function withQueue<Result>(
     const result = await work(queue);
     await whenStored(broker, queue);
     queue.announceChanges();
+    // A switch-over that began meanwhile may have copied the queue without this change.
+    demandOwn(broker, target);
     return result;
   } finally {
     holder.close();

@@ -45,6 +45,9 @@ export interface ScheduleCounts
   readonly runs: Record<"started" | "merged", number>;
 }
 
+/** The records of a batch that the topic has dropped, because it had their ids. */
+type Dropped = ReadonlyMap<Entry, { readonly differs: boolean }>;
+
 export interface LaneContext extends SectionContext {
   readonly services: SchedulerServices;
   readonly log: ScheduleLog;
@@ -163,14 +166,16 @@ export class Lane extends Section implements PartitionName {
     const delivery = repeated ?? (await this.#announceNext(topic));
     const offsets = delivery?.offsets ?? [];
     const records = await log.read(offsets, openEnvelope);
+    let dropped: Dropped | undefined;
     if (topic !== undefined && delivery !== undefined) {
       const attempt = { topic, records, isRepeated: repeated !== undefined };
-      if (!(await this.#sendOrWithdraw(delivery, attempt))) {
+      dropped = await this.#sendOrWithdraw(delivery, attempt);
+      if (dropped === undefined) {
         return;
       }
     }
     this.isFailing = false;
-    await this.#finish([...records.values()], topic);
+    await this.#finish([...records.values()], topic, dropped);
     for (const offset of offsets) {
       this.remove(offset);
     }
@@ -186,7 +191,11 @@ export class Lane extends Section implements PartitionName {
   }
 
   /** Stores the tombstones, together with a receipt for each record id. */
-  async #finish(entries: readonly Entry[], topic: string | undefined): Promise<void> {
+  async #finish(
+    entries: readonly Entry[],
+    topic: string | undefined,
+    dropped?: Dropped,
+  ): Promise<void> {
     const { log, notesOn, onDelivered, services } = this.#context;
     const notes = entries.flatMap(notesOn);
     if (notes.length > 0) {
@@ -197,7 +206,7 @@ export class Lane extends Section implements PartitionName {
     const records = entries.map(tombstoneOf);
     const nowMs = clock.nowMs();
     for (const entry of entries) {
-      const receipt = config && receiptOf(entry, nowMs, config);
+      const receipt = config && receiptOf(entry, nowMs, config, dropped?.get(entry));
       if (receipt !== undefined) {
         records.push(enclose(receipt, newKey(random)));
         onDelivered(entry.offset);
@@ -206,18 +215,17 @@ export class Lane extends Section implements PartitionName {
     await log.write(records);
   }
 
-  /** Resolves to false if the topic has refused the batch. Its records then wait again. */
+  /** Resolves to undefined if the topic has refused the batch. Its records then wait again. */
   async #sendOrWithdraw(
     delivery: Delivery,
     { isRepeated, records, topic }: Attempt,
-  ): Promise<boolean> {
+  ): Promise<Dropped | undefined> {
     const { offsets } = delivery;
     try {
-      await this.#send(
+      return await this.#send(
         delivery,
         offsets.flatMap((offset) => records.get(offset) ?? []),
       );
-      return true;
     } catch (error) {
       if (!this.#provesUnstored(error, isRepeated)) {
         throw error;
@@ -233,7 +241,7 @@ export class Lane extends Section implements PartitionName {
         this.#setAside(only, topic, error);
         this.refused.retryLater();
       }
-      return false;
+      return undefined;
     }
   }
 
@@ -391,9 +399,9 @@ export class Lane extends Section implements PartitionName {
     });
   }
 
-  async #send(delivery: Delivery, records: readonly Entry[]): Promise<void> {
+  async #send(delivery: Delivery, records: readonly Entry[]): Promise<Dropped> {
     if (records.length === 0) {
-      return;
+      return new Map();
     }
     const { services } = this.#context;
     const { clock, compute } = services.runtime;
@@ -406,7 +414,9 @@ export class Lane extends Section implements PartitionName {
     const producerEpoch = LASTING_PRODUCER_EPOCH;
     const batch = builder.build({ producerId, producerEpoch, baseSequence, compute });
     try {
-      await within(clock, SEND_TIMEOUT_MS, new InternalProducer(services).sendTo(this, batch));
+      const sent = new InternalProducer(services).sendTo(this, batch);
+      const duplicates = await within(clock, SEND_TIMEOUT_MS, sent);
+      return new Map(Array.from(duplicates, ([index, first]) => [records[index] as Entry, first]));
     } catch (error) {
       // The target has lost earlier batches, so it lacks this one too. A former leader gets the
       // same error for an old batch, but cannot announce another.

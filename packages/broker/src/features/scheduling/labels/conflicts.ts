@@ -83,7 +83,8 @@ export function judgeRecords(entries: readonly EntryHead[], circumstances: Circu
   };
   const sendFirst = (record: EntryHead): void => {
     const wasAdmitted = record.isReplacement === true || rankOf(record) === 0 || hasLeft(record);
-    if (receipt === undefined || wasAdmitted) {
+    // A dropped record's receipt only informs its sender. The next record may be due after the window.
+    if (receipt === undefined || receipt.label?.isDuplicate === true || wasAdmitted) {
       holder = record;
     } else if (isInTopic(record) === true) {
       losers.push(duplicateOf(receipt, record));

@@ -58,6 +58,8 @@ export const MOVE_BYTES = 256;
 const DEFAULT_WINDOW_MS = Number(topicConfigKeys["deduplication.window.ms"].default);
 
 const REMOVAL_MS = 3_600_000;
+/** Differs from the checksum of every record. */
+export const OTHER_CHECKSUM = 2 ** 32;
 
 const decoder = createTextDecoder();
 
@@ -216,15 +218,23 @@ export function receiptOf(
   entry: EntryHead,
   deliveredAtMs: number,
   { deduplicationWindowMs: windowMs = DEFAULT_WINDOW_MS }: LogConfig,
+  duplicate?: { readonly differs: boolean },
 ): Entry | undefined {
-  const { checksum = null, dueAtMs: wasDueAt, label } = entry;
+  const { dueAtMs: wasDueAt, label } = entry;
+  const checksum = duplicate?.differs === true ? OTHER_CHECKSUM : (entry.checksum ?? null);
   if (label?.kind !== "record" || label.name === "" || windowMs === 0) {
     return undefined;
   }
   return {
     ...entry,
     dueAtMs: Math.min(Math.ceil(deliveredAtMs + windowMs), Number.MAX_SAFE_INTEGER),
-    label: { ...labelOf("receipt", label.name), origin: originOf(entry), wasDueAt, checksum },
+    label: {
+      ...labelOf("receipt", label.name),
+      origin: originOf(entry),
+      wasDueAt,
+      checksum,
+      isDuplicate: duplicate !== undefined,
+    },
     key: null,
     value: null,
     headers: [],
@@ -232,7 +242,7 @@ export function receiptOf(
 }
 
 /** Returns the receipt that tells for an hour that a delayed job was removed. */
-export function removalOf(entry: EntryHead, nowMs: number): EntryContent {
+export function removalOf(entry: EntryHead, nowMs: number, topicEnd: Offset | null): EntryContent {
   const { label, partition, topicId } = entry;
   const name = label?.kind === "record" ? label.name : "";
   const wasDueAt = Math.floor(nowMs);
@@ -240,7 +250,13 @@ export function removalOf(entry: EntryHead, nowMs: number): EntryContent {
     topicId,
     partition,
     dueAtMs: wasDueAt + REMOVAL_MS,
-    label: { ...labelOf("receipt", name), origin: originOf(entry), wasDueAt, isRemoval: true },
+    label: {
+      ...labelOf("receipt", name),
+      origin: originOf(entry),
+      wasDueAt,
+      isRemoval: true,
+      topicEnd,
+    },
     key: null,
     value: null,
     headers: [],

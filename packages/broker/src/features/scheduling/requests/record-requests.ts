@@ -1,6 +1,6 @@
 // Finds, cancels and reschedules single records in one partition of the schedule.
 
-import { mirroredTopics } from "@millrace/controller/internal";
+import { mirroredTopics, readOnlyReason } from "@millrace/controller/internal";
 import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { copyOriginOf, idTokenOf } from "@millrace/protocol/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
@@ -17,11 +17,16 @@ import {
   nameOf,
   newKey,
   openEnvelope,
+  receiptOf,
   removalOf,
 } from "../log/entry.js";
 import { tombstoneOf } from "../log/schedule-log.js";
 import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
 import { type Authorize, demandWritable } from "./change-checks.js";
+import { ANSWER_MS, takenIds, topicEndOf } from "./topic-questions.js";
+
+/** The pause before another look at a record whose delivery has begun. */
+const DELIVERY_MS = 10;
 
 interface BrokerId {
   readonly offset: Offset;
@@ -42,6 +47,13 @@ interface NewTime {
   readonly delayMs: number | undefined;
 }
 
+interface Confirmation {
+  /** The record or the receipt that has each id. */
+  readonly holders: readonly (EntryHead | undefined)[];
+  /** Whether the topic may still drop one of these records for an id that it has now. */
+  readonly isUnchecked: boolean;
+}
+
 export class RecordRequests {
   readonly #context: SchedulerContext;
   readonly #labelled: LabelledEntries;
@@ -60,32 +72,88 @@ export class RecordRequests {
     return this.#labelled.rounds.read(() => this.#locate(name));
   }
 
-  /** Resolves to the time at which a job with this id was removed; 0 if no receipt says so. */
-  removedAt(id: BrokerId | RecordName): Promise<number> {
+  /** Resolves to the receipt of the removal of a job with this id. */
+  removal(id: BrokerId | RecordName): Promise<EntryHead | undefined> {
     const { names, rounds } = this.#labelled;
     const name =
       "recordId" in id ? nameOf.record(id.topicId, id.recordId) : nameOf.token(id.token ?? "");
     return rounds.read(async () => {
       const receipts = (await names.find(name)).filter(({ label }) => label?.kind === "receipt");
       const newest = receipts.at(-1);
-      return newest?.label?.isRemoval && isFor(newest, id) ? newest.label.wasDueAt : 0;
+      return newest?.label?.isRemoval && isFor(newest, id) ? newest : undefined;
     });
   }
 
   /** Cancels a delayed job, and leaves a receipt of its removal. Resolves as `cancel` does. */
-  remove(id: BrokerId | RecordName, authorize: Authorize): Promise<boolean> {
+  async remove(id: BrokerId | RecordName, authorize: Authorize): Promise<boolean> {
     const { services } = this.#context;
-    return this.#change(id, async (entry) => {
+    // The topic is asked outside the rounds, which must not wait for its leader.
+    const seen = await this.get(id);
+    const end = seen?.label?.name ? await topicEndOf(services, seen) : null;
+    return await this.#change(id, async (entry) => {
       authorize(entry);
       this.#demandOwn(entry);
       await enableLabels(services);
       const { clock, random } = services.runtime;
-      return await this.#cancel(entry, [enclose(removalOf(entry, clock.nowMs()), newKey(random))]);
+      const receipt = removalOf(
+        entry,
+        clock.nowMs(),
+        entry.partition === seen?.partition ? end : null,
+      );
+      return await this.#cancel(entry, [enclose(receipt, newKey(random))]);
     });
   }
 
-  /** Resolves to the record or the receipt that has each record id. */
-  async holdersOf(records: readonly RecordName[]): Promise<(EntryHead | undefined)[]> {
+  /**
+   * Tells senders what has become of their records. One whose id the topic will still have when it is
+   * due is dropped now, while its sender can be told. Its receipt gives a repeated request the same answer.
+   */
+  async confirm(topicId: TopicId, recordIds: readonly string[]): Promise<Confirmation> {
+    const { services } = this.#context;
+    const { clock } = services.runtime;
+    const names = recordIds.map((recordId) => ({ topicId, recordId }));
+    let holders = await this.#holdersOf(names);
+    const giveUpAtMs = clock.monotonicMs() + 2 * ANSWER_MS;
+    do {
+      const waiting = [...new Set(holders)].filter(mayBeDuplicate);
+      if (waiting.length === 0) {
+        return { holders, isUnchecked: false };
+      }
+      const { differs, isComplete } = await takenIds(services, topicId, waiting);
+      if (differs.size === 0) {
+        return { holders, isUnchecked: !isComplete };
+      }
+      const drops = Array.from(differs, ([entry, isOther]) => this.#dropDuplicate(entry, isOther));
+      if ((await Promise.all(drops)).includes(false)) {
+        await clock.sleep(DELIVERY_MS);
+      }
+      holders = await this.#holdersOf(names);
+    } while (clock.monotonicMs() < giveUpAtMs);
+    return { holders, isUnchecked: holders.some(mayBeDuplicate) };
+  }
+
+  /** Leaves a due record to its delivery, because the id in the topic may be its own. */
+  #dropDuplicate(entry: EntryHead, differs: boolean): Promise<boolean> {
+    const { controller, partitions, runtime } = this.#context.services;
+    const { dueAtMs, offset, topicId } = entry;
+    const carryOut = async (): Promise<boolean> => {
+      const nowMs = runtime.clock.nowMs();
+      const config = partitions.config(controller.image.topicsById.get(topicId)?.name ?? "");
+      const receipt = receiptOf(entry, nowMs, config, { differs });
+      const isOwn = readOnlyReason(controller.image, topicId) === undefined;
+      if (receipt === undefined || dueAtMs <= nowMs || !isOwn) {
+        return false;
+      }
+      const isDropped = await this.#replace(entry, [enclose(receipt, newKey(runtime.random))]);
+      if (isDropped) {
+        this.#context.count(topicId, differs ? "differing_duplicate" : "duplicate");
+      }
+      return isDropped;
+    };
+    return this.#labelled.rounds.change(() => Promise.resolve({ subject: offset, carryOut }));
+  }
+
+  async #holdersOf(records: readonly RecordName[]): Promise<(EntryHead | undefined)[]> {
     const { checks, names, rounds } = this.#labelled;
     const wanted = records.map(({ recordId, topicId }) => nameOf.record(topicId, recordId));
     for (;;) {
@@ -195,7 +263,7 @@ export class RecordRequests {
     return isCancelled;
   }
 
-  async #replace(entry: Entry, successors: readonly NewRecord[]): Promise<boolean> {
+  async #replace(entry: EntryHead, successors: readonly NewRecord[]): Promise<boolean> {
     const section = this.#context.sectionAt(entry.offset);
     if (section === undefined || !section.reserve(entry.offset)) {
       return false;
@@ -235,6 +303,10 @@ export class RecordRequests {
     return waiting.get(offset) && (await log.read([offset], openEnvelope)).get(offset);
   }
 }
+
+/** A replacement is always stored, and a record with an origin was confirmed before it moved. */
+const mayBeDuplicate = (entry: EntryHead | undefined): entry is EntryHead =>
+  entry?.label?.kind === "record" && entry.label.origin === null && entry.isReplacement !== true;
 
 const isFor = (entry: EntryHead, { topicId = entry.topicId }: BrokerId | RecordName): boolean =>
   topicId === entry.topicId;

@@ -1,0 +1,89 @@
+// What the schedule asks the leader of a delayed record's topic while a client waits. The schedule
+// must work while that leader is away, so each question has a short time limit, and may stay unanswered.
+
+import { textBytes } from "@millrace/client-core";
+import { LATEST_TIMESTAMP, type Offset, type TopicId } from "@millrace/protocol";
+import { decodeDuplicates } from "@millrace/protocol/internal";
+import { haveIdsMoved } from "../../../partitions/record-ids/other-partitions.js";
+import { groupBy } from "../../../util/group-by.js";
+import { within } from "../../../util/within.js";
+import type { SchedulerServices } from "../delivery/lane.js";
+import type { EntryHead } from "../log/entry.js";
+
+export const ANSWER_MS = 1_000;
+
+const options = { channel: "record-ids", timeoutMs: ANSWER_MS } as const;
+
+export interface TakenIds {
+  /** The records whose ids the topic will still have when they are due, and whether their contents differ. */
+  readonly differs: ReadonlyMap<EntryHead, boolean>;
+  /** False if a leader could not tell. */
+  readonly isComplete: boolean;
+}
+
+/** @param entries waiting records of one topic, each with an id */
+export async function takenIds(
+  services: SchedulerServices,
+  topicId: TopicId,
+  entries: readonly EntryHead[],
+): Promise<TakenIds> {
+  const { controller, nodes, partitions: hosted, runtime } = services;
+  const { name = "", partitions = [] } = controller.image.topicsById.get(topicId) ?? {};
+  const differs = new Map<EntryHead, boolean>();
+  const ask = async (partition: number, some: readonly EntryHead[]): Promise<boolean> => {
+    const request = {
+      topicId,
+      asking: partition,
+      partitions: [partition],
+      partitionCount: partitions.length,
+      producerId: -1,
+      producerEpoch: -1,
+      recordIds: some.map(({ label }) => textBytes(label?.name ?? "")),
+      contents: some.map(({ checksum = 0 }) => ({ checksum, digest: "" })),
+      wantsRests: true,
+    };
+    const askedAtMs = runtime.clock.nowMs();
+    const response = nodes.request(
+      partitions[partition]?.leader ?? -1,
+      "findDuplicates",
+      request,
+      options,
+    );
+    const { duplicates, restsMs = [] } = (await within(runtime.clock, ANSWER_MS, response)).body;
+    const found = [...decodeDuplicates(duplicates)];
+    for (const [index, [place, first]] of found.slice(0, restsMs.length).entries()) {
+      const entry = some[place] as EntryHead;
+      if (entry.dueAtMs <= askedAtMs + (restsMs[index] as number)) {
+        differs.set(entry, first.differs);
+      }
+    }
+    // A leader of 0.6.0 does not say for how long it keeps an id.
+    return restsMs.length === found.length;
+  };
+  const { deduplicationWindowMs: windowMs = 0 } = hosted.config(name);
+  const asked = haveIdsMoved(hosted.recordIds, topicId, windowMs)
+    ? partitions.map(({ partition }) => ask(partition, entries))
+    : groupBy(entries, ({ partition }) => partition).map(([partition, some]) =>
+        ask(partition, some),
+      );
+  const answers = await Promise.all(asked.map((answer) => answer.catch(() => false)));
+  return { differs, isComplete: !answers.includes(false) };
+}
+
+/** Resolves to the high watermark of the record's partition; null if its leader does not tell. */
+export async function topicEndOf(
+  { nodes, partitions, runtime }: SchedulerServices,
+  { partition, topicId }: EntryHead,
+): Promise<Offset | null> {
+  const leaderId = partitions.currentLeader(topicId, partition)?.leaderId ?? -1;
+  const wanted = { topicId, partition, timestamp: LATEST_TIMESTAMP, currentLeaderEpoch: -1 };
+  const response = nodes.request(
+    leaderId,
+    "listOffsets",
+    { isolationLevel: 0, partitions: [wanted] },
+    options,
+  );
+  const answer = await within(runtime.clock, ANSWER_MS, response).catch(() => undefined);
+  const listed = answer?.body.partitions[0];
+  return listed?.errorCode === 0 ? listed.offset : null;
+}

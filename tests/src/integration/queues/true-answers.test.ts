@@ -1,0 +1,197 @@
+// What a call says about a queue's jobs is what becomes of them.
+
+import { MillraceError } from "@millrace/protocol";
+import { createTestBroker } from "@millrace/testing";
+import { defineQueue, json } from "millrace";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { withSites } from "../mirrors/sites.js";
+import { simulated } from "../sdk/sdk-world.js";
+import {
+  at,
+  Crew,
+  GROUP,
+  killLeader,
+  openQueue,
+  sendKeys,
+  TOPIC,
+  times,
+} from "./controlled-queue.js";
+
+async function scene(options = {}, brokerOptions = {}) {
+  const broker = await createTestBroker(brokerOptions);
+  onTestFinished(() => broker.close());
+  const client = broker.client();
+  return { broker, client, queue: client.queue(defineQueue("reports", options)) };
+}
+
+describe("a delayed job whose id the topic has", () => {
+  it.each([0, 20, "10m"])("is a duplicate for each sender, with a delay of %s", (delayMs) =>
+    simulated(
+      async ({ client, connect }) => {
+        const queues = [client, connect(), connect()].map((it) => it.queue(defineQueue("reports")));
+        const [queue] = queues;
+        await queue.add("May", { id: "a" });
+        await queue.remove("a");
+        const added = await Promise.all(queues.map((it) => it.add("May", { id: "a", delayMs })));
+        expect(added.map(({ differs, duplicate }) => [duplicate, differs])).toEqual(
+          times(3, [true, undefined]),
+        );
+        expect(await queue.add("June", { id: "a", delayMs })).toMatchObject({
+          duplicate: true,
+          differs: true,
+          jobId: "a",
+        });
+        expect(await queue.counts()).toMatchObject({ delayed: 0, waiting: 0 });
+      },
+      { nodes: 3 },
+    ),
+  );
+
+  it("runs if it is due after the window, or replaces, whatever the first job's timestamp is", async () => {
+    const { broker, client, queue } = await scene();
+    await queue.ready();
+    await client
+      .producer()
+      .send(
+        ["a", "b"].map((recordId) => ({ topic: "reports", recordId, value: "1", timestamp: 5 })),
+      );
+    expect((await queue.add(2, { id: "a", delayMs: "50m" })).duplicate).toBe(true);
+    await broker.restart();
+    expect((await queue.add(3, { id: "a", delayMs: "70m" })).duplicate).toBe(false);
+    await queue.add(4, { id: "b", delayMs: "1m", replace: true });
+    await broker.advance("71m");
+    expect((await broker.records("reports")).map((it) => it.json())).toEqual([1, 1, 4, 3]);
+  });
+
+  it("is accepted with a warning while the topic has no leader", () =>
+    simulated(
+      async ({ client, sleep, warnings, world: { prod } }) => {
+        await prod.admin.createTopic(TOPIC, { partitions: 1, replicationFactor: 1 });
+        const producer = client.producer();
+        const send = (recordId) =>
+          producer.send({ topic: TOPIC, recordId, value: "x", delayMs: "10m" });
+        await send("a");
+        await killLeader(prod, 60_000);
+        await sleep(10_000);
+        expect((await send("b")).duplicate).toBe(false);
+        expect(warnings).toContainEqual(expect.stringContaining("could not check"));
+      },
+      { nodes: 3 },
+    ));
+});
+
+it.each([-1_800_000, 0, 1_800_000])(
+  "orders a removal among jobs whose sender's clock is off by %i ms",
+  async (skewMs) => {
+    const { broker, client, queue } = await scene({ result: json() });
+    await queue.ready();
+    void queue.work(({ data }) => data);
+    const addPlain = (recordId) =>
+      client
+        .producer()
+        .send({ topic: "reports", recordId, value: "1", timestamp: Date.now() + skewMs });
+    await addPlain("before");
+    await queue.result("before");
+    await expect.poll(async () => (await queue.job("before")).state).toBe("done");
+    for (const id of ["before", "after"]) {
+      await queue.add(2, { id, delayMs: "1h", replace: true });
+      await queue.remove(id);
+    }
+    await addPlain("after");
+    await expect.poll(async () => (await queue.job("after")).state).toBe("done");
+    await broker.restart();
+    await expect(queue.result("before")).rejects.toMatchObject({ code: "JOB_REMOVED" });
+    expect(await queue.result("after")).toBe(1);
+  },
+);
+
+it("gives a job its own id, although it has another job's headers", async () => {
+  const { broker, queue } = await scene({ result: json() });
+  void queue.work(({ jobId }) => jobId);
+  await queue.add("charge", { id: "order-17" });
+  const [{ headers }] = await broker.records("reports");
+  for (const delay of [{}, { delayMs: 1 }]) {
+    const { jobId } = await queue.add("mail", { headers, ...delay });
+    expect(await queue.result(jobId)).toBe(jobId);
+  }
+  expect(await queue.job("order-17")).toMatchObject({ offset: 0 });
+});
+
+it("counts and clears the jobs of added partitions, and none of another topic", async () => {
+  const { client, queue } = await scene({}, { topics: ["copy"] });
+  await queue.ready();
+  const member = client.consumer({ group: "reports", topics: "copy", mode: "queue" });
+  await member.ready();
+  await member.close();
+  await client.admin().createPartitions("reports", 3);
+  await client
+    .producer()
+    .send([0, 1, 2].map((partition) => ({ topic: "reports", partition, value: "1" })));
+  await client.producer().send({ topic: "copy", value: "1" });
+  expect((await queue.counts()).waiting).toBe(3);
+  expect(await queue.clear()).toBe(3);
+  const figures = await client.admin().describeQueue("reports");
+  expect(figures.map(({ waiting }) => waiting)).toEqual([1, 0, 0, 0]);
+});
+
+it("removes no job in a mirror's copy, nor in the old cluster after a switch-over", () =>
+  withSites(async ({ eu, us }) => {
+    await openQueue(eu);
+    await sendKeys(eu, [null]);
+    await us.admin.mirrors.create(TOPIC, { from: eu.address });
+    await us.caughtUp();
+    const refusal = { code: "POLICY_VIOLATION" };
+    await expect(us.admin.queues.remove(GROUP, at(0))).rejects.toMatchObject(refusal);
+    await us.admin.mirrors.promote(TOPIC);
+    await expect(eu.admin.queues.remove(GROUP, at(0))).rejects.toMatchObject(refusal);
+    await expect(eu.admin.queues.clear(GROUP)).rejects.toMatchObject(refusal);
+    expect(await us.admin.queues.remove(GROUP, at(0))).toBe(true);
+  }));
+
+it("keeps the delayed jobs if the leader refuses a clear", () =>
+  simulated(async ({ client, world: { prod } }) => {
+    const queue = client.queue(defineQueue("reports"));
+    await queue.add(1, { delayMs: "1h" });
+    const request = prod.client.request.bind(prod.client);
+    const refusal = new MillraceError("GROUP_AUTHORIZATION_FAILED");
+    prod.client.request = (target, api, ...rest) =>
+      ["changeQueueJobs", "sweepQueue"].includes(api)
+        ? Promise.reject(refusal)
+        : request(target, api, ...rest);
+    const cleared = prod.admin.queues.clear("reports", { states: ["delayed", "waiting"] });
+    await expect(cleared).rejects.toMatchObject({ code: refusal.code });
+    expect((await queue.counts()).delayed).toBe(1);
+  }));
+
+it("keeps a key's order when a new leader learns of a later job from its worker", () =>
+  simulated(async ({ sleep, world: { prod } }) => {
+    await prod.admin.createTopic(TOPIC, { partitions: 1 });
+    await openQueue(prod);
+    await prod.admin.queues.setLimits(GROUP, { maxRunningPerKey: 1 });
+    const crew = new Crew(prod).hire();
+    crew.onStart = (run) => [0, 7].includes(run.record.offset) || run.end();
+    for (const _ of ["stored", "only in memory"]) {
+      await sendKeys(prod, [...times(3, "north"), "south"]);
+      await sleep(1_500);
+    }
+    await killLeader(prod, 500);
+    crew.runs[0].end();
+    await sleep(15_000);
+    expect(crew.offsets).toEqual([0, 3, 7, 1, 2, 4, 5, 6]);
+  }));
+
+it("deletes a schedule by the id that it has returned, and none of another queue", async () => {
+  const { client, queue } = await scene();
+  const { id } = await queue.schedule("weekly", { cron: "0 8 * * 1" }, {});
+  expect(await client.queue(defineQueue("others")).unschedule(id)).toBe(false);
+  expect([await queue.unschedule(id), await queue.unschedule("weekly")]).toEqual([true, false]);
+});
+
+it("gives a new queue one partition, whatever the broker's default is", () =>
+  simulated(
+    async ({ client }) => {
+      await client.queue(defineQueue("reports")).ready();
+      expect((await client.admin().describeTopic("reports")).partitions).toHaveLength(1);
+    },
+    { broker: { "num.partitions": "3" } },
+  ));
