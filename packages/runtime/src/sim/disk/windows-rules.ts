@@ -1,4 +1,4 @@
-// What Windows refuses because a file is open. Microsoft documents the rules for renames under
+// Windows' rules for open files, on a simulated disk. Microsoft documents those for renames under
 // FILE_RENAME_INFORMATION. Node opens a file with FILE_SHARE_DELETE, so the process may rename and
 // remove its own open files. Another program is taken to share nothing.
 

@@ -2,6 +2,7 @@
 // testing: each seed has its own mixture.
 
 import type { Random } from "@millrace/runtime";
+import type { MutationKind } from "@millrace/simulation";
 import type { StorageConfig } from "@millrace/storage";
 
 export interface Hazards {
@@ -24,6 +25,8 @@ export interface Hazards {
   /** Actors that append. */
   readonly appenders: number;
   readonly isCompacting: boolean;
+  /** The operations at which a running process crashes. By default, all kinds are equally likely. */
+  readonly crashKinds?: readonly MutationKind[];
 }
 
 export function drawHazards(random: Random): Hazards {

@@ -4,7 +4,7 @@ import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { drawHazards } from "./hazards.js";
 import { plantStorageBug, type StorageBug } from "./planted-bugs.js";
-import { replacedOpenFile, scanFiles, withLateRemovals } from "./windows.js";
+import { aimedAtRenames, replacedOpenFile, scanFiles, withLateRemovals } from "./windows.js";
 import { StorageWorld } from "./world.js";
 
 /** A seed counts only with at least so many batches acknowledged. */
@@ -23,9 +23,10 @@ export async function runStorageSeed(
     maxVirtualMs: VIRTUAL_MS_MAX,
     ...(log === undefined ? {} : { log }),
   });
+  const hazards = drawHazards(simulation.random);
   const world = new StorageWorld({
     simulation,
-    hazards: drawHazards(simulation.random),
+    hazards: system === "windows" && seed % 3 === 0 ? aimedAtRenames(hazards) : hazards,
     plant: (runtime) => {
       const planted = plantStorageBug(runtime, bug);
       return system === "windows" && seed % 4 !== 0 ? withLateRemovals(planted) : planted;

@@ -102,7 +102,7 @@ export const storageSuite: Suite<StorageBug> = {
   run: runStorageSeed,
 };
 
-/** The same seeds on a disk with Windows' rules. */
+/** The same seeds on a disk with Windows' rules. Every third one is aimed at renames. */
 export const windowsStorageSuite: Suite<StorageBug> = {
   ...storageSuite,
   name: "storage-windows",

@@ -99,8 +99,9 @@ export function armCrash(
   node: SimNode,
   random: Random,
   crash: (options: CrashOptions, at: MutationKind) => void,
+  kinds: readonly MutationKind[] = crashKinds,
 ): () => void {
-  const kind = random.float() < 0.8 ? crashKinds[random.below(crashKinds.length)] : undefined;
+  const kind = random.float() < 0.8 ? kinds[random.below(kinds.length)] : undefined;
   // Some kinds are rare, and the first of them must do.
   const isRare = kind === "createDirectory" || kind === "removeDirectory";
   let left = isRare ? 0 : random.below(kind === undefined ? 120 : 8);

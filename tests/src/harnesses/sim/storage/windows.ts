@@ -1,7 +1,16 @@
 // The storage suite on a disk with Windows' rules, beside a program that holds files.
 
 import type { SimDisk, Simulation } from "@millrace/simulation";
+import type { Hazards } from "./hazards.js";
 import type { PlantedRuntime } from "./planted-bugs.js";
+
+/**
+ * Aims a seed at renames, where Windows differs. The usual mixture spreads its crashes over nine
+ * kinds of operations, and most of its seeds have no compacted log, which renames most often.
+ */
+export function aimedAtRenames(hazards: Hazards): Hazards {
+  return { ...hazards, isCompacting: true, crashAtOperation: 0.7, crashKinds: ["rename"] };
+}
 
 /** A virus scanner opens a file just before storage renames, replaces or removes it. */
 export function scanFiles(simulation: Simulation, disk: SimDisk): void {

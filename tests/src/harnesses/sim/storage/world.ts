@@ -241,14 +241,14 @@ export class StorageWorld {
     const { random } = this.#simulation;
     const crashed = new Promise<Ending>((resolve) => {
       if (random.float() < this.#hazards.crashAtOperation) {
-        const stop = armCrash(this.#node, random, (_, at) => {
+        const crash = (_: unknown, at: MutationKind): void => {
           const ending = this.#powerOrKill();
           if (!life.isOver) {
             this.#crash(ending, at, life);
             resolve(ending);
           }
-        });
-        this.#disarm = stop;
+        };
+        this.#disarm = armCrash(this.#node, random, crash, this.#hazards.crashKinds);
       }
     });
     const appenders = Array.from({ length: this.#hazards.appenders }, () => appender);
