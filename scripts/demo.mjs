@@ -14,7 +14,7 @@ import { parseArgs } from "node:util";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { readDataset } from "./demo/dataset.js";
-import { START_TIMEOUT_MS, startClient, stopAll } from "./demo/processes.js";
+import { startClient, stopAll } from "./demo/processes.js";
 import { bold, count, dim, green, red, Screen } from "./demo/screen.js";
 import { OneBroker, ThreeBrokers } from "./demo/stages.js";
 import { isPerfect } from "./demo/verdict.js";
@@ -101,14 +101,12 @@ async function waitUntil(condition, failed) {
   while (!condition()) {
     await Promise.race([sleep(20), failed]);
     const sum = state.acknowledged + state.received;
-    // Before the first record, the clients may still be starting.
-    const limitMs = sum === 0 ? START_TIMEOUT_MS : STALL_MS;
     if (sum !== lastSum) {
       lastSum = sum;
       lastChangeMs = performance.now();
-    } else if (performance.now() - lastChangeMs > limitMs) {
+    } else if (performance.now() - lastChangeMs > STALL_MS) {
       throw new Error(
-        `nothing happened for ${limitMs / 1000} s: ${count(state.acknowledged)} records acknowledged, ${count(state.received)} of ${count(state.total)} received`,
+        `nothing happened for ${STALL_MS / 1000} s: ${count(state.acknowledged)} records acknowledged, ${count(state.received)} of ${count(state.total)} received`,
       );
     }
   }

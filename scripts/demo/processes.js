@@ -8,8 +8,7 @@ import { fileURLToPath } from "node:url";
 import { stopChild } from "@millrace/server/internal";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
-/** A first start can be slow on a busy laptop, or beside a virus scanner. */
-export const START_TIMEOUT_MS = 120_000;
+const START_TIMEOUT_MS = 20_000;
 const running = new Set();
 
 function track(child) {
