@@ -24,6 +24,7 @@ it("starts while its replicas move away, and deletes each of their logs once", (
     const getLog = (name, partition) => running.logs.getLog(name, partition);
     const logs = {
       getLog,
+      names: running.logs.names,
       logs: () => [0, 1, 2].flatMap((partition) => getLog("t", partition) ?? []),
       async deleteLog(log) {
         if (log.partition === 1) {
@@ -39,7 +40,8 @@ it("starts while its replicas move away, and deletes each of their logs once", (
     assign(1, [7]);
 
     const runtime = world.simulation.node("broker").runtime();
-    const set = await PartitionSet.open({ controller, logs, runtime, topicDefaults: {} });
+    const options = { controller, logs, runtime, topicDefaults: {}, recordIdsMax: 1_000 };
+    const set = await PartitionSet.open(options);
 
     expect([[...set], logs.logs()]).toEqual([[], []]);
   }));

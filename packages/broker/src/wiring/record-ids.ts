@@ -4,7 +4,8 @@ import type { Part, PartContext } from "./part.js";
 
 const INTERVAL_MS = 1_000;
 
-function maintainNames(partitions: PartContext["partitions"]): void {
+function maintain(partitions: PartContext["partitions"]): void {
+  partitions.recordIds.expire();
   for (const partition of partitions) {
     partition.names.maintain();
   }
@@ -15,10 +16,7 @@ export const recordIdsPart = ({
   partitions,
   partitions: { names, recordIds },
 }: PartContext): Part => ({
-  timers: [
-    { name: "record ids", intervalMs: INTERVAL_MS, run: () => recordIds.expire() },
-    { name: "name indexes", intervalMs: INTERVAL_MS, run: () => maintainNames(partitions) },
-  ],
+  timers: [{ name: "record ids", intervalMs: INTERVAL_MS, run: () => maintain(partitions) }],
   metrics(text) {
     const indexBytes = [...recordIds.windows].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     text.add("millrace_record_ids", recordIds.idCount);
