@@ -161,9 +161,10 @@ const clientCalls = {
     first(
       client.consumer({ group: `q${++names}`, topics: "mail", mode: "queue" }).records(options),
     ),
+  // This worker gets no job. One that has finished a job waits for the broker, as a test below shows.
   queueRun: (client, options) =>
     client
-      .consumer({ group: `q${++names}`, topics: "mail", mode: "queue", from: "earliest" })
+      .consumer({ group: `q${++names}`, topics: "wide", mode: "queue", from: "earliest" })
       .run(() => {}, options),
   add: (client, options) => client.queue(defineQueue(`a${++names}`)).add({}, options),
   counts: (client, options) => client.queue(defineQueue(`c${++names}`)).counts(options),
@@ -202,6 +203,22 @@ it.each(Object.keys(clientCalls))("ends %s by its signal", (name) =>
     },
     { broker: { "group.initial.rebalance.delay.ms": "0" } },
   ),
+);
+
+it.each([
+  { silenceMs: 12_000, minMs: 12_000, maxMs: 15_000 },
+  { silenceMs: 300_000, minMs: 30_000, maxMs: 60_000 },
+])("lets a stopped worker wait $minMs ms to store a finished job", ({ maxMs, minMs, silenceMs }) =>
+  World.run(async (world) => {
+    const { prod, simulation } = world;
+    await prepare(world);
+    const worker = clientOf(prod).consumer({ group: "q", topics: "mail", mode: "queue" });
+    const tookMs = await durationOf(simulation, () =>
+      worker.run(() => prod.machines[0].pause(silenceMs), { signal: signalAfter(prod, LIMIT_MS) }),
+    );
+    expect(tookMs).toBeGreaterThanOrEqual(minMs);
+    expect(tookMs).toBeLessThan(maxMs);
+  }),
 );
 
 it("ends a transaction by its signal, until its commit is requested", () =>
