@@ -47,7 +47,7 @@ function grants(state: State, from: Voter, vote: VoteQuestion): boolean {
  * need disturbs none.
  */
 export function askAround(state: State, reason: string): void {
-  if (!state.mayLead) {
+  if (!state.mayLead || state.nowMs < state.holdsBackUntilMs) {
     state.waitForElection();
     state.stepDown(reason);
     return;

@@ -44,6 +44,9 @@ import { whyNotVoters } from "./voter-change.js";
 
 type LeaderMessage = Extract<Message, { kind: "append" | "snapshot" | "timeoutNow" }>;
 
+/** The other voters get the time of this many elections after a hand-over. */
+const HELD_BACK_ELECTIONS = 3;
+
 export class Raft {
   readonly #state: State;
   /** The log has to be changed before anything else happens. */
@@ -128,6 +131,7 @@ export class Raft {
       state.isLeaving = true;
       this.#resign();
     } else if ("handOver" in input) {
+      state.holdsBackUntilMs = nowMs + HELD_BACK_ELECTIONS * state.timing.electionMaxMs;
       this.#resign();
     } else {
       this.#timePasses();
@@ -191,6 +195,7 @@ export class Raft {
   #hearLeader(from: Voter, message: LeaderMessage, batches: readonly BatchFacts[]): void {
     const state = this.#state;
     const following = state.follow(from);
+    state.holdsBackUntilMs = Number.NEGATIVE_INFINITY;
     if (message.kind === "timeoutNow") {
       if (state.mayLead) {
         stand(state, { reason: `node ${from.nodeId} hands over`, isTransfer: true });

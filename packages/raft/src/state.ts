@@ -43,6 +43,11 @@ export class State {
   /** This node is about to stop. */
   isLeaving = false;
   /**
+   * A node that has handed over starts no election before this time, unless it has heard a successor.
+   * Its log may be the longest, so it would otherwise win again, even with a failing disk.
+   */
+  holdsBackUntilMs = Number.NEGATIVE_INFINITY;
+  /**
    * The end of the entries that this node's disk had and lost. Until it has that again, the node
    * has no say in elections.
    */

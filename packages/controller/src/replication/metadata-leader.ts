@@ -10,7 +10,7 @@ import {
   RecordBatchBuilder,
 } from "@millrace/protocol";
 import type { RoleChange, Voter } from "@millrace/raft";
-import type { Logger } from "@millrace/runtime";
+import type { Logger, Timer } from "@millrace/runtime";
 import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { ControllerRuntime } from "../cluster-metadata.js";
 import type { Doubts, TopicPolicy } from "../commands/command.js";
@@ -21,6 +21,8 @@ import type { Quorum } from "../quorum/quorum.js";
 import { ActiveController } from "./active-controller.js";
 
 const TAKING_OVER = { operation: "taking over as the active controller" };
+/** A new leader whose first record is not committed in this time lets another voter try. */
+const TAKE_OVER_MS = 2_000;
 
 export interface MetadataLeaderOptions {
   readonly runtime: ControllerRuntime & { readonly logger: Logger };
@@ -47,6 +49,9 @@ export class MetadataLeader {
   #active: ActiveController | undefined;
   /** The controller that this node last followed. */
   #formerControllerId: NodeId = -1;
+  #deadline: Timer | undefined;
+  /** It doubles after each failure, so that a cluster whose disks are all slow gets a controller too. */
+  #takeOverMs = TAKE_OVER_MS;
 
   constructor(options: MetadataLeaderOptions) {
     this.#options = options;
@@ -72,6 +77,7 @@ export class MetadataLeader {
       this.stop(new MillraceError("NETWORK_EXCEPTION", message));
     }
     if (role === "leader" && this.#term === undefined) {
+      this.#setDeadline();
       this.#lead(term);
     }
   }
@@ -83,9 +89,26 @@ export class MetadataLeader {
   }
 
   stop(reason: MillraceError): void {
+    this.#deadline?.cancel();
     this.#term?.log.lose(reason);
     this.#term = undefined;
     this.#active = undefined;
+  }
+
+  /** Only an active controller judges its own disk, so a bad disk would keep this node in office. */
+  #setDeadline(): void {
+    const { quorum, runtime } = this.#options;
+    this.#deadline = runtime.clock.setTimer(this.#takeOverMs, () => {
+      // Fewer other voters are no majority without this one.
+      if (quorum.progress.length >= 2) {
+        runtime.logger.warn(
+          { waitedMs: this.#takeOverMs },
+          "this node cannot commit to the metadata log: another voter takes over",
+        );
+        this.#takeOverMs *= 2;
+        quorum.handOver();
+      }
+    });
   }
 
   #lead(epoch: LeaderEpoch): void {
@@ -122,6 +145,8 @@ export class MetadataLeader {
       return;
     }
     term.hasBegun = true;
+    this.#deadline?.cancel();
+    this.#takeOverMs = TAKE_OVER_MS;
     const formerController = {
       nodeId: this.#formerControllerId,
       silentMs: runtime.clock.monotonicMs() - quorum.leaderHeardAtMs,
