@@ -353,7 +353,10 @@ export abstract class Client implements AsyncDisposable {
   /** Opens the table of a typed topic. Its keys are text, unless the topic has a `key` codec. */
   table<KeyIn, KeyOut, ValueIn, ValueOut>(
     topic: Topic<KeyIn, KeyOut, ValueIn, ValueOut>,
-    options?: Pick<TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>, "onInvalid">,
+    options?: Pick<
+      TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
+      "onInvalid" | "onUnconfirmedEnd"
+    >,
   ): Table<
     TopicKey<KeyIn, KeyOut, Exclude<KeyIn, null>, string>,
     TopicKey<KeyIn, KeyOut, Exclude<KeyOut, null>, string>,

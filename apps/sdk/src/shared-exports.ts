@@ -138,6 +138,7 @@ export {
   type DeadLetterProducer,
   DeadLetterTopic,
   deadLetterHeaders,
+  type EndOffset,
   type EndPosition,
   type ExpiredRecord,
   type FailedRecord,

@@ -13,6 +13,7 @@ import type { Extensions } from "./extensions.js";
 import type { FetchSessions } from "./fetching/fetch-session.js";
 import type { ParkedFetches } from "./fetching/parked-fetches.js";
 import type { NewestSession, ReplicaSession } from "./fetching/replica-session.js";
+import type { LeaderCheck } from "./fitness/leader-check.js";
 import type { OwnFitness } from "./fitness/own-fitness.js";
 import type { BrokerMetrics } from "./monitoring/broker-metrics.js";
 import type { ClusterStalls } from "./monitoring/cluster-stalls.js";
@@ -54,6 +55,7 @@ export interface BrokerServices {
   /** Background work that keeps failing, on any broker. */
   readonly stalls: ClusterStalls;
   readonly fitness: OwnFitness;
+  readonly leaderCheck: LeaderCheck;
   readonly sessions: FetchSessions;
   /** The fetch sessions of followers on other nodes, by connection. */
   readonly replicaSessions: WeakMap<object, ReplicaSession>;

@@ -61,7 +61,7 @@ export class Broker {
     const { runtime, controller, logs, listener } = options;
     this.#options = options;
     this.#logger = runtime.logger.child({ component: "broker", nodeId: logs.nodeId });
-    this.#caughtUp = new CaughtUp(controller);
+    this.#caughtUp = new CaughtUp(controller, options.runtime.clock);
     this.#startedAtMs = runtime.clock.monotonicMs();
     this.#housekeeping = new Housekeeping({ ...runtime, logger: this.#logger });
     this.#services = createServices(options, registered, {
@@ -144,7 +144,7 @@ export class Broker {
       version: this.#options.softwareVersion,
       topics: controller.image.topicsById.size,
       partitions: controller.image.partitionCount,
-      disk: logs.isDiskFull ? "full" : "ok",
+      disk: this.#services.fitness.disk.isFull === true ? "full" : "ok",
       quarantined: namesOf((log) => log.state === "quarantined"),
       uncleanable: namesOf((log) => log.uncleanable !== undefined),
       replicasBehind: this.#caughtUp.replicasBehind,

@@ -71,6 +71,12 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
    */
   readonly onOutOfRange?: "earliest" | "latest" | "fail" | undefined;
   /**
+   * The response of a loop with `until` to a broker that cannot confirm that it still leads, such as
+   * the last one that runs. `"fail"` looks for another leader for 10 seconds, delivers the broker's
+   * records, and throws `UNCONFIRMED_END`. `"accept"` ends there with a warning. Default `"fail"`.
+   */
+  readonly onUnconfirmedEnd?: "fail" | "accept" | undefined;
+  /**
    * The isolation level. `"committed"` hides open and aborted transactions; `"uncommitted"`
    * delivers all records. Default `"committed"`.
    */
@@ -152,6 +158,7 @@ export const consumerOptions = {
   partitions: optional(listOf(objectOf<AssignedPartition>(assignedPartition))),
   from: withDefault(startPosition, "latest"),
   onOutOfRange: optional(oneOf("earliest", "latest", "fail")),
+  onUnconfirmedEnd: withDefault(oneOf("fail", "accept"), "fail"),
   isolation: withDefault(oneOf("committed", "uncommitted"), "committed"),
   onCorrupt: withDefault(oneOf("fail", "skip"), "fail"),
   onExpired: withDefault(oneOf("skip", "deliver"), "skip"),

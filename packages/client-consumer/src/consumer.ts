@@ -19,6 +19,7 @@ import { matchesPattern } from "./group-options.js";
 import { type CommittedPosition, noGroup } from "./groups/committer.js";
 import type { ConsumerHealth } from "./partitions/consumer-health.js";
 import {
+  type EndOffset,
   lagOf,
   type PartitionLag,
   type PartitionOffset,
@@ -215,7 +216,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * record.
    * @throws MillraceError if a partition's leader cannot be asked
    */
-  async endOffsets(): Promise<Required<PartitionOffset>[]> {
+  async endOffsets(): Promise<EndOffset[]> {
     await this.ready();
     try {
       return await queryEndOffsets(this.#core.client, this.#core.config, [

@@ -115,6 +115,8 @@ const consumerOf = ({ client, topic }: LetterTopic): Consumer =>
   new Consumer({
     onExpired: "deliver",
     onReplay: "deliver",
+    // A letter that is missed stays open, so a warning is enough.
+    onUnconfirmedEnd: "accept",
     client,
     topics: topic,
     from: "earliest",

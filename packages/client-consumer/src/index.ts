@@ -43,7 +43,7 @@ export type {
   StalledPartition,
   Work,
 } from "./partitions/consumer-health.js";
-export type { PartitionLag, PartitionOffset } from "./partitions/offset-query.js";
+export type { EndOffset, PartitionLag, PartitionOffset } from "./partitions/offset-query.js";
 export type { StartPosition } from "./partitions/start-lookup.js";
 export {
   type DeadLetter,

@@ -17,7 +17,7 @@ import type {
   QuorumStatus,
 } from "./cluster-metadata.js";
 import { sessionTimeoutMs } from "./commands/broker-session.js";
-import type { TopicPolicy } from "./commands/command.js";
+import type { Doubts, TopicPolicy } from "./commands/command.js";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
 import { readBarrier } from "./commands/read-barrier.js";
 import type { RegisterBrokerResponse } from "./commands/register-broker.js";
@@ -112,10 +112,7 @@ export class Controller implements ClusterMetadata {
       ...common,
       quorum,
       policy,
-      doubts: {
-        isLinkInDoubt: (from, to) => fitness.isLinkInDoubt(from, to),
-        isControllerInDoubt: () => quorum.isMajoritySilent,
-      },
+      doubts: doubtsOf(fitness, quorum),
       onActive: () => {
         fitness.begin();
         this.#voters.begin();
@@ -350,3 +347,9 @@ export class Controller implements ClusterMetadata {
     }
   }
 }
+
+const doubtsOf = (fitness: FitnessKeeper, quorum: Quorum): Doubts => ({
+  isLinkInDoubt: (from, to) => fitness.isLinkInDoubt(from, to),
+  isDiskInDoubt: (nodeId) => fitness.isDiskInDoubt(nodeId),
+  isControllerInDoubt: () => quorum.isMajoritySilent,
+});

@@ -351,6 +351,7 @@ export const apis = {
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
   probeBroker: forNodes(1005, fitness.probeBrokerRequest, fitness.probeBrokerResponse),
+  leaderEpochs: forNodes(1006, fitness.leaderEpochsRequest, fitness.leaderEpochsResponse),
   coordinateTxn: forNodes(
     1003,
     transactions.coordinateTxnRequest,

@@ -249,6 +249,11 @@ export const clientErrors = {
   CORRUPT_RECORD: row(-1, "A record could not be read."),
   RECORD_TOO_LARGE: row(-1, "The record is larger than the producer may send."),
   PROTOCOL_VIOLATION: row(-1, "The peer sent something the protocol does not allow."),
+  UNCONFIRMED_END: row(
+    -1,
+    "The broker cannot confirm that it still leads, so a read to the end may lack records.",
+    retriable,
+  ),
   JOB_FAILED: row(-1, "The job has failed."),
   JOB_REMOVED: row(-1, "The job was removed."),
   NO_RESULT: row(-1, "The job has no stored result."),

@@ -1,7 +1,12 @@
 // One pass over a table's topic: loads it from the first record to the end, then follows it.
 
 import type { Consumer, ConsumerHealth, ConsumerRecord, Gap } from "@millrace/client-consumer";
-import { onMissedTombstones, onPassedOffsets, Turns } from "@millrace/client-consumer/internal";
+import {
+  confirmedEnds,
+  onMissedTombstones,
+  onPassedOffsets,
+  Turns,
+} from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
@@ -18,6 +23,8 @@ export interface TableContent<Key, Value> {
 }
 
 export interface TableReaderHooks<Key, Value> {
+  /** The table has the rows of an earlier reader. */
+  readonly isReload: boolean;
   decode(record: ConsumerRecord): Promise<IdentifiedRow<Key, Value> | undefined>;
   /** Asks the cluster, because the consumer notices added partitions only periodically. */
   countPartitions(): Promise<number>;
@@ -66,7 +73,7 @@ export class TableReader<Key, Value> {
     return this.#persist(async () => {
       await this.#consumer.ready();
       this.hasAskedForEnds = true;
-      const ends = await this.#consumer.endOffsets();
+      const ends = await confirmedEnds(this.#consumer);
       if (this.#isLoaded) {
         await this.checkPartitions();
       } else {
@@ -109,11 +116,17 @@ export class TableReader<Key, Value> {
       {
         clock: this.#runtime.clock,
         report: retryLog(this.#runtime, { operation: "loading a table" }),
-        isRetriable: (error) => isMillraceError(error) && error.retriable && !error.fatal,
+        isRetriable: (error) =>
+          isMillraceError(error) && error.retriable && !error.fatal && !this.#failsWith(error),
         isOver: () => this.#isClosed,
       },
       attempt,
     );
+  }
+
+  /** A reload has no caller that could take the error, so it waits for a confirmed end. */
+  #failsWith({ code }: MillraceError): boolean {
+    return code === "UNCONFIRMED_END" && (this.#isLoaded || !this.#hooks.isReload);
   }
 
   /** Records of an added partition may be older than the rows, and only a load compares them. */

@@ -9,6 +9,7 @@ import {
   abortSignal,
   type ClusterClient,
   type OptionTable,
+  oneOf,
   optional,
   readArgument,
   readOptions,
@@ -44,6 +45,12 @@ export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> extends Registry
    * the table. `"skip"`, or a function, keeps the key's earlier value.
    */
   readonly onInvalid?: OnInvalid | undefined;
+  /**
+   * The response to a broker that cannot confirm that it still leads, such as the last one that runs.
+   * With `"fail"`, the default, `ready()` rejects with `UNCONFIRMED_END`, and can be called again.
+   * `"accept"` takes that broker's records with a warning.
+   */
+  readonly onUnconfirmedEnd?: "fail" | "accept" | undefined;
 }
 
 /** The options of a table's calls that wait. */
@@ -59,6 +66,7 @@ const tableOptions = {
   key: optional(serdeLike),
   value: optional(serdeLike),
   onInvalid: onInvalidOption,
+  onUnconfirmedEnd: optional(oneOf("fail", "accept")),
   ...registryOptions,
 };
 const waitOptions = { signal: optional(abortSignal) } satisfies OptionTable<TableWaitOptions>;
@@ -76,6 +84,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #types: TableTypes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
   readonly #onInvalid: OnInvalid;
+  readonly #onUnconfirmedEnd: "fail" | "accept" | undefined;
   readonly #supervisor: Supervisor;
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
   #reader: TableReader<KeyOut, ValueOut>;
@@ -108,6 +117,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#runtime = cluster.runtime;
     this.#cluster = cluster;
     this.#onInvalid = watchedOnInvalid(given.onInvalid, cluster.runtime);
+    this.#onUnconfirmedEnd = given.onUnconfirmedEnd;
     this.#supervisor = new Supervisor(cluster.runtime);
     this.#events = new EventListeners<TableEvents>(cluster.runtime, () => this.health());
     this.#reader = this.#read();
@@ -121,13 +131,10 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
    */
   async ready(options: TableWaitOptions = {}): Promise<void> {
     const { signal } = readOptions(options, waitOptions);
+    this.#reopenAfter("UNCONFIRMED_END");
     await underSignal(this.#catchUp(), signal);
-    if (this.#isUnopened && this.#stoppedBy?.code === "UNKNOWN_TOPIC_OR_PARTITION") {
-      // The topic may have been created since the table looked for it.
-      this.#stoppedBy = undefined;
-      this.#stopped = new AbortSource();
-      this.#reader = this.#read();
-    }
+    // The topic may have been created since the table looked for it.
+    this.#reopenAfter("UNKNOWN_TOPIC_OR_PARTITION");
     if (this.#isUnopened && this.#stoppedBy === undefined) {
       await underSignal(this.#catchUp(), signal);
     }
@@ -298,6 +305,15 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     } while (reader !== this.#reader);
   }
 
+  /** Begins the first load again, if this error has ended it. */
+  #reopenAfter(code: MillraceError["code"]): void {
+    if (this.#isUnopened && this.#stoppedBy?.code === code) {
+      this.#stoppedBy = undefined;
+      this.#stopped = new AbortSource();
+      this.#reader = this.#read();
+    }
+  }
+
   #read(): TableReader<KeyOut, ValueOut> {
     // The table closes this consumer itself, because handlers may use the table during a shutdown.
     const consumer = new Consumer({
@@ -307,9 +323,11 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       onExpired: "deliver",
       from: "earliest",
       onOutOfRange: "earliest",
+      onUnconfirmedEnd: this.#onUnconfirmedEnd,
     });
     consumer.on("topicDeleted", (error) => this.#events.tell("topicDeleted", error));
     return new TableReader(consumer, this.#runtime, {
+      isReload: this.#content !== undefined,
       decode: (record) => decodeRow(record, this.#types, this.#onInvalid),
       countPartitions: async () => {
         await this.#cluster.metadata.refresh([this.name]);

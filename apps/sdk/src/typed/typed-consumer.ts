@@ -9,6 +9,7 @@ import type {
   ConsumerIterationOptions,
   ConsumerOptions,
   ConsumerRecord,
+  EndOffset,
   PartitionLag,
   PartitionOffset,
   ReaderCloseOptions,
@@ -278,7 +279,7 @@ export class TypedConsumer<Key, Value>
    * record.
    * @throws MillraceError if a partition's leader cannot be asked
    */
-  endOffsets(): Promise<Required<PartitionOffset>[]> {
+  endOffsets(): Promise<EndOffset[]> {
     return this.untyped.endOffsets();
   }
 

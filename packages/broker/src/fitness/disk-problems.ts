@@ -35,6 +35,6 @@ export function diskProblem(
     : {
         code: "slow-disk",
         severity: "warning",
-        message: `${subject} needs ${seconds(disk.syncMs)} for each sync, write or read, which slows all writes to its partitions. Check that disk, and what else uses it.`,
+        message: `${subject} needs ${seconds(disk.syncMs)} for an operation, which slows all writes to its partitions. Check that disk, and what else uses it.`,
       };
 }

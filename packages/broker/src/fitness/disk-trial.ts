@@ -3,28 +3,35 @@
 //
 //   trusted --a slow or failed operation--> in doubt --two quick trials in a row--> trusted
 //
-// A trial writes, syncs, reads and removes a small file. The disk *fails* while trials fail, so one
-// error of one operation moves no leader. A lack of space counts only when even the metadata log
-// has no room. Until then the broker still follows the cluster, and just refuses records.
+// A trial uses every kind of operation (trial-steps.ts). The disk *fails* while trials fail, so one
+// error of one operation moves no leader. Without space the disk is *full*: the broker still follows
+// the cluster, and just refuses records. It fails only when even the metadata log has no room.
 
 import { METADATA_TOPIC } from "@millrace/controller";
 import { DISK_ERROR_BYTES_MAX, type DiskCondition } from "@millrace/protocol/internal";
-import { FileError, type FileErrorCode, type FileSystem, joinPath } from "@millrace/runtime";
-import { removeIfPresent, TRIAL_FILE, writeFully } from "@millrace/storage/internal";
-import type { DiskListener, ReadRange } from "./disk-watch.js";
+import { FileError, type FileErrorCode, type FileSystem } from "@millrace/runtime";
+import { TRIAL_DIRECTORY } from "@millrace/storage/internal";
+import type { DiskListener, DiskWatch, ReadRange } from "./disk-watch.js";
+import { runTrialSteps } from "./trial-steps.js";
 import type { UnreadableFiles } from "./unreadable-files.js";
 
-const TRIAL_BYTES = 4096;
 /** A disk that stalls in rounds can finish one trial quickly, just before a round's end. */
 const TRIALS_TO_PASS = 2;
 
-/** The other codes are answers, such as "not found", or limits of the process. */
-const failureCodes: ReadonlySet<FileErrorCode> = new Set(["IO_ERROR", "PERMISSION_DENIED"]);
+/** The other codes are answers, such as "not found". */
+const failureCodes: ReadonlySet<FileErrorCode> = new Set([
+  "IO_ERROR",
+  "PERMISSION_DENIED",
+  "STORAGE_FULL",
+  "TOO_MANY_OPEN_FILES",
+]);
 
 export interface DiskTrialOptions {
   /** Its operations must be reported to this trial. */
   readonly fileSystem: FileSystem;
-  readonly dataDirectory: string;
+  /** Without it no operation is reported, so no trial runs. */
+  readonly watch: Pick<DiskWatch, "timeTrial"> | undefined;
+  readonly logs: { readonly path: string; readonly isDiskFull: boolean };
   readonly unreadable: UnreadableFiles;
 }
 
@@ -41,9 +48,13 @@ export class DiskTrial implements DiskListener {
     this.#options = options;
   }
 
-  get verdict(): Pick<DiskCondition, "error" | "isInDoubt"> {
-    const failure = this.#failure ?? this.#options.unreadable.diskFailure;
+  get verdict(): Pick<DiskCondition, "error" | "isFull" | "isInDoubt"> {
+    const { logs, unreadable } = this.#options;
+    const lacksSpace = this.#failure?.code === "STORAGE_FULL";
+    const isOnlyFull = lacksSpace && !this.#lacksMetadataRoom;
+    const failure = (isOnlyFull ? undefined : this.#failure) ?? unreadable.diskFailure;
     return {
+      isFull: lacksSpace || logs.isDiskFull,
       ...(this.#trialsLeft > 0 && { isInDoubt: true }),
       ...(failure !== undefined && { error: nameOf(failure) }),
     };
@@ -59,19 +70,19 @@ export class DiskTrial implements DiskListener {
     }
     this.#lacksMetadataRoom ||=
       error.code === "STORAGE_FULL" && error.path.includes(METADATA_TOPIC);
-    const isTrial = error.path.endsWith(TRIAL_FILE);
+    const isTrial = error.path.includes(`/${TRIAL_DIRECTORY}`);
     if (range !== undefined && !isTrial && !this.#options.unreadable.add(error.path, range)) {
       // A file that is known to be damaged says nothing new about the disk.
       return;
     }
-    if (this.#isFailure(error) && (this.#trialsLeft === 0 || isTrial)) {
+    if (failureCodes.has(error.code) && (this.#trialsLeft === 0 || isTrial)) {
       this.#doubt();
     }
   }
 
   /** Begins a trial if one is due. Call it before each heartbeat. */
   check(): void {
-    this.#options.unreadable.check();
+    this.#options.unreadable.check(this.#trialsLeft === 0);
     if (this.#trialsLeft > 0 && !this.#isRunning) {
       void this.#runTrial();
     }
@@ -82,18 +93,15 @@ export class DiskTrial implements DiskListener {
     this.#doubtCount += 1;
   }
 
-  #isFailure({ code }: FileError): boolean {
-    return failureCodes.has(code) || (code === "STORAGE_FULL" && this.#lacksMetadataRoom);
-  }
-
   /** Never rejects. */
   async #runTrial(): Promise<void> {
+    const { fileSystem, logs, watch } = this.#options;
     const doubtCount = this.#doubtCount;
     this.#isRunning = true;
     try {
-      await this.#useFile();
+      await watch?.timeTrial((step) => runTrialSteps(fileSystem, logs.path, step));
     } catch (error) {
-      if (error instanceof FileError && this.#isFailure(error)) {
+      if (error instanceof FileError && failureCodes.has(error.code)) {
         this.#failure = error;
         this.#doubt();
       }
@@ -104,27 +112,11 @@ export class DiskTrial implements DiskListener {
       this.#lacksMetadataRoom = false;
     }
   }
-
-  async #useFile(): Promise<void> {
-    const { dataDirectory, fileSystem } = this.#options;
-    const path = joinPath(dataDirectory, TRIAL_FILE);
-    const bytes = new Uint8Array(TRIAL_BYTES).fill(1);
-    // A crash may have left the file behind.
-    await removeIfPresent(fileSystem, path);
-    const file = await fileSystem.open(path, "createNew");
-    try {
-      await writeFully(file, [bytes], 0);
-      await file.sync();
-      await file.read(bytes, 0);
-    } finally {
-      await file.close();
-      await fileSystem.removeFile(path);
-    }
-  }
 }
 
 /** Returns the system's name of the error, such as `EIO`. A path would not belong into the metadata. */
 function nameOf({ cause, code }: FileError): string {
-  const name: unknown = code === "STORAGE_FULL" ? code : Object(cause).code;
+  const name: unknown =
+    code === "STORAGE_FULL" || code === "TOO_MANY_OPEN_FILES" ? code : Object(cause).code;
   return typeof name === "string" && name.length <= DISK_ERROR_BYTES_MAX ? name : code;
 }

@@ -2,7 +2,7 @@
 // The figures live in memory, so the broker can report a disk that has stopped responding.
 
 import type { DiskCondition } from "@millrace/protocol/internal";
-import type { Clock, FileHandle, FileSystem } from "@millrace/runtime";
+import { type Clock, FileError, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { RunningTime } from "./running-time.js";
 
 /** An operation that takes this long is slow. A disk that works well needs a hundredth of that. */
@@ -58,11 +58,28 @@ export interface DiskListener {
   onError(error: unknown, range: ReadRange | undefined): void;
 }
 
+/** Measures one operation of a trial, and returns its result. */
+export type TimedStep = <Result>(operation: Promise<Result>) => Promise<Result>;
+
+interface Operation {
+  readonly startMs: number;
+}
+
 export class DiskWatch {
-  #listener: DiskListener | undefined;
+  /** The reports of the broker's start, which precede the listener: one of each kind. */
+  readonly #early = new Map<string, (listener: DiskListener) => void>();
+  #listener: DiskListener = {
+    onSlow: () => this.#early.set("slow", (listener) => listener.onSlow()),
+    onError: (error, range) =>
+      this.#early.set(String(Object(error).code), (listener) => listener.onError(error, range)),
+  };
   readonly #time: RunningTime;
   /** In the order in which they began. */
-  readonly #pending = new Set<{ readonly startMs: number }>();
+  readonly #pending = new Set<Operation>();
+  /** The operations that a sound disk can need seconds for, until they have been reported as slow. */
+  readonly #lengthy = new Set<Operation>();
+  /** The slowest step of each trial. */
+  readonly #trials = new Durations();
   readonly #syncs = new Durations();
   readonly #writes = new Durations();
   readonly #reads = new Durations();
@@ -74,12 +91,13 @@ export class DiskWatch {
 
   reportTo(listener: DiskListener): void {
     this.#listener = listener;
+    for (const report of this.#early.values()) {
+      report(listener);
+    }
+    this.#early.clear();
   }
 
-  /**
-   * Returns a file system whose operations are measured. Removals are not, because a sound disk can
-   * need seconds to delete a large file.
-   */
+  /** Returns a file system whose operations are measured. */
   watch(fileSystem: FileSystem): FileSystem {
     return {
       open: async (path, mode, options) =>
@@ -90,11 +108,27 @@ export class DiskWatch {
       readDirectory: (path) => this.#measure(fileSystem.readDirectory(path)),
       rename: (from, to) => this.#measure(fileSystem.rename(from, to)),
       syncDirectory: (path) => this.#measure(fileSystem.syncDirectory(path)),
-      removeFile: (path) => fileSystem.removeFile(path),
-      removeDirectory: (path) => fileSystem.removeDirectory(path),
+      removeFile: (path) => this.#observe(fileSystem.removeFile(path)),
+      removeDirectory: (path) => this.#observe(fileSystem.removeDirectory(path)),
       lockDirectory: (path) => fileSystem.lockDirectory(path),
-      availableBytes: (path) => fileSystem.availableBytes(path),
+      availableBytes: (path) => this.#measure(fileSystem.availableBytes(path)),
     };
+  }
+
+  /** Runs a trial. Its file is small, so each of its steps must be quick, whatever its kind. */
+  async timeTrial(run: (step: TimedStep) => Promise<void>): Promise<void> {
+    let longestMs = 0;
+    const step: TimedStep = async (operation) => {
+      const startMs = this.#time.nowMs();
+      const result = await this.#measure(operation);
+      longestMs = Math.max(longestMs, this.#time.nowMs() - startMs);
+      return result;
+    };
+    try {
+      await run(step);
+    } finally {
+      this.#trials.add(longestMs);
+    }
   }
 
   /** Returns the disk's times now. */
@@ -102,9 +136,11 @@ export class DiskWatch {
     const nowMs = this.#time.nowMs();
     const [oldest] = this.#pending;
     const pendingMs = oldest === undefined ? 0 : nowMs - oldest.startMs;
+    this.#reportLengthy(nowMs);
     let worst = this.#syncs;
     // The other operations come in bursts, such as a new topic's, and then wait for each other.
-    for (const kind of [this.#syncs, this.#writes, this.#reads]) {
+    // So they count only in trials.
+    for (const kind of [this.#syncs, this.#writes, this.#reads, this.#trials]) {
       kind.summarize(nowMs);
       worst = kind.slowForMs > worst.slowForMs ? kind : worst;
     }
@@ -125,13 +161,18 @@ export class DiskWatch {
         const range = { position, length: target.length };
         return this.#measure(file.read(target, position), this.#reads, undefined, range);
       },
-      write: (chunks, position) => this.#measure(file.write(chunks, position), this.#writes),
+      write: (chunks, position) => {
+        const givenBytes = sizeOf(chunks);
+        const written = this.#measure(file.write(chunks, position), this.#writes);
+        written.then((bytes) => this.#checkWritten(file, bytes, givenBytes), ignore);
+        return written;
+      },
       writeSync: (chunks, position) => {
         const startMs = this.#time.nowMs();
         try {
-          return file.writeSync(chunks, position);
+          return this.#checkWritten(file, file.writeSync(chunks, position), sizeOf(chunks));
         } catch (error) {
-          this.#listener?.onError(error, undefined);
+          this.#listener.onError(error, undefined);
           throw error;
         } finally {
           this.#time.countBlocked();
@@ -147,8 +188,44 @@ export class DiskWatch {
       },
       truncate: (size) => this.#measure(file.truncate(size)),
       size: () => this.#measure(file.size()),
-      close: () => file.close(),
+      close: () => this.#observe(file.close()),
     };
+  }
+
+  /** A disk that fills up during a write returns no error, but fewer bytes. */
+  #checkWritten({ path }: FileHandle, bytes: number, givenBytes: number): number {
+    if (bytes < givenBytes) {
+      this.#listener.onError(
+        new FileError("STORAGE_FULL", path, `${path}: no space left`),
+        undefined,
+      );
+    }
+    return bytes;
+  }
+
+  /** Watches an operation that may free a large file. A slow one only begins a trial. */
+  #observe(work: Promise<void>): Promise<void> {
+    const operation = { startMs: this.#time.nowMs() };
+    this.#lengthy.add(operation);
+    const end = (): void => {
+      this.#reportLengthy(this.#time.nowMs());
+      this.#lengthy.delete(operation);
+    };
+    work.then(end, (error: unknown) => {
+      end();
+      this.#listener.onError(error, undefined);
+    });
+    return work;
+  }
+
+  #reportLengthy(nowMs: number): void {
+    for (const operation of this.#lengthy) {
+      if (nowMs - operation.startMs < SLOW_MS) {
+        return;
+      }
+      this.#lengthy.delete(operation);
+      this.#listener.onSlow();
+    }
   }
 
   /** Returns `work` itself, so that its caller waits for no further promise. */
@@ -166,7 +243,7 @@ export class DiskWatch {
     };
     work.then(end, (error: unknown) => {
       end();
-      this.#listener?.onError(error, range);
+      this.#listener.onError(error, range);
     });
     return work;
   }
@@ -180,7 +257,17 @@ export class DiskWatch {
     kind?.add(durationMs);
     if (durationMs >= SLOW_MS) {
       this.#time.watchFor(MEMORY_MS);
-      this.#listener?.onSlow();
+      this.#listener.onSlow();
     }
   }
+}
+
+const ignore = (): void => {};
+
+function sizeOf(chunks: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const chunk of chunks) {
+    bytes += chunk.length;
+  }
+  return bytes;
 }

@@ -86,6 +86,12 @@ export class LinkWatch {
       .map(({ nodeId }) => nodeId);
   }
 
+  /** Whether a request to the broker would only wait, because it is silent or its process has ended. */
+  isAbsent(nodeId: NodeId): boolean {
+    const link = this.#links.get(nodeId);
+    return link !== undefined && (link.isRefusing || link.silentMs >= this.#doubtMs);
+  }
+
   /** Returns the brokers that have not responded since their start, although they had the time. */
   get unconfirmed(): NodeId[] {
     const overdueMs = this.#options.patienceMs * PROBE_PART;

@@ -14,7 +14,7 @@ import {
   isSound,
   patienceOf,
 } from "@millrace/controller/internal";
-import type { NodeId, TopicId } from "@millrace/protocol";
+import type { NodeId } from "@millrace/protocol";
 import type { BrokerCondition, BrokerFault, DiskCondition } from "@millrace/protocol/internal";
 import type { Clock, Logger } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
@@ -101,18 +101,9 @@ export class OwnFitness implements ConditionSource {
     return this.isCutOff || !isRecorded || fault.kind === "stalled-disk";
   }
 
-  /**
-   * Returns what this broker knows of the partition's leader in its metadata. It is `replaced` if the
-   * cluster is known to go on without this broker, and `doubtful` if all other brokers are silent.
-   */
-  leaderStatus(topicId: TopicId, partition: number): "current" | "doubtful" | "replaced" {
-    const state = this.#options.controller.image.topicsById.get(topicId)?.partitions[partition];
-    const hasHeir =
-      state !== undefined && state.isr.length + state.eligibleLeaderReplicas.length > 1;
-    if (!hasHeir || !this.isOutdated) {
-      return "current";
-    }
-    return this.#isClusterAlive ? "replaced" : "doubtful";
+  /** Whether this broker is outdated, and the cluster is known to go on without it. */
+  get isLeftBehind(): boolean {
+    return this.isOutdated && this.#isClusterAlive;
   }
 
   /** Why clients should not be sent to this broker; undefined if they may be. */

@@ -20,6 +20,8 @@ export interface UnreadableFilesOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly fileSystem: FileSystem;
   readonly stalls: StallMonitor;
+  /** Receives a file that stays unreadable, although the rest of the disk works. Must not reject. */
+  readonly onDamaged: (error: FileError, position: number) => Promise<void>;
 }
 
 export class UnreadableFiles {
@@ -49,20 +51,23 @@ export class UnreadableFiles {
   }
 
   /** Repeats the failed reads if that is due. */
-  check(): void {
+  check(isDiskTrusted: boolean): void {
     if (this.#suspects.size > 0 && this.#options.clock.monotonicMs() >= this.#dueAtMs) {
-      void this.#readAll();
+      void this.#readAll(isDiskTrusted);
     }
   }
 
   /** Never rejects. */
-  async #readAll(): Promise<void> {
-    const { clock, stalls } = this.#options;
+  async #readAll(isDiskTrusted: boolean): Promise<void> {
+    const { clock, onDamaged, stalls } = this.#options;
     this.#dueAtMs = Number.POSITIVE_INFINITY;
     for (const [path, suspect] of [...this.#suspects]) {
       const work = { operation: "reading a file", subject: path };
       const error: unknown = await this.#read(path, suspect).catch((thrown: unknown) => thrown);
       if (error instanceof FileError && error.code === "IO_ERROR") {
+        if (suspect.error !== undefined && isDiskTrusted && this.diskFailure === undefined) {
+          await onDamaged(error, suspect.position);
+        }
         suspect.error = error;
         stalls.retrying(work, error);
       } else {

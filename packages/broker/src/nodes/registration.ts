@@ -31,6 +31,7 @@ export const HEARTBEATS_PER_SESSION = 5;
 const NEWS_PAUSE_MS = 200;
 /** The maximum number of unanswered heartbeats, so that a stalled controller is not flooded. */
 const UNANSWERED_MAX = 3;
+const IGNORED_HEARTBEATS_MAX = 3;
 const SESSION = { operation: "the session with the controller" };
 
 /** The part of the broker whose facts travel with the heartbeats. */
@@ -63,6 +64,8 @@ export class Registration {
   #unanswered = new Set<Promise<void>>();
   /** Monotonic: when the controller last answered. */
   #answeredMs: number;
+  /** The heartbeats in a row whose report of the space differs from the metadata. */
+  #ignoredCount = 0;
   #isStopped = false;
   #stopListening: () => void = () => undefined;
 
@@ -139,18 +142,6 @@ export class Registration {
         throw error;
       }
       this.#tell(error, "the disk is full: reads and deletions only, until there is room");
-    }
-  }
-
-  /**
-   * Others lead while this broker's disk is full. Does nothing when the controller knows it, and on
-   * a node that is alone.
-   */
-  async reportDisk(isDiskFull: boolean): Promise<void> {
-    const { nodeId, image } = this.#options.controller;
-    const isKnown = image.brokers.get(nodeId)?.isDiskFull === isDiskFull;
-    if (this.#incarnation !== undefined && image.brokers.size > 1 && !isKnown) {
-      await this.#options.controller.submit("reportDisk", { ...this.#incarnation, isDiskFull });
     }
   }
 
@@ -261,6 +252,7 @@ export class Registration {
           : (await nodes.request(controllerId, "brokerHeartbeat", body, options)).body;
       fitness.told(fault);
       this.#succeeded();
+      this.#remindOfSpace({ nodeId, brokerEpoch, isDiskFull: body.condition.disk.isFull === true });
     } catch (error) {
       const isOver = isMillraceError(error) && error.code === "STALE_BROKER_EPOCH";
       if (!isOver || this.#incarnation !== incarnation) {
@@ -268,6 +260,23 @@ export class Registration {
         throw error;
       }
       this.#incarnation = undefined;
+    }
+  }
+
+  /** A controller of 0.6.0 or earlier ignores the space in heartbeats, and needs a command. */
+  #remindOfSpace(request: CommandRequest<"reportDisk">): void {
+    const { controller, logger } = this.#options;
+    const isKnown = controller.image.brokers.get(request.nodeId)?.isDiskFull === request.isDiskFull;
+    this.#ignoredCount = isKnown ? 0 : this.#ignoredCount + 1;
+    if (this.#ignoredCount === IGNORED_HEARTBEATS_MAX) {
+      controller
+        .submit("reportDisk", request)
+        .catch((error: unknown) =>
+          logger.debug({ reason: reasonOf(error) }, "the disk's space is not recorded yet"),
+        )
+        .finally(() => {
+          this.#ignoredCount = 0;
+        });
     }
   }
 

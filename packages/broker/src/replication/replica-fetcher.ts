@@ -381,14 +381,12 @@ export class ReplicaFetcher {
       followed.againMs = Math.min(2 * followed.againMs, ASK_AGAIN_MAX_MS);
       return;
     }
-    if (followed !== undefined) {
-      followed.againMs = ASK_AGAIN_MS;
-    }
     // An append that a full disk discards a moment later is no progress.
     const refusedAt = followed?.refusedAt;
     const isCured = next === "wait" || follower.log.flushedOffset !== refusedAt;
     if (followed !== undefined && refusedAt !== undefined && isCured) {
       followed.refusedAt = undefined;
+      followed.againMs = ASK_AGAIN_MS;
       stalls?.resolved(this.#workOf(follower));
     }
     if (next === "ask") {

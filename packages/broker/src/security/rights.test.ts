@@ -82,6 +82,7 @@ type NodeApi =
   | "replicaProgress"
   | "reportStalls"
   | "probeBroker"
+  | "leaderEpochs"
   | "describeDisk"
   | "mirrorProgress"
   | "uploadPartitions"
@@ -696,7 +697,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(21);
+      expect(forNodes).toHaveLength(22);
     }));
 });
 

@@ -10,8 +10,11 @@ import type { Extensions } from "../extensions.js";
 import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "../fetching/fetch-session.js";
 import { ParkedFetches } from "../fetching/parked-fetches.js";
 import { DiskTrial } from "../fitness/disk-trial.js";
+import { LeaderCheck } from "../fitness/leader-check.js";
 import { OwnFitness } from "../fitness/own-fitness.js";
+import { PeerEpochs } from "../fitness/peer-epochs.js";
 import { UnreadableFiles } from "../fitness/unreadable-files.js";
+import { giveUpReplica } from "../fitness/unreadable-replica.js";
 import { EncodedTopics } from "../handlers/cluster/metadata.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
 import { BrokerMetrics, unknownProcess } from "../monitoring/broker-metrics.js";
@@ -54,8 +57,12 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
   const sessionTimeoutMs = config["broker.session.timeout.ms"];
   const trial = new DiskTrial({
     fileSystem: runtime.fileSystem,
-    dataDirectory: logs.path,
-    unreadable: new UnreadableFiles(runtime),
+    watch: options.diskWatch,
+    logs,
+    unreadable: new UnreadableFiles({
+      ...runtime,
+      onDamaged: (error, position) => giveUpReplica(options, error, position),
+    }),
   });
   options.diskWatch?.reportTo(trial);
   const fitness = new OwnFitness({
@@ -129,19 +136,6 @@ export function createServices(
   const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });
   const shards = new ShardHosts({ runtime, controller, partitions, nodes });
   const groups = new GroupCoordinators({ runtime, controller, partitions, config, nodes, shards });
-  const stats = new NodeStats(
-    {
-      figures,
-      traffic: partitions.traffic,
-      readProcess: options.readProcess ?? (() => unknownProcess),
-      levels: () => ({
-        connections: listener.connectionCount,
-        requestQueueBytes: hooks.connections().queuedBytes,
-        responseQueueBytes: responses.usedBytes,
-      }),
-    },
-    runtime.clock.monotonicMs(),
-  );
   const services: BrokerServices = {
     runtime,
     nodeId: logs.nodeId,
@@ -154,6 +148,13 @@ export function createServices(
     partitions,
     registration,
     fitness,
+    leaderCheck: new LeaderCheck({
+      controller,
+      fitness,
+      freshMetadata,
+      registration,
+      peers: new PeerEpochs(nodes),
+    }),
     refusedNodes: new RefusedNodes(runtime.clock),
     stalls: new ClusterStalls({
       clock: runtime.clock,
@@ -176,7 +177,7 @@ export function createServices(
     extensions,
     responses,
     figures,
-    stats,
+    stats: createStats(options, { figures, partitions, responses }, hooks),
     clients: hooks.connections,
     encodedTopics: new EncodedTopics({ controller, partitions }),
     advertisedUrl: ({ host, security }) =>
@@ -192,4 +193,25 @@ export function createServices(
     maxFrameBytes: hooks.maxFrameBytes,
   };
   return services;
+}
+
+function createStats(
+  options: MonitoredOptions,
+  { figures, partitions, responses }: Pick<BrokerServices, "figures" | "partitions" | "responses">,
+  hooks: ServiceHooks,
+): NodeStats {
+  const { listener, runtime } = options;
+  return new NodeStats(
+    {
+      figures,
+      traffic: partitions.traffic,
+      readProcess: options.readProcess ?? (() => unknownProcess),
+      levels: () => ({
+        connections: listener.connectionCount,
+        requestQueueBytes: hooks.connections().queuedBytes,
+        responseQueueBytes: responses.usedBytes,
+      }),
+    },
+    runtime.clock.monotonicMs(),
+  );
 }

@@ -7,19 +7,13 @@ import type { Part, PartContext } from "./part.js";
 
 const REGISTRATION_INTERVAL_MS = 2_000;
 const CONFIGURATION_INTERVAL_MS = 5_000;
-const DISK_INTERVAL_MS = 1_000;
 
-export function membershipPart({ controller, logs, registration, runtime }: PartContext): Part {
+export function membershipPart({ controller, registration, runtime }: PartContext): Part {
   const keeper = new ConfigurationKeeper(runtime.clock, controller);
   const register = {
     name: "registration",
     intervalMs: REGISTRATION_INTERVAL_MS,
     run: () => registration.attempt(),
-  };
-  const reportDisk = {
-    name: "disk space report",
-    intervalMs: DISK_INTERVAL_MS,
-    run: () => registration.reportDisk(logs.isDiskFull),
   };
   const shareConfiguration = {
     name: "configuration report",
@@ -30,7 +24,7 @@ export function membershipPart({ controller, logs, registration, runtime }: Part
     },
   };
   return {
-    timers: [...(registration.isDone ? [] : [register]), reportDisk, shareConfiguration],
+    timers: [...(registration.isDone ? [] : [register]), shareConfiguration],
     metrics(text) {
       text.add("millrace_controller_silent", registration.isControllerSilent ? 1 : 0);
       addQuorum(text, controller);

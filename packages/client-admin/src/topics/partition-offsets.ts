@@ -48,6 +48,8 @@ export interface PartitionOffset {
   /** The timestamp of the record found; null for the ends of the log. */
   readonly timestamp: TimestampMs | null;
   readonly leaderEpoch: LeaderEpoch;
+  /** Present if the broker cannot confirm that it still leads, so another may have newer records. */
+  readonly isUnconfirmed?: boolean;
 }
 
 /** Up to where one partition shall be emptied. */
@@ -118,6 +120,7 @@ function offsetOf(found: ResponseOf<"listOffsets">["partitions"][number]): Parti
     offset: found.offset < 0 ? null : found.offset,
     timestamp: found.timestamp < 0 ? null : found.timestamp,
     leaderEpoch: found.leaderEpoch,
+    ...(found.isUnconfirmed === true && { isUnconfirmed: true }),
   };
 }
 

@@ -8,7 +8,8 @@ import { type GroupTopic, GroupTopics } from "../groups/group-topics.js";
 import { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";
 import { PartitionState } from "../partitions/partition-state.js";
 import { StartFinder } from "../partitions/start-finder.js";
-import { type EndPosition, isOffsetList } from "./until.js";
+import { UnconfirmedEnds } from "./unconfirmed-ends.js";
+import { type EndPosition, isOffsetList, type ListedEnd } from "./until.js";
 
 export class EndLookup {
   /**
@@ -19,11 +20,14 @@ export class EndLookup {
   readonly #client: ClusterPort;
   readonly #config: ConsumerConfig;
   readonly #until: EndPosition;
+  readonly #policy: UnconfirmedEnds;
+  readonly #unconfirmed: PartitionState[] = [];
 
   constructor(client: ClusterPort, config: ConsumerConfig, until: EndPosition) {
     this.#client = client;
     this.#config = config;
     this.#until = until;
+    this.#policy = new UnconfirmedEnds(client.runtime, config);
   }
 
   /** Whether the bounds come from the partitions' logs, and not from the caller. */
@@ -48,8 +52,22 @@ export class EndLookup {
     await this.refresh();
     const probes = [...(this.probes?.values() ?? [])];
     const finder = new StartFinder({ client: this.#client, config: this.#config, onGap() {} });
-    await finder.find(probes);
+    const open = probes.map((probe) => ({ probe, lookup: probe.lookup }));
+    try {
+      await finder.find(probes);
+    } finally {
+      for (const { lookup, probe } of open) {
+        if (probe.isStarted && lookup?.isUnconfirmed === true) {
+          this.#doubt(probe);
+        }
+      }
+    }
     return probes.every(({ isStarted }) => isStarted);
+  }
+
+  /** @throws MillraceError `UNCONFIRMED_END` if a loop that ends at these bounds may lack records */
+  assertConfirmed(): void {
+    this.#policy.judge(this.#unconfirmed);
   }
 
   /**
@@ -80,6 +98,15 @@ export class EndLookup {
     }
   }
 
+  #doubt(probe: PartitionState): void {
+    const until = this.#until;
+    if (!isOffsetList(until) && this.#policy.shouldRetry()) {
+      probe.restart(until === "end" ? "latest" : until);
+    } else {
+      this.#unconfirmed.push(probe);
+    }
+  }
+
   #createProbes(topics: readonly GroupTopic[]): PartitionState[] {
     const until = this.#until;
     const chosen = new Set(this.#config.partitions.map(nameOf));
@@ -95,7 +122,7 @@ export class EndLookup {
       return all;
     }
     const byName = new Map(all.map((probe) => [nameOf(probe), probe]));
-    return until.map(({ offset, partition, topic, topicId }) => {
+    return until.map(({ isUnconfirmed, offset, partition, topic, topicId }: ListedEnd) => {
       const probe = byName.get(nameOf({ topic, partition }));
       if (probe === undefined) {
         const message = `until: the consumer does not read ${topic}-${partition}; leave it out`;
@@ -106,6 +133,9 @@ export class EndLookup {
         throw topicDeletedError(topic);
       }
       probe.arriveAt(offset);
+      if (isUnconfirmed === true) {
+        this.#doubt(probe);
+      }
       return probe;
     });
   }

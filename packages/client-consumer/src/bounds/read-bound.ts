@@ -82,6 +82,7 @@ export class ReadBound implements LoopBound {
     if (doubtful.length > 0) {
       void this.#persist(() => this.#checkPositions(doubtful));
     } else if (this.#isConfirmed || this.#holdsAll()) {
+      this.#ends.assertConfirmed();
       return true;
     } else {
       void this.#persist(() => this.#confirmShare());

@@ -10,10 +10,11 @@ import {
   type Rule,
   refusal,
   textOf,
+  trueOrFalse,
 } from "@millrace/client-core";
 import { type Moment, searchedMoment } from "@millrace/client-core/internal";
 import type { Offset } from "@millrace/protocol";
-import type { PartitionOffset } from "../partitions/offset-query.js";
+import type { EndOffset, PartitionOffset } from "../partitions/offset-query.js";
 import type { IterationOptions } from "../reading/delivery.js";
 
 /** Where a loop ends; see `ConsumerIterationOptions.until`. */
@@ -35,18 +36,22 @@ export interface ConsumerIterationOptions<Time = number> extends IterationOption
   readonly until?: EndPosition<Time> | undefined;
 }
 
+/** An entry of a list of offsets, which may come from `endOffsets()`. */
+export type ListedEnd = PartitionOffset & Pick<EndOffset, "isUnconfirmed">;
+
 export const isOffsetList = (until: unknown): until is readonly PartitionOffset[] =>
   Array.isArray(until);
 
 const count = integerFrom(0, Number.MAX_SAFE_INTEGER);
 
 const offsetList = listOf(
-  objectOf<PartitionOffset>({
+  objectOf<ListedEnd>({
     topic: textOf("a topic's name"),
     partition: integerFrom(0, 0x7fffffff),
     offset: count,
     topicId: optional(textOf("a topic's id")),
-  } satisfies OptionTable<PartitionOffset>),
+    isUnconfirmed: optional(trueOrFalse),
+  } satisfies OptionTable<ListedEnd>),
 );
 
 const FORMS = '"end", { offset }, { timestamp } or a list of { topic, partition, offset }';

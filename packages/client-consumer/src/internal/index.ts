@@ -20,6 +20,7 @@ export { createQueueGroup } from "../queue/create-queue-group.js";
 export type { Job as HeldJob } from "../queue/queue-record.js";
 export type { ResultKeeper } from "../queue/queue-run.js";
 export { type Claim, claimOf } from "./claims.js";
+export { confirmedEnds } from "./confirmed-ends.js";
 export { onMissedTombstones, onPassedOffsets } from "./passed-offsets.js";
 export { epochBefore } from "./read-epoch.js";
 export { recordProbeOf } from "./record-probe.js";

@@ -14,6 +14,7 @@ import { Consumer } from "../consumer.js";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { FailedRecord } from "../dead-letter-source.js";
 import { originalHeaders } from "../processing/dead-letters.js";
+import { confirmedEnds } from "./confirmed-ends.js";
 
 export interface Source {
   readonly client: ClusterClient;
@@ -126,7 +127,7 @@ async function checkClaims(
     onReplay: "deliver",
   });
   const genuine: FailedRecord[] = [];
-  const [end] = await underSignal(consumer.endOffsets(), source.signal);
+  const [end] = await underSignal(confirmedEnds(consumer), source.signal);
   for await (const record of start.offset < (end?.offset ?? 0) ? recordsOf(consumer, source) : []) {
     let claim = claims.at(-1);
     for (; claim !== undefined && claim.offset <= record.offset; claim = claims.at(-1)) {

@@ -30,6 +30,12 @@ export interface PartitionOffset extends TopicPartition {
   readonly offset: Offset;
 }
 
+/** The end of one partition. */
+export interface EndOffset extends Required<PartitionOffset> {
+  /** Present if the broker cannot confirm that it still leads; see `onUnconfirmedEnd`. */
+  readonly isUnconfirmed?: boolean;
+}
+
 /** How far a consumer is behind in one partition. */
 export interface PartitionLag extends TopicPartition {
   /** The next record to be handed out. */
@@ -107,16 +113,23 @@ export async function queryEndOffsets(
   client: ClusterPort,
   options: QueryOptions,
   states: readonly PartitionState[],
-): Promise<Required<PartitionOffset>[]> {
+): Promise<EndOffset[]> {
   const queries = states.map((state) => ({ state, timestamp: LATEST_TIMESTAMP }));
-  const offsets: Required<PartitionOffset>[] = [];
+  const offsets: EndOffset[] = [];
   await queryOffsets(client, options, queries, ({ state }, answer) => {
     if (answer.errorCode !== 0) {
       const { code, reason } = errorFromItem(answer);
       throw new MillraceError(code, reason, { fatal: false });
     }
     const { topic, topicId, partition } = state;
-    offsets.push({ topic, topicId, partition, offset: answer.offset });
+    const { isUnconfirmed, offset } = answer;
+    offsets.push({
+      topic,
+      topicId,
+      partition,
+      offset,
+      ...(isUnconfirmed === true && { isUnconfirmed }),
+    });
   });
   return offsets;
 }

@@ -65,6 +65,7 @@ export class StartFinder {
       return;
     }
     lookup.answer(answer.offset);
+    lookup.isUnconfirmed ||= answer.isUnconfirmed === true;
     if (lookup.question !== undefined) {
       return;
     }

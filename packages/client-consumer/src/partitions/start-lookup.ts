@@ -53,6 +53,8 @@ export function isLost(start: LookupStart): start is LostStart {
  */
 export class StartLookup {
   readonly start: LookupStart;
+  /** The broker could not confirm that it still leads. */
+  isUnconfirmed = false;
   readonly #answers: Offset[] = [];
 
   constructor(start: LookupStart) {

@@ -19,6 +19,8 @@ import { balanceTimer } from "./elect-leaders.js";
 export interface SetFaultRequest extends BrokerIncarnation {
   /** Absent: the broker is fit. */
   readonly fault?: BrokerFault | undefined;
+  /** Absent: it stays as it is. */
+  readonly isDiskFull?: boolean | undefined;
 }
 
 /** Records what the controller has found. A broker that is fit again gets its leaderships back. */
@@ -31,11 +33,11 @@ export function setFault(
   if ("error" in broker) {
     return broker;
   }
-  const { fault } = request;
+  const { fault, isDiskFull = broker.isDiskFull } = request;
   const partitions = [...image.topicsById.values()].flatMap((topic) => topic.partitions);
   return {
     ok: true,
-    records: handoverRecords(image, broker, { fault }),
+    records: handoverRecords(image, broker, { fault, isDiskFull }),
     response: null,
     isDivisible: true,
     timers: fault === undefined ? balanceTimer(partitions, context) : [],
@@ -47,7 +49,7 @@ export interface ReportDiskRequest extends BrokerIncarnation {
   readonly isDiskFull: boolean;
 }
 
-/** A broker is unfit while its disk is full. With room again it catches up, and may lead as before. */
+/** Records a full disk for brokers of 0.6.0 or earlier, whose heartbeats do not say so. */
 export function reportDisk(image: MetadataImage, request: ReportDiskRequest): CommandOutcome<null> {
   const broker = incarnationOf(image, request);
   if ("error" in broker) {

@@ -72,6 +72,8 @@ export interface CommandContext {
 export interface Doubts {
   /** Whether one broker may fail to reach another, by its reports. */
   isLinkInDoubt(from: NodeId, to: NodeId): boolean;
+  /** Whether the broker's disk has been slow or has failed, and has not passed its test yet. */
+  isDiskInDoubt(nodeId: NodeId): boolean;
   /** Whether most voters have stopped responding, so that the controller itself may be cut off. */
   isControllerInDoubt(): boolean;
 }

@@ -115,13 +115,30 @@ function electionResult(
 
 /**
  * The timer's command: every partition whose preferred replica is in sync again gets it as leader.
+ * A broker whose disk is being tested waits for a later round.
  */
-export function balanceLeaders(image: MetadataImage): CommandOutcome<null> {
-  const rules = replicationRules(image);
-  const records = changePartitions(image, rules, (partition) => ({
-    leader: partition.replicas[0] ?? -1,
-  }));
-  return { ok: true, records: [...records], response: null, isDivisible: true };
+export function balanceLeaders(
+  image: MetadataImage,
+  _request: null,
+  context: CommandContext,
+): CommandOutcome<null> {
+  const postponed: PartitionImage[] = [];
+  const changes = changePartitions(image, replicationRules(image), (partition) => {
+    const [leader = -1] = partition.replicas;
+    if (context.doubts?.isDiskInDoubt(leader) === true) {
+      postponed.push(partition);
+      return undefined;
+    }
+    return { leader };
+  });
+  const records = [...changes];
+  return {
+    ok: true,
+    records,
+    response: null,
+    isDivisible: true,
+    timers: balanceTimer(postponed, context),
+  };
 }
 
 /** Due when the preferred replica of one of these partitions is in sync, and another one leads. */

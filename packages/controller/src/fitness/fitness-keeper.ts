@@ -1,4 +1,4 @@
-// Keeps each broker's fault in the metadata up to date, on the active controller.
+// Keeps each broker's fault, and whether its disk is full, in the metadata up to date, on the active controller.
 //
 // Each heartbeat brings a broker's report, and the keeper then compares `findFaults` with the
 // metadata. A broker goes through these states, and `setFault` records each step:
@@ -94,6 +94,10 @@ export class FitnessKeeper {
     return isInDoubt && allBrokersSupport(image, "fitness");
   }
 
+  isDiskInDoubt(nodeId: NodeId): boolean {
+    return this.#conditionOf(this.#options.image(), nodeId)?.disk.isInDoubt === true;
+  }
+
   get #nowMs(): number {
     return this.#options.runtime.clock.monotonicMs();
   }
@@ -134,9 +138,9 @@ export class FitnessKeeper {
       const fault = faults.get(broker.nodeId);
       if (isComplete) {
         this.#record(broker, fault ?? this.#aftermathOf(broker));
-      } else if (fault !== undefined && fault.peers.length === 0) {
+      } else {
         // A disk can be judged without the missing reports, but a link cannot.
-        this.#record(broker, fault);
+        this.#record(broker, fault?.peers.length === 0 ? fault : broker.fault);
       }
     }
     if (faults.has(controllerId)) {
@@ -152,14 +156,17 @@ export class FitnessKeeper {
 
   #record(broker: BrokerImage, fault: BrokerFault | undefined): void {
     const { brokerEpoch, nodeId } = broker;
-    const { runtime, setFault } = this.#options;
+    const { image, runtime, setFault } = this.#options;
     const changing = this.#changing;
-    if (isSameFault(broker.fault, fault) || changing.has(nodeId)) {
+    const disk = this.#conditionOf(image(), nodeId)?.disk;
+    const isDiskFull = disk?.isFull === broker.isDiskFull ? undefined : disk?.isFull;
+    const isSame = isSameFault(broker.fault, fault);
+    if ((isSame && isDiskFull === undefined) || changing.has(nodeId)) {
       return;
     }
     changing.add(nodeId);
-    setFault({ nodeId, brokerEpoch, fault })
-      .then(() => this.#log(broker, fault))
+    setFault({ nodeId, brokerEpoch, fault, ...(isDiskFull !== undefined && { isDiskFull }) })
+      .then(() => isSame || this.#log(broker, fault))
       // The next review tries again, on this controller or on its successor.
       .catch((error: unknown) =>
         runtime.logger.debug({ nodeId, reason: reasonOf(error) }, "a fault is not recorded yet"),

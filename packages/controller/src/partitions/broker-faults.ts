@@ -66,7 +66,9 @@ export function* brokerFaults(
     const code = faultCode(fault);
     if (code !== "recovering") {
       const led = partitions.filter(({ partition }) => partition.leader === nodeId);
-      const message = `${text}. ${effectOf(nodeId, partitions, led)}. ${remedies[code]}; the broker returns by itself when the fault ends.`;
+      const remedy =
+        fault.error === "TOO_MANY_OPEN_FILES" ? "Raise its limit of open files" : remedies[code];
+      const message = `${text}. ${effectOf(nodeId, partitions, led)}. ${remedy}; the broker returns by itself when the fault ends.`;
       const isBlocking = led.length > 0 && fault.kind === "stalled-disk";
       yield { code, severity: isBlocking ? "error" : "warning", message };
     } else if (!isFenced) {

@@ -40,6 +40,16 @@ describe("a broker whose disk is full", () => {
     expect(stateOf(cluster)).toEqual({ leader: 1, isr: [2, 3, 1], eligible: [] });
   });
 
+  it("does not lead again while its disk is being tested", () => {
+    const cluster = threeReplicas();
+    report(cluster, 1, true);
+    report(cluster, 1, false);
+    cluster.alterIsr("t", [2, 3, 1]);
+    cluster.doubts = { isDiskInDoubt: (nodeId) => nodeId === 1 };
+    cluster.run("balanceLeaders", null);
+    expect(stateOf(cluster).leader).toBe(2);
+  });
+
   it("stays in sync where it is needed, without leading", () => {
     const cluster = threeReplicas();
     cluster.fence(3);

@@ -1,7 +1,18 @@
 // Reading: fetch (long poll over many partitions, incremental sessions as in KIP-227), offsets by timestamp,
 // deleting the head of a log.
 
-import { array, boolean, integer, map, nullable, optional, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  integer,
+  map,
+  nullable,
+  optional,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../schema.js";
 import {
   count,
   errorMessage,
@@ -129,17 +140,22 @@ export const listOffsetsRequest = map({
 
 export const listOffsetsResponse = map({
   partitions: array(
-    tuple({
-      topicId,
-      partition: count,
-      errorCode: errorNumber,
-      /** The timestamp of the record found; -1 for none. */
-      timestamp: safeInteger,
-      /** -1 when no record is that young. */
-      offset: safeInteger,
-      leaderEpoch: int32,
-      errorMessage,
-    }),
+    withOptional(
+      tuple({
+        topicId,
+        partition: count,
+        errorCode: errorNumber,
+        /** The timestamp of the record found; -1 for none. */
+        timestamp: safeInteger,
+        /** -1 when no record is that young. */
+        offset: safeInteger,
+        leaderEpoch: int32,
+        errorMessage,
+        /** The broker cannot confirm that it still leads, so another one may have newer records. */
+        isUnconfirmed: sparse<boolean | undefined>(boolean, undefined),
+      }),
+      "isUnconfirmed",
+    ),
   ),
 });
 

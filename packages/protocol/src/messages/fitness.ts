@@ -12,7 +12,7 @@ import {
   tuple,
   withOptional,
 } from "../schema.js";
-import { int32, safeInteger } from "./fields.js";
+import { int32, safeInteger, topicId } from "./fields.js";
 
 const BROKERS_MAX = 10_000;
 const durationMs = integer(0);
@@ -26,16 +26,19 @@ export const diskCondition = withOptional(
     pendingMs: durationMs,
     /** The longest operation of the last few seconds, ended or not. */
     longestMs: durationMs,
-    /** The mean duration of the latest syncs, or of the writes or reads if those are slow; 0 if the disk has been idle. */
+    /** The mean duration of the latest syncs, or of other operations if those are slow; 0 if the disk has been idle. */
     syncMs: durationMs,
-    /** The time for which most syncs, writes or reads have been slow; 0 if they are quick. */
+    /** The time for which most operations of one kind have been slow; 0 if they are quick. */
     slowForMs: durationMs,
     /** An operation has been slow or has failed, and the disk has not passed a test since. */
     isInDoubt: sparse<boolean | undefined>(boolean, undefined),
     /** The error with which the disk fails its tests, such as `EIO` or `STORAGE_FULL`. */
     error: diskError,
+    /** Whether the disk lacks the space for records. Absent if the sender reports that by a command. */
+    isFull: sparse<boolean | undefined>(boolean, undefined),
   }),
   "error",
+  "isFull",
   "isInDoubt",
 );
 export type DiskCondition = Infer<typeof diskCondition>;
@@ -81,4 +84,13 @@ export const probeBrokerResponse = map({
   disk: diskCondition,
   /** A controller responds to the receiver's heartbeats. */
   hasController: boolean,
+});
+
+export const leaderEpochsRequest = map({ topicIds: array(topicId) });
+
+export const leaderEpochsResponse = map({
+  /** The topics that the receiver knows, each with the leader epoch of every partition. */
+  topics: array(tuple({ topicId, epochs: array(int32) })),
+  /** The receiver has a controller, and no fault keeps it from following the metadata. */
+  isCurrent: boolean,
 });

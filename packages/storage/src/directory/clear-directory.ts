@@ -14,7 +14,7 @@ import {
   RECOVERY_POINT_FILE,
   RESERVE_FILE,
   TEMPORARY_SUFFIX,
-  TRIAL_FILE,
+  TRIAL_DIRECTORY,
 } from "../files/segment-name.js";
 import { SCRUB_PLACE_FILE } from "./scrubber.js";
 
@@ -27,7 +27,6 @@ const OWN_FILES: readonly string[] = [
   RECOVERY_POINT_FILE,
   RESERVE_FILE,
   SCRUB_PLACE_FILE,
-  TRIAL_FILE,
   DIRECTORY_METADATA_FILE,
 ];
 
@@ -70,7 +69,7 @@ export async function clearDataDirectory(
   for (const { kind, name } of await files.readDirectory(directory)) {
     if (kind !== "directory") {
       fileNames.add(name);
-    } else if (await isLog(files, directory, name)) {
+    } else if (name === TRIAL_DIRECTORY || (await isLog(files, directory, name))) {
       await files.removeDirectory(joinPath(directory, name));
     }
   }

@@ -44,7 +44,7 @@ export const CLEAN_SHUTDOWN_FILE = ".millrace_cleanshutdown";
 /** Holds space that a full disk gives back: see space-reserve.ts. */
 export const RESERVE_FILE = ".millrace_reserve";
 /** Exists for a moment while the broker tests its disk. */
-export const TRIAL_FILE = ".millrace_trial";
+export const TRIAL_DIRECTORY = ".millrace_trial";
 
 /** `00000000000000000042.log` for offset 42 and `.log`. */
 export function segmentFileName(baseOffset: number, suffix: string): string {

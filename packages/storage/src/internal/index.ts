@@ -5,7 +5,7 @@
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export { assertInvariant } from "../files/invariant.js";
-export { TRIAL_FILE } from "../files/segment-name.js";
+export { parsePartitionDirectory, TRIAL_DIRECTORY } from "../files/segment-name.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
 export { hashAsKind, NameHash } from "../names/entries.js";
 export { type NameIndex, PendingNames } from "../names/name-index.js";

@@ -3,6 +3,7 @@
 // (log-writer.ts); reading is in log-reader.ts, retention and truncation in log-trimming.ts.
 
 import { MillraceError } from "@millrace/protocol";
+import type { FileError } from "@millrace/runtime";
 import { decideAppend } from "../append/append-decision.js";
 import { roll } from "../append/commit-round.js";
 import type { CommitScheduler } from "../append/commit-scheduler.js";
@@ -23,6 +24,7 @@ import type {
 } from "../log-types.js";
 import { LogDamage } from "../read/log-damage.js";
 import { LogReader } from "../read/log-reader.js";
+import { SegmentDamage } from "../read/segment-reader.js";
 import type { EpochEnd, LeaderEpochs } from "../segment/leader-epochs.js";
 import type { LogDependent, LogState } from "../state/log-state.js";
 import type { ProducerEntries } from "../state/producer-state.js";
@@ -305,6 +307,11 @@ export class Log {
   /** The first written record with the largest timestamp. */
   maxTimestampOffset(): Promise<TimestampOffset | undefined> {
     return this.#reader.maxTimestampOffset();
+  }
+
+  /** Quarantines the log, because the disk cannot read one of its files. @internal */
+  quarantineUnreadable({ message, path }: FileError, position: number): Promise<void> {
+    return this.#damage.found(new SegmentDamage(path, position, message));
   }
 
   /** Verifies a slice of the sealed segments; damage quarantines the log. @internal */

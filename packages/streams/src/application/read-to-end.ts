@@ -1,7 +1,7 @@
 // Reads one partition of an internal topic up to its end.
 
 import { Consumer, type ConsumerBatch } from "@millrace/client-consumer";
-import { epochBefore } from "@millrace/client-consumer/internal";
+import { confirmedEnds, epochBefore } from "@millrace/client-consumer/internal";
 import { type ClusterClient, throwIfAborted, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 
@@ -28,7 +28,7 @@ export async function readToEnd(client: ClusterClient, options: ReadOptions): Pr
     onOutOfRange: "fail",
   } as const;
   await using probe = new Consumer({ ...reading, isolation: "uncommitted" });
-  const [last] = await underSignal(probe.endOffsets(), signal);
+  const [last] = await underSignal(confirmedEnds(probe), signal);
   const end = last?.offset ?? 0;
   if (offset >= end) {
     return offset;

@@ -1,14 +1,14 @@
 // The ends of partitions, including the records that an open transaction hides from a task.
 
 import { type ClusterClient, errorFromItem } from "@millrace/client-core";
-import { LATEST_TIMESTAMP, type TopicPartition } from "@millrace/protocol";
+import { LATEST_TIMESTAMP, MillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
 const UNCOMMITTED = 0;
 
 /**
  * Returns the offsets by `TOPIC-PARTITION`.
- * @throws MillraceError if a leader does not respond, or has changed
+ * @throws MillraceError if a leader does not respond, has changed, or may have changed
  */
 export async function highWatermarks(
   client: ClusterClient,
@@ -34,9 +34,12 @@ export async function highWatermarks(
     const request = { isolationLevel: UNCOMMITTED, partitions };
     const { body } = await client.request({ nodeId }, "listOffsets", request, { signal });
     const names = new Map(led.map(({ topic, topicId }) => [topicId, topic]));
-    for (const { errorCode, offset, partition, topicId } of body.partitions) {
+    for (const { errorCode, isUnconfirmed, offset, partition, topicId } of body.partitions) {
       if (errorCode !== 0) {
         throw errorFromItem({ errorCode, errorMessage: null });
+      }
+      if (isUnconfirmed === true) {
+        throw new MillraceError("UNCONFIRMED_END");
       }
       offsets.set(`${names.get(topicId)}-${partition}`, offset);
     }

@@ -419,7 +419,11 @@ export class OwnedTask {
       if (isMoved || (role === "table" && this.#claims.has(topic))) {
         const options = isMoved ? { signal } : { partitions: [this.partition], signal };
         const offsets: number[] = [];
-        for (const { offset, partition } of await admin.listOffsets(topic, "latest", options)) {
+        const found = await admin.listOffsets(topic, "latest", options);
+        for (const { isUnconfirmed, offset, partition } of found) {
+          if (isUnconfirmed === true) {
+            throw new MillraceError("UNCONFIRMED_END");
+          }
           offsets[partition] = offset ?? 0;
         }
         ends.set(topic, offsets);

@@ -4,8 +4,11 @@
 import {
   errorName,
   isMillraceError,
+  LATEST_TIMESTAMP,
   MillraceError,
   type NodeId,
+  type Offset,
+  type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
 import type { FetchedPartition } from "../../fetching/fetch-session.js";
@@ -94,19 +97,44 @@ export async function checkAt(
   }
 }
 
+type LedPartitions = Omit<Place, "positions"> & { readonly partitions: readonly number[] };
+
 /**
  * Returns the earliest or the latest position of each partition.
  * @throws MillraceError the error of the first partition that has one
  */
 export async function listAt(
   broker: HttpApiBroker,
-  {
-    leader,
-    partitions,
-    topicId,
-  }: Omit<Place, "positions"> & { readonly partitions: readonly number[] },
+  led: LedPartitions,
   timestamp: number,
 ): Promise<Position[]> {
+  const answers = await askOffsets(broker, led, timestamp);
+  return answers.map(({ errorCode, errorMessage, offset, partition }) => {
+    if (errorCode !== 0) {
+      throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
+    }
+    return { partition, offset, epoch: -1 };
+  });
+}
+
+/**
+ * Returns the ends that the leader confirms, by partition.
+ * @throws MillraceError as `NodeRequests.request`
+ */
+export async function confirmedEndsAt(
+  broker: HttpApiBroker,
+  led: LedPartitions,
+): Promise<Map<number, Offset>> {
+  const answers = await askOffsets(broker, led, LATEST_TIMESTAMP);
+  const confirmed = answers.filter((it) => it.errorCode === 0 && it.isUnconfirmed !== true);
+  return new Map(confirmed.map(({ offset, partition }) => [partition, offset]));
+}
+
+async function askOffsets(
+  broker: HttpApiBroker,
+  { leader, partitions, topicId }: LedPartitions,
+  timestamp: number,
+): Promise<ResponseOf<"listOffsets">["partitions"]> {
   const request = {
     isolationLevel: COMMITTED,
     partitions: partitions.map((partition) => ({
@@ -117,10 +145,5 @@ export async function listAt(
     })),
   };
   const { body } = await broker.nodes.request(leader, "listOffsets", request, AT_ONCE);
-  return body.partitions.map(({ errorCode, errorMessage, offset, partition }) => {
-    if (errorCode !== 0) {
-      throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
-    }
-    return { partition, offset, epoch: -1 };
-  });
+  return body.partitions;
 }

@@ -90,7 +90,11 @@ function schemas(): Json {
       {
         records: list(ref("Record")),
         cursor: { ...string, description: "The offset parameter of the next request." },
-        upToDate: { type: "boolean", description: "The page ends where the topic ends." },
+        upToDate: {
+          type: "boolean",
+          description:
+            "The page reaches the end of the topic, and its leaders have confirmed that end.",
+        },
       },
       ["records", "cursor", "upToDate"],
     ),

@@ -11,6 +11,7 @@ import {
 } from "@millrace/protocol";
 import { isHiddenReplay } from "@millrace/protocol/internal";
 import { inChunks } from "./chunks.js";
+import { ConfirmedEnds } from "./confirmed-ends.js";
 import type { Position } from "./cursor.js";
 import { type Encoding, encodeLine, type RecordAt } from "./encode-line.js";
 import { isLarge, LargeLines, noRoom } from "./large-lines.js";
@@ -67,6 +68,7 @@ const placeOf = (topicId: string, { offset, partition }: Position): string =>
   `${topicId} ${partition} ${offset}`;
 
 export class SharedReads {
+  readonly ends: ConfirmedEnds;
   readonly #broker: HttpApiBroker;
   readonly #batches: OpenedBatches;
   readonly #largeLines = new LargeLines();
@@ -81,6 +83,7 @@ export class SharedReads {
 
   constructor(broker: HttpApiBroker) {
     this.#broker = broker;
+    this.ends = new ConfirmedEnds(broker);
     this.#batches = new OpenedBatches(broker.runtime.compute);
   }
 

@@ -7,6 +7,8 @@ import { EARLIEST_TIMESTAMP, isMillraceError, MillraceError, reasonOf } from "@m
 import type { Caller } from "../../requests/caller.js";
 import { execute } from "../../requests/execute.js";
 import { type Call, createCall, type Operation } from "../../requests/operation.js";
+import { within } from "../../util/within.js";
+import type { Ends } from "./confirmed-ends.js";
 import { Cursor, PARTITIONS_MAX, type Position } from "./cursor.js";
 import { CursorHistory } from "./cursor-history.js";
 import { listAt, type Place } from "./leader-reads.js";
@@ -21,6 +23,9 @@ import {
 } from "./shared-reads.js";
 import { startPositions } from "./start-positions.js";
 import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
+
+/** A page reads after this time, although a leader has not named its ends yet. */
+const ENDS_WAIT_MS = 250;
 
 /** The reader's position is not in the log. */
 export class StaleCursorError extends MillraceError {
@@ -78,6 +83,8 @@ export class TopicReader {
     handle: (_broker, _request, call) => this.#step(call),
   };
   #cursor: Cursor | undefined;
+  /** The confirmed ends at the start of a page. A stream of events claims no end, and has none. */
+  #ends: Promise<Ends> | undefined;
 
   constructor(broker: HttpApiBroker, shared: SharedReads, request: ReadRequest, caller: Caller) {
     this.#broker = broker;
@@ -115,8 +122,11 @@ export class TopicReader {
       return;
     }
     const topic = cursor && controller.image.topicsById.get(cursor.topicId);
+    const lacksEnds = this.#request.live === undefined && this.#ends === undefined;
     const places =
-      cursor && topic && problem === undefined ? placesOf(topic, cursor.positions) : [];
+      cursor && topic && problem === undefined && !lacksEnds
+        ? placesOf(topic, cursor.positions)
+        : [];
     await new Promise<void>((resolve) => {
       const end = (): void => {
         timer.cancel();
@@ -161,6 +171,7 @@ export class TopicReader {
     try {
       this.#cursor ??= await this.#firstCursor(topic);
       this.#cursor = await this.#fit(topic, this.#cursor);
+      await this.#askForEnds(topic, this.#cursor);
       return await this.#readAll(topic, this.#cursor);
     } catch (error) {
       if (isMillraceError(error) && isPassing(error)) {
@@ -201,12 +212,30 @@ export class TopicReader {
     const sizeBytes = reads
       .flatMap(({ records }) => records)
       .reduce((sum, record) => sum + record.sizeBytes, 0);
-    const { fitness } = this.#broker;
-    const isUpToDate = reads.every(
-      ({ isAtEnd, next }) =>
-        isAtEnd && fitness.leaderStatus(topic.topicId, next.partition) === "current",
-    );
+    const isUpToDate = reads.every(({ isAtEnd }) => isAtEnd) && (await this.#reachEnds(reads));
     return { cursor, reads, sizeBytes, isUpToDate, problem: errors[0] };
+  }
+
+  /** The ends come before the read, which could otherwise never reach them on a busy topic. */
+  async #askForEnds(topic: TopicImage, cursor: Cursor): Promise<void> {
+    if (this.#ends === undefined && this.#request.live !== "sse") {
+      this.#ends = this.#shared.ends.find(topic, placesOf(topic, cursor.positions));
+      await within(this.#broker.runtime.clock, ENDS_WAIT_MS, this.#ends).catch(() => undefined);
+    }
+  }
+
+  /** Whether the reads reach the confirmed ends. If not, the next step asks the leaders again. */
+  async #reachEnds(reads: readonly PartitionRead[]): Promise<boolean> {
+    const ends = await this.#ends;
+    const areReached =
+      ends === undefined ||
+      reads.every(
+        ({ next }) => next.offset >= (ends.get(next.partition) ?? Number.POSITIVE_INFINITY),
+      );
+    if (!areReached) {
+      this.#ends = undefined;
+    }
+    return areReached;
   }
 
   async #firstCursor(topic: TopicImage): Promise<Cursor> {

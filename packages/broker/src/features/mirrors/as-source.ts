@@ -9,6 +9,7 @@ import {
   SCHEMAS_TOPIC,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import type { LeaderVerdicts } from "../../fitness/leader-check.js";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
 import { OwnSchedule } from "../scheduling/shared.js";
@@ -26,11 +27,12 @@ import type { MirrorServices } from "./worker.js";
 
 type Description = ResponseOf<"describeMirrorSource">;
 
-export function describeSource(
+export async function describeSource(
   broker: MirrorBroker,
   { pattern, withGroups }: RequestOf<"describeMirrorSource">,
   access: Access,
-): Description {
+): Promise<Description> {
+  const verdictOn = await checkLeaders(broker, pattern);
   const { image } = broker.controller;
   const schemas = image.topicsByName.get(SCHEMAS_TOPIC);
   const [schemasLog] = schemas === undefined ? [] : broker.partitions.ledOf(schemas);
@@ -46,15 +48,25 @@ export function describeSource(
     clusterId: broker.clusterId,
     // A new leader's high watermark may not cover all committed schemas yet.
     schemasEndOffset:
-      schemasLog?.leader?.isCaughtUp === false ? -1 : (schemasLog?.highWatermark ?? -1),
+      schemasLog === undefined ||
+      schemasLog.leader?.isCaughtUp === false ||
+      verdictOn(schemasLog) !== "confirmed"
+        ? -1
+        : schemasLog.highWatermark,
     groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
     topics: matchingTopics(image, pattern)
       .filter(({ name }) => access.may("read", "topic", name))
       .map((topic) => ({
-        ...describeTopic(broker, topic),
+        ...describeTopic(broker, topic, verdictOn),
         delayedRecords: delayed.get(topic.topicId) ?? 0,
       })),
   };
+}
+
+function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderVerdicts> {
+  const { image } = broker.controller;
+  const topics = [...matchingTopics(image, pattern), image.topicsByName.get(SCHEMAS_TOPIC)];
+  return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
 }
 
 const groupConfigs = (image: MetadataImage, access: Access): Description["groupConfigs"] =>
@@ -65,6 +77,7 @@ const groupConfigs = (image: MetadataImage, access: Access): Description["groupC
 function describeTopic(
   broker: MirrorBroker,
   topic: TopicImage,
+  verdictOn: LeaderVerdicts,
 ): Omit<Description["topics"][number], "delayedRecords"> {
   const { image } = broker.controller;
   const { name, topicId } = topic;
@@ -95,13 +108,19 @@ function describeTopic(
           schemas: schemaScope(mirror),
         }
       : null,
-    partitions: broker.partitions.ledOf(topic).map((partition) => ({
-      partition: partition.partition,
-      leaderEpoch: partition.leaderEpoch,
-      startOffset: partition.logStartOffset,
-      endOffset: partition.highWatermark,
-      isSettled: partition.isSettled && partition.log.producers.transactions.open.size === 0,
-    })),
+    partitions: broker.partitions
+      .ledOf(topic)
+      .filter((partition) => verdictOn(partition) !== "replaced")
+      .map((partition) => ({
+        partition: partition.partition,
+        leaderEpoch: partition.leaderEpoch,
+        startOffset: partition.logStartOffset,
+        endOffset: partition.highWatermark,
+        isSettled:
+          verdictOn(partition) === "confirmed" &&
+          partition.isSettled &&
+          partition.log.producers.transactions.open.size === 0,
+      })),
   };
 }
 

@@ -58,7 +58,7 @@ export class MirrorService {
   describeSource(
     request: RequestOf<"describeMirrorSource">,
     access: Access,
-  ): ResponseOf<"describeMirrorSource"> {
+  ): Promise<ResponseOf<"describeMirrorSource">> {
     return describeSource(this.#services.broker, request, access);
   }
 

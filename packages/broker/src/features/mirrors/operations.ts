@@ -49,7 +49,7 @@ export const describeMirrorSource: NativeOperation<"describeMirrorSource", Servi
   audit: "none",
   quota: "time",
   handle: async (broker, request, { access }) => ({
-    body: (await broker.load()).describeSource(request, access),
+    body: await (await broker.load()).describeSource(request, access),
   }),
 };
 

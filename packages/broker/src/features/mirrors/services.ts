@@ -11,6 +11,7 @@ export type MirrorBroker = Needs<
   | "cuts"
   | "freshMetadata"
   | "groups"
+  | "leaderCheck"
   | "nodeId"
   | "nodes"
   | "partitions"

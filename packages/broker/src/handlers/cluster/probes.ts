@@ -1,4 +1,4 @@
-// Another broker checks whether it reaches this one.
+// Another broker checks whether it reaches this one, or whether it still leads its partitions.
 
 import type { Needs } from "../../broker-services.js";
 import type { NativeOperation } from "../base/handler.js";
@@ -10,5 +10,23 @@ export const probeBroker: NativeOperation<"probeBroker", Needs<"fitness" | "regi
   handle({ fitness, registration }, { disk, nodeId }) {
     fitness.links.probedBy(nodeId, disk);
     return { body: { disk: fitness.disk, hasController: registration.hasController } };
+  },
+};
+
+export const leaderEpochs: NativeOperation<
+  "leaderEpochs",
+  Needs<"controller" | "fitness" | "registration">
+> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle({ controller, fitness, registration }, { topicIds }) {
+    const topics = [...new Set(topicIds)]
+      .flatMap((topicId) => controller.image.topicsById.get(topicId) ?? [])
+      .map(({ partitions, topicId }) => ({
+        topicId,
+        epochs: partitions.map(({ leaderEpoch }) => leaderEpoch),
+      }));
+    return { body: { topics, isCurrent: registration.hasController && !fitness.isOutdated } };
   },
 };

@@ -12,12 +12,13 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import type { LeaderVerdicts } from "../../fitness/leader-check.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import type { NativeOperation } from "../base/handler.js";
 
-type Services = Needs<"fitness" | "partitions">;
+type Services = Needs<"leaderCheck" | "partitions">;
 
 type Wanted = RequestOf<"listOffsets">["partitions"][number];
 type Listed = ResponseOf<"listOffsets">["partitions"][number];
@@ -43,6 +44,9 @@ export const listOffsets: NativeOperation<"listOffsets", Services> = {
 const isLookup = ({ timestamp }: Wanted): boolean =>
   timestamp !== LATEST_TIMESTAMP && timestamp !== EARLIEST_TIMESTAMP;
 
+/** A search by time depends on it too, because it may find no record. */
+const dependsOnEnd = ({ timestamp }: Wanted): boolean => timestamp !== EARLIEST_TIMESTAMP;
+
 /** Returns the offset that "latest" stands for. */
 type Latest = (partition: Partition, isolation: Isolation) => number;
 
@@ -65,19 +69,27 @@ export async function listAll(
   question: Question,
   { access, caller }: Call,
 ): Promise<Listed[]> {
+  const verdictOn = await broker.leaderCheck.confirm(question.partitions.filter(dependsOnEnd));
   const partitions: Listed[] = [];
   const steps = caller.steps();
   for (const wanted of question.partitions) {
     const forbidden = access.topicProblem(wanted.topicId);
     partitions.push(
-      forbidden === undefined ? await list(broker, wanted, question) : failed(wanted, forbidden),
+      forbidden === undefined
+        ? await list(broker, wanted, question, verdictOn)
+        : failed(wanted, forbidden),
     );
     await steps.next();
   }
   return partitions;
 }
 
-async function list(broker: Services, wanted: Wanted, question: Question): Promise<Listed> {
+async function list(
+  broker: Services,
+  wanted: Wanted,
+  question: Question,
+  verdictOn: LeaderVerdicts,
+): Promise<Listed> {
   const lookup = broker.partitions.find(wanted.topicId, wanted.partition);
   if (!lookup.ok) {
     return refuse(wanted, lookup.error, null);
@@ -87,10 +99,9 @@ async function list(broker: Services, wanted: Wanted, question: Question): Promi
   if (epochProblem !== undefined) {
     return refuse(wanted, epochProblem, null);
   }
-  const isReplaced = broker.fitness.leaderStatus(wanted.topicId, wanted.partition) === "replaced";
-  if (isReplaced && wanted.timestamp !== EARLIEST_TIMESTAMP) {
-    const reason = `${broker.fitness.whyUnfit}, so another broker may have newer records`;
-    return refuse(wanted, "NOT_LEADER_OR_FOLLOWER", reason);
+  const verdict = dependsOnEnd(wanted) ? verdictOn(partition) : "confirmed";
+  if (verdict === "replaced") {
+    return refuse(wanted, "NOT_LEADER_OR_FOLLOWER", "another broker has taken over the partition");
   }
   try {
     const found = await find(partition, wanted.timestamp, question);
@@ -102,6 +113,7 @@ async function list(broker: Services, wanted: Wanted, question: Question): Promi
           errorCode: 0,
           errorMessage: null,
           ...found,
+          ...(verdict === "unconfirmed" && { isUnconfirmed: true }),
           leaderEpoch:
             wanted.timestamp === LATEST_TIMESTAMP
               ? partition.leaderEpoch

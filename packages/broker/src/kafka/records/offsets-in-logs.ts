@@ -18,7 +18,7 @@ import {
   UNKNOWN_TOPIC,
 } from "../translation/topics.js";
 
-type Services = Needs<"controller" | "fitness" | "partitions" | "runtime">;
+type Services = Needs<"controller" | "leaderCheck" | "partitions" | "runtime">;
 
 /** The last stable offset or the high watermark. Kafka's clients read markers, and so reach it. */
 const latest = (partition: Partition, isolation: Isolation): number =>

@@ -136,7 +136,7 @@ export const consumeCommand: Definition = (command) =>
         "take and accept records as a worker of the queue --group; implies --from earliest",
       )
         .implies({ from: "earliest" })
-        .conflicts(["skipCorrupt", "replays"]),
+        .conflicts(["skipCorrupt", "replays", "acceptUnconfirmedEnd"]),
     )
     .option("-p, --partition <list>", "only these partitions: 0 or 0,2,5-7", parsePartitions)
     .addOption(
@@ -146,6 +146,10 @@ export const consumeCommand: Definition = (command) =>
     )
     .option("-n, --max <n>", "stop after this many records", parsePositiveCount)
     .option("--until-end", "stop at the end of the topic as it is now")
+    .option(
+      "--accept-unconfirmed-end",
+      "with --until-end, succeed even if the broker cannot confirm that it still leads",
+    )
     .option("--skip-corrupt", "leave out what cannot be read, instead of ending there")
     .option(
       "--replays",

@@ -17,6 +17,7 @@ export interface ReadOptions {
   readonly isolation?: "committed" | "uncommitted";
   readonly max?: number;
   readonly untilEnd?: boolean;
+  readonly acceptUnconfirmedEnd?: boolean;
   readonly skipCorrupt?: boolean;
   readonly raw?: boolean;
   readonly replays?: boolean;
@@ -132,6 +133,7 @@ export async function readRecords(
     isolation,
     onCorrupt,
     onExpired,
+    onUnconfirmedEnd: options.acceptUnconfirmedEnd ? "accept" : "fail",
     onReplay: options.replays ? "deliver" : "skip",
     group,
   });
