@@ -23,6 +23,7 @@ const harnesses = new Map([
   ["upgrade", ["upgrade/main.js", "upgrades a loaded cluster of an earlier release"]],
   ["failover", ["failover/main.js", "times each kind of failover"]],
   ["pauses", ["pauses/main.js", "times the pauses beside a broker that half works"]],
+  ["fitness", ["fitness/main.js", "fills the volumes of real brokers, and saturates them"]],
   ["kubernetes", ["containers/kubernetes.js", "operates the pods of the Helm chart under load"]],
   ["memory", ["containers/memory.js", "loads a broker that has a memory limit"]],
   ["balance", ["balance/main.js", "grows, shrinks and repairs a loaded cluster"]],

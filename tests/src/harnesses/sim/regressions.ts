@@ -10,6 +10,12 @@ export interface Regression {
 
 export const regressions: Readonly<Record<string, readonly Regression[]>> = {
   broker: [],
+  liveness: [
+    {
+      seed: 1,
+      found: "a controller that could not read its log handed over, and was elected again",
+    },
+  ],
   storage: [
     {
       seed: 233,

@@ -8,12 +8,14 @@ import { type BrokerHost, brokerPort } from "../broker-host.js";
 import { brokerLog } from "../cluster/broker-log.js";
 import { ClusterHost } from "../cluster/cluster-host.js";
 import type { Planted } from "../cluster/planted-bugs.js";
+import { FaultyFiles } from "./faulty-files.js";
 
 /** A broker with its machine. */
 export interface Member {
   readonly nodeId: number;
   readonly machine: SimNode;
   readonly host: BrokerHost;
+  readonly files: FaultyFiles;
   port: number;
 }
 
@@ -21,6 +23,8 @@ export interface ClusterOptions {
   readonly simulation: Simulation;
   readonly brokers: number;
   readonly planted: Planted;
+  /** The brokers keep no records in memory, so that all readers need the disk. */
+  readonly isUncached?: boolean;
   readonly log: ((line: string) => void) | undefined;
 }
 
@@ -35,7 +39,9 @@ export class Cluster {
   readonly members: readonly Member[];
   readonly #operator: ClientRuntime;
 
-  constructor({ brokers, log, planted, simulation }: ClusterOptions) {
+  constructor({ brokers, isUncached = false, log, planted, simulation }: ClusterOptions) {
+    const disks = Array.from({ length: brokers }, () => new FaultyFiles());
+    const filesOf = (nodeId: number): FaultyFiles => disks[nodeId - 1] as FaultyFiles;
     this.simulation = simulation;
     this.#operator = simulation.node("operator").runtime();
     this.host = new ClusterHost({
@@ -43,13 +49,22 @@ export class Cluster {
       nodes: brokers,
       broker: { "group.initial.rebalance.delay.ms": "0" },
       planted,
-      decorate: (runtime, nodeId) =>
-        log === undefined ? runtime : { ...runtime, logger: brokerLog(`broker-${nodeId}`, log) },
+      decorate: (runtime, nodeId) => ({
+        ...runtime,
+        fileSystem: filesOf(nodeId).around(runtime.fileSystem, runtime.clock),
+        ...(log && { logger: brokerLog(`broker-${nodeId}`, log) }),
+      }),
     });
     this.members = this.host.hosts.map((host, index) => {
       const nodeId = index + 1;
-      host.changes = { nodeId };
-      return { nodeId, host, machine: simulation.node(`broker-${nodeId}`), port: brokerPort };
+      host.changes = { nodeId, ...(isUncached && { storage: { tailCacheBytes: 0 } }) };
+      return {
+        nodeId,
+        host,
+        files: filesOf(nodeId),
+        machine: simulation.node(`broker-${nodeId}`),
+        port: brokerPort,
+      };
     });
   }
 
@@ -128,8 +143,8 @@ export class Cluster {
     for (const member of moving) {
       member.port++;
     }
-    for (const { host, nodeId, port } of this.members) {
-      host.changes = { nodeId, port, join: this.urls };
+    for (const { host, port } of this.members) {
+      host.changes = { ...host.changes, port, join: this.urls };
     }
   }
 }

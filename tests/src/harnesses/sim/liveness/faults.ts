@@ -2,6 +2,7 @@
 // unnoticed by ending together with its cause.
 
 import type { Cluster, Member } from "./cluster.js";
+import { type FileFault, fileFaults } from "./faulty-files.js";
 
 export interface Victim {
   readonly cluster: Cluster;
@@ -64,27 +65,80 @@ const comingAndGoing =
     };
   };
 
-export const lastingFaults = {
-  "hanging disk": hangingDisk,
-  "slow disk": ({ victim: { machine } }) => {
-    machine.disk.delaySyncs(SLOW_SYNC_MS);
-    return () => machine.disk.delaySyncs(0);
+/** Space that the broker frees is gone at once, as if another program took it. */
+const fullDisk: Inflict = ({ victim: { machine } }) => {
+  machine.disk.setCapacity(0);
+  return () => machine.disk.setCapacity(2 ** 40);
+};
+
+const slowDisk: Inflict = ({ victim: { machine } }) => {
+  machine.disk.delaySyncs(SLOW_SYNC_MS);
+  return () => machine.disk.delaySyncs(0);
+};
+
+const newAddress: Inflict = ({ cluster: { simulation }, victim: { host, machine } }) => {
+  host.crash({}, RESTART_MS);
+  simulation.network.changeAddress(machine, { cachedMs: DNS_CACHE_MS });
+  return () => simulation.network.heal();
+};
+
+export interface LastingFault {
+  readonly name: string;
+  readonly inflict: Inflict;
+  /**
+   * - `operation`: it shows only when the broker uses one kind of file operation.
+   * - `link`: either end of the link may be blamed.
+   * - `isolation`: the broker cannot tell it from the death of all others.
+   */
+  readonly kind?: "operation" | "link" | "isolation" | "intermittent";
+}
+
+/** The faults of a whole disk or port, and each cut: from one broker or all, in one direction or both. */
+const machineFaults: readonly LastingFault[] = [
+  { name: "hanging disk", inflict: hangingDisk },
+  { name: "slow disk", inflict: slowDisk },
+  { name: "closed port", inflict: closedPort },
+  { name: "full disk", inflict: fullDisk },
+  ...[false, true].flatMap((oneWay): LastingFault[] => {
+    const name = oneWay ? "one-way cut" : "cut";
+    return [
+      { name: `${name} from all brokers`, kind: "isolation", inflict: cut(allOthers, { oneWay }) },
+      {
+        name: `${name} from one broker`,
+        kind: "link",
+        inflict: cut(({ peer }) => [peer], { oneWay }),
+      },
+    ];
+  }),
+  { name: "new address behind a cache", inflict: newAddress },
+  {
+    name: "disk that hangs again and again",
+    kind: "intermittent",
+    inflict: comingAndGoing(hangingDisk),
   },
-  "closed port": closedPort,
-  "cut off from brokers": cut(allOthers),
-  "one-way cut from brokers": cut(allOthers, { oneWay: true }),
-  "broken link": cut(({ peer }) => [peer]),
-  "new address behind a cache": ({ cluster: { simulation }, victim: { host, machine } }) => {
-    host.crash({}, RESTART_MS);
-    simulation.network.changeAddress(machine, { cachedMs: DNS_CACHE_MS });
-    return () => simulation.network.heal();
+  {
+    name: "port that closes again and again",
+    kind: "intermittent",
+    inflict: comingAndGoing(closedPort),
   },
-  "disk that hangs again and again": comingAndGoing(hangingDisk),
-  "port that closes again and again": comingAndGoing(closedPort),
-} satisfies Record<string, Inflict>;
+];
 
-export type LastingFault = keyof typeof lastingFaults;
+const DELAYS_MS = [800, 2_000, 12_000];
 
-export const lastingFaultKinds = Object.keys(lastingFaults) as LastingFault[];
+const operationFault = (fault: FileFault): LastingFault => ({
+  name: `${fault.operation}: ${fault.effect}`,
+  kind: "operation",
+  inflict: ({ cluster: { simulation }, victim }) =>
+    victim.files.inflict({
+      ...fault,
+      delayMs: DELAYS_MS[simulation.random.below(DELAYS_MS.length)] ?? 0,
+    }),
+});
 
-export const isIntermittent = (fault: LastingFault): boolean => fault.endsWith("again and again");
+/** Every third seed has a fault of the machine. Consecutive seeds go through all faults. */
+export function faultOfSeed(seed: number): LastingFault {
+  const third = Math.floor(seed / 3);
+  return seed % 3 === 0
+    ? (machineFaults[third % machineFaults.length] as LastingFault)
+    : operationFault(fileFaults[(seed - third - 1) % fileFaults.length] as FileFault);
+}

@@ -5,6 +5,7 @@
 // 1. An ordinary operation, such as a change of addresses.
 // 2. A storm of faults that end by themselves.
 // 3. One lasting fault. Users must progress, leaders must settle, and health must name the broker.
+//    New clients with one broker's address must not be told a false end.
 // 4. A broker that `safe-to-stop` allows is stopped beside that fault. Users must progress.
 // 5. All faults end. Once health says "healthy", any one broker is killed. Users must progress.
 
@@ -13,13 +14,7 @@ import { drawSchedule, faultKinds, losesRecords } from "../cluster/faults.js";
 import { loadModules } from "../everything/load-modules.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { Cluster, type Member } from "./cluster.js";
-import {
-  HALF_CYCLE_MS,
-  isIntermittent,
-  type LastingFault,
-  lastingFaultKinds,
-  lastingFaults,
-} from "./faults.js";
+import { faultOfSeed, HALF_CYCLE_MS, type LastingFault } from "./faults.js";
 import {
   checkBlame,
   checkProgress,
@@ -28,12 +23,15 @@ import {
   leadersAt,
   stoppable,
 } from "./judge.js";
+import { checkNewcomer, protocols } from "./newcomers.js";
 import { drawMember, type OperationName, operations } from "./operations.js";
 import { livenessBugs } from "./planted-bugs.js";
 import { PAUSE_MS_MAX, Progress } from "./progress.js";
 import { Users } from "./users.js";
 
 const STORM_MS = 3_000;
+/** The time in which a broker should come to use a faulty operation. */
+const PROVOKED_MS = 3_000;
 /** A pause that breaks the promise fits into this time. */
 const WATCH_MS = PAUSE_MS_MAX + 2_000;
 /** The stopped broker returns after this time. */
@@ -45,9 +43,13 @@ interface Plan {
   readonly brokers: number;
   readonly operation: OperationName;
   readonly fault: LastingFault;
+  /** The number of records in one step of a producer. */
+  readonly load: number;
+  readonly isUncached: boolean;
+  /** The part of the log that new readers skip. */
+  readonly skippedPart: number;
 }
 
-/** Consecutive seeds go through all faults. */
 function drawPlan({ random, seed }: Simulation): Plan {
   const brokers = [3, 3, 3, 4, 5][random.below(5)] ?? 3;
   const names = (Object.keys(operations) as OperationName[]).filter(
@@ -56,7 +58,10 @@ function drawPlan({ random, seed }: Simulation): Plan {
   return {
     brokers,
     operation: names[random.below(2 * names.length)] ?? "no operation",
-    fault: lastingFaultKinds[seed % lastingFaultKinds.length] as LastingFault,
+    fault: faultOfSeed(seed),
+    load: [1, 1, 4, 12][random.below(4)] ?? 1,
+    isUncached: random.below(2) === 0,
+    skippedPart: random.below(3) / 2,
   };
 }
 
@@ -68,13 +73,20 @@ class Run {
   readonly #simulation: Simulation;
   readonly #plan: Plan;
   readonly #log: SeedOptions["log"];
+  #newcomerProblem: unknown;
 
   constructor(simulation: Simulation, plan: Plan, { bug = "", log }: SeedOptions) {
     const planted = livenessBugs[bug] ?? {};
     this.#simulation = simulation;
     this.#plan = plan;
     this.#log = log;
-    this.#cluster = new Cluster({ simulation, brokers: plan.brokers, planted, log });
+    this.#cluster = new Cluster({
+      simulation,
+      brokers: plan.brokers,
+      isUncached: plan.isUncached,
+      planted,
+      log,
+    });
     this.progress = new Progress(() => simulation.nowMs);
     this.users = new Users(this.#cluster, this.progress, log);
   }
@@ -85,13 +97,12 @@ class Run {
     await cluster.start();
     this.#enter(operation);
     await operations[operation](cluster);
-    await this.users.start();
+    await this.users.start(this.#plan.load);
     await this.#untilAllWorks();
     this.#enter("storm");
     await this.#storm();
     await this.#untilAllWorks();
     const endFault = await this.#bearLastingFault();
-    await this.#stopWhatIsSafe();
     this.#enter("recovery");
     endFault();
     await this.#untilAllWorks();
@@ -119,27 +130,76 @@ class Run {
     const { fault } = this.#plan;
     const victim = await drawMember(cluster);
     const [peer, witness] = this.#othersThan(victim) as [Member, Member];
-    const suspects = fault === "broken link" ? [victim, peer] : [victim];
+    const suspects = fault.kind === "link" ? [victim, peer] : [victim];
     const role = victim === (await cluster.controller()) ? "the controller" : "no controller";
-    this.#enter(`${fault} at broker ${victim.nodeId} (${role})`);
+    this.#enter(`${fault.name} at broker ${victim.nodeId} (${role})`);
+    // A supervisor probes from the start, and a broker's readiness may depend on earlier probes.
+    await Promise.all(cluster.members.map((member) => cluster.isReady(member)));
     this.progress.begin();
-    const endFault = lastingFaults[fault]({ cluster, peer, victim });
+    const endFault = fault.inflict({ cluster, peer, victim });
+    if (fault.kind === "operation" && !(await this.#provoke(victim))) {
+      return endFault;
+    }
+    void this.#simulation
+      .sleep(this.#simulation.random.below(PAUSE_MS_MAX))
+      .then(() => this.#visit(victim, true));
     await this.#watch();
     const settled = await leadersAt(cluster, witness);
-    if (isIntermittent(fault)) {
+    if (fault.kind === "intermittent") {
       // The checks need a moment at which the fault has been back for a few seconds.
       await this.#simulation.sleep(3 * HALF_CYCLE_MS - 400 - WATCH_MS);
     }
     await checkBlame(cluster, suspects);
     await checkReadiness(cluster, suspects);
+    void this.#visit(victim, true);
+    let isServed = false;
+    void this.#visit(witness, false).then(() => {
+      isServed = true;
+    });
     await this.#watch();
+    await cluster.until("a sound broker serves new clients", () => isServed, 0);
     checkSettled(settled, await leadersAt(cluster, witness), suspects);
+    await this.#stopWhatIsSafe();
     return endFault;
+  }
+
+  /** Makes the broker use the faulty operation, if need be by a restart. Returns whether it has. */
+  async #provoke(victim: Member): Promise<boolean> {
+    const isMet = (): boolean => victim.files.wasMet;
+    void this.users
+      .useNewTopic()
+      .catch((error: unknown) => this.#log?.(`a new topic: ${String(error)}`));
+    void this.#visit(victim, true);
+    await this.#watch(isMet, PROVOKED_MS);
+    if (!isMet()) {
+      victim.host.crash({}, 0);
+      await this.#watch(isMet, PROVOKED_MS);
+    }
+    return isMet();
+  }
+
+  /** Sends a new client of each protocol to one broker. The next `#watch` reports what they find. */
+  async #visit(member: Member, mayFail: boolean): Promise<void> {
+    const { fault, skippedPart } = this.#plan;
+    const ends = [...this.users.ends];
+    const visit = {
+      cluster: this.#cluster,
+      member,
+      fromOffset: Math.floor(Math.min(...ends) * skippedPart),
+    };
+    // Kafka's protocol cannot mark an end as unconfirmed, and the last surviving broker must name one.
+    const isIsolated = mayFail && fault.kind === "isolation";
+    const checks = protocols
+      .filter((protocol) => !(isIsolated && protocol === "Kafka"))
+      .map((protocol) => checkNewcomer(protocol, visit, { ends, mayFail }));
+    await Promise.all(checks).catch((error: unknown) => {
+      this.#newcomerProblem ??= error;
+    });
   }
 
   async #stopWhatIsSafe(): Promise<void> {
     // While a fault is away, nothing shows that it will return.
-    if (isIntermittent(this.#plan.fault)) {
+    if (this.#plan.fault.kind === "intermittent") {
       return;
     }
     const allowed = await stoppable(this.#cluster);
@@ -176,8 +236,8 @@ class Run {
   }
 
   /** Lets time pass, and checks that no user waits too long. */
-  async #watch(isDone = (): boolean => false): Promise<void> {
-    const endMs = this.#simulation.nowMs + WATCH_MS;
+  async #watch(isDone = (): boolean => false, durationMs = WATCH_MS): Promise<void> {
+    const endMs = this.#simulation.nowMs + durationMs;
     while (this.#simulation.nowMs < endMs && !isDone()) {
       await this.#simulation.sleep(500);
     }
@@ -186,6 +246,9 @@ class Run {
       throw new Error(`a consumer has ended: ${this.users.failure}`);
     }
     checkProgress(this.progress);
+    if (this.#newcomerProblem !== undefined) {
+      throw this.#newcomerProblem;
+    }
   }
 
   /** Returns the other brokers, beginning with a random one. */
@@ -224,7 +287,7 @@ async function runSeed(options: SeedOptions): Promise<SeedResult> {
     virtualMs: simulation.nowMs,
     eventCount: simulation.eventCount,
     traceHash: simulation.traceHash,
-    faults: new Map([...simulation.faultCounts, [plan.fault, 1], [plan.operation, 1]]),
+    faults: new Map([...simulation.faultCounts, [plan.fault.name, 1], [plan.operation, 1]]),
     acknowledged,
     read: run.users.handled.size,
   };

@@ -50,7 +50,28 @@ const keepingFirstAddresses: Change = (parts) => {
   return parts;
 };
 
+/** A leader answers its questions to the other replicas from its own metadata. */
+const confirmingItself: Change = (parts) => {
+  const { controller, nodes } = parts;
+  if (nodes === undefined) {
+    return parts;
+  }
+  const request: typeof nodes.request = (nodeId, api, body, options) => {
+    if (api !== "leaderEpochs") {
+      return nodes.request(nodeId, api, body, options);
+    }
+    const topics = Array.from(controller.image.topicsById, ([topicId, { partitions }]) => ({
+      topicId,
+      epochs: partitions.map(({ leaderEpoch }) => leaderEpoch),
+    }));
+    return Promise.resolve({ body: { topics, isCurrent: true } } as never);
+  };
+  const onLost: typeof nodes.onLost = (listener) => nodes.onLost(listener);
+  return { ...parts, nodes: { links: nodes.links, onLost, request } };
+};
+
 export const livenessBugs: Readonly<Record<string, Planted>> = {
+  "confirms-its-own-leadership": { changeBroker: confirmingItself },
   "does-not-watch-its-disk": { changeBroker: (parts) => ({ ...parts, diskWatch: undefined }) },
   "hides-unreached-brokers": {
     changeBroker: reporting(({ condition, ...heartbeat }) => ({

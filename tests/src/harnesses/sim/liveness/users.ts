@@ -19,6 +19,8 @@ const GROUPS = ["billing", "shipping", "audit"];
 export class Users {
   /** The values of `orders` that were acknowledged. */
   readonly acknowledged = new Set<string>();
+  /** The offset after the last acknowledged record, for each partition of `orders`. */
+  readonly ends: number[] = [];
   /** The values of `orders` that the first group has handled. */
   readonly handled = new Set<string | null>();
   /** The error that ended a consumer or a worker. */
@@ -37,12 +39,13 @@ export class Users {
     this.#partitions = cluster.members.map((_, index) => index);
   }
 
-  async start(): Promise<void> {
+  /** @param load the number of orders that go to each partition in one step */
+  async start(load = 1): Promise<void> {
     const options = { partitions: this.#partitions.length, replicationFactor: 3 };
     await this.#cluster.command((admin) =>
       Promise.all(topics.map((topic) => admin.createTopic(topic, options))),
     );
-    this.#produce();
+    this.#produce(load);
     this.#consume();
     this.#work();
     this.#transact();
@@ -56,14 +59,32 @@ export class Users {
     this.#isStopped = true;
   }
 
-  #produce(): void {
+  /** Creates, fills and deletes a topic, which takes the file operations that other users rarely need. */
+  async useNewTopic(): Promise<void> {
+    await using client = this.#client("trainee");
+    const topic = `scratch-${this.#count++}`;
+    await client
+      .admin()
+      .createTopic(topic, { partitions: this.#partitions.length, replicationFactor: 3 });
+    const producer = client.producer();
+    await Promise.all(
+      this.#partitions.map((partition) => producer.send({ topic, partition, value: "note" })),
+    );
+    await client.admin().deleteTopic(topic);
+  }
+
+  #produce(load: number): void {
     const producer = this.#client("shop").producer();
+    const send = async (partition: number): Promise<void> => {
+      const value = `order-${this.#count++}`;
+      const { offset } = await producer.send({ topic: "orders", partition, value });
+      this.acknowledged.add(value);
+      this.ends[partition] = Math.max(this.ends[partition] ?? 0, offset + 1);
+    };
     for (const partition of this.#partitions) {
-      this.#repeat(`a producer on partition ${partition}`, async () => {
-        const value = `order-${this.#count++}`;
-        await producer.send({ topic: "orders", partition, value });
-        this.acknowledged.add(value);
-      });
+      this.#repeat(`a producer on partition ${partition}`, () =>
+        Promise.all(Array.from({ length: load }, () => send(partition))),
+      );
     }
   }
 

@@ -1,4 +1,4 @@
-// The least of a Kafka client: one connection for each request to the leader of partition 0.
+// The least of a Kafka client: one connection for each request to a leader. Records go to partition 0.
 
 import {
   type ApiName,
@@ -14,7 +14,9 @@ import type { Result } from "../../ledger/entries.js";
 const TIMEOUT_MS = 3_000;
 const BYTES_MAX = 1 << 20;
 /** These versions name topics by their names. */
-const versions = { metadata: 9, fetch: 11, produce: 9 } satisfies Partial<Record<ApiName, number>>;
+const versions = { metadata: 9, fetch: 11, produce: 9, listOffsets: 5 } satisfies Partial<
+  Record<ApiName, number>
+>;
 
 export interface Fetched {
   readonly records: readonly Pick<Required<RecordInput>, "headers" | "value">[];
@@ -66,12 +68,30 @@ export class KafkaClient {
     return { kind: isStored ? "acknowledged" : "unknown" };
   }
 
-  async #leaderOf(name: string): Promise<string> {
+  /** @throws Error if the leader does not name the end */
+  async endOffset(name: string, partitionIndex: number): Promise<number> {
+    const { topics } = await this.#request(
+      await this.#leaderOf(name, partitionIndex),
+      "listOffsets",
+      {
+        replicaId: -1,
+        topics: [{ name, partitions: [{ partitionIndex, timestamp: -1 }] }],
+      },
+    );
+    const found = topics[0]?.partitions[0];
+    if (found?.errorCode !== 0) {
+      throw new Error(`listOffsets has the error ${found?.errorCode}`);
+    }
+    return found.offset;
+  }
+
+  async #leaderOf(name: string, partition = 0): Promise<string> {
     const any = this.#hosts[this.#runtime.random.below(this.#hosts.length)] ?? "";
     const request = { topics: [{ name }], allowAutoTopicCreation: false };
     const { brokers, topics } = await this.#request(any, "metadata", request);
-    const leaderId = topics[0]?.partitions.find((it) => it.partitionIndex === 0)?.leaderId;
-    return brokers.find(({ nodeId }) => nodeId === leaderId)?.host ?? any;
+    const leaderId = topics[0]?.partitions.find((it) => it.partitionIndex === partition)?.leaderId;
+    const leader = brokers.find(({ nodeId }) => nodeId === leaderId);
+    return leader === undefined ? any : `${leader.host}:${leader.port}`;
   }
 
   async #request<Name extends keyof typeof versions>(
@@ -86,7 +106,8 @@ export class KafkaClient {
       respond = resolve;
     });
     const limits = { maxFrameBytes: 2 * BYTES_MAX, connectTimeoutMs: TIMEOUT_MS };
-    const connection = await network.dial(`tcp://${host}:9092`, limits, () => ({
+    const address = host.includes(":") ? host : `${host}:9092`;
+    const connection = await network.dial(`tcp://${address}`, limits, () => ({
       onMessage: (message) => respond(message.slice()),
       onClose: () => respond(undefined),
     }));

@@ -1,0 +1,52 @@
+// A healthy cluster with the users of the harness `pauses`, and a client for the case's own steps.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { silentLogger } from "@millrace/runtime";
+import { Millrace } from "millrace";
+import { type RunningCluster, type Site, startMillrace } from "../pauses/clusters.js";
+
+const PATIENCE_MS = 180_000;
+
+export interface Scene {
+  readonly cluster: RunningCluster;
+  readonly client: Millrace;
+}
+
+export async function withScene(
+  site: Site,
+  play: (scene: Scene) => Promise<string>,
+): Promise<string> {
+  const cluster = await startMillrace(site);
+  const bootstrap = cluster.servers.map((server) => `ws://${server}`);
+  const client = new Millrace({ bootstrap, logger: silentLogger });
+  try {
+    await untilAllWorks(site, client);
+    return await play({ client, cluster });
+  } finally {
+    await Promise.allSettled([client.close({ timeoutMs: 1_000 })]);
+    await cluster.stop();
+  }
+}
+
+/** Returns the lines of `cluster health`, without its notices. */
+export async function problemsOf(client: Millrace): Promise<string[]> {
+  const { problems } = await client.admin().describeCluster();
+  return problems.filter(({ severity }) => severity !== "notice").map(({ message }) => message);
+}
+
+/** @throws Error unless the cluster becomes healthy, and all users progress */
+export async function untilAllWorks({ progress }: Site, client: Millrace): Promise<void> {
+  const startMs = performance.now();
+  for (;;) {
+    const [problem] = await problemsOf(client);
+    if (problem === undefined && progress.hasAllSince(startMs)) {
+      return;
+    }
+    if (performance.now() - startMs > PATIENCE_MS) {
+      throw new Error(problem ?? `${progress.longestPause().user} makes no progress`);
+    }
+    await sleep(500);
+  }
+}
+
+export const seconds = (durationMs: number): string => `${(durationMs / 1_000).toFixed(1)} s`;
