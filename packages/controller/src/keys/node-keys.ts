@@ -99,7 +99,7 @@ export const nodeKeys = {
   ),
   "deduplication.ids.max": number(
     { default: 10_000_000, min: 0, example: 50_000_000 },
-    "The most record ids that the broker remembers for all partitions that it leads. An id takes about 3 bytes of memory. Beyond the limit, new ids are refused.",
+    "The most record ids that the broker remembers for all partitions that it leads. An id takes about 4 bytes of memory. Beyond the limit, new ids are refused.",
   ),
   "log.cleaner.backoff.ms": number(
     { default: 15_000, min: 1, unit: "ms", example: 60_000 },

@@ -1,4 +1,4 @@
-// What the name indexes of one data directory share.
+// The limits, caches and locks that the name indexes of one data directory share.
 
 import type { Mutex } from "@millrace/runtime/internal";
 import type { StorageRuntime } from "../storage-config.js";
@@ -18,7 +18,7 @@ export interface IndexMeans extends RunMeans {
   readonly limits: IndexLimits;
   /** The memory of all tables. */
   tableBytes: number;
-  /** Of each kind of background work, one piece runs at a time. */
+  /** The locks that let one piece of each kind of background work run at a time. */
   readonly turns: { readonly reading: Mutex; readonly storing: Mutex; readonly merging: Mutex };
   /** Whether the disk takes records. An index must not use the space that frees a full disk. */
   hasDiskRoom(): boolean;

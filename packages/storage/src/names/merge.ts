@@ -1,4 +1,4 @@
-// Which runs become one, and the merge of their entries. Pure.
+// Chooses the runs that become one, and merges their entries. Pure.
 
 import { FIELDS, HASH, OFFSET, SECOND, type SortedEntries } from "./entries.js";
 import type { OffsetRange } from "./name-types.js";

@@ -154,6 +154,27 @@ it("keeps the memory and the open files of many logs within one bound", () =>
     expect(node.disk.openFileCount - before).toBeLessThan(70);
   }));
 
+it("stays within its memory while look-ups read more pages than the caches hold", () =>
+  onNode(async (node) => {
+    const named = await NamedLog.open(node.runtime(), 2_000);
+    const { names } = named.manager;
+    names.limits.tableBytes = 64 * 1024;
+    names.filterCache.bytesMax = 8 * PAGE_BYTES;
+    names.entryCache.bytesMax = 4 * PAGE_BYTES;
+    let peakBytes = 0;
+    for (let first = 0; first < 60_000; first += 500) {
+      await named.append(numbered(500, first));
+      const offsets = [0, 0.25, 0.5, 1].map((share) => share * first);
+      const found = await named.find([...offsets.map((offset) => `name-${offset}`), "absent"]);
+      expect(found).toEqual([...offsets.map((offset) => [offset]), []]);
+      peakBytes = Math.max(peakBytes, named.index.sizeBytes);
+    }
+    // Names wait at twice the limit, and the last ones before that can double a table.
+    expect(peakBytes).toBeLessThanOrEqual(2.5 * names.limits.tableBytes + 12 * PAGE_BYTES);
+    await named.manager.close();
+    expect(names.sizeBytes).toBe(0);
+  }));
+
 it("has no file open when a log is deleted during a write, and leaves its successor nothing", () =>
   onNode(async (node) => {
     const old = await NamedLog.open(node.runtime());

@@ -58,7 +58,7 @@ export class NameIndex implements LogDependent {
     return this.#store.isClosed;
   }
 
-  /** Its memory. */
+  /** The bytes of memory that it takes. */
   get sizeBytes(): number {
     return this.#store.parts.all.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }

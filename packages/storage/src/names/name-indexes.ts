@@ -13,12 +13,14 @@ import { PageCache } from "./page-cache.js";
 
 const MIB = 1024 * 1024;
 /** A name's share of a filter and of the fences, with room for the runs that are partly older. */
-const CACHED_BYTES_PER_NAME = 3.2;
+const CACHED_BYTES_PER_NAME = 5;
 
 export class NameIndexes {
   readonly hash: NameHash;
   /** A table's capacity is a power of two, and its last batch should still fit. */
   readonly limits: IndexLimits = { tableEntries: 60_000, tableBytes: 16 * MIB };
+  readonly filterCache: PageCache = new PageCache(8 * MIB);
+  readonly entryCache: PageCache = new PageCache(2 * MIB);
   readonly #means: IndexMeans;
   readonly #indexes = new Map<Log, NameIndex>();
   #relieving: Promise<void> | undefined;
@@ -31,8 +33,8 @@ export class NameIndexes {
       hash: this.hash,
       limits: this.limits,
       tableBytes: 0,
-      filterCache: new PageCache(8 * MIB),
-      entryCache: new PageCache(2 * MIB),
+      filterCache: this.filterCache,
+      entryCache: this.entryCache,
       openFiles: new Set(),
       turns: { reading: new Mutex(), storing: new Mutex(), merging: new Mutex() },
       hasDiskRoom,
@@ -93,7 +95,7 @@ export class NameIndexes {
     return this.#relieving;
   }
 
-  /** One index that cannot be stored fails nobody, as long as the others make room. */
+  /** Stores the largest tables. An index that fails is passed over, as long as the others make room. */
   async #storeLargest(): Promise<void> {
     const isRelieved = (): boolean => this.#means.tableBytes <= this.limits.tableBytes;
     const bySize = this.#usable()

@@ -9,6 +9,7 @@ import { RunFile, type RunFiles } from "./run-file.js";
 import {
   blockOf,
   deltaAt,
+  firstBitOf,
   hashAt,
   mayBeInBlock,
   PAGE_BYTES,
@@ -25,6 +26,8 @@ import {
 /** The size of a read in a merge, and of a read of the filter for many hashes. */
 const CHUNK_PAGES = 32;
 const READS_AT_ONCE = 4;
+/** The candidates of the latest `find`, which uses them before it returns. */
+const scratch = new Int32Array(4096);
 
 export interface RunMeans extends RunFiles {
   /** For filters and fences, which every query needs. */
@@ -61,7 +64,7 @@ export class NameRun {
     this.#entryCache = new CachedPages(means.entryCache);
   }
 
-  /** Its memory. */
+  /** The bytes of memory that it takes. */
   get sizeBytes(): number {
     return this.#filterCache.sizeBytes + this.#entryCache.sizeBytes;
   }
@@ -83,7 +86,7 @@ export class NameRun {
   /** @throws RunDamage (as a rejection) */
   find(hashes: readonly number[], query: NameQuery): Matches | Promise<Matches> {
     const places: number[] = [];
-    for (let place = 0; place < hashes.length; place++) {
+    for (const place of this.#candidates(hashes)) {
       if (this.mayHave(hashes[place] as number)) {
         places.push(place);
       }
@@ -125,6 +128,26 @@ export class NameRun {
     await this.file.close();
     this.#filterCache.clear();
     this.#entryCache.clear();
+  }
+
+  /**
+   * Returns the places of the hashes that pass the filter's first word, about a fifth. No branch
+   * depends on that word, so the processor fetches many of them from memory at once.
+   */
+  #candidates(hashes: readonly number[]): Int32Array {
+    const places = hashes.length <= scratch.length ? scratch : new Int32Array(hashes.length);
+    const [filterPages, cache] = [this.#filterPages, this.#filterCache];
+    let count = 0;
+    for (let place = 0; place < hashes.length; place++) {
+      const hash = hashes[place] as number;
+      if (this.hasKind(kindOf(hash))) {
+        const block = blockOf(hash, filterPages);
+        const page = cache.get(1 + pageOfBlock(block));
+        places[count] = place;
+        count += page === undefined ? 1 : firstBitOf(page, block, hash);
+      }
+    }
+    return places.subarray(0, count);
   }
 
   #decode(pages: readonly Uint8Array[], entries: Float64Array): void {

@@ -118,8 +118,14 @@ export class NameTable {
   sorted(): Float64Array {
     let entries = this.#entries.slice(0, this.count * FIELDS);
     let spare = new Float64Array(entries.length);
+    // The highest digit nearly sorts hashes that are spread evenly.
+    const topRadix = this.#newest.length;
+    sortByDigit(entries, spare, topRadix / HASH_END, topRadix);
+    if (finishSort(spare)) {
+      return spare;
+    }
     for (let unit = 1; unit < HASH_END; unit *= RADIX) {
-      sortByDigit(entries, spare, 1 / unit);
+      sortByDigit(entries, spare, 1 / unit, RADIX);
       [entries, spare] = [spare, entries];
     }
     return entries;
@@ -166,14 +172,39 @@ export class NameTable {
   }
 }
 
+/** An insertion sort. It gives up and returns false before it takes more than linear time. */
+function finishSort(entries: Float64Array): boolean {
+  let movesLeft = entries.length;
+  for (let at = FIELDS; at < entries.length && movesLeft >= 0; at += FIELDS) {
+    const hash = entries[at + HASH] as number;
+    const offset = entries[at + OFFSET] as number;
+    const second = entries[at + SECOND] as number;
+    let to = at;
+    for (; to > 0 && (entries[to - FIELDS + HASH] as number) > hash; to -= FIELDS, movesLeft--) {
+      entries[to + HASH] = entries[to - FIELDS + HASH] as number;
+      entries[to + OFFSET] = entries[to - FIELDS + OFFSET] as number;
+      entries[to + SECOND] = entries[to - FIELDS + SECOND] as number;
+    }
+    entries[to + HASH] = hash;
+    entries[to + OFFSET] = offset;
+    entries[to + SECOND] = second;
+  }
+  return movesLeft >= 0;
+}
+
 /** A counting sort, which keeps the order of equal digits. `scale` shifts the digit to the end. */
-function sortByDigit(source: Float64Array, target: Float64Array, scale: number): void {
-  const starts = new Int32Array(RADIX + 1);
-  const digitAt = (at: number): number => ((source[at + HASH] as number) * scale) & (RADIX - 1);
+function sortByDigit(
+  source: Float64Array,
+  target: Float64Array,
+  scale: number,
+  radix: number,
+): void {
+  const starts = new Int32Array(radix + 1);
+  const digitAt = (at: number): number => ((source[at + HASH] as number) * scale) & (radix - 1);
   for (let at = 0; at < source.length; at += FIELDS) {
     (starts[digitAt(at) + 1] as number)++;
   }
-  for (let digit = 1; digit < RADIX; digit++) {
+  for (let digit = 1; digit < radix; digit++) {
     (starts[digit] as number) += starts[digit - 1] as number;
   }
   for (let at = 0; at < source.length; at += FIELDS) {

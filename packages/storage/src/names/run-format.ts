@@ -21,8 +21,8 @@ const COUNTS_AT = 128;
 const BLOCK_WORDS = 8;
 const BLOCK_BYTES = 4 * BLOCK_WORDS;
 const PAGE_BLOCKS = 127;
-/** With these, a filter lets about 1 of 2,000 absent names pass. */
-const FILTER_BITS_PER_ENTRY = 20;
+/** With these, a filter lets about 1 of 30,000 absent names pass. Each of those costs a read. */
+const FILTER_BITS_PER_ENTRY = 32;
 /** Odd, and 2^32 divided by the golden ratio. */
 const MIXER = 0x9e3779b1;
 
@@ -122,7 +122,11 @@ export function addToBlock(page: DataView, block: number, hash: number): void {
   }
 }
 
-/** It has no early exit, because a mispredicted branch costs more than the other words. */
+/** Tests only a block's first word. Returns 0 if the hash is absent, and otherwise 1. */
+export const firstBitOf = (page: DataView, block: number, hash: number): number =>
+  (page.getInt32((block % PAGE_BLOCKS) * BLOCK_BYTES) >> (Math.imul(hash, MIXER) >>> 27)) & 1;
+
+/** Tests all words of a block. An early exit would cost more, in mispredicted branches. */
 export function mayBeInBlock(page: DataView, block: number, hash: number): boolean {
   const start = (block % PAGE_BLOCKS) * BLOCK_BYTES;
   let mixed = hash | 0;

@@ -28,7 +28,7 @@ export class BrokerNames {
     return isIndexedTopic(this.#controller.image, topicId);
   }
 
-  /** Nobody looks a name up in an internal topic, although delayed records have names there. */
+  /** Whether the topic is internal. Such a topic needs no index, although delayed records have names there. */
   isInternal(topicId: string): boolean {
     return this.#controller.image.topicsById.get(topicId)?.isInternal === true;
   }

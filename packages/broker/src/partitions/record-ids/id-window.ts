@@ -54,7 +54,7 @@ function asRetriable(cause: unknown): never {
   throw new MillraceError("KAFKA_STORAGE_ERROR", message, { cause });
 }
 
-/** What the index has for some hashes. */
+/** The offsets that the index has for some hashes. */
 export interface Hits {
   readonly asked: readonly number[];
   /** The first page of offsets, for each hash that has any. */

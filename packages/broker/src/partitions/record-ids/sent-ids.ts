@@ -11,6 +11,26 @@ import {
 import type { BrokerIds } from "./broker-ids.js";
 import type { IdSender } from "./id-sender.js";
 
+/** Puts the hashes into a table that stays half empty, which is several times quicker than a `Set`. */
+function mayRepeat(hashes: readonly number[]): boolean {
+  const shift = Math.clz32(hashes.length) - 1;
+  /** Each slot has a hash's place plus one. */
+  const slots = new Int32Array(1 << (32 - shift));
+  // Colliding hashes count as equal before they take more than linear time.
+  let stepsLeft = 4 * slots.length;
+  for (let place = 0; place < hashes.length; place++) {
+    const hash = hashes[place] as number;
+    let slot = hash >>> shift;
+    for (; slots[slot] !== 0; slot = (slot + 1) & (slots.length - 1)) {
+      if (hashes[(slots[slot] as number) - 1] === hash || stepsLeft-- === 0) {
+        return true;
+      }
+    }
+    slots[slot] = place + 1;
+  }
+  return false;
+}
+
 export class SentIds implements RecordIdCollector {
   readonly sender: IdSender;
   /** The places of the records with ids in the batch, and the hash of each id. */
@@ -31,10 +51,7 @@ export class SentIds implements RecordIdCollector {
 
   /** Whether two of the ids may be equal. */
   get hasEqualHashes(): boolean {
-    return (
-      this.hashes.length > 1 &&
-      new Float64Array(this.hashes).sort().some((hash, at, all) => at > 0 && hash === all[at - 1])
-    );
+    return this.hashes.length > 1 && mayRepeat(this.hashes);
   }
 
   /** Returns the hash of a record's id, if that is the last id so far. */
