@@ -1,32 +1,25 @@
-// node bench/dist/record-ids.js [--against CHECKOUT] [--rounds 8] [--ids 100000,1000000]
+// node bench/dist/record-ids.js [--ids 100000,1000000]
 //
-// The cost of record ids. With --against, this checkout and another built one take turns in producing
-// records without ids, each with its own broker and SDK. Then one partition gets the given numbers of
-// ids, for the memory of its index and the time that the index adds to a start and a failover. Linux.
+// The cost of record ids. One partition gets the given numbers of ids, for the memory of its index and
+// the time that the index adds to a start and a failover. Linux.
 
 import { randomUUID } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { silentLogger } from "@millrace/runtime";
 import { ClusterProcesses } from "@millrace/tests/cluster-processes";
 import { Millrace, type Producer, type ProducerRecord } from "millrace";
 import { processFigures } from "./process-figures.js";
-import { ScratchBroker } from "./scratch-broker.js";
 
 const topic = "bench";
 const value = new Uint8Array(100).fill(120);
 const LIST_RECORDS = 1_000;
 const LISTS_IN_FLIGHT = 8;
-const TURN_RECORDS = 500_000;
-const TURNS_PER_ROUND = 4;
 
 const { values: options } = parseArgs({
   options: {
-    against: { type: "string" },
-    rounds: { type: "string", default: "8" },
     ids: { type: "string", default: "100000,1000000" },
   },
 });
@@ -55,56 +48,6 @@ async function fill(
     Promise.all(Array.from({ length: LISTS_IN_FLIGHT }, sendLists)),
   );
   return (1_000 * count) / ms;
-}
-
-interface Side extends AsyncDisposable {
-  /** Returns the records per second. */
-  turn(): Promise<number>;
-}
-
-async function startSide(checkout: string): Promise<Side> {
-  const sdkUrl = pathToFileURL(resolve(checkout, "apps/sdk/dist/index.js"));
-  const sdk: { Millrace: typeof Millrace } = await import(sdkUrl.href);
-  const broker = await ScratchBroker.start({
-    cli: resolve(checkout, "packages/cli/dist/main.cjs"),
-  });
-  const client = new sdk.Millrace(broker.url);
-  const producer = client.producer();
-  return {
-    async turn() {
-      await client.admin().createTopic(topic, { partitions: 1, ifNotExists: true });
-      return await fill(producer, TURN_RECORDS, () => ({ topic, value }));
-    },
-    async [Symbol.asyncDispose]() {
-      await client.close();
-      await broker[Symbol.asyncDispose]();
-    },
-  };
-}
-
-const quantile = (list: readonly number[], share: number): number =>
-  list.toSorted((one, other) => one - other)[Math.floor(list.length * share)] ?? Number.NaN;
-
-/** Each round has new brokers, because two processes of the same code differ in speed. */
-async function compareThroughput(against: string): Promise<void> {
-  const ownRates: number[] = [];
-  const otherRates: number[] = [];
-  for (let round = 0; round < Number(options.rounds); round++) {
-    await using own = await startSide(fileURLToPath(new URL("../..", import.meta.url)));
-    await using other = await startSide(against);
-    await own.turn();
-    await other.turn();
-    for (let turn = 0; turn < TURNS_PER_ROUND; turn++) {
-      for (const side of turn % 2 === 0 ? [own, other] : [other, own]) {
-        (side === own ? ownRates : otherRates).push(await side.turn());
-      }
-    }
-  }
-  const ratios = ownRates.map((rate, index) => rate / (otherRates[index] ?? Number.NaN));
-  const [low, median, high] = [0.25, 0.5, 0.75].map((share) => quantile(ratios, share).toFixed(3));
-  const [ownRate, otherRate] = [ownRates, otherRates].map((it) => Math.round(quantile(it, 0.5)));
-  console.log(`without ids: ${ownRate} records/s here, ${otherRate} in ${against}`);
-  console.log(`  ratio of ${ratios.length} pairs: median ${median}, quartiles ${low} and ${high}`);
 }
 
 async function indexMegabytes(url: string): Promise<number> {
@@ -148,9 +91,6 @@ async function measureKill(cluster: ClusterProcesses, count: number): Promise<vo
   console.log(`  index ${index.toFixed(1)} MB; resident memory grew by ${grown.toFixed(1)} MB`);
 }
 
-if (options.against !== undefined) {
-  await compareThroughput(options.against);
-}
 for (const brokers of [1, 3]) {
   for (const count of options.ids.split(",").map(Number)) {
     const directory = mkdtempSync(join(tmpdir(), "millrace-bench-"));

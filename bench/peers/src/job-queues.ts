@@ -16,8 +16,8 @@ export interface JobQueue extends AsyncDisposable {
 }
 
 export interface Echo extends AsyncDisposable {
-  /** Adds a job, and resolves to its result. */
-  call(payload: string): Promise<unknown>;
+  /** Adds a job, and resolves to its result. Without `id`, the queue generates one. */
+  call(payload: string, id?: string): Promise<unknown>;
 }
 
 const NAME = "jobs";
@@ -55,8 +55,7 @@ async function millrace(address: string): Promise<JobQueue> {
       const worker = queue.worker();
       const running = worker.run((job) => job.data, { concurrency });
       return {
-        call: async (payload) =>
-          queue.result((await queue.add(payload, { id: randomUUID() })).jobId),
+        call: async (payload, id) => queue.result((await queue.add(payload, { id })).jobId),
         [Symbol.asyncDispose]: () => worker.close().then(() => running),
       };
     },
@@ -93,8 +92,10 @@ async function bullmq(address: string): Promise<JobQueue> {
       calls.setMaxListeners(0);
       await Promise.all(parts.map((part) => part.waitUntilReady()));
       return {
-        call: async (payload) =>
-          (await calls.add(ECHO, payload, { jobId: randomUUID() })).waitUntilFinished(events),
+        call: async (payload, id) =>
+          (await calls.add(ECHO, payload, id === undefined ? {} : { jobId: id })).waitUntilFinished(
+            events,
+          ),
         [Symbol.asyncDispose]: async () =>
           void (await Promise.all(parts.map((part) => part.close()))),
       };

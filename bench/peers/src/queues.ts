@@ -4,6 +4,7 @@
 // With --results, each sender waits for its job's result. One process holds the producer and the
 // workers, as in an application, and its CPU time is counted beside the server's.
 
+import { randomUUID } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -102,7 +103,7 @@ async function runCalls(echo: Echo, count: number): Promise<void> {
   const caller = async (): Promise<void> => {
     while (left-- > 0) {
       const payload = String(left).padStart(PAYLOAD.length, "x");
-      if ((await echo.call(payload)) !== payload) {
+      if ((await echo.call(payload, randomUUID())) !== payload) {
         throw new Error("a caller got another job's result");
       }
     }
@@ -110,22 +111,29 @@ async function runCalls(echo: Echo, count: number): Promise<void> {
   await Promise.all(Array.from({ length: SENDERS }, caller));
 }
 
-/** Measures the rate of jobs whose callers wait, and then the time from `add` to the result of one job. */
-async function withResults(queue: JobQueue, pids: readonly number[]) {
-  await using echo = await queue.echo(Number(values.concurrency));
-  const rate = await rateOf((jobs) => runCalls(echo, jobs), pids);
+/** Returns the sorted times from `add` to the result, with one job at a time. */
+async function callTimes(echo: Echo, nextId: () => string | undefined): Promise<number[]> {
   const samples: number[] = [];
   while (samples.length < LATENCY_SAMPLES) {
     await sleep(LATENCY_PAUSE_MS);
     const sentAt = performance.now();
-    await echo.call(PAYLOAD);
+    await echo.call(PAYLOAD, nextId());
     samples.push(performance.now() - sentAt);
   }
-  samples.sort((a, b) => a - b);
+  return samples.sort((a, b) => a - b);
+}
+
+/** Measures the rate of jobs whose callers wait, and then the time from `add` to the result of one job. */
+async function withResults(queue: JobQueue, pids: readonly number[]) {
+  await using echo = await queue.echo(Number(values.concurrency));
+  const rate = await rateOf((jobs) => runCalls(echo, jobs), pids);
+  const own = await callTimes(echo, randomUUID);
+  const generated = await callTimes(echo, () => undefined);
   return {
     ...rate,
-    "add to result, p50 ms": percentile(samples, 0.5),
-    "p99 ms": percentile(samples, 0.99),
+    "add to result, p50 ms": percentile(own, 0.5),
+    "p99 ms": percentile(own, 0.99),
+    "generated ids, p50 ms": percentile(generated, 0.5),
   };
 }
 
