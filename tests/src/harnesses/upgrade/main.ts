@@ -1,7 +1,8 @@
 // npm run verify -- upgrade --from CHECKOUT --sdks CHECKOUT,CHECKOUT
 //
 // Upgrades three brokers of an earlier release one by one, while SDKs of several releases, kafkajs and
-// HTTP senders work. Every acknowledged record must be in its topic afterwards.
+// HTTP senders work. Every acknowledged record must be in its topic afterwards, and every job must
+// have its outcome.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -12,6 +13,7 @@ import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { ClusterProcesses } from "../../support/process/cluster-processes.js";
+import { hasResults, JobLoad } from "./job-load.js";
 import {
   type Acknowledgement,
   httpAndKafkaUsers,
@@ -76,7 +78,8 @@ try {
   while ((await admin.describeCluster()).brokers.length < BROKERS) {
     await sleep(100);
   }
-  const hasOldFault = (await admin.describeStats()).softwareVersion === "0.4.0";
+  const { softwareVersion } = await admin.describeStats();
+  const hasOldFault = softwareVersion === "0.4.0";
   await admin.createTopics(
     topics.map((name) => ({ name, partitions: 3, replicationFactor: BROKERS })),
   );
@@ -85,6 +88,9 @@ try {
     ...(await Promise.all(checkouts.map((checkout) => sdkUsers(checkout, cluster.urls)))).flat(),
     ...(await httpAndKafkaUsers(cluster.urls, client)),
   ];
+  const jobs = hasResults(softwareVersion)
+    ? await JobLoad.start(checkouts, cluster.urls)
+    : undefined;
   let phase = "old";
   const stop = new AbortController();
   const working = users.map((user) =>
@@ -103,10 +109,11 @@ try {
   await pause();
   stop.abort();
   const acknowledged = (await Promise.all(working)).flat();
+  const keepsJobs = (await jobs?.finish()) ?? true;
   while ((await admin.scheduled.list()).records.length > 0) {
     await sleep(100);
   }
-  process.exitCode = (await judge(client, users, acknowledged, hasOldFault)) ? 0 : 1;
+  process.exitCode = (await judge(client, users, acknowledged, hasOldFault)) && keepsJobs ? 0 : 1;
   await Promise.all(users.map((user) => user.close()));
 } finally {
   await client.close();
