@@ -2,7 +2,7 @@
 // can reach from there.
 
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
-import { join, posix } from "node:path";
+import { dirname, join, posix, relative, sep } from "node:path";
 import { minifySync } from "rolldown/utils";
 
 /** @typedef {{ folder: string, manifest: Record<string, any>, files: Set<string> }} Built */
@@ -50,8 +50,8 @@ export function reachedFiles(packages, roots) {
     }
     reached.set(name, seen.add(path));
     const text = readFileSync(join(folder, path), "utf8");
-    for (const [, relative] of text.matchAll(RELATIVE)) {
-      const next = posix.join(posix.dirname(path), relative);
+    for (const [, quoted] of text.matchAll(RELATIVE)) {
+      const next = posix.join(posix.dirname(path), quoted);
       visit(name, DECLARATIONS.test(path) ? next.replace(/\.js$/, ".d.ts") : next);
     }
     for (const [, other, entry = ""] of text.matchAll(IMPORTED)) {
@@ -73,6 +73,38 @@ export function reachedFiles(packages, roots) {
     }
   }
   return reached;
+}
+
+/**
+ * Rewrites the imports between copied packages to relative paths, because Yarn's Plug'n'Play looks
+ * into no `node_modules` folder. The packages must have one form of ES modules (see `withModules`).
+ * @param {Map<string, Built>} packages @param {Map<string, Set<string>>} reached
+ * @param {(name: string) => string} folderOf the folder of a package's copy
+ */
+export function importByPath(packages, reached, folderOf) {
+  /** @param {string} file @param {string} name @param {string} entry */
+  function pathFrom(file, name, entry) {
+    const ending = /\.c[jt]s$/.test(file) ? ".cjs" : ".js";
+    const targets = targetsOf(packages.get(name).manifest.exports[`.${entry}`]);
+    const [target, ...others] = new Set(targets.filter((each) => each.endsWith(ending)));
+    if (target === undefined || others.length > 0) {
+      throw new Error(`${file} imports ${name}${entry}, which must have one ${ending} file`);
+    }
+    const path = relative(dirname(file), join(folderOf(name), target)).replaceAll(sep, "/");
+    return path.startsWith("../") ? path : `./${path}`;
+  }
+  for (const [owner, paths] of reached) {
+    for (const path of paths) {
+      const file = join(folderOf(owner), path);
+      const text = readFileSync(file, "utf8").replace(IMPORTED, (found, name, entry = "") =>
+        // The SDK's own name has no scope, and appears only in the examples of comments.
+        name.startsWith("@") && reached.has(name)
+          ? found.replace(name + entry, pathFrom(file, name, entry))
+          : found,
+      );
+      writeFileSync(file, text);
+    }
+  }
 }
 
 /**

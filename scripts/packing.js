@@ -15,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { copyReached, reachedFiles, withModules } from "./embedded-packages.js";
+import { copyReached, importByPath, reachedFiles, withModules } from "./embedded-packages.js";
 import { npmCommand } from "./programs.js";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -176,13 +176,12 @@ function stageSdk(staging, packages) {
     built.set(name, withModules(each, ".js"));
   }
   const reached = reachedFiles(built, [SDK]);
+  /** @param {string} name */
+  const folderOf = (name) => (name === SDK ? staging : join(staging, "dist/node_modules", name));
   for (const [name, files] of reached) {
-    copyReached(
-      built.get(name),
-      files,
-      name === SDK ? staging : join(staging, "dist/node_modules", name),
-    );
+    copyReached(built.get(name), files, folderOf(name));
   }
+  importByPath(built, reached, folderOf);
   copyFileSync(join(root, "LICENSE"), join(staging, "LICENSE"));
   copyFileSync(join(built.get(SDK).folder, "README.md"), join(staging, "README.md"));
   const thirdParty = [...reached.keys()]

@@ -22,6 +22,7 @@ import { npmCommand } from "../programs.js";
  * @typedef {object} Manager
  * @property {string} command
  * @property {string} [release] its package, unless it comes with Node
+ * @property {string} [options] of its command `add`, as docs/install.md gives them
  * @property {string} [linker] the `nodeLinker` of Yarn 4
  * @property {Record<string, RegExp>} [refusals] the message of each way that cannot work
  */
@@ -34,6 +35,7 @@ const managers = {
   "yarn-1": {
     command: "yarn",
     release: "yarn@1.22.22",
+    options: process.version.startsWith("v20.") ? "--ignore-engines" : "",
     refusals: { git: /deploy\/millrace\.tgz/ },
   },
   "yarn-4": { ...yarn4, linker: "node-modules" },
@@ -43,7 +45,6 @@ const managers = {
     refusals: {
       git: namesTarballs,
       "all-in-one": namesTarballs,
-      sdk: /Required package: @millrace/,
     },
   },
 };
@@ -115,7 +116,6 @@ function projectFor(name, way) {
     ...(linker === undefined
       ? {
           YARN_REGISTRY: registry,
-          YARN_IGNORE_ENGINES: "true",
           YARN_CACHE_FOLDER: join(work, "cache"),
           YARN_DISABLE_SELF_UPDATE_CHECK: "true",
         }
@@ -131,9 +131,9 @@ function projectFor(name, way) {
 
 /** Installs, and runs hello.mjs against the installed broker. @param {string} name @param {string} way */
 async function sayHello(name, way) {
-  const { command, linker } = managers[name];
+  const { command, linker, options = "" } = managers[name];
   const shell = projectFor(name, way);
-  await shell.run(`${command} add ${ways[way]}`);
+  await shell.run(`${command} add ${options} ${ways[way]}`);
   const node = linker === "pnp" ? "yarn node" : "node";
   const millrace = command === "npm" ? "npx --no-install millrace" : `${command} millrace`;
   const port = await freePort();
