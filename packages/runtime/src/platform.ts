@@ -38,13 +38,15 @@ interface TextCodecs {
 
 interface PlatformGlobals extends Partial<TextCodecs> {
   AbortController: new () => AbortControllerLike;
+  navigator?: { readonly platform?: string };
   process?: { readonly platform?: string; getBuiltinModule?(name: "util"): TextCodecs };
 }
 
 const platform = globalThis as unknown as PlatformGlobals;
 
-/** Whether this process runs on Windows. False in a browser. */
-export const isWindows: boolean = platform.process?.platform === "win32";
+/** Whether this process or page runs on Windows. Browsers say "Win32" on 64-bit systems too. */
+export const isWindows: boolean =
+  (platform.process?.platform ?? platform.navigator?.platform)?.toLowerCase() === "win32";
 
 /** The platform's own, whose signal `fetch` and others take. */
 export const createAbortController = (): AbortControllerLike => new platform.AbortController();

@@ -7,7 +7,7 @@ const commandFor = (typed: Partial<TypedRight>, principal = "billing"): string |
   return right && aclCommand("add", { principal, effect: "allow", ...right });
 };
 
-// A page always quotes for a POSIX shell, which Node on Windows does not.
+// These are the quotes of a POSIX shell. The protocol's package tests those for Windows.
 describe.skipIf(process.platform === "win32")("the command that a rule is shown as", () => {
   it.each([
     [{ name: "orders" }, "billing read topic:orders"],

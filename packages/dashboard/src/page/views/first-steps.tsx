@@ -17,8 +17,9 @@ await client.close();`;
 
 const shell = (url: string): string => {
   const option = url === "ws://127.0.0.1:9092" ? "" : ` ${pasteable`--bootstrap ${url}`}`;
+  // The `echo` of cmd.exe would pass on quotes, and a space before the pipe.
   return `npx --no-install millrace topics create orders${option}
-echo "42:paid" | npx --no-install millrace produce orders --key-separator :${option}`;
+echo 42:paid| npx --no-install millrace produce orders --key-separator :${option}`;
 };
 
 const cities = ["Lisbon", "Oslo", "Kyoto", "Quito", "Accra", "Turin"];
