@@ -101,6 +101,31 @@ async function makeDirectory(path: string): Promise<void> {
   }
 }
 
+/**
+ * Renames as POSIX does. Windows replaces no directory, not even an empty one, and refuses with the
+ * error of a held file.
+ */
+async function rename(from: string, to: string): Promise<void> {
+  try {
+    await promises.rename(from, to);
+  } catch (error) {
+    const isRefused = process.platform === "win32" && errnoOf(error) === "EPERM";
+    if (!isRefused || !(await areTwoDirectories(from, to))) {
+      throw error;
+    }
+    // This fails unless the directory is empty.
+    await promises.rmdir(to);
+    await promises.rename(from, to);
+  }
+}
+
+async function areTwoDirectories(...paths: [string, string]): Promise<boolean> {
+  const [one, other] = await Promise.all(
+    paths.map((path) => promises.lstat(path, { bigint: true }).catch(() => undefined)),
+  );
+  return one?.isDirectory() === true && other?.isDirectory() === true && one.ino !== other.ino;
+}
+
 async function statusOf(path: string): Promise<FileStatus> {
   const status = await promises.stat(path);
   return { kind: kindOf(status), size: status.size, modifiedMs: status.mtimeMs };
@@ -123,7 +148,7 @@ const plainFileSystem: FileSystem = {
       const entries = await promises.readdir(path, { withFileTypes: true });
       return entries.map((entry) => ({ name: entry.name, kind: kindOf(entry) }));
     }),
-  rename: (from, to) => attempt(`rename (to ${to})`, from, () => promises.rename(from, to)),
+  rename: (from, to) => attempt(`rename (to ${to})`, from, () => rename(from, to)),
   removeFile: (path) => attempt("remove", path, () => promises.unlink(path)),
   removeDirectory: (path) =>
     attempt("remove directory", path, () => promises.rm(path, { recursive: true })),

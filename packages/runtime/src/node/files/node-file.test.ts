@@ -37,12 +37,16 @@ describe("Node's files", () => {
     ]);
   });
 
-  it("take an exhausted quota for a full disk, though Node has no name for it", () => {
-    const { EDQUOT } = constants.errno;
-    const code = `Unknown system error -${EDQUOT}`;
-    const error = Object.assign(new Error(`${code}: ${code}, write`), { code, errno: -EDQUOT });
-    expect(toFileError(error, "write", "/x").code).toBe("STORAGE_FULL");
-  });
+  // Windows has no such number.
+  it.runIf("EDQUOT" in constants.errno)(
+    "take an exhausted quota for a full disk, though Node has no name for it",
+    () => {
+      const { EDQUOT } = constants.errno;
+      const code = `Unknown system error -${EDQUOT}`;
+      const error = Object.assign(new Error(`${code}: ${code}, write`), { code, errno: -EDQUOT });
+      expect(toFileError(error, "write", "/x").code).toBe("STORAGE_FULL");
+    },
+  );
 
   it("say operation and path, and keep the cause", () => {
     const cause = systemError("EACCES");
@@ -67,8 +71,17 @@ describe("Node's files", () => {
     await expect(nodeFileSystem.createDirectory(`${root}/file`)).rejects.toMatchObject({
       code: "ALREADY_EXISTS",
     });
-    await expect(nodeFileSystem.createDirectory(`${root}/file/a/b`)).rejects.toThrow("ENOTDIR");
+    // Windows calls a path below a file missing, so the refusal comes at the file itself.
+    const refusal = process.platform === "win32" ? "EEXIST" : "ENOTDIR";
+    await expect(nodeFileSystem.createDirectory(`${root}/file/a/b`)).rejects.toThrow(refusal);
     expect(fs.readFileSync(`${root}/file`, "utf8")).toBe("precious");
+  });
+
+  it("rename a directory onto an empty one", async () => {
+    fs.mkdirSync(`${root}/from/below`, { recursive: true });
+    fs.mkdirSync(`${root}/to`);
+    await nodeFileSystem.rename(`${root}/from`, `${root}/to`);
+    expect([fs.readdirSync(root), fs.readdirSync(`${root}/to`)]).toEqual([["to"], ["below"]]);
   });
 
   it("wait with closing for what is under way, so that no write lands in another file", async () => {

@@ -191,8 +191,10 @@ describe("a dialer on Node, answering", () => {
     );
     await received(3);
     expect(messages.slice(0, 2)).toEqual([payloadOf(90), payloadOf(30_000)]);
-    // Not a view of the piece it came in, as it is when ws receives.
-    expect(messages[1]?.buffer.byteLength).toBe(30_000);
+    // Not a view of the piece it came in, as it is when ws receives, which it does on Windows.
+    if (process.platform !== "win32") {
+      expect(messages[1]?.buffer.byteLength).toBe(30_000);
+    }
   });
 });
 

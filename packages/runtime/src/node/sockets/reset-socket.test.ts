@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
+import { setImmediate } from "node:timers/promises";
 import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { expect, it, onTestFinished } from "vitest";
 import { createCertificate } from "../tls/certificates.js";
@@ -24,6 +25,8 @@ async function connected(isSecure: boolean) {
   const [accepted] = await once(server, isSecure ? "secureConnection" : "connection");
   accepted.write("hello");
   await once(client, "data");
+  // Wine reports a reset as an ordinary end unless the client is reading again.
+  await setImmediate();
   return { accepted, client };
 }
 

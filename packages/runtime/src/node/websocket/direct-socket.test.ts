@@ -32,7 +32,8 @@ async function connection(): Promise<{ server: Server; client: Socket; accepted:
 
 const options = { maxFrameBytes: 1_000, scratch: createScratch() };
 
-describe("DirectSocket", () => {
+// On Windows no socket is taken over. The network's contract tests the ordinary sockets there.
+describe.skipIf(process.platform === "win32")("DirectSocket", () => {
   it("takes an accepted connection over on this Node, and writes and ends on it", async () => {
     const { client, accepted } = await connection();
     const direct = DirectSocket.takeOver(accepted, options);
