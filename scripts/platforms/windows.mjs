@@ -10,7 +10,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { npmCommand } from "../programs.js";
-import { installNode, installRandomLibrary, NPM_SCRIPT, runNode } from "./wine.js";
+import {
+  installNode,
+  installRandomLibrary,
+  NPM_SCRIPT,
+  runNode,
+  withoutKeepAlive,
+} from "./wine.js";
 
 const USAGE = `npm run verify -- windows                     takes the tour of the main features
 npm run verify -- windows --readme            runs "npm run demo" and "npm test" in a new clone
@@ -43,16 +49,17 @@ async function installDependencies(clone) {
 async function followReadme() {
   installRandomLibrary();
   const clone = mkdtempSync(join(tmpdir(), "Zoë's clone "));
-  try {
-    execFileSync("git", ["clone", "--quiet", "--config", "core.autocrlf=true", root, clone]);
-    await installDependencies(clone);
-    return (
-      (await runNode([NPM_SCRIPT, "run", "demo"], clone)) ||
-      (await runNode([NPM_SCRIPT, "test"], clone))
-    );
-  } finally {
+  execFileSync("git", ["clone", "--quiet", "--config", "core.autocrlf=true", root, clone]);
+  await installDependencies(clone);
+  const code =
+    (await runNode([NPM_SCRIPT, "run", "demo"], clone)) ||
+    (await runNode([NPM_SCRIPT, "test"], clone, withoutKeepAlive()));
+  if (code === 0) {
     rmSync(clone, { recursive: true, force: true });
+  } else {
+    console.log(`The clone is kept in ${clone}`);
   }
+  return code;
 }
 
 const [option, ...rest] = process.argv.slice(2);

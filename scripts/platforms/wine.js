@@ -95,6 +95,18 @@ export function installRandomLibrary() {
 }
 
 /**
+ * In Wine 8, a socket with TCP keep-alive cannot connect, and `fetch` uses such sockets.
+ * @returns {Record<string, string>} the variables with which each Node ignores that option
+ */
+export function withoutKeepAlive() {
+  writeFileSync(
+    join(drive, "no-keep-alive.cjs"),
+    'require("node:net").Socket.prototype.setKeepAlive = function () { return this; };',
+  );
+  return { NODE_OPTIONS: "--require C:/no-keep-alive.cjs" };
+}
+
+/**
  * Node cannot open a Unix pipe as `process.stdout`, but can write to it. A first Node therefore
  * starts the real one on Windows' pipes, and copies its output.
  */
@@ -109,17 +121,17 @@ child.on("exit", (code) => {
 
 /**
  * Runs Windows' Node, and resolves with its exit code.
- * @param {string[]} parameters @param {string} cwd
+ * @param {string[]} parameters @param {string} cwd @param {Record<string, string>} variables
  * @returns {Promise<number>}
  */
-export async function runNode(parameters, cwd) {
+export async function runNode(parameters, cwd, variables = {}) {
   // Wine's services start here, so that they do not inherit the output and keep it open.
   runQuietly(WINE, "cmd", "/c", "exit");
   const command = [WINE, `${NODE_FOLDER}\\node.exe`, "-e", RELAY, "--", ...parameters];
   // `cat` gives the relay a pipe, whatever this process writes to.
   const child = spawn("bash", ["-o", "pipefail", "-c", '"$@" 2>&1 | cat', "wine", ...command], {
     cwd,
-    env,
+    env: { ...env, ...variables },
     stdio: ["ignore", "inherit", "inherit"],
   });
   const [code] = await once(child, "exit");
