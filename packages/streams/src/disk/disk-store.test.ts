@@ -7,7 +7,7 @@ import { diskStore } from "./index.js";
 
 let directory: string;
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), "millrace-disk-store-"));
+  directory = mkdtempSync(join(tmpdir(), "millrace's disk; store-"));
 });
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 

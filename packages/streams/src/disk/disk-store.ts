@@ -25,21 +25,17 @@ export interface DiskStoreOptions {
 const FILE_NAME = /^task-\d+\.([\w-]+)\.v1\.sqlite(-wal|-shm)?$/;
 
 const SETUP = `
-  pragma locking_mode = exclusive;
-  pragma journal_mode = wal;
-  pragma synchronous = normal;
-  pragma cache_size = -8192;
+  pragma store.journal_mode = wal;
+  pragma store.synchronous = normal;
+  pragma store.cache_size = -8192;
   begin immediate;
-  create table if not exists entries (
+  create table if not exists store.entries (
     name text, key text, entry text not null, due_at real, primary key (name, key)
   ) without rowid;
-  create index if not exists due on entries (name, due_at) where due_at is not null;
-  create table if not exists position (id integer primary key, offset real, at_ms real);
+  create index if not exists store.due on entries (name, due_at) where due_at is not null;
+  create table if not exists store.position (id integer primary key, offset real, at_ms real);
   commit;
 `;
-/** SQLite leaves the exclusive mode only outside WAL mode, and at the end of a transaction. */
-const UNLOCK =
-  "pragma journal_mode = delete; pragma locking_mode = normal; begin immediate; commit";
 
 /**
  * Keeps state in files below `directory`. A restart reads only the changelog records that the
@@ -81,6 +77,24 @@ function naming<T>(path: string, work: () => T): T {
   }
 }
 
+/**
+ * Opens the file as an attached database, which `detach` closes at once. libsql keeps a main database
+ * open until its statements are collected, and Windows cannot delete the file until then.
+ */
+function openDatabase(path: string): Database.Database {
+  const database = new Database(":memory:");
+  try {
+    database.exec("pragma locking_mode = exclusive");
+    // A prepared statement would keep the connection open after a failure.
+    database.exec(`attach '${path.replaceAll("'", "''")}' as store`);
+    database.exec(SETUP);
+  } catch (error) {
+    database.close();
+    throw error;
+  }
+  return database;
+}
+
 class DiskStore implements StateStore {
   position: StorePosition | undefined;
   readonly #path: string;
@@ -88,15 +102,9 @@ class DiskStore implements StateStore {
   readonly #statements: Record<"get" | "set" | "delete" | "earliest" | "move", Database.Statement>;
 
   constructor(path: string) {
-    const database = new Database(path);
+    const database = openDatabase(path);
     this.#path = path;
     this.#database = database;
-    try {
-      database.exec(SETUP);
-    } catch (error) {
-      database.close();
-      throw error;
-    }
     this.#statements = {
       get: database.prepare("select entry from entries where name = ? and key = ?").raw(),
       set: database.prepare("insert or replace into entries values (?, ?, ?, ?)"),
@@ -144,9 +152,8 @@ class DiskStore implements StateStore {
   }
 
   close(): void {
-    // libsql keeps the file open until its statements are collected, so the lock goes first.
     naming(this.#path, () => {
-      this.#database.exec(UNLOCK);
+      this.#database.exec("detach store");
       this.#database.close();
     });
   }
