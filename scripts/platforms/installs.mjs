@@ -104,7 +104,7 @@ function projectFor(name, way) {
   writeFileSync(join(folder, ".npmrc"), `registry=${registry}\n`);
   writeFileSync(
     join(folder, "pnpm-workspace.yaml"),
-    `onlyBuiltDependencies: ["millrace@${gitUrl}"]\n`,
+    `onlyBuiltDependencies: ["millrace@git+${gitUrl}"]\n`,
   );
   const { linker } = managers[name];
   return new Shell(folder, {
