@@ -1,7 +1,7 @@
 // The rules for imports inside a package: the order of folders, and no cycles. Type-only imports
 // count, because they tie files together as well.
 
-import { relative } from "node:path";
+import { relative } from "node:path/posix";
 
 /** Folders that hold only what tests use. */
 const TEST_FOLDERS = new Set(["test-support", "testdata", "testing", "contract"]);

@@ -3,13 +3,16 @@
 // relative links in the documents. `--report` prints sizes too. Exit code 1 when a rule is broken.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, posix, relative, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { drawArchitecture, picture } from "./draw-architecture.js";
 import { slugOf } from "./heading-slug.js";
 import { folderProblem, importCycles, importsOf, stripComments } from "./import-rules.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
+
+/** Returns a relative path with slashes, as the rules have it. @param {string} folder @param {string} path */
+const pathFrom = (folder, path) => relative(folder, path).replaceAll(sep, "/");
 
 /** Identifiers of the outside world, each with what to use instead. */
 const seam = [
@@ -86,7 +89,7 @@ function workspaceFolders() {
 function checkSource(rules, owner, folder, path) {
   const problems = [];
   const text = readFileSync(path, "utf8");
-  const inside = relative(join(folder, "src"), path);
+  const inside = pathFrom(join(folder, "src"), path);
   const isTest = /\.test\.ts$/.test(path) || /^(contract|test-support|testing)\b/.test(inside);
   const mayUseNode = rules.mayUseNode.includes(owner);
   const isRuntime = owner === "@millrace/runtime";
@@ -100,7 +103,7 @@ function checkSource(rules, owner, folder, path) {
         problems.push(problem);
       }
       if (specifier.startsWith(".")) {
-        const target = relative(join(folder, "src"), resolve(dirname(path), specifier));
+        const target = pathFrom(join(folder, "src"), resolve(dirname(path), specifier));
         const misplaced = folderProblem(rules.folders[owner], inside, target);
         if (misplaced !== undefined) {
           problems.push(misplaced);
@@ -154,7 +157,7 @@ function checkEveryFile() {
   const imports = new Map();
   const folders = [...workspaceFolders(), join(root, "tests"), join(root, "bench")];
   for (const path of folders.flatMap((folder) => [...files(folder, /\.tsx?$/)])) {
-    const name = relative(root, path);
+    const name = pathFrom(root, path);
     const text = readFileSync(path, "utf8");
     // The entries for Node.js and for browsers share one list of names.
     const hasStar = /^export\s+\*(?! from "\.\/shared-exports\.js")/m.test(text);
@@ -166,7 +169,9 @@ function checkEveryFile() {
       problems.push(`${name}: a leftover note (TODO, FIXME): do it, or file an issue`);
     }
     const targets = importsOf(text).filter((specifier) => specifier.startsWith("."));
-    const stems = targets.map((specifier) => join(dirname(name), specifier).replace(/\.js$/, ""));
+    const stems = targets.map((specifier) =>
+      posix.join(dirname(name), specifier).replace(/\.js$/, ""),
+    );
     imports.set(name.replace(/\.tsx?$/, ""), stems);
   }
   const cycles = importCycles(imports).map((cycle) => `import cycle: ${cycle.join(" -> ")}`);

@@ -10,13 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { npmCommand } from "../programs.js";
-import {
-  installNode,
-  installRandomLibrary,
-  NPM_SCRIPT,
-  runNode,
-  withoutKeepAlive,
-} from "./wine.js";
+import { installNode, installRandomLibrary, NPM_SCRIPT, runNode, withRepairs } from "./wine.js";
 
 const USAGE = `npm run verify -- windows                     takes the tour of the main features
 npm run verify -- windows --readme            runs "npm run demo" and "npm test" in a new clone
@@ -53,7 +47,7 @@ async function followReadme() {
   await installDependencies(clone);
   const code =
     (await runNode([NPM_SCRIPT, "run", "demo"], clone)) ||
-    (await runNode([NPM_SCRIPT, "test"], clone, withoutKeepAlive()));
+    (await runNode([NPM_SCRIPT, "test"], clone, withRepairs()));
   if (code === 0) {
     rmSync(clone, { recursive: true, force: true });
   } else {

@@ -2,7 +2,7 @@
 
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { npmCommand } from "../programs.js";
@@ -94,16 +94,10 @@ export function installRandomLibrary() {
   );
 }
 
-/**
- * In Wine 8, a socket with TCP keep-alive cannot connect, and `fetch` uses such sockets.
- * @returns {Record<string, string>} the variables with which each Node ignores that option
- */
-export function withoutKeepAlive() {
-  writeFileSync(
-    join(drive, "no-keep-alive.cjs"),
-    'require("node:net").Socket.prototype.setKeepAlive = function () { return this; };',
-  );
-  return { NODE_OPTIONS: "--require C:/no-keep-alive.cjs" };
+/** @returns {Record<string, string>} the variables with which each Node loads wine-repairs.cjs */
+export function withRepairs() {
+  copyFileSync(new URL("wine-repairs.cjs", import.meta.url), join(drive, "wine-repairs.cjs"));
+  return { NODE_OPTIONS: "--require C:/wine-repairs.cjs" };
 }
 
 /**

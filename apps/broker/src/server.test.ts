@@ -56,6 +56,9 @@ async function send(client: ClusterClient, topic: string, values: string[]) {
 
 const topics = [{ name: "orders", partitions: 2, replicationFactor: 1, config: {} }];
 
+/** The fields of the warning that Windows is not for production. */
+const startWarnings = process.platform === "win32" ? [{}] : [];
+
 describe("startServer", () => {
   it.each([
     [{ dataDir: "x" }, "dataDir: unknown option; did you mean dataDirectory?"],
@@ -108,7 +111,10 @@ describe("startServer", () => {
     const metadata = clientOf(server).metadata;
     expect((await metadata.topic("a")).partitions).toHaveLength(2);
     expect((await metadata.topic("b")).partitions).toHaveLength(1);
-    expect(warnings).toEqual([{ topic: "a", difference: "partitions is 2, not 5" }]);
+    expect(warnings).toEqual([
+      ...startWarnings,
+      { topic: "a", difference: "partitions is 2, not 5" },
+    ]);
   });
 
   it("lets a topic wait that needs more brokers, and says so, unless told to clamp", async () => {
@@ -116,7 +122,10 @@ describe("startServer", () => {
     const warnings: unknown[] = [];
     const warn = (fields: object): void => void warnings.push(fields);
     const waiting = await start({ topics: three, logger: { ...silentLogger, warn } });
-    expect(warnings).toEqual([{ topic: "t", reason: expect.stringContaining("3 brokers") }]);
+    expect(warnings).toEqual([
+      ...startWarnings,
+      { topic: "t", reason: expect.stringContaining("3 brokers") },
+    ]);
     await waiting.stop();
     const server = await start({ topics: three, clampReplication: true });
     expect((await clientOf(server).metadata.topic("t")).partitions).toHaveLength(1);
@@ -178,7 +187,9 @@ describe("startServer", () => {
     const socket = connect(server.port, "127.0.0.1", () => socket.write(apiVersions));
     await new Promise((resolve) => socket.on("close", resolve).on("error", resolve));
     expect(socket.bytesRead).toBe(0);
-    expect(reasons).toEqual([expect.stringContaining("speaks Kafka's protocol")]);
+    expect(reasons.slice(startWarnings.length)).toEqual([
+      expect.stringContaining("speaks Kafka's protocol"),
+    ]);
     expect(await send(clientOf(server), "orders", ["a"])).toMatchObject({ errorCode: 0 });
   });
 

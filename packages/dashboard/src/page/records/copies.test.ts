@@ -21,7 +21,8 @@ test("a spreadsheet gets text, never a formula", () => {
 });
 
 test("a shell takes a topic's name literally", () => {
-  expect(asCommand(record, "ws://h:1")).toContain(`consume "$(printf 'it\\047s')" --partition 1`);
+  const name = process.platform === "win32" ? `"it's"` : `"$(printf 'it\\047s')"`;
+  expect(asCommand(record, "ws://h:1")).toContain(`consume ${name} --partition 1`);
 });
 
 test("JSON lines restore the records, in log order", () => {

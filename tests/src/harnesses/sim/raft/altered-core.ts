@@ -1,8 +1,9 @@
 // The built core with other text in it: for planted bugs, and for the search that has to look into nodes and copy them.
 
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cp } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
 type Testing = typeof import("@millrace/raft/testing");
@@ -12,14 +13,14 @@ export async function loadAltered(alter: (file: string, text: string) => string)
   const folder = mkdtempSync(join(tmpdir(), "millrace-raft-"));
   try {
     const built = fileURLToPath(new URL("../../../../../packages/raft/dist", import.meta.url));
-    cpSync(built, folder, { recursive: true });
+    await cp(built, folder, { recursive: true });
     writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
     for (const name of readdirSync(folder, { recursive: true, encoding: "utf8" })) {
       if (name.endsWith(".js")) {
         const path = join(folder, name);
         // The source map would point to sources that are not copied.
         const text = readFileSync(path, "utf8").replace(/^\/\/# sourceMappingURL=.*$/m, "");
-        writeFileSync(path, alter(name.slice(0, -3), text));
+        writeFileSync(path, alter(name.slice(0, -3).replaceAll(sep, "/"), text));
       }
     }
     const { href } = pathToFileURL(join(folder, "testing", "index.js"));
