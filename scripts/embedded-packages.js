@@ -108,17 +108,30 @@ export function importByPath(packages, reached, folderOf) {
 }
 
 /**
- * Removes a module's comments, which the declarations repeat. Names and lines stay readable.
+ * Removes a module's comments, which the declarations repeat. The CommonJS copy, which is there for
+ * Jest, also gets short names for its variables. Lines and the names in stack traces stay readable.
  * @param {string} file
  */
-function removeComments(file) {
+function shrinkModule(file) {
   const text = readFileSync(file, "utf8");
-  // Licences and notes for bundlers must stay.
-  if (!/\/\*!|__PURE__|webpackIgnore|@vite-ignore/.test(text)) {
-    const options = { compress: false, mangle: false, codegen: { removeWhitespace: false } };
+  const isCommonJs = file.endsWith(".cjs");
+  // Licences and notes for bundlers must stay. Bundlers drop unused code only from ES modules.
+  const hasNotes = /\/\*!|webpackIgnore|@vite-ignore/.test(text);
+  if (!hasNotes && (isCommonJs || !text.includes("__PURE__"))) {
+    const mangle = isCommonJs && { toplevel: true, keepNames: true };
+    const options = { compress: false, mangle, codegen: { removeWhitespace: false } };
     const { code, errors } = minifySync(file, text, options);
     writeFileSync(file, errors.length === 0 ? code : text);
   }
+}
+
+/** @param {string} file with declarations, which the compiler indents by four spaces */
+function indentWithTabs(file) {
+  const text = readFileSync(file, "utf8");
+  writeFileSync(
+    file,
+    text.replace(/^( {4})+/gm, (spaces) => "\t".repeat(spaces.length / 4)),
+  );
 }
 
 /**
@@ -133,7 +146,9 @@ export function copyReached({ files, folder, manifest }, reached, destination) {
       cpSync(join(folder, path), join(destination, path));
     }
     if (reached.has(path) && /\.[cm]?js$/.test(path)) {
-      removeComments(join(destination, path));
+      shrinkModule(join(destination, path));
+    } else if (reached.has(path)) {
+      indentWithTabs(join(destination, path));
     }
   }
   writeFileSync(join(destination, "package.json"), JSON.stringify(manifest, null, 2));
