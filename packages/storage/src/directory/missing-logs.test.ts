@@ -147,6 +147,17 @@ describe("a partition whose directory is gone", () => {
     });
   });
 
+  it("is missed beside the directory of a deleted predecessor", async () => {
+    const { simulation, node } = createSimRuntime();
+    await simulation.run(async () => {
+      await withoutDirectory(node);
+      await node.runtime().fileSystem.createDirectory("/data/events-0");
+      await node.runtime().fileSystem.createDirectory(`/data/events-0.${"1".repeat(32)}-delete`);
+      const log = await createLog(await openManager({ runtime: node.runtime() }));
+      expect([log.state, log.logEndOffset]).toEqual(["quarantined", COUNT]);
+    });
+  });
+
   it("is refilled by its leader: it forgets what it was, and goes on where it is told to", async () => {
     const { simulation, node } = createSimRuntime();
     await simulation.run(async () => {

@@ -36,8 +36,13 @@ export async function loadStoredOffsets(
   const recoveryPoints = await load(RECOVERY_POINT_FILE);
   const logStartOffsets = await load(LOG_START_OFFSET_FILE);
   const names = new Set([...(recoveryPoints?.keys() ?? []), ...(logStartOffsets?.keys() ?? [])]);
-  for (const name of deletedAmong(names, await fileSystem.readDirectory(path))) {
-    names.delete(name);
+  const entries = await fileSystem.readDirectory(path);
+  const present = new Set(entries.map(({ name }) => name));
+  for (const name of deletedAmong(names, entries)) {
+    // A successor gets its directory only once the checkpoints have forgotten the deleted log.
+    if (!present.has(name)) {
+      names.delete(name);
+    }
   }
   return {
     recoveryPoints,

@@ -16,6 +16,9 @@ export const regressions: Readonly<Record<string, readonly Regression[]>> = {
       found: "a controller that could not read its log handed over, and was elected again",
     },
   ],
+  "storage-windows": [
+    { seed: 270, found: "a deleted log's directory hid that its successor had lost all files" },
+  ],
   storage: [
     {
       seed: 233,
