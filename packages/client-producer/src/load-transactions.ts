@@ -10,7 +10,7 @@ import type {
   Transactions,
 } from "./transactions/transactions.js";
 
-/** As `Transactions`. */
+/** Stands in for `Transactions`, whose code is loaded at its first use. */
 export class LateTransactions {
   readonly #loaded: Promise<Transactions>;
 

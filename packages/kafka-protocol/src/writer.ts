@@ -15,9 +15,9 @@ export class Writer {
   /** The bytes before this position are in `#pieces`. */
   #from = 0;
   #at = 0;
-  /** As in `Reader`. */
+  /** The version of the message's API, which determines its fields. */
   version = 0;
-  /** As in `Reader`. */
+  /** Whether lengths are compact and structs end with tagged fields (KIP-482). */
   isFlexible = false;
 
   int8(value: number): void {

@@ -2,15 +2,16 @@
 // depends on them.
 
 import type { LeaderEpoch } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { isSameVoter } from "./log-view.js";
 import type { Outgoing, TermAndVote, Voter } from "./types.js";
 
 export class Ballot {
   #now: TermAndVote;
   #stored: TermAndVote;
-  /** Was the disk given what there is now? */
+  /** The caller has been asked to store the present term and vote. */
   #isHandedOut = true;
-  /** By receiver and kind: a newer message replaces the one that it makes out of date. */
+  /** The messages that wait for that write. A newer one replaces one of the same receiver and kind. */
   readonly #held = new Map<string, Outgoing>();
 
   constructor(stored: TermAndVote) {
@@ -22,7 +23,7 @@ export class Ballot {
     return this.#now.term;
   }
 
-  /** As in `TermAndVote`. */
+  /** Whether this node has lost its log, and so must not vote until it has caught up. */
   get hasLostLog(): boolean {
     return this.#now.hasLostLog === true;
   }
@@ -33,6 +34,10 @@ export class Ballot {
   }
 
   begin(term: LeaderEpoch, votedFor: Voter | null): void {
+    assertInvariant(term > this.term, "a new term is higher than the last", {
+      term,
+      last: this.term,
+    });
     this.#now = { ...this.#now, term, votedFor };
     this.#isHandedOut = false;
     this.#held.clear();
@@ -50,6 +55,10 @@ export class Ballot {
   }
 
   vote(candidate: Voter): void {
+    assertInvariant(this.mayVoteFor(candidate), "a node votes once in a term", {
+      candidate,
+      ...this.#now,
+    });
     if (this.#now.votedFor === null) {
       this.#now = { ...this.#now, votedFor: candidate };
       this.#isHandedOut = false;

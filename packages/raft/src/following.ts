@@ -24,7 +24,7 @@ export class Following {
    */
   #matchedOffset: Offset | undefined;
   #leaderCommitted: Offset = 0;
-  /** The logs are not equal where the leader thought. They may be here. */
+  /** The hint after a rejected append: the last position at which the logs may still match. */
   #otherPlace: LogEnd | undefined;
   #isAnswerDue = false;
   #toldEnd: Offset = 0;

@@ -1,4 +1,13 @@
-// A leader's state of one follower, and the next message for it.
+// A leader's state of one follower, and the next message for it. The follower is in one of three states:
+//
+//   probing    The leader does not know where their logs match. It sends appends without entries, and
+//              each rejection brings a hint that moves `#nextOffset` back.
+//   ready      The logs match up to `#nextOffset`. New entries are sent at once.
+//   in flight  Entries were sent at `#pushedAtMs`. No more follow until the follower has taken them, or
+//              has responded to a later message without them.
+//
+// In any state, a follower that needs deleted entries is told to fetch a snapshot.
+// Only `#matchedOffset` counts towards a commit, and it never falls.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 import type { AppendAnswer } from "./following.js";
@@ -15,12 +24,13 @@ export interface Moment {
 export class Progress {
   readonly voter: Voter;
   readonly #term: LeaderEpoch;
+  /** The first offset of the next append. It is a guess while probing. */
   #nextOffset: Offset;
   #matchedOffset: Offset = 0;
   #lastHeardMs: number;
   /** The match offset is not known yet, so entries would be refused. */
   #isProbing = true;
-  /** It has just said where else to look. */
+  /** The follower has rejected an append and sent a hint, so the next probe need not wait. */
   #isProbeDue = true;
   /** The time since which entries have been in flight. */
   #pushedAtMs: number | undefined;
@@ -38,7 +48,7 @@ export class Progress {
     return this.#matchedOffset;
   }
 
-  /** The follower answered to what was sent then. */
+  /** The time at which the leader sent the latest message that the follower has responded to. */
   get lastHeardMs(): number {
     return this.#lastHeardMs;
   }

@@ -25,6 +25,7 @@
 //    voter that it removes.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { answerVote, askAround, count, hasStored, stand } from "./elections.js";
 import type { AppendMessage, Following } from "./following.js";
 import { epochBefore, isSameVoter, placeAt } from "./log-view.js";
@@ -285,6 +286,8 @@ export class Raft {
 
   #hearOfLog(log: LogState): void {
     const state = this.#state;
+    const isOrdered = log.flushedOffset <= log.writtenOffset && log.writtenOffset <= log.endOffset;
+    assertInvariant(isOrdered, "a log has flushed <= written <= end", log);
     this.#isLogDue = false;
     state.log = log;
     state.leadership?.follow(log, state.nowMs);
@@ -303,6 +306,8 @@ export class Raft {
     const { leadership, following, log } = state;
     const reached = (leadership ?? following)?.committedOffset(log) ?? 0;
     state.committedOffset = Math.max(state.committedOffset, reached);
+    const lacksEntries = leadership !== undefined && state.committedOffset > log.endOffset;
+    assertInvariant(!lacksEntries, "a leader has every committed entry", log);
     if (leadership !== undefined && !state.mayStand) {
       this.#resign();
     }

@@ -1,4 +1,25 @@
-// A node's state, and the transitions between its roles. `elections.ts` and `raft.ts` move it.
+// A Raft node's state, and the transitions between its roles. `elections.ts` and `raft.ts` move it.
+//
+//   from       to         when
+//   follower   candidate  No leader has been heard for an election timeout, or the leader hands over.
+//   candidate  leader     A majority has voted for it. Its own vote counts once it is on disk.
+//   candidate  follower   It hears the leader of its term.
+//   leader     follower   No majority has responded for an election timeout, or it has resigned.
+//   any        follower   It learns of a higher term.
+//
+// A candidate first asks for pre-votes, which change no term. It begins a term only if a majority
+// would vote for it, so a node that was cut off does not depose a working leader when it returns.
+// A hand-over skips that step.
+//
+// An entry is *committed* when no later leader can lack it. The leader concludes that when a majority
+// of the voters has flushed an entry of the leader's own term. That commits all earlier entries too
+// (leadership.ts). A follower learns it from the leader, as far as their logs match (following.ts).
+//
+// Invariants:
+//   1. The term never falls, and a node votes for one candidate in a term. `Ballot` asserts both.
+//   2. The caller's log has flushed <= written <= end. `Raft` asserts that for each state of the log.
+//   3. A leader has every committed entry. `Raft` asserts that whenever it leads.
+//   4. A follower never truncates a committed entry. `Following` throws if a leader asks for that.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 import { Ballot } from "./ballot.js";
@@ -34,7 +55,9 @@ export class State {
   readonly timing: Timing;
   readonly ballot: Ballot;
   readonly candidacy: Candidacy;
+  /** The log as the caller has last described it. */
   log: LogState;
+  /** All entries before it are committed. It never falls, and is learned again after a restart. */
   committedOffset: Offset = 0;
   nowMs: number;
   /** When a leader sends its next heartbeat, or another node tries to lead. */
@@ -52,6 +75,7 @@ export class State {
    * has no say in elections.
    */
   owedOffset: Offset = 0;
+  /** The leader whose snapshot this node must fetch, because that leader has deleted entries it lacks. */
   snapshotFrom: NodeId | undefined;
   /** The time of the last contact with any leader. */
   leaderHeardAtMs: number;

@@ -47,7 +47,7 @@ const LOGS_AT_ONCE_MAX = 16;
 
 export class LogManager {
   readonly wasCleanShutdown: boolean;
-  /** As in `DirectoryIdentity`. */
+  /** Whether the directory's identity says that this node decides the cluster's metadata. */
   readonly isController: boolean;
   readonly cleaner: LogCleaner;
   /** @internal */

@@ -29,7 +29,7 @@ export interface AppendOptions {
 }
 
 export interface FollowerAppendOptions {
-  /** As in `AppendOptions`. */
+  /** Whether the log must copy the bytes, because the caller will reuse their buffer. */
   readonly isBorrowed?: boolean | undefined;
   /** False: the batches leave memory once they are written, because they have no readers here. */
   readonly isCached?: boolean | undefined;

@@ -1,8 +1,23 @@
-// The decisions that open and end a transaction. The epoch rises with every transaction that ends,
-// so a delayed or repeated request meets the transaction that it was meant for, or none (KIP-890).
+// The decisions that open and end a transaction. Each producer is in one of four states:
+//
+//   idle        It has no transaction. The first partition that joins opens one.
+//   open        Partitions join before they store its records, so the coordinator knows them all.
+//   committing  The outcome is in the coordinator's log, and that record is the commit. The partitions
+//   aborting    now get their markers, also after a failover. Then the producer is idle again.
+//
+// A transaction that stays open past its timeout is aborted.
+//
+// The producer's epoch rises with every transaction that ends. A delayed or repeated request thus meets
+// the transaction that it was meant for, or none (KIP-890). Older clients of Kafka keep their epoch.
+//
+// Invariants:
+//   1. An outcome never changes. `ended` asserts that it decides no transaction twice.
+//   2. The next transaction opens only when all markers are written, because a late marker would end it
+//      too. `join` asserts that an idle producer has no partitions left.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
 import type { ProducerId, TransactionRecord, WireErrorName } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime/internal";
 import type {
   CommandOf,
   TransactionCommand,
@@ -52,6 +67,11 @@ export function join(
     return refused("INVALID_TXN_STATE", "the client did not add this partition to its transaction");
   }
   const isNew = transaction.state === "idle";
+  assertInvariant(
+    !isNew || transaction.partitions.length === 0,
+    "an idle producer has no partitions",
+    producerId,
+  );
   const opened: Transaction = {
     ...transaction,
     state: "open",
@@ -138,6 +158,7 @@ export function ended(
   readonly timers: readonly TimerChange<TransactionCommand>[];
 } {
   const transaction = transactions.get(producerId) as Transaction;
+  assertInvariant(!isEnding(transaction), "a transaction is decided once", producerId);
   const isEmpty = transaction.partitions.length === 0;
   const epoch = keepsEpoch ? transaction.epoch : transaction.epoch + 1;
   const state = isEmpty ? "idle" : isCommit ? "committing" : "aborting";

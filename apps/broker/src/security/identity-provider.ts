@@ -94,7 +94,7 @@ export class IdentityProvider implements TokenChecker {
     }
   }
 
-  /** As `TokenChecker.check`. */
+  /** Verifies the token, and returns its identity. `TokenChecker.check` lists the errors. */
   async check(token: string): Promise<Identity> {
     const { audience, audienceClaim = "aud", claim = "sub", clock, issuer } = this.#options;
     const nowMs = clock.nowMs();

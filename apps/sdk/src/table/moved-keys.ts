@@ -3,18 +3,18 @@
 
 import type { Row } from "./rows.js";
 
-type Place = Pick<Row<unknown, unknown>, "isTombstone" | "partition" | "timestamp">;
+type OutdatedValue = Pick<Row<unknown, unknown>, "isTombstone" | "partition" | "timestamp">;
 
 export class MovedKeys {
   /** The outdated values of each key that has some. */
-  readonly #outdated = new Map<string, readonly Place[]>();
+  readonly #outdated = new Map<string, readonly OutdatedValue[]>();
 
-  outdatedValues(id: string): readonly Place[] {
+  outdatedValues(id: string): readonly OutdatedValue[] {
     return this.#outdated.get(id) ?? [];
   }
 
   /** Notes that a key has a new record in a partition. Returns whether it replaces an outdated value. */
-  replace(id: string, { partition }: Place): boolean {
+  replace(id: string, { partition }: OutdatedValue): boolean {
     const before = this.#outdated.get(id);
     if (before === undefined) {
       return false;
@@ -29,7 +29,7 @@ export class MovedKeys {
   }
 
   /** Notes that a record has lost to one in another partition. */
-  add(id: string, { isTombstone, partition, timestamp }: Place): void {
+  add(id: string, { isTombstone, partition, timestamp }: OutdatedValue): void {
     if (!isTombstone) {
       this.#outdated.set(id, [...this.outdatedValues(id), { isTombstone, partition, timestamp }]);
     }

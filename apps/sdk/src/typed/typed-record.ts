@@ -175,13 +175,13 @@ export function issuesOf(error: unknown): readonly Issue[] | undefined {
   return cause instanceof InvalidDataError ? cause.issues : undefined;
 }
 
-interface Place {
+interface RecordOrigin {
   readonly topic: string;
   readonly partition?: number;
   readonly offset?: Offset;
 }
 
-function fitting<T>(place: Place, part: "key" | "value", work: () => T): T {
+function fitting<T>(place: RecordOrigin, part: "key" | "value", work: () => T): T {
   try {
     return work();
   } catch (error) {
@@ -189,7 +189,11 @@ function fitting<T>(place: Place, part: "key" | "value", work: () => T): T {
   }
 }
 
-function misfit(place: Place, part: "key" | "value", error: InvalidDataError): MillraceError {
+function misfit(
+  place: RecordOrigin,
+  part: "key" | "value",
+  error: InvalidDataError,
+): MillraceError {
   const { topic, partition, offset } = place;
   const name = offset === undefined ? topic : `${topic}-${partition}@${offset}`;
   return new MillraceError(

@@ -23,7 +23,7 @@ import type { Peer } from "./peer.js";
 import type { FairScheduler, Worker } from "./turns.js";
 
 export interface ConnectionOptions {
-  /** As in `CallConnection`. */
+  /** Later connections to this broker have higher numbers. */
   readonly number: number;
   readonly connection: AcceptedConnection;
   readonly broker: BrokerServices;

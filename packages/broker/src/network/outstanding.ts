@@ -9,7 +9,7 @@ export interface Held {
   message: Uint8Array;
   /** The bytes that it counts against the budgets. */
   countedBytes: number;
-  /** As in `ConnectionEvents.onMessage`. */
+  /** Returns the request's buffer for reuse. */
   releaseRequest: (() => void) | undefined;
 }
 

@@ -52,7 +52,7 @@ export interface AppendRequest {
   readonly sender: Sender;
   /** The writing principal, as `Access` names it. No other principal may use its producer ids. */
   readonly writer: string;
-  /** As in `RecordLimits`. */
+  /** Each key must begin with one of these. Undefined allows any key. */
   readonly keyPrefixes?: readonly Uint8Array[] | undefined;
   /** The coordinator knows that the batch's transaction writes here. */
   readonly hasJoined?: boolean;

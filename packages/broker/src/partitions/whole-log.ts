@@ -158,7 +158,7 @@ export class WholeLog {
     return (mayBeRemote && (await this.#remote.offsetForTimestamp(this, timestampMs))) || local;
   }
 
-  /** As `Log.searchStart`. */
+  /** Returns an offset before which no batch has at least this timestamp. */
   async searchStart(timestampMs: number): Promise<Offset> {
     const local = await this.local.searchStart(timestampMs);
     return this.#hasRemoteFrom(timestampMs)

@@ -80,7 +80,7 @@ export class ReplicaLeader {
     return this.#leadership.highWatermark;
   }
 
-  /** As in `Leadership`. */
+  /** Whether the high watermark covers all that an earlier leader may have shown to clients. */
   get isCaughtUp(): boolean {
     return this.#leadership.isCaughtUp;
   }

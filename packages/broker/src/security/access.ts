@@ -156,7 +156,7 @@ export class Access {
     return rights && writtenKeys(rights, this.#image.topicsById.get(topicId)?.name ?? "");
   }
 
-  /** As `problem`. */
+  /** Returns the error that refuses the resource; undefined if it is allowed. */
   problemWith(resource: Resource): MillraceError | undefined {
     return "topicId" in resource
       ? this.topicProblem(resource.topicId)

@@ -202,7 +202,7 @@ export class Positions implements GroupJournal {
     );
   }
 
-  /** The last word about partitions that go, unless the user has it. Never rejects. */
+  /** Commits the positions of revoked partitions, unless `autoCommit` is off. Never rejects. */
   async end(states: readonly PartitionState[], withinMs = COMMIT_MS): Promise<void> {
     if (this.#options.config.autoCommit) {
       await this.#persist(() => this.#news(states), withinMs).catch((error: unknown) =>

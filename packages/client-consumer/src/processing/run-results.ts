@@ -50,7 +50,7 @@ export class RunResults {
     this.#journal?.commitWith(this.#outlet);
   }
 
-  /** As `ResultsOutlet`. */
+  /** Runs `work`, and returns the output that it has sent. */
   collect(work: (send: Send, cancel?: Cancel) => unknown): Promise<Result> {
     return (this.#outlet as ResultsOutlet).collect(work);
   }

@@ -21,9 +21,9 @@ export interface ConnectionPoolOptions {
   resolveUrl(nodeId: NodeId): Promise<string>;
   /** `url` is the address that was dialed, if one was known. */
   onUnreachable(nodeId: NodeId, error: MillraceError, url?: string): void;
-  /** As in `NodeChannelOptions`. */
+  /** Whether a broken connection is opened again at once, even if no request waits for it. */
   readonly mendsItself?: boolean | undefined;
-  /** As in `NodeChannelOptions`. */
+  /** Correlation ids for the pings that detect a dead connection. */
   readonly pingIds?: CorrelationIds | undefined;
   /** A response of the node is due, and nothing comes. */
   onSilent(nodeId: NodeId): void;

@@ -34,14 +34,14 @@ export interface PendingRequestOptions {
   readonly records?: readonly Uint8Array[] | undefined;
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** As in `RequestOptions`. */
+  /** Whether the timeout limits only silence, and starts again when a transfer advances. */
   readonly isIdleTimeout?: boolean | undefined;
-  /** As in `RequestOptions`. */
+  /** Called a few times a second while a slow transfer advances. */
   readonly onTransfer?: (() => void) | undefined;
   readonly signal?: AbortSignalLike | undefined;
-  /** As in `RequestOptions`. */
+  /** Called when the request must wait for a connection. `recall` withdraws it, unless it has left. */
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
-  /** As in `RequestOptions`. */
+  /** A request that must follow this one. A node that lacks it gets neither. */
   readonly followedBy?: ApiName | undefined;
   onAnswer(answer: RawAnswer): void;
   onError(error: unknown): void;
@@ -89,7 +89,7 @@ export class PendingRequest implements Costed {
     this.#stopListening = options.signal && onAbort(options.signal, () => this.#abort());
   }
 
-  /** As in `RequestOptions`. */
+  /** A request that must follow this one. A node that lacks it gets neither. */
   get followedBy(): ApiName | undefined {
     return this.#options.followedBy;
   }

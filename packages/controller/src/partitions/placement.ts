@@ -26,7 +26,7 @@ export interface Location {
   readonly rack: string;
 }
 
-interface Place extends Location {
+interface CandidateBroker extends Location {
   readonly nodeId: NodeId;
   /** A broker that is not there gets replicas only when there are no others. */
   readonly isActive: boolean;
@@ -40,9 +40,9 @@ interface Place extends Location {
   allReplicas: number;
   allLeaders: number;
   /** How often it has a partition of the topic together with another broker. */
-  readonly together: Map<Place, number>;
+  readonly together: Map<CandidateBroker, number>;
   /** How often another broker would lead in its place. */
-  readonly heirs: Map<Place, number>;
+  readonly heirs: Map<CandidateBroker, number>;
 }
 
 export function locationOf(broker: BrokerImage): Location {
@@ -125,13 +125,13 @@ export type Choice =
   | { readonly kind: "no room"; readonly reason: string };
 
 export class Placement {
-  readonly #places: readonly Place[];
-  readonly #byId: ReadonlyMap<NodeId, Place>;
+  readonly #places: readonly CandidateBroker[];
+  readonly #byId: ReadonlyMap<NodeId, CandidateBroker>;
   readonly #reports: DiskReports;
   readonly #disks: ReadonlyMap<NodeId, Disk | undefined>;
   readonly #maxPercent: number;
   /** The places that can serve the current topic. */
-  #able: readonly Place[];
+  #able: readonly CandidateBroker[];
 
   /** @param image its replicas count: a broker that has many gets fewer */
   constructor(image: MetadataImage, { leaving, reports = new Map() }: PlacementOptions = {}) {
@@ -191,7 +191,7 @@ export class Placement {
       (place) => place.allLeaders,
       (place) => place.allReplicas,
     ]);
-    const followers: Place[] = [];
+    const followers: CandidateBroker[] = [];
     while (followers.length + 1 < replicationFactor) {
       followers.push(this.#next([leader, ...followers], this.#freeFor([leader, ...followers])));
     }
@@ -219,7 +219,7 @@ export class Placement {
     const bytes = partitionBytes(this.#reports, partition);
     const from = this.#disks.get(source);
     const limit = neededMaxPercent(this.#maxPercent);
-    const fitsWithin = (maxPercent: number) => (place: Place) =>
+    const fitsWithin = (maxPercent: number) => (place: CandidateBroker) =>
       hasRoom({ bytes, from, to: place.disk }, maxPercent);
     const fitting = bytes === 0 ? free : free.filter(fitsWithin(limit));
     if (fitting.length === 0) {
@@ -264,16 +264,16 @@ export class Placement {
     return [leader.nodeId, ...replicas.filter((nodeId) => nodeId !== leader.nodeId)];
   }
 
-  #freeFor(chosen: readonly Place[]): readonly Place[] {
+  #freeFor(chosen: readonly CandidateBroker[]): readonly CandidateBroker[] {
     return this.#able.filter(({ host }) => !chosen.some((other) => other.host === host));
   }
 
   #next(
-    chosen: readonly Place[],
-    free: readonly Place[],
-    isRoomy: (place: Place) => boolean = () => true,
-  ): Place {
-    const sum = (count: (other: Place) => number): number =>
+    chosen: readonly CandidateBroker[],
+    free: readonly CandidateBroker[],
+    isRoomy: (place: CandidateBroker) => boolean = () => true,
+  ): CandidateBroker {
+    const sum = (count: (other: CandidateBroker) => number): number =>
       chosen.reduce((total, other) => total + count(other), 0);
     return least(free, [
       (place) => Number(!place.isActive),
@@ -324,7 +324,11 @@ export class Placement {
   }
 }
 
-function newPlace(image: MetadataImage, broker: BrokerImage, disk: Disk | undefined): Place {
+function newPlace(
+  image: MetadataImage,
+  broker: BrokerImage,
+  disk: Disk | undefined,
+): CandidateBroker {
   return {
     nodeId: broker.nodeId,
     ...locationOf(broker),
@@ -345,7 +349,7 @@ function newPlace(image: MetadataImage, broker: BrokerImage, disk: Disk | undefi
 const addressOf = (url: string | null): string | undefined =>
   url === null ? undefined : /^\w+:\/\/(\[[^\]]*\]|[^:/]+)/.exec(url)?.[1];
 
-function countPair(one: Place, other: Place): void {
+function countPair(one: CandidateBroker, other: CandidateBroker): void {
   one.together.set(other, (one.together.get(other) ?? 0) + 1);
   other.together.set(one, (other.together.get(one) ?? 0) + 1);
 }

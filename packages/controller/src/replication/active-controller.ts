@@ -19,7 +19,7 @@ export interface ActiveControllerOptions {
   readonly log: LedLog;
   readonly self: Voter;
   readonly policy: TopicPolicy;
-  /** As in `MetadataMachineOptions`. */
+  /** The controller before this one, and how long it has been silent. */
   readonly formerController: FormerController;
   readonly doubts: Doubts | undefined;
 }
@@ -58,7 +58,7 @@ export class ActiveController {
     return new ActiveController(shard, machine);
   }
 
-  /** As `ClusterMetadata.submit`. */
+  /** Decides a command, and resolves with its response once its records are committed. */
   submit(name: string, request: unknown): Promise<unknown> {
     return this.#machine.submit({ name, request });
   }

@@ -1,5 +1,6 @@
-// The members of a classic group meet: each joins, or is missed and removed. Then one of them
-// leads, and the others wait for what it assigns to them. Until that is done nothing is written.
+// A rebalance of a group that speaks Kafka's classic protocol. Each member joins again, or is removed.
+// One of them becomes the group's leader, and the others wait for its assignment. Nothing is written
+// until then. `ClassicRound` lists the phases.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision } from "../command.js";

@@ -1,8 +1,25 @@
-// Moves partitions towards the target, one step at a time: a member is told to give up what it
-// shall not have, and a partition without a member goes to the one that shall have it. Partitions
-// that a member owns and keeps are not touched.
+// Moves partitions between the members of a group, without stopping those that keep theirs.
+//
+// The assignor gives each member a *target*: the partitions that it should have. Its *holding* is what
+// it has now. A partition whose target changes from member A to member B goes through four states:
+//
+//   owned by A      It is in A's `partitions`.
+//   releasing at A  `settle` has moved it to A's `releasing`, under a new member epoch. A may still finish
+//                   its records and commit. If the target changes back, A simply keeps it.
+//   free            A heartbeat with that epoch no longer lists it (heartbeat.ts). Or A's rebalance
+//                   timeout has passed, or A is gone. A's commits for it are refused from now on.
+//   owned by B      `settle` has added it to B's `partitions`, and B's next heartbeat response says so.
+//
+// Each step is a record in the coordinator's log, so a new coordinator continues from there.
+//
+// Invariants:
+//   1. A partition has at most one owner, and one that is releasing still has it. A member gains only
+//      partitions from `freePartitions`.
+//   2. A member's `partitions` and `releasing` are disjoint, and its epoch rises when `partitions`
+//      changes. `assertStep` asserts both. `apply.ts` cannot, because it also reads compacted logs.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
+import { assertInvariant } from "@millrace/runtime/internal";
 import type { CommandOf, GroupCommand, GroupDecision, MemberName } from "../command.js";
 import {
   common,
@@ -34,6 +51,7 @@ export function settle(
       timers.push(settleTimer(groupId, monotonicMs));
       break;
     }
+    assertStep({ groupId, memberId }, before, after);
     partitionCount += countOf(after.partitions) + countOf(after.releasing);
     records.push(holdingRecord({ groupId, memberId }, after));
     if (without(after.releasing, before.releasing).length > 0) {
@@ -42,6 +60,12 @@ export function settle(
     }
   }
   return { answer: undefined, records, timers };
+}
+
+function assertStep(name: MemberName, before: Holding, after: Holding): void {
+  assertInvariant(after.epoch > before.epoch, "a member's epoch rises with each change", name);
+  const areDisjoint = common(after.releasing, after.partitions).length === 0;
+  assertInvariant(areDisjoint, "a member does not keep a partition that it releases", name);
 }
 
 export function holdingRecord(name: MemberName, holding: Omit<Holding, "heartbeat">): StateRecord {

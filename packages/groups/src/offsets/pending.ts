@@ -66,9 +66,9 @@ export function transactionEnded(
   };
 }
 
-type Place = Pick<PendingOffsets["offsets"][number], "partition" | "topicId">;
+type PartitionOfTopic = Pick<PendingOffsets["offsets"][number], "partition" | "topicId">;
 
-const placeOf = ({ partition, topicId }: Place): string => `${topicId}/${partition}`;
+const placeOf = ({ partition, topicId }: PartitionOfTopic): string => `${topicId}/${partition}`;
 
 /**
  * Says of a partition of the group whether a transaction is about to commit another offset for it.
@@ -76,7 +76,7 @@ const placeOf = ({ partition, topicId }: Place): string => `${topicId}/${partiti
 export function pendingIn(
   { pendingOffsets }: GroupState,
   groupId: string,
-): (place: Place) => boolean {
+): (place: PartitionOfTopic) => boolean {
   const ofGroup = [...pendingOffsets.values()].filter((each) => each.groupId === groupId);
   const places = new Set(ofGroup.flatMap(({ offsets }: PendingOffsets) => offsets.map(placeOf)));
   return (place) => places.size > 0 && places.has(placeOf(place));

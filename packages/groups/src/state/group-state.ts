@@ -1,5 +1,5 @@
 // The coordinator's state of its groups. The records in the log make all of it, but for what is
-// marked as volatile.
+// marked as volatile. members/settle.ts explains how a partition changes its owner.
 
 import type { Store, StoreMap } from "@millrace/coordinator";
 import type {
@@ -61,7 +61,7 @@ export interface ClassicMember {
  */
 export interface ClassicRound {
   readonly phase: "empty" | "preparing" | "completing" | "stable";
-  /** Volatile: counts how often the members met. */
+  /** Volatile: the number of the present rebalance. */
   readonly round: number;
   /** Volatile: by the monotonic clock. */
   readonly startedAtMs: number;
@@ -99,8 +99,11 @@ export interface Group {
   readonly changedAtMs: TimestampMs;
   /** Volatile: when members were last assigned partitions, by the monotonic clock. */
   readonly assignedAtMs: number;
+  /** Each member's subscription and settings. This map and the next three are by member id. */
   readonly members: StoreMap<string, Member>;
+  /** The partitions that the assignor wants each member to have. */
   readonly targets: StoreMap<string, readonly TopicPartitions[]>;
+  /** The partitions that each member owns now. They follow the targets step by step. */
   readonly holdings: StoreMap<string, Holding>;
   readonly sessions: StoreMap<string, Session>;
   readonly offsets: StoreMap<TopicId, StoreMap<number, CommittedOffset>>;

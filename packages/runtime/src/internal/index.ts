@@ -5,6 +5,7 @@
 export { contextsOf, type InContext } from "../async-context.js";
 export { kafkaFramingProblem } from "../codecs/kafka-framing.js";
 export { joinSnappyStreams } from "../codecs/snappy.js";
+export { assertInvariant } from "../invariant.js";
 export { type ClockWithJobs, type JobClock, jobClock } from "../job-clock.js";
 export { Mutex } from "../mutex.js";
 export { isWindows } from "../platform.js";

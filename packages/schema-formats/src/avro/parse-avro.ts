@@ -20,7 +20,7 @@ const JSON_DEPTH_MAX = 3 * DEPTH_MAX + 3;
 const NAME = /^[A-Za-z_]\w*$/;
 const primitiveTypes = new Map<string, AvroType>(primitives.map((kind) => [kind, { kind }]));
 
-interface Place {
+interface ParseContext {
   readonly path: string;
   readonly namespace: string;
   readonly depth: number;
@@ -29,7 +29,7 @@ interface Place {
 /** A type, and its canonical JSON. */
 type Read = readonly [type: AvroType, json: Json];
 
-function fail({ path }: Place, problem: string): never {
+function fail({ path }: ParseContext, problem: string): never {
   throw new SchemaError(`${path || "/"}: ${problem}`);
 }
 
@@ -38,12 +38,12 @@ const namespaceOf = (name: string): string => name.slice(0, Math.max(0, name.las
 const qualified = (name: string, namespace: string): string =>
   (name.includes(".") || namespace === "" ? name : `${namespace}.${name}`).replace(/^\./, "");
 
-function member(json: JsonObject, key: string, place: Place): Json {
+function member(json: JsonObject, key: string, place: ParseContext): Json {
   const value = json.get(key);
   return value === undefined ? fail(place, `"${key}" is missing`) : value;
 }
 
-function nameIn(json: JsonObject, place: Place): string {
+function nameIn(json: JsonObject, place: ParseContext): string {
   const name = member(json, "name", place);
   return typeof name === "string" ? name : fail(place, '"name" must be a string');
 }
@@ -75,20 +75,20 @@ class AvroParser {
   }
 
   /** Reports a broken rule that does not prevent encoding and decoding. */
-  #violation(place: Place, problem: string): void {
+  #violation(place: ParseContext, problem: string): void {
     if (!this.#isLenient) {
       fail(place, problem);
     }
   }
 
-  #checkName(name: string, place: Place): void {
+  #checkName(name: string, place: ParseContext): void {
     if (!NAME.test(name)) {
       const rule = "use letters, digits and _, and no digit first";
       this.#violation(place, `${JSON.stringify(name)} is not a valid name: ${rule}`);
     }
   }
 
-  #aliases(json: JsonObject, place: Place): string[] {
+  #aliases(json: JsonObject, place: ParseContext): string[] {
     const aliases = json.get("aliases") ?? [];
     if (!areStrings(aliases)) {
       this.#violation(place, '"aliases" must be an array of strings');
@@ -97,7 +97,7 @@ class AvroParser {
     return aliases;
   }
 
-  *read(json: Json, outer: Place = { path: "", namespace: "", depth: 0 }): Work<Read> {
+  *read(json: Json, outer: ParseContext = { path: "", namespace: "", depth: 0 }): Work<Read> {
     yield;
     if (typeof json === "string") {
       return this.#byName(json, outer);
@@ -117,7 +117,7 @@ class AvroParser {
       : fail(place, "a type must be a name, an object or an array");
   }
 
-  #byName(name: string, place: Place): Read {
+  #byName(name: string, place: ParseContext): Read {
     const primitive = primitiveTypes.get(name);
     if (primitive !== undefined) {
       return [primitive, name];
@@ -131,7 +131,7 @@ class AvroParser {
     return [type, namespaceOf(type.name) === place.namespace ? type.shortName : type.name];
   }
 
-  *#union(json: readonly Json[], place: Place): Work<Read> {
+  *#union(json: readonly Json[], place: ParseContext): Work<Read> {
     const read: Read[] = [];
     for (const branch of json) {
       read.push(yield* this.read(branch, place));
@@ -150,7 +150,7 @@ class AvroParser {
     return [{ kind: "union", branches: read.map(([type]) => type) }, read.map(([, each]) => each)];
   }
 
-  *#object(json: JsonObject, place: Place): Work<Read> {
+  *#object(json: JsonObject, place: ParseContext): Work<Read> {
     const kind = member(json, "type", place);
     switch (kind) {
       case "record":
@@ -178,13 +178,13 @@ class AvroParser {
     }
   }
 
-  *#child(json: JsonObject, key: string, place: Place): Work<AvroType> {
+  *#child(json: JsonObject, key: string, place: ParseContext): Work<AvroType> {
     const [type, canonical] = yield* this.read(member(json, key, place), place);
     json.set(key, canonical);
     return type;
   }
 
-  *#record(json: JsonObject, outer: Place): Work<AvroType> {
+  *#record(json: JsonObject, outer: ParseContext): Work<AvroType> {
     const record: RecordType = { ...this.#named(json, outer), kind: "record", fields: new Map() };
     this.defined.set(record.name, record);
     const fields = member(json, "fields", outer);
@@ -209,7 +209,7 @@ class AvroParser {
     return record;
   }
 
-  #enum(json: JsonObject, place: Place): AvroType {
+  #enum(json: JsonObject, place: ParseContext): AvroType {
     const named = this.#named(json, place);
     const listed = member(json, "symbols", place);
     if (!areStrings(listed)) {
@@ -230,7 +230,7 @@ class AvroParser {
     return this.#define({ ...named, kind: "enum", symbols: listed, default: symbol });
   }
 
-  #fixed(json: JsonObject, place: Place): AvroType {
+  #fixed(json: JsonObject, place: ParseContext): AvroType {
     const size = member(json, "size", place);
     if (!(size instanceof JsonNumber && Number.isSafeInteger(size.value) && size.value >= 0)) {
       fail(place, '"size" must be a whole number that is not negative');
@@ -243,7 +243,7 @@ class AvroParser {
     return type;
   }
 
-  #named(json: JsonObject, place: Place): Named {
+  #named(json: JsonObject, place: ParseContext): Named {
     const given = json.get("namespace") ?? place.namespace;
     if (typeof given !== "string") {
       this.#violation(place, '"namespace" must be a string');

@@ -1,7 +1,23 @@
-// One round of a log's group commit: all that is queued, one write, one sync. Returns or throws;
-// who is told about it is the log's business. Rounds of one log never overlap.
+// The file operations of a *round*: one write and one sync for all batches that a log has queued.
+// `LogWriter` runs the rounds, and acknowledges the batches. offset-marks.ts defines the marks.
+//
+//   prepare  Makes durable what recovery needs to read the batches: a new segment, a changed `flush`,
+//            or a new leader epoch.
+//   write    Appends the batches to the active segment, and moves the written mark.
+//   sync     Syncs that file, or the commit journal, and moves the synced mark. `flush=os` skips it.
+//
+// A write that finds no space or no file descriptor is cut off again, and its batches are refused.
+// Any other error stops the broker. After a failed sync, the page cache may show bytes that the disk
+// lacks, so a repeated sync would prove nothing.
+//
+// Invariants:
+//   1. The rounds of one log never overlap. `LogWriter` asserts that.
+//   2. A segment is synced before its successor is created, so only the last one can have a torn tail.
+//      `roll` asserts that.
+//   3. A round uses the journal only if all earlier bytes are durable, so a replay leaves no gap.
 
 import type { BatchHeader } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { isFileError, removeIfPresent, replaceFile } from "../files/files.js";
 import { FLUSH_OS_FILE } from "../files/segment-name.js";
 import { RoundRefused, SyncFailed } from "../files/write-faults.js";
@@ -24,10 +40,9 @@ export type Written = JournalExtent | undefined;
 /**
  * Writes the oldest queued batches (up to `roundBytesMax`, within one segment) and moves the
  * written mark. A small write needs no promise, which counts with a thousand busy logs.
- * `holds` gets the round's own shares in the batches, which may leave the tail meanwhile:
- * for the caller to give back when neither the write nor the extent is looked at any more.
- * `journaled`: the batches are to become durable in the commit journal, and so do new leader
- * epochs.
+ * @param holds receives references to the batches' buffers, which keep them from being reused.
+ *   Release them when the write has ended and the extent is no longer needed.
+ * @param journaled the log, if the batches and new leader epochs go to the commit journal
  * @throws RoundRefused when the disk is full; the file was cut back to where it was, and synced.
  *   Anything else that is thrown is final.
  */
@@ -197,7 +212,12 @@ export async function leaveJournal(log: LogState): Promise<void> {
   if (log.epochs.isFileBehind) {
     await log.epochs.store();
   }
+  assertLanded(log, "a log lands before the journal forgets it");
   await log.services.journal.forget(log.directoryName);
+}
+
+function assertLanded({ directory, marks: { landed, written } }: LogState, claim: string): void {
+  assertInvariant(landed === written, claim, { directory, landed, written });
 }
 
 /**
@@ -248,6 +268,7 @@ export async function roll(log: LogState): Promise<void> {
   const { fileSystem } = log.runtime;
   const sealed = log.segments.active;
   await syncRound(log);
+  assertLanded(log, "a segment is synced before it is sealed");
   await sealed.seal();
   log.segments.beginNext();
   const segment = await Segment.create(segmentLocation(log, sealed.endOffset));

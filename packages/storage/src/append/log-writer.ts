@@ -3,7 +3,7 @@
 // operations of a group commit.
 
 import { MillraceError } from "@millrace/protocol";
-import { Mutex } from "@millrace/runtime/internal";
+import { assertInvariant, Mutex } from "@millrace/runtime/internal";
 import { isFileError } from "../files/files.js";
 import { RoundRefused } from "../files/write-faults.js";
 import type { JournaledLog } from "../journal/commit-journal.js";
@@ -51,6 +51,7 @@ export class LogWriter implements CommitTarget {
   #mustSync = false;
   /** The last round had one batch. */
   #wasSingle = false;
+  #isInRound = false;
   /** The active segment, and how much of it was written, when the hints were stored. */
   #hintsAt: { readonly baseOffset: number; readonly sizeBytes: number };
 
@@ -251,6 +252,8 @@ export class LogWriter implements CommitTarget {
     const { marks, services } = parts;
     const holds: Hold[] = [];
     try {
+      assertInvariant(!this.#isInRound, "the rounds of a log never overlap", parts.directory);
+      this.#isInRound = true;
       if (parts.isOffline || services.failure !== undefined) {
         return;
       }
@@ -282,6 +285,7 @@ export class LogWriter implements CommitTarget {
     } catch (error) {
       this.#roundFailed(error);
     } finally {
+      this.#isInRound = false;
       releaseAll(holds);
       if (releasesLock) {
         this.#lock.release();

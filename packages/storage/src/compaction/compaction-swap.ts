@@ -1,9 +1,20 @@
-// How a cleaned segment becomes part of its log. `.cleaned` is renamed to `.swap`: once that name
-// is durable the swap is a fact, which a start finishes. Then the segments it covers are retired,
-// durably, and `.swap` loses its suffix, durably. At every point it can be told whether the old
-// segments are the log or the new one is.
+// Replaces several segments by the one that compaction has made of them. A file system cannot do that
+// in one step, so the file's name tells a start how far the swap had come:
+//
+//   name           the log consists of  a start
+//   .log.cleaned   the old segments     removes the file.
+//   .log.swap      the new segment      removes the old segments that it covers, and renames it.
+//   .log           the new segment      has nothing to do.
+//
+// The directory is synced after each step. Otherwise a power cut could keep the removal of the old
+// segments, but lose the rename that makes the new one count.
+//
+// Invariant: the new segment ends where the last old one ends, because placeholders stand for the
+// removed batches. A start finds the covered segments by that end. `swapSegments` asserts it before the
+// first rename.
 
 import type { FileSystem } from "@millrace/runtime";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { isFileError, removeIfPresent } from "../files/files.js";
 import {
   CLEANED_SUFFIX,
@@ -40,6 +51,12 @@ export async function swapSegments(
   const { directory } = log;
   const [first] = replaced as readonly [Segment, ...Segment[]];
   const path = `${directory}/${segmentFileName(first.baseOffset, LOG_SUFFIX)}`;
+  const { endOffset } = cleaned.indexes;
+  assertInvariant(
+    endOffset === replaced.at(-1)?.endOffset,
+    "a cleaned segment covers those that it replaces",
+    { path, endOffset },
+  );
   // Its index files get the names that the new segment's have.
   await first.leaveIndexFiles();
   const syncDirectory = (): Promise<void> => {

@@ -3,7 +3,7 @@
 // what may wait, and for how long.
 
 import type { FileHandle } from "@millrace/runtime";
-import { assertInvariant } from "./invariant.js";
+import { assertInvariant } from "@millrace/runtime/internal";
 
 /** Deferred bytes, back to back in the file. */
 export interface DeferredWrite {

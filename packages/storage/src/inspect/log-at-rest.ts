@@ -32,7 +32,7 @@ export interface LogAtRest {
   readonly bases: readonly number[];
   /** Everything before it was on the disk once. */
   readonly recoveryPoint: number;
-  /** As in `SurveyOptions`. */
+  /** Whether a power cut may have lost earlier writes and kept later ones, as with `flush=os`. */
   readonly mayHaveHoles: boolean;
   /** Undefined: the checkpoint is lost. */
   readonly logStartOffset: number | undefined;

@@ -2,9 +2,10 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+
+export { assertInvariant } from "@millrace/runtime/internal";
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
-export { assertInvariant } from "../files/invariant.js";
 export { parsePartitionDirectory, TRIAL_DIRECTORY } from "../files/segment-name.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
 export { hashAsKind, NameHash } from "../names/entries.js";

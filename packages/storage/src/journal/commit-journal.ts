@@ -1,10 +1,32 @@
-// The commit journal: one append-only file that makes rounds of many logs durable with one write
-// and one sync, when more than a few logs wait with little each. The logs' own files get the same
-// bytes without a sync; the journal syncs them one by one before it reuses a file. Two files take
-// turns. Reading them is journal-replay.ts; ADR 0007 explains why it is there and what it must not
-// break.
+// The commit journal makes small rounds of many logs durable with one write and one sync. Without it,
+// a thousand busy logs would need a thousand syncs. The logs' own files get the same bytes without a
+// sync. After a crash, journal-replay.ts copies the journal's bytes into those files again.
+//
+// An *extent* is the bytes of one round, with their position in a segment. A *frame* is the entries of
+// one write. A log has *landed* when its own file is synced, so that it needs the journal no more.
+//
+// Two files take turns. One use of a file is a *generation*, which goes through three states:
+//
+//   current    New frames are appended to it.
+//   recycling  The other file is current. The logs that have extents in this one are being landed.
+//   empty      It has a new header with a new salt, which makes all its former frames invalid.
+//
+// If the current file fills up before the other is empty, each log syncs its own file meanwhile.
+//
+// Invariants, each with the crash that it guards against:
+//   1. A file is emptied only after all its logs have landed (`#recycle`). Otherwise a power cut would
+//      take acknowledged records from the log's file, and the journal would not have them either.
+//   2. Before a log is truncated or deleted, it lands, and then a `forget` entry is synced. Without the
+//      first step a power cut would lose records that stay. Without the second, a replay would bring
+//      back those that went. `leaveJournal` in commit-round.ts asserts that order.
+//   3. The older generation is emptied first, because the newer may hold a `forget` for its extents.
+//      `#recycle` asserts that it never empties the current one.
+//   4. No frame is written after a failed sync. A replay could otherwise find it without the one before.
+//
+// ADR 0007 has the alternatives.
 
 import { FileError, type FileHandle } from "@millrace/runtime";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { assertWhole, isFileError, removeIfPresent } from "../files/files.js";
 import type { SmallIo } from "../files/small-io.js";
 import { SyncFailed } from "../files/write-faults.js";
@@ -25,7 +47,10 @@ import { removeJournal } from "./journal-replay.js";
 import { landLogs } from "./land-logs.js";
 import { WaitingFrame } from "./waiting-frame.js";
 
-/** Beyond its half, for what is not records: it cannot wait. */
+/**
+ * The space beyond a file's half of `journalBytes` for `forget` and `epochs` entries. A `forget` must
+ * fit even into a full file, because it has no other place.
+ */
 const NOTES_BYTES_MAX = 4 * JOURNAL_BODY_BYTES_MAX;
 /** The files turn early once the average log has this many of the largest rounds in the journal. */
 const TURN_ROUNDS_PER_LOG = 4;
@@ -62,12 +87,13 @@ export interface CommitJournalOptions {
 
 interface Generation {
   readonly file: FileHandle;
+  /** Part of each frame's checksum, so that frames of earlier generations do not count. */
   salt: number;
   /** Where the next frame goes. */
   position: number;
   /** The end of the frames of this and all earlier turns. */
   fileBytes: number;
-  /** Those that a replay would touch. */
+  /** The logs that have entries in this generation, by the names of their directories. */
   readonly logs: Map<string, JournaledLog>;
 }
 
@@ -208,7 +234,8 @@ export class CommitJournal {
       const isExhausted =
         isFileError(error, "STORAGE_FULL") || isFileError(error, "TOO_MANY_OPEN_FILES");
       if (generation !== undefined) {
-        // A part of it may be there, with whole copies of what is not to be forgotten after all.
+        // The failed write may have stored one whole copy of a `forget` entry. The caller is told that
+        // it has failed, but a replay after a crash would obey it. So the write is cut off.
         await generation.file.truncate(generation.position);
         generation.fileBytes = generation.position;
       }
@@ -327,6 +354,8 @@ export class CommitJournal {
   /** While this takes longer than filling the other file, every log syncs for itself. */
   async #recycle(generation: Generation): Promise<void> {
     try {
+      const isCurrent = generation === this.#generations[this.#current];
+      assertInvariant(!isCurrent, "the older generation is emptied first", generation.file.path);
       const logs = [...generation.logs.values()];
       const { runtime, storage } = this.#options;
       await landLogs(logs, {

@@ -1,5 +1,5 @@
-// How far other replicas have a log, too. The log's owner sets it, and the checkpoints keep it for
-// the next start.
+// A log's high watermark: the offset below which all in-sync replicas have its records. The log's
+// owner sets it, and the checkpoints keep it for the next start.
 
 import type { LogState } from "../state/log-state.js";
 

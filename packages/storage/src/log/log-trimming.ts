@@ -2,9 +2,9 @@
 // order of steps is what makes a crash at any point harmless: the new bound is stored first, the
 // files go after. Runs while the log does nothing else (`Log` sees to it).
 
+import { assertInvariant } from "@millrace/runtime/internal";
 import { leaveJournal, roll } from "../append/commit-round.js";
 import { removeIfPresent } from "../files/files.js";
-import { assertInvariant } from "../files/invariant.js";
 import { removeQuarantine } from "../files/quarantine-marker.js";
 import { LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";
 import { isCompacted } from "../log-config.js";

@@ -1,5 +1,22 @@
-// Opening one log: its segments (segment-recovery.ts), epochs, marks and producers. Decides what is
-// a torn tail (cut), what is damage (quarantine), and finishes what a crash interrupted.
+// Opens one log after a stop of any kind. The commit journal has been replayed before.
+//
+// The *recovery point* is an offset up to which the log's own files were synced, by the last checkpoint.
+// Recovery must tell two kinds of bad bytes apart (segment-recovery.ts):
+//
+//   torn tail  The remains of a write that the stop interrupted. They lie beyond the recovery point,
+//              at the end of the last segment. They are cut off.
+//   damage     Bytes that were once synced, or a missing segment. Nothing is cut, because acknowledged
+//              records may follow. The log is *quarantined*: it serves what is intact, and takes no writes.
+//
+// The steps are these, and a crash between any two only makes the next start repeat them:
+//   1. Finish or undo an interrupted compaction, and remove the leftovers of deletions.
+//   2. Load the leader epochs, or rebuild them from the batches.
+//   3. Open the sealed segments, and verify the last one from the recovery point on.
+//   4. Record any damage, before a new checkpoint can make it look like a torn tail.
+//   5. Rebuild the producers' state from its newest snapshot and the batches after it.
+//
+// Afterwards the segments have no gap and the marks are in order. `SegmentList` and `OffsetMarks`
+// assert that for every later change.
 
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { isFileError, removeIfPresent } from "../files/files.js";

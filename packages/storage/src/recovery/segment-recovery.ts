@@ -91,7 +91,7 @@ export interface ActiveRecovery {
 export interface ActiveRecoveryOptions {
   /** Everything before it was on the disk once. */
   readonly recoveryPoint: number;
-  /** As in `SurveyOptions`. */
+  /** Whether a power cut may have lost earlier writes and kept later ones, as with `flush=os`. */
   readonly mayHaveHoles: boolean;
   /** The epochs from the checkpoint file; undefined when it is lost. */
   readonly epochs: LeaderEpochs | undefined;

@@ -3,8 +3,8 @@
 // durable: in the file, or in the commit journal, which a start replays into the file.
 
 import { createTextEncoder, type FileSystem } from "@millrace/runtime";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { readTextIfPresent, replaceFile } from "../files/files.js";
-import { assertInvariant } from "../files/invariant.js";
 import { EPOCH_CHECKPOINT_FILE } from "../files/segment-name.js";
 import { decodeEpochCheckpoint, encodeEpochCheckpoint } from "../files/text-checkpoints.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";

@@ -7,7 +7,7 @@
 // recovery point), `flushed` what may be acknowledged: `synced`, or `written` with `flush=os`.
 // Every change asserts it all.
 
-import { assertInvariant } from "../files/invariant.js";
+import { assertInvariant } from "@millrace/runtime/internal";
 
 export class OffsetMarks {
   #start: number;

@@ -26,7 +26,7 @@ export interface PendingBatch {
   readonly header: BatchHeader;
   /** How to take the append back. */
   readonly undo: ProducerUndo | undefined;
-  /** As in `TailBatch`. */
+  /** A reference that keeps the batch's buffer from being reused. */
   readonly hold: Hold | undefined;
   /** Whether the tail keeps the batch after its write. Default true. */
   readonly isCached?: boolean | undefined;

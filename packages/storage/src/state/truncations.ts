@@ -1,7 +1,7 @@
 // Whether offsets of a log still name the bytes that they named: for reads, syncs and cleanings
 // that a truncation overtakes.
 
-import { assertInvariant } from "../files/invariant.js";
+import { assertInvariant } from "@millrace/runtime/internal";
 
 export class Truncations {
   #underWay = 0;

@@ -4,7 +4,7 @@
 import type { TopicImage } from "@millrace/controller";
 import type { NodeId, Offset } from "@millrace/protocol";
 import { SharedRound } from "../../util/shared-round.js";
-import { confirmedEndsAt, type Place } from "./leader-reads.js";
+import { confirmedEndsAt, type LeaderPositions } from "./leader-reads.js";
 import type { HttpApiBroker } from "./services.js";
 
 /** The end of each partition whose leader has confirmed it. */
@@ -19,7 +19,7 @@ export class ConfirmedEnds {
   }
 
   /** Returns ends that cover every record committed before the call. Never rejects. */
-  async find(topic: TopicImage, places: readonly Place[]): Promise<Ends> {
+  async find(topic: TopicImage, places: readonly LeaderPositions[]): Promise<Ends> {
     const all = await Promise.all(places.map(({ leader }) => this.#roundOf(topic, leader).join()));
     return new Map(all.flatMap((ends) => [...ends]));
   }

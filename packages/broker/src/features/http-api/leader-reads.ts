@@ -17,7 +17,7 @@ import { fetchRequest } from "../../util/fetch-request.js";
 import type { Position } from "./cursor.js";
 import type { HttpApiBroker } from "./services.js";
 
-export interface Place {
+export interface LeaderPositions {
   readonly leader: NodeId;
   readonly topicId: TopicId;
   readonly positions: readonly Position[];
@@ -38,7 +38,7 @@ const AT_ONCE = { channel: "clients", timeoutMs: TRAVEL_MS } as const;
  */
 export async function fetchAt(
   broker: HttpApiBroker,
-  { leader, positions, topicId }: Place,
+  { leader, positions, topicId }: LeaderPositions,
   { maxBytes, maxWaitMs }: { readonly maxBytes: number; readonly maxWaitMs: number },
 ): Promise<Fetched[]> {
   const wanted = positions.map(({ epoch, offset, partition }) => ({
@@ -70,7 +70,7 @@ export async function fetchAt(
  */
 export async function checkAt(
   broker: HttpApiBroker,
-  { leader, positions, topicId }: Place,
+  { leader, positions, topicId }: LeaderPositions,
   stampOf: (partition: number) => string | null,
 ): Promise<readonly Position[]> {
   const request = {
@@ -97,7 +97,9 @@ export async function checkAt(
   }
 }
 
-type LedPartitions = Omit<Place, "positions"> & { readonly partitions: readonly number[] };
+type LedPartitions = Omit<LeaderPositions, "positions"> & {
+  readonly partitions: readonly number[];
+};
 
 /**
  * Returns the earliest or the latest position of each partition.

@@ -15,7 +15,7 @@ import { ConfirmedEnds } from "./confirmed-ends.js";
 import type { Position } from "./cursor.js";
 import { type Encoding, encodeLine, type RecordAt } from "./encode-line.js";
 import { isLarge, LargeLines, noRoom } from "./large-lines.js";
-import { type Fetched, fetchAt, type Place } from "./leader-reads.js";
+import { type Fetched, fetchAt, type LeaderPositions } from "./leader-reads.js";
 import { OpenedBatches } from "./opened-batches.js";
 import type { HttpApiBroker } from "./services.js";
 
@@ -61,7 +61,7 @@ const SMALL_READ_BYTES = 32 * 1024;
 const CROWD = 32;
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
-const keyOf = ({ leader, positions, topicId }: Place): string =>
+const keyOf = ({ leader, positions, topicId }: LeaderPositions): string =>
   `${leader} ${topicId} ${positions.map((at) => `${at.partition}.${at.offset}.${at.epoch}`).join()}`;
 
 const placeOf = (topicId: string, { offset, partition }: Position): string =>
@@ -114,7 +114,7 @@ export class SharedReads {
   }
 
   /** Returns what each position has now. A failure is the `error` of its partitions. */
-  read(place: Place, options: ReadOptions): Promise<PartitionRead[]> {
+  read(place: LeaderPositions, options: ReadOptions): Promise<PartitionRead[]> {
     const key = `${options.encoding} ${options.maxRecords} ${keyOf(place)}`;
     const known = this.#queued.get(key);
     if (known !== undefined) {
@@ -133,14 +133,14 @@ export class SharedReads {
   }
 
   /** Resolves when a position may have records, at the latest after `WAIT_MS`. */
-  wait(place: Place): Promise<void> {
+  wait(place: LeaderPositions): Promise<void> {
     const key = keyOf(place);
     const wait = this.#waits.get(key) ?? this.#wait(place).finally(() => this.#waits.delete(key));
     this.#waits.set(key, wait);
     return wait;
   }
 
-  async #wait(place: Place): Promise<void> {
+  async #wait(place: LeaderPositions): Promise<void> {
     const { nodeId, runtime } = this.#broker;
     const remote = Number(place.leader !== nodeId);
     this.#remoteWaits += remote;
@@ -156,7 +156,10 @@ export class SharedReads {
     }
   }
 
-  async #read(place: Place, { encoding, maxRecords }: ReadOptions): Promise<PartitionRead[]> {
+  async #read(
+    place: LeaderPositions,
+    { encoding, maxRecords }: ReadOptions,
+  ): Promise<PartitionRead[]> {
     const isWaiting = (at: Position): boolean =>
       this.#largeLines.isWaiting(placeOf(place.topicId, at));
     const ready = place.positions.filter((at) => !isWaiting(at));

@@ -11,7 +11,7 @@ import { within } from "../../util/within.js";
 import type { Ends } from "./confirmed-ends.js";
 import { Cursor, PARTITIONS_MAX, type Position } from "./cursor.js";
 import { CursorHistory } from "./cursor-history.js";
-import { listAt, type Place } from "./leader-reads.js";
+import { type LeaderPositions, listAt } from "./leader-reads.js";
 import { invalid } from "./parameters.js";
 import type { ReadRequest } from "./read-request.js";
 import type { HttpApiBroker } from "./services.js";
@@ -186,7 +186,7 @@ export class TopicReader {
   }
 
   async #readAll(topic: TopicImage, cursor: Cursor): Promise<Step> {
-    const read = (place: Place): Promise<PartitionRead[]> | PartitionRead[] =>
+    const read = (place: LeaderPositions): Promise<PartitionRead[]> | PartitionRead[] =>
       place.leader >= 0
         ? this.#shared.read(place, this.#request)
         : place.positions.map((next) => {
@@ -340,7 +340,7 @@ function cannotRead({ name }: TopicImage, lost: readonly Position[], reason: str
   return `cannot read ${name}-${lost[0]?.partition}${others} (${reason})`;
 }
 
-const placesOf = (topic: TopicImage, all: readonly Position[]): Place[] =>
+const placesOf = (topic: TopicImage, all: readonly Position[]): LeaderPositions[] =>
   Array.from(byLeader(topic, all), ([leader, positions]) => ({
     leader,
     topicId: topic.topicId,

@@ -3,10 +3,10 @@
 import type { MetadataImage } from "@millrace/controller";
 import { copyOf, isTiered, type TieredCopy } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import { type Archive, isDamage, type Place } from "./backups/archive.js";
+import { type Archive, isDamage, type PartitionFolder } from "./backups/archive.js";
 import { readManifest } from "./backups/chunk-list.js";
 
-export type PlacedTier = TieredCopy & Place & { readonly topic: string };
+export type PlacedTier = TieredCopy & PartitionFolder & { readonly topic: string };
 
 /** Returns the copies that may hold records which no disk has. */
 export const tiersOf = (image: MetadataImage): PlacedTier[] =>

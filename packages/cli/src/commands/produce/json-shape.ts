@@ -12,13 +12,13 @@ import { compilePattern } from "@millrace/schema-registry/internal";
 type Keywords = Readonly<Record<string, unknown>>;
 
 /** A subschema, and the document in which its `$ref` resolves. */
-interface Place {
+interface Subschema {
   readonly schema: unknown;
   readonly document: unknown;
 }
 
 /** A value satisfies all or any of the parts. */
-type Tree = Place | { readonly all: readonly Tree[] } | { readonly any: readonly Tree[] };
+type Tree = Subschema | { readonly all: readonly Tree[] } | { readonly any: readonly Tree[] };
 
 const ALL_KINDS = [
   "null",
@@ -100,12 +100,12 @@ class JsonShapes {
   }
 
   /** Resolves `$ref` and the combinations. `outer` holds the schemas on the way, to end a cycle. */
-  expand(place: Place, outer: readonly unknown[] = []): Tree {
+  expand(place: Subschema, outer: readonly unknown[] = []): Tree {
     const { document, schema } = place;
     const { $ref, allOf, anyOf, oneOf } = outer.includes(schema)
       ? keywordsOf({})
       : keywordsOf(schema);
-    const inner = (each: Place): Tree => this.expand(each, [...outer, schema]);
+    const inner = (each: Subschema): Tree => this.expand(each, [...outer, schema]);
     const branches = (list: unknown): Tree[] =>
       listOf(list).map((each) => inner({ schema: each, document }));
     return {
@@ -146,7 +146,7 @@ class JsonShapes {
     return "all" in tree ? { all: parts } : { any: parts };
   }
 
-  #target(reference: string, current: unknown): Place {
+  #target(reference: string, current: unknown): Subschema {
     const [address = "", pointer = ""] = reference.split("#");
     const document = address === "" ? current : this.#documents.get(address);
     const steps = decodeURIComponent(pointer).split("/");

@@ -36,7 +36,7 @@ export interface SearchOptions {
   readonly onState: (state: SearchState) => void;
 }
 
-interface Place {
+interface PartitionScan {
   readonly partition: number;
   /** The unread offsets: the first, and the offset behind the last. */
   from: number;
@@ -54,7 +54,7 @@ const FIRST_ROUND = 4_000;
 export class RecordSearch {
   readonly #options: SearchOptions;
   readonly #sign: number;
-  readonly #places: readonly Place[];
+  readonly #places: readonly PartitionScan[];
   readonly #failures: ReadFailure[];
   #found: ConsumerRecord[] = [];
   #stretch: number;
@@ -103,14 +103,15 @@ export class RecordSearch {
     }
   }
 
-  get #open(): readonly Place[] {
+  get #open(): readonly PartitionScan[] {
     return this.#places.filter(({ from, hasFailed, to }) => from < to && !hasFailed);
   }
 
   #report(status: SearchState["status"], error?: unknown): void {
     const isInterrupted = status === "failed" || this.#stop?.signal.aborted === true;
     const showsAll = isInterrupted || this.#options.likelyPartition !== undefined;
-    const numbers = (places: readonly Place[]): number[] => places.map((each) => each.partition);
+    const numbers = (places: readonly PartitionScan[]): number[] =>
+      places.map((each) => each.partition);
     this.#options.onState({
       status,
       found: showsAll ? this.#found : this.#gapless(),
@@ -134,7 +135,7 @@ export class RecordSearch {
   /** Returns one stretch of each partition that is not ahead of the others. */
   #nextRanges(): readonly Range[] {
     const { likelyPartition, newestFirst } = this.#options;
-    const rangeOf = ({ from, partition, to }: Place, length: number): Range =>
+    const rangeOf = ({ from, partition, to }: PartitionScan, length: number): Range =>
       newestFirst
         ? { partition, from: Math.max(from, to - length), to }
         : { partition, from, to: Math.min(to, from + length) };

@@ -8,7 +8,7 @@ import { go, link } from "../data/router.js";
 import { Problem } from "../ui/bits.js";
 import { Dialog } from "../ui/dialog.js";
 
-interface Place {
+interface Destination {
   readonly kind: string;
   readonly name: string;
   readonly href: string;
@@ -16,7 +16,7 @@ interface Place {
 
 const SHOWN = 12;
 
-async function places(): Promise<readonly Place[]> {
+async function places(): Promise<readonly Destination[]> {
   const [topics, groups] = await Promise.all([admin.listTopics(), admin.listGroups()]);
   return [
     ...topics.map(({ name }) => ({ kind: "topic", name, href: link(["topics", name]) })),
@@ -29,9 +29,9 @@ async function places(): Promise<readonly Place[]> {
 }
 
 /** Names that begin with the text come first. */
-function matching(all: readonly Place[], text: string): readonly Place[] {
+function matching(all: readonly Destination[], text: string): readonly Destination[] {
   const wanted = text.toLowerCase();
-  const at = ({ name }: Place): number => name.toLowerCase().indexOf(wanted);
+  const at = ({ name }: Destination): number => name.toLowerCase().indexOf(wanted);
   return all
     .filter((place) => at(place) >= 0)
     .sort((one, other) => at(one) - at(other) || one.name.length - other.name.length)

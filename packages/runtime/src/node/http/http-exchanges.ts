@@ -22,7 +22,7 @@ export interface HttpExchangesOptions extends Pick<ListenOptions, "limits" | "on
   /** Returns whether the socket may count as a connection, and reports it otherwise. */
   hasRoom(socket: Socket): boolean;
   isAccepting(): boolean;
-  /** As `PendingHandshakes.suspend`. */
+  /** Frees the socket's slot among the pending handshakes. Returns the function that takes one again. */
   suspendHandshake(socket: Socket): () => void;
   report(socket: Socket, reason: string): void;
 }

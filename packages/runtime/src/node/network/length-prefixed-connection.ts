@@ -27,7 +27,7 @@ const NORMAL = 1_000;
 export interface SizedConnectionOptions {
   /** As accepted; nothing more is read from it elsewhere. */
   readonly accepted: Socket;
-  /** As in `ownSocket`. */
+  /** The temporary buffer for reads. Sockets of one thread may share it. */
   readonly scratch: Uint8Array;
   readonly maxFrameBytes: number;
   readonly partialMessages: PartialMessages;

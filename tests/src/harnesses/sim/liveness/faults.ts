@@ -15,6 +15,8 @@ export interface Victim {
 type Inflict = (scene: Victim) => () => void;
 
 const SLOW_SYNC_MS = 1_000;
+const LOW_SPACE_BYTES = 2 ** 20;
+const LOW_SPACE_MS = 6_000;
 const RESTART_MS = 1_000;
 /** Longer than the seed watches the fault. */
 const DNS_CACHE_MS = 120_000;
@@ -65,10 +67,32 @@ const comingAndGoing =
     };
   };
 
-/** Space that the broker frees is gone at once, as if another program took it. */
-const fullDisk: Inflict = ({ victim: { machine } }) => {
-  machine.disk.setCapacity(0);
-  return () => machine.disk.setCapacity(2 ** 40);
+/** Most disks fill up slowly, so that the broker sees it coming, and stops deferring its writes. */
+async function runLowOnSpace({
+  cluster: { simulation },
+  victim: { machine },
+}: Victim): Promise<void> {
+  if (simulation.random.below(4) > 0) {
+    machine.disk.setCapacity(machine.disk.usedBytes + LOW_SPACE_BYTES);
+    await simulation.sleep(LOW_SPACE_MS);
+  }
+}
+
+/** Another program takes the space that the broker frees: at once, or within a second. */
+const fullDisk: Inflict = ({ cluster: { simulation }, victim: { machine } }) => {
+  const isTakenAtOnce = simulation.random.below(2) === 0;
+  let isOver = false;
+  const keepFull = async (): Promise<void> => {
+    while (!isOver) {
+      machine.disk.setCapacity(isTakenAtOnce ? 0 : machine.disk.usedBytes);
+      await simulation.sleep(1_000);
+    }
+  };
+  void keepFull();
+  return () => {
+    isOver = true;
+    machine.disk.setCapacity(2 ** 40);
+  };
 };
 
 const slowDisk: Inflict = ({ victim: { machine } }) => {
@@ -84,6 +108,7 @@ const newAddress: Inflict = ({ cluster: { simulation }, victim: { host, machine 
 
 export interface LastingFault {
   readonly name: string;
+  readonly prepare?: (scene: Victim) => Promise<void>;
   readonly inflict: Inflict;
   /**
    * - `operation`: it shows only when the broker uses one kind of file operation.
@@ -98,7 +123,7 @@ const machineFaults: readonly LastingFault[] = [
   { name: "hanging disk", inflict: hangingDisk },
   { name: "slow disk", inflict: slowDisk },
   { name: "closed port", inflict: closedPort },
-  { name: "full disk", inflict: fullDisk },
+  { name: "full disk", prepare: runLowOnSpace, inflict: fullDisk },
   ...[false, true].flatMap((oneWay): LastingFault[] => {
     const name = oneWay ? "one-way cut" : "cut";
     return [

@@ -133,6 +133,7 @@ class Run {
     const suspects = fault.kind === "link" ? [victim, peer] : [victim];
     const role = victim === (await cluster.controller()) ? "the controller" : "no controller";
     this.#enter(`${fault.name} at broker ${victim.nodeId} (${role})`);
+    await fault.prepare?.({ cluster, peer, victim });
     // A supervisor probes from the start, and a broker's readiness may depend on earlier probes.
     await Promise.all(cluster.members.map((member) => cluster.isReady(member)));
     this.progress.begin();

@@ -39,7 +39,7 @@ interface Page {
 /** Reads each partition alone, because the error of one would hide the false end of another. */
 async function readPages({ cluster, member }: Visit, partition: number): Promise<number> {
   const url = `http://${member.machine.name}:${member.port}/v1/topics/${TOPIC}`;
-  let query = `offset=earliest&partition=${partition}`;
+  let query = `offset=-1&partition=${partition}`;
   let reached = 0;
   for (let count = 0; count < PAGES_MAX; count++) {
     const { body } = await cluster.simulation.node("newcomer").request(`${url}?${query}`);

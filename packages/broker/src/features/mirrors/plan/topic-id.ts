@@ -15,9 +15,9 @@ import { NO_UUID } from "@millrace/kafka-protocol";
 import { isKafka } from "../sources/settings.js";
 import type { SourceTopic } from "../sources/source.js";
 
-type Place = { readonly leaderEpoch: number } | undefined;
+type KnownPartition = { readonly leaderEpoch: number } | undefined;
 
-const mayBeRestored = (partitions: readonly Place[]): boolean =>
+const mayBeRestored = (partitions: readonly KnownPartition[]): boolean =>
   partitions.some((each) => each === undefined || each.leaderEpoch >= RESTORED_EPOCH_STEP);
 
 /** Returns whether the cluster has provably never had the id of the source's topic. */

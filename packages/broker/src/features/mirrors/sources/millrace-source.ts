@@ -40,7 +40,7 @@ type Description = ResponseOf<"describeMirrorSource"> & { readonly nodeId: NodeI
 /** Only internal topics have this prefix, and a description omits those. */
 const NO_TOPICS = "__millrace*";
 
-type Places = readonly { readonly topicId: string; readonly partition: number }[];
+type PartitionNames = readonly { readonly topicId: string; readonly partition: number }[];
 
 const isPending = (entry: { readonly errorCode: number }): boolean =>
   entry.errorCode === errorCode("UNSTABLE_OFFSET_COMMIT");
@@ -115,7 +115,7 @@ export class MillraceSource implements Source {
         return (await client.request({ nodeId }, "offsetFetch", request)).body.queueDefaults;
       },
       async offsets(view) {
-        const fetch = async (withProgress: boolean, wanted: Places | null) => {
+        const fetch = async (withProgress: boolean, wanted: PartitionNames | null) => {
           const request = { groupId, partitions: wanted, withProgress };
           return (await client.request({ nodeId }, "offsetFetch", request)).body.partitions;
         };

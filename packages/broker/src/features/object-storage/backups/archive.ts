@@ -36,14 +36,14 @@ export interface SnapshotName {
 }
 
 /** The folder of one partition's objects. */
-export interface Place {
+export interface PartitionFolder {
   readonly generation: string;
   readonly topicId: TopicId;
   readonly partition: number;
 }
 
 /** A chunk or a manifest in a listing. */
-export interface ListedObject extends Place {
+export interface ListedObject extends PartitionFolder {
   readonly key: string;
   readonly name: string;
   readonly commit: number;
@@ -145,7 +145,7 @@ export class Archive {
 
   /** Stores an object of a partition under a new name, which no other writer can choose. */
   async write(
-    place: Place & { readonly commit: number },
+    place: PartitionFolder & { readonly commit: number },
     extension: "log" | "manifest",
     bytes: Uint8Array,
   ): Promise<ObjectRef> {
@@ -161,7 +161,7 @@ export class Archive {
    * @throws MillraceError `CORRUPT_MESSAGE` if the object is missing or damaged
    */
   async read(
-    place: Place,
+    place: PartitionFolder,
     { crc, name, sizeBytes }: ObjectRef,
     part?: Omit<ByteRange, "length">,
   ): Promise<Uint8Array> {
@@ -174,7 +174,11 @@ export class Archive {
   }
 
   /** Reads an object that no manifest describes. A missing one has no bytes. */
-  async readUnverified(place: Place, name: string, range?: ByteRange): Promise<Uint8Array> {
+  async readUnverified(
+    place: PartitionFolder,
+    name: string,
+    range?: ByteRange,
+  ): Promise<Uint8Array> {
     try {
       return await this.#get(this.keyOf(place, name), range);
     } catch (error) {
@@ -198,7 +202,7 @@ export class Archive {
   }
 
   /** Returns the size of each object in a partition's folder, by name. */
-  async sizesIn(place: Place): Promise<Map<string, number>> {
+  async sizesIn(place: PartitionFolder): Promise<Map<string, number>> {
     const prefix = this.keyOf(place, "");
     const sizes = new Map<string, number>();
     for await (const { key, sizeBytes } of this.store.list(prefix)) {
@@ -207,7 +211,7 @@ export class Archive {
     return sizes;
   }
 
-  keyOf({ generation, partition, topicId }: Place, name: string): string {
+  keyOf({ generation, partition, topicId }: PartitionFolder, name: string): string {
     return `logs/${this.#cluster}/${generation}/${topicId}/${partition}/${name}`;
   }
 

@@ -11,7 +11,7 @@ import {
 import { type MillraceError, type Offset, reasonOf } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
-import { type Archive, isDamage, type Place } from "./archive.js";
+import { type Archive, isDamage, type PartitionFolder } from "./archive.js";
 import { chunksOf } from "./chunk-list.js";
 import { damaged } from "./formats.js";
 import { findManifest } from "./rebuild-manifest.js";
@@ -27,7 +27,7 @@ interface Loss {
 }
 
 /** Reads the manifests, and looks for their chunks in a listing. It downloads no chunk. */
-async function lossesOf(archive: Archive, copy: PartitionCopy & Place): Promise<Loss[]> {
+async function lossesOf(archive: Archive, copy: PartitionCopy & PartitionFolder): Promise<Loss[]> {
   const sizes = await archive.sizesIn(copy);
   const losses: Loss[] = [];
   let offset = copy.startOffset;
@@ -54,7 +54,7 @@ async function lossesOf(archive: Archive, copy: PartitionCopy & Place): Promise<
  */
 async function replaceManifest(
   partition: Partition,
-  copy: PartitionCopy & Place,
+  copy: PartitionCopy & PartitionFolder,
   context: UploadContext,
 ): Promise<void> {
   const { archive } = context;

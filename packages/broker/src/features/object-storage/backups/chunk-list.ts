@@ -3,7 +3,7 @@
 
 import { emptyTier, type PartitionCopy, type Tier } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
-import type { Archive, Place } from "./archive.js";
+import type { Archive, PartitionFolder } from "./archive.js";
 import { hasBlocks, largest } from "./blocks.js";
 import {
   type Chunk,
@@ -24,7 +24,7 @@ export const bytesOf = (chunks: readonly Chunk[]): number => sum(chunks, (it) =>
 
 export async function readManifest(
   archive: Archive,
-  place: Place,
+  place: PartitionFolder,
   ref: ObjectRef,
 ): Promise<Manifest> {
   const stored = { key: archive.keyOf(place, ref.name), document: await archive.read(place, ref) };
@@ -37,7 +37,7 @@ export async function readManifest(
  */
 export async function* chunksOf(
   archive: Archive,
-  place: Place & { readonly manifest: ObjectRef | null },
+  place: PartitionFolder & { readonly manifest: ObjectRef | null },
   onManifest?: (manifest: ObjectRef) => void,
 ): AsyncGenerator<Chunk> {
   if (place.manifest !== null) {
@@ -66,7 +66,7 @@ export class ChunkList {
   recent: Chunk[] = [];
   #pages: Page[] = [];
   readonly #archive: Archive;
-  readonly #place: Place;
+  readonly #place: PartitionFolder;
   /** The number of the commit that the new objects belong to. */
   #commit: number;
   readonly #isTiered: boolean;
@@ -75,7 +75,7 @@ export class ChunkList {
 
   constructor(
     archive: Archive,
-    place: Place,
+    place: PartitionFolder,
     { commit, isTiered }: { commit: number; isTiered: boolean },
   ) {
     this.#isTiered = isTiered;

@@ -13,14 +13,14 @@ import {
 import { assertInvariant } from "@millrace/storage/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { tiersOf } from "../tiers.js";
-import { type Archive, isDamage, type ListedObject, type Place } from "./archive.js";
+import { type Archive, isDamage, type ListedObject, type PartitionFolder } from "./archive.js";
 import { readManifest } from "./chunk-list.js";
 import type { ObjectRef, Snapshot } from "./formats.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
 
 const SNAPSHOTS_MIN = 2;
 
-type PlacedCopy = PartitionCopy & Place;
+type PlacedCopy = PartitionCopy & PartitionFolder;
 
 /** One partition's folder in the store. */
 interface Folder {
@@ -30,7 +30,7 @@ interface Folder {
   readonly followed: Set<string>;
 }
 
-const folderName = ({ generation, partition, topicId }: Place): string =>
+const folderName = ({ generation, partition, topicId }: PartitionFolder): string =>
   `${generation}/${topicId}/${partition}`;
 
 const copiesIn = ({ partitions }: Snapshot): PlacedCopy[] =>
@@ -116,7 +116,7 @@ async function listFolders(archive: Archive): Promise<Map<string, Folder>> {
  */
 function sparePending(
   folders: ReadonlyMap<string, Folder>,
-  places: readonly Place[],
+  places: readonly PartitionFolder[],
   copies: Readonly<Record<"live" | "oldest" | "newest", readonly PlacedCopy[]>>,
 ): void {
   const byFolder = (list: readonly PlacedCopy[]) => new Map(list.map((it) => [folderName(it), it]));
@@ -143,7 +143,7 @@ async function spareReached(
   folders: ReadonlyMap<string, Folder>,
   copies: readonly PlacedCopy[],
 ): Promise<void> {
-  const follow = async (folder: Folder, place: Place, ref: ObjectRef): Promise<void> => {
+  const follow = async (folder: Folder, place: PartitionFolder, ref: ObjectRef): Promise<void> => {
     if (folder.suspects.size === 0 || folder.followed.has(ref.name)) {
       return;
     }

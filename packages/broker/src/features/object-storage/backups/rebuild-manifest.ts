@@ -12,12 +12,12 @@ import {
 } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
-import { type Archive, isDamage, type Place } from "./archive.js";
+import { type Archive, isDamage, type PartitionFolder } from "./archive.js";
 import { BLOCK_BYTES, encodeBlocks, noIndex } from "./blocks.js";
 import { readManifest } from "./chunk-list.js";
 import type { Chunk, Manifest, Page } from "./formats.js";
 
-export type PlacedCopy = PartitionCopy & Place;
+export type PlacedCopy = PartitionCopy & PartitionFolder;
 
 export interface FoundManifest extends Manifest {
   /** Present if the manifest was rebuilt: the reason why it cannot be read. */
@@ -76,7 +76,7 @@ async function rebuild(
 }
 
 /** Lists the folder's chunks up to a commit: the newest commit first, and in it the last chunk. */
-async function candidates(archive: Archive, place: Place, lastCommit: number) {
+async function candidates(archive: Archive, place: PartitionFolder, lastCommit: number) {
   const found: { name: string; sizeBytes: number; startOffset: Offset }[] = [];
   for (const [name, sizeBytes] of await archive.sizesIn(place)) {
     if (/^\d{12}-\w+\.log$/.test(name) && commitOf(name) <= lastCommit) {

@@ -3,7 +3,7 @@
 import type { TieredCopy } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import { setNewest } from "../../../util/set-newest.js";
-import { type Archive, type Place, withDamageEnd } from "../backups/archive.js";
+import { type Archive, type PartitionFolder, withDamageEnd } from "../backups/archive.js";
 import { blocksOf, type PlacedBlock } from "../backups/blocks.js";
 import { readManifest } from "../backups/chunk-list.js";
 import type { Manifest, ObjectRef } from "../backups/formats.js";
@@ -28,7 +28,7 @@ export class TierIndex {
    */
   async *blocks(
     archive: Archive,
-    place: Place & Pick<TieredCopy, "manifest">,
+    place: PartitionFolder & Pick<TieredCopy, "manifest">,
     query: BlockQuery,
   ): AsyncGenerator<PlacedBlock> {
     const { fromOffset, fromTimestamp = -1, toOffset } = query;
@@ -49,7 +49,7 @@ export class TierIndex {
     }
   }
 
-  #read(archive: Archive, place: Place, ref: ObjectRef): Promise<Manifest> {
+  #read(archive: Archive, place: PartitionFolder, ref: ObjectRef): Promise<Manifest> {
     const key = archive.keyOf(place, ref.name);
     let document = this.#documents.get(key);
     if (document === undefined) {

@@ -5,7 +5,7 @@ import { joined } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/storage/internal";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
-import type { Archive, Place } from "../backups/archive.js";
+import type { Archive, PartitionFolder } from "../backups/archive.js";
 import { blocksOf, encodeBlocks, hasBlocks, openBlock } from "../backups/blocks.js";
 import { ChunkList } from "../backups/chunk-list.js";
 import type { UploadContext } from "../backups/upload.js";
@@ -38,7 +38,7 @@ export async function truncateTier(
 async function shortenLastChunk(
   list: ChunkList,
   offset: Offset,
-  { archive, place }: { readonly archive: Archive; readonly place: Place },
+  { archive, place }: { readonly archive: Archive; readonly place: PartitionFolder },
 ): Promise<void> {
   const chunk = list.recent.at(-1);
   if (chunk === undefined || chunk.endOffset <= offset) {

@@ -13,7 +13,7 @@ interface Refusal {
   readonly subject: string;
   readonly problem: string;
   readonly remedy: string;
-  /** As `Admission.fingerprint`. */
+  /** A text that changes when the topic may judge the record differently. */
   readonly rules: string;
 }
 
