@@ -73,8 +73,8 @@ interface Followed {
   readonly unsubscribe: () => void;
   /** The wait before the next attempt after a refusal. It doubles each time. */
   againMs: number;
-  /** The flushed offset at the last refusal; undefined once the replica has made progress. */
-  refusedAt?: number | undefined;
+  /** The replica has flushed nothing since its last refusal. */
+  isRefused?: boolean;
 }
 
 export class ReplicaFetcher {
@@ -124,6 +124,7 @@ export class ReplicaFetcher {
         reportedOffset = follower.log.flushedOffset;
         follower.remember();
         this.#report(follower);
+        this.#endRefusal(follower);
       }
       // The leader learns the log start from a fetch, and a deletion of records waits for it.
       if (follower.log.logStartOffset !== reportedStart) {
@@ -375,25 +376,30 @@ export class ReplicaFetcher {
     const followed = this.#followed.get(follower.log);
     const { clock, stalls } = this.#options.runtime;
     if (typeof next === "object" && followed !== undefined) {
-      followed.refusedAt = follower.log.flushedOffset;
+      followed.isRefused = true;
       stalls?.retrying(this.#workOf(follower), next.refusal);
       clock.setTimer(followed.againMs, () => this.#ask(follower));
       followed.againMs = Math.min(2 * followed.againMs, ASK_AGAIN_MAX_MS);
       return;
     }
     // An append that a full disk discards a moment later is no progress.
-    const refusedAt = followed?.refusedAt;
-    const isCured = next === "wait" || follower.log.flushedOffset !== refusedAt;
-    if (followed !== undefined && refusedAt !== undefined && isCured) {
-      followed.refusedAt = undefined;
-      followed.againMs = ASK_AGAIN_MS;
-      stalls?.resolved(this.#workOf(follower));
+    if (next === "wait" && follower.log.flushedOffset === follower.log.logEndOffset) {
+      this.#endRefusal(follower);
     }
     if (next === "ask") {
       this.#ask(follower);
     }
     if (follower.isKeepingUp && this.#options.channel === "catch-up") {
       this.#options.onKeepingUp(follower);
+    }
+  }
+
+  #endRefusal(follower: ReplicaFollower): void {
+    const followed = this.#followed.get(follower.log);
+    if (followed?.isRefused === true) {
+      followed.isRefused = false;
+      followed.againMs = ASK_AGAIN_MS;
+      this.#options.runtime.stalls?.resolved(this.#workOf(follower));
     }
   }
 

@@ -108,6 +108,7 @@ export class Quorum {
   #snapshotFrom: NodeId | undefined;
   #isFetchingSnapshot = false;
   #newestVote: TermAndVote | undefined;
+  #lastAppend = { fromOffset: -1, atMs: 0 };
 
   constructor(options: QuorumOptions) {
     const { runtime, store, self, nodes } = options;
@@ -333,8 +334,21 @@ export class Quorum {
         this.#append(appendFrom, bytes);
       });
     } else if (appendFrom !== undefined) {
-      this.#append(appendFrom, bytes);
+      this.#appendUnlessRepeated(appendFrom, bytes);
       this.#hasLogChanged = true;
+    }
+  }
+
+  /**
+   * The leader resends at once what a full disk has taken back, which would be a busy loop. Entries
+   * that are left out here come again after its next heartbeat.
+   */
+  #appendUnlessRepeated(fromOffset: number, bytes: Uint8Array): void {
+    const atMs = this.#options.runtime.clock.monotonicMs();
+    const last = this.#lastAppend;
+    if (fromOffset > last.fromOffset || atMs - last.atMs >= HEARTBEAT_MS) {
+      this.#lastAppend = { fromOffset, atMs };
+      this.#append(fromOffset, bytes);
     }
   }
 

@@ -73,3 +73,18 @@ it("keeps the brokers ready when all disks are full, so that users can delete re
     const areReady = await Promise.all(cluster.members.map((member) => cluster.isReady(member)));
     expect(areReady).toEqual([true, true, true]);
   }));
+
+it("does not fetch in a busy loop what its disk keeps refusing", () =>
+  withUsers(async ({ controller, simulation }) => {
+    const { disk } = controller.machine;
+    const operationsOfFiveSeconds = async () => {
+      const before = disk.operationCount;
+      await simulation.sleep(5_000);
+      return disk.operationCount - before;
+    };
+    disk.impair({ kind: "create", code: "TOO_MANY_OPEN_FILES" });
+    disk.stallNext(600);
+    await simulation.sleep(8_000);
+    // A replica tries again about once a second, with a few operations each time.
+    expect(await operationsOfFiveSeconds()).toBeLessThan(3_000);
+  }));
