@@ -377,6 +377,7 @@ export class ReplicaFetcher {
     const { clock, stalls } = this.#options.runtime;
     if (typeof next === "object" && followed !== undefined) {
       followed.isRefused = true;
+      this.#toAsk.delete(follower);
       stalls?.retrying(this.#workOf(follower), next.refusal);
       clock.setTimer(followed.againMs, () => this.#ask(follower));
       followed.againMs = Math.min(2 * followed.againMs, ASK_AGAIN_MAX_MS);

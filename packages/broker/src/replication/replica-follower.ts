@@ -59,6 +59,8 @@ export class ReplicaFollower {
   #leaderHighWatermark: Offset;
   #leaderStartOffset: Offset = 0;
   #askedOffset: Offset = -1;
+  /** The log's end after the last append, which a disk can refuse before the next fetch. */
+  #appendedOffset: Offset = -1;
   #truncation: Promise<unknown> | undefined;
   #isDeleting = false;
   #isOver = false;
@@ -95,10 +97,11 @@ export class ReplicaFollower {
     this.#followLogStart();
   }
 
-  /** Whether a full disk took back what the leader thinks is here. Says so once. */
+  /** Whether a full disk took back fetched records. Says so once. */
   fellBack(): boolean {
     const { logEndOffset } = this.log;
-    const fellBack = logEndOffset < this.#askedOffset;
+    const fellBack = logEndOffset < Math.max(this.#askedOffset, this.#appendedOffset);
+    this.#appendedOffset = Math.min(this.#appendedOffset, logEndOffset);
     this.#askedOffset = Math.min(this.#askedOffset, logEndOffset);
     return fellBack;
   }
@@ -199,6 +202,7 @@ export class ReplicaFollower {
       isBorrowed: true,
       isCached: false,
     });
+    this.#appendedOffset = log.logEndOffset;
     this.#heard(answer);
     if (!outcome.ok) {
       return { refusal: new MillraceError(outcome.error, outcome.message) };

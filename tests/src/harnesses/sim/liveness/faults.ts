@@ -110,6 +110,8 @@ export interface LastingFault {
   readonly name: string;
   readonly prepare?: (scene: Victim) => Promise<void>;
   readonly inflict: Inflict;
+  /** It only delays a start, so the broker is sound afterwards. */
+  readonly endsWithStart?: boolean;
   /**
    * - `operation`: it shows only when the broker uses one kind of file operation.
    * - `link`: either end of the link may be blamed.
@@ -153,6 +155,7 @@ const DELAYS_MS = [800, 2_000, 12_000];
 const operationFault = (fault: FileFault): LastingFault => ({
   name: `${fault.operation}: ${fault.effect}`,
   kind: "operation",
+  endsWithStart: fault.operation === "lockDirectory" && fault.effect === "delay",
   inflict: ({ cluster: { simulation }, victim }) =>
     victim.files.inflict({
       ...fault,

@@ -145,6 +145,9 @@ class Run {
       .sleep(this.#simulation.random.below(PAUSE_MS_MAX))
       .then(() => this.#visit(victim, true));
     await this.#watch();
+    if (fault.endsWithStart === true) {
+      return endFault;
+    }
     const settled = await leadersAt(cluster, witness);
     if (fault.kind === "intermittent") {
       // The checks need a moment at which the fault has been back for a few seconds.
