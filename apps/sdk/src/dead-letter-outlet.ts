@@ -15,6 +15,7 @@ import {
   RecordBatchBuilder,
   reasonOf,
 } from "@millrace/protocol";
+import { claimQueueTopic } from "./claim-queue-topic.js";
 import { letterRetention } from "./dead-letter-retention.js";
 
 const LIMIT = "max.message.bytes";
@@ -99,7 +100,11 @@ async function createTopic(
   const config = { "cleanup.policy": "delete", [LIMIT]: bytes };
   const retention = await letterRetention(admin, sources, { timeoutMs: ATTEMPT_MS });
   try {
-    await admin.createTopic(topic, { config: { ...config, ...retention } });
+    const created = await admin.createTopic(topic, { config: { ...config, ...retention } });
+    const [source = ""] = sources;
+    if (sources.length === 1 && topic === `${source}-dead`) {
+      await claimQueueTopic(cluster, source, created);
+    }
   } catch (error) {
     // An existing topic may have any limit, because `raiseLimit` adjusts it.
     if (hasCode(error, "TOPIC_ALREADY_EXISTS")) {

@@ -93,7 +93,12 @@ interface Exchanges {
   /** The partitions in which a share group has started. */
   readonly queuePartitions: [
     { readonly groupId: string },
-    readonly { readonly topicId: TopicId; readonly partition: number }[],
+    /** `isClaimed`: a leader has opened the queue there since the position was reset, mirrored or restored. */
+    readonly {
+      readonly topicId: TopicId;
+      readonly partition: number;
+      readonly isClaimed: boolean;
+    }[],
   ];
   /** Creates a share group without members, unless it exists. */
   readonly createQueue: [{ readonly groupId: string; readonly defaults: QueueDefaults }, undefined];

@@ -29,3 +29,8 @@ describe("the versions that both sides know", () => {
     expect(versions.size).toBe(0);
   });
 });
+
+it("gives each API a key of its own", () => {
+  const keys = Object.values(apis).map(({ key }) => key);
+  expect(keys.filter((key, index) => keys.indexOf(key) !== index)).toEqual([]);
+});

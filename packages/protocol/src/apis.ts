@@ -12,6 +12,7 @@ import * as fitness from "./messages/fitness.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
 import * as history from "./messages/history.js";
+import * as jobs from "./messages/jobs.js";
 import * as mirrorCuts from "./messages/mirror-cuts.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
@@ -256,6 +257,17 @@ export const apis = {
     queueControl.changeQueueJobsResponse,
   ),
   sweepQueue: forClients(1126, queueControl.sweepQueueRequest, queueControl.sweepQueueResponse),
+  findJob: forClients(1170, jobs.findJobRequest, jobs.findJobResponse),
+  awaitJobs: forClients(1171, jobs.awaitJobsRequest, jobs.awaitJobsResponse),
+  changeJob: forClients(1172, jobs.changeJobRequest, jobs.changeJobResponse),
+  sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
+  countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
+  readJobs: forNodes(1175, jobs.readJobsRequest, jobs.readJobsResponse),
+  claimQueueTopic: forClients(
+    1176,
+    queueControl.claimQueueTopicRequest,
+    queueControl.claimQueueTopicResponse,
+  ),
   limitQueue: forClients(1127, queueControl.limitQueueRequest, queueControl.limitQueueResponse),
   listLimitedKeys: forClients(
     1128,

@@ -28,6 +28,7 @@ import * as groupRecords from "./messages/group-records.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
 import * as history from "./messages/history.js";
+import * as jobs from "./messages/jobs.js";
 import * as mirrorCuts from "./messages/mirror-cuts.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
@@ -101,6 +102,7 @@ function modules(): MessageModule[] {
     groups,
     queues,
     "queue-control": queueControl,
+    jobs,
     scheduling,
     schedules,
     configs,

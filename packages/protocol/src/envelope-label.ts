@@ -56,8 +56,8 @@ export const envelopeLabel = withOptional(
     waitsSince: sparse(integer(0), 0),
     /** For a receipt: its job was removed at `wasDueAt`, and never delivered. */
     isRemoval: sparse(boolean, false),
-    /** For a removal: the high watermark of its partition. The jobs before that offset are older than the removal. */
-    topicEnd: sparse(nullable(integer(0)), null),
+    /** For a removal: the high watermark of each partition of its topic, or -1 if unknown. The jobs before those offsets are older than the removal. */
+    topicEnds: sparse(array(integer(-1)), []),
     /** For a receipt: its record was dropped, because the topic had its id. */
     isDuplicate: sparse(boolean, false),
     /** For a schedule. */
@@ -70,7 +70,7 @@ export const envelopeLabel = withOptional(
     /** For a schedule whose next run lies in such a period: the first run behind all that took place. */
     resumesAt: sparse(integer(0), 0),
   }),
-  "topicEnd",
+  "topicEnds",
   "isDuplicate",
 );
 export type EnvelopeLabel = Infer<typeof envelopeLabel>;
@@ -84,7 +84,7 @@ export function labelOf(kind: EnvelopeLabel["kind"], name: string): EnvelopeLabe
     checksum: null,
     waitsSince: 0,
     isRemoval: false,
-    topicEnd: null,
+    topicEnds: [],
     isDuplicate: false,
     recurrence: null,
     skipped: [],

@@ -118,3 +118,10 @@ export const TTL_HEADER = "__expires.after";
 
 /** The header of a replacement with its debounce's longest wait, in decimal milliseconds. The delivery removes it. */
 export const MAX_DELAY_HEADER = "__delay.max";
+
+/**
+ * A producer that writes records under this epoch never expires by time. The broker delivers
+ * delayed records with it, so that neither a long outage nor a jumping clock hides a repeated
+ * batch.
+ */
+export const LASTING_PRODUCER_EPOCH = 32_767;

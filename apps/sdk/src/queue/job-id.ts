@@ -1,6 +1,7 @@
 // A job's one id, as its sender and its worker each work it out.
 
-import type { ConsumerRecord } from "@millrace/client-consumer";
+import { findJob, type JobQuery } from "@millrace/client-admin/internal";
+import { type ConsumerRecord, QueueRecord } from "@millrace/client-consumer";
 import type { RecordMetadata } from "@millrace/client-producer";
 import {
   asJobToken,
@@ -8,11 +9,43 @@ import {
   JOB_TOKEN_HEADER,
   jobIdAt,
   parseScheduleId,
+  RECORD_COPY_HEADER,
 } from "@millrace/protocol/internal";
 
-/** @param ownId the record's `recordId` */
+/**
+ * Returns the name under which the job's result is stored.
+ * @param ownId the record's `recordId`
+ */
 export const jobIdOf = (record: ConsumerRecord, ownId: string | undefined): string =>
   ownId ?? asJobToken(record.header(JOB_TOKEN_HEADER)) ?? jobIdAt(record);
+
+/** Returns the id for a handler. Any sender can copy a name into its headers, so a broker checks such a name. */
+export function checkedJobId(
+  query: JobQuery,
+  record: QueueRecord,
+  ownId: string | undefined,
+): string | Promise<string> {
+  const name = ownId ?? asJobToken(record.header(JOB_TOKEN_HEADER));
+  if (name === undefined) {
+    return jobIdAt(record);
+  }
+  const isOwn =
+    (ownId !== undefined || QueueRecord.jobOf(record).isDelivery) &&
+    !record.headers.some(({ key }) => key === RECORD_COPY_HEADER);
+  return isOwn
+    ? name
+    : findJob(query, record).then(
+        ({ status }) => (status.state === "unknown" ? name : status.jobId),
+        (error: unknown) => {
+          const { offset, partition, topic } = record;
+          query.context.client.runtime.logger.warn(
+            { topic, partition, offset, error: String(error) },
+            "no broker could check the id that a job has copied, so its handler gets that id as jobId",
+          );
+          return name;
+        },
+      );
+}
 
 export function jobIdOfSent(sent: RecordMetadata, ownId: string | undefined): string {
   if (ownId !== undefined) {

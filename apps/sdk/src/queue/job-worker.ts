@@ -1,5 +1,6 @@
 // A worker of a defined queue.
 
+import type { JobQuery } from "@millrace/client-admin/internal";
 import {
   type ConsumerEvents,
   type ConsumerHealth,
@@ -26,7 +27,7 @@ import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import type { Decoding } from "../typed/typed-consumer.js";
 import { readQueueRecord, type TypedQueueRecord } from "../typed/typed-queue.js";
-import { jobIdOf } from "./job-id.js";
+import { checkedJobId } from "./job-id.js";
 import type { LocalWorkers } from "./local-workers.js";
 import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
 import type { ResultWriter } from "./result-writer.js";
@@ -101,6 +102,7 @@ interface Parts<Data, Result> {
   /** Undefined for a queue without results. */
   readonly results: ResultWriter<Result> | undefined;
   readonly workers: LocalWorkers;
+  readonly query: JobQuery;
   prepare(): Promise<void>;
 }
 
@@ -124,14 +126,16 @@ export class JobWorker<Data, Result = unknown> {
   async run(handler: JobHandler<Data, Result>, options: WorkOptions = {}): Promise<void> {
     readArgument(handler, "handler", aFunction);
     readOptions(options, workOptions, hints, refuseUnknown);
-    const { consumer, decoding, definition, results, workers } = this.#parts;
+    const { consumer, decoding, definition, query, results, workers } = this.#parts;
     const work = async (record: QueueRecord, context: RecordContext): Promise<unknown> => {
       const typed = await readQueueRecord(record, decoding);
       if (typed === undefined) {
         return undefined;
       }
       const id = typed.recordId;
-      const job = Object.assign(typed, { data: typed.value, id, jobId: jobIdOf(record, id) });
+      const checked = checkedJobId(query, record, id);
+      const jobId = typeof checked === "string" ? checked : await checked;
+      const job = Object.assign(typed, { data: typed.value, id, jobId });
       if (results !== undefined) {
         job.accept = (value?: Result) => results.accept(QueueRecord.jobOf(record), value as Result);
       }

@@ -1,6 +1,7 @@
 // Makes sure that a queue exists before a call uses it. The first use creates it. When a call finds
 // that the queue was deleted, or has got partitions, the next use repeats the creation.
 
+import { hasMetOlderBrokers } from "@millrace/client-admin/internal";
 import { type Duration, underSignal } from "@millrace/client-core";
 import { isDefinite, type ProducerRecord, type RecordMetadata } from "@millrace/client-producer";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
@@ -76,7 +77,7 @@ export class QueueCreation {
    */
   hasNewPartitions(): boolean {
     const count = this.#parts.cluster.metadata.cachedTopic(this.#name)?.partitions.length ?? 0;
-    if (count <= this.#partitionCount) {
+    if (count <= this.#partitionCount || !hasMetOlderBrokers(this.#parts.cluster)) {
       return false;
     }
     this.#partitionCount = count;

@@ -88,7 +88,8 @@ export class QueueParts {
   }
 
   /** Ends the waits for results. The client closes the producers and the admin client itself. */
-  async close(): Promise<void> {
-    await this.#resultWaits?.close();
+  close(): Promise<void> {
+    this.#resultWaits?.close();
+    return Promise.resolve();
   }
 }

@@ -2,7 +2,6 @@
 
 import { refusal, underSignal } from "@millrace/client-core";
 import { settlesWithin } from "@millrace/client-core/internal";
-import type { RecordMetadata } from "@millrace/client-producer";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { resultsTopicOf } from "@millrace/protocol/internal";
 import type { Serde } from "../typed/serde.js";
@@ -88,14 +87,6 @@ export class QueueResults<In, Out> {
     });
   }
 
-  /** @param sent undefined for a job in a transaction */
-  noteAdded(id: string | undefined, sent: RecordMetadata | undefined): void {
-    if (id !== undefined) {
-      const isInTopic = sent !== undefined && sent.offset >= 0 && sent.duplicate !== true;
-      this.#parts.resultWaits.noteAdded(id, isInTopic ? sent : undefined);
-    }
-  }
-
   /** @param created resolves when the queue exists */
   async wait(jobId: string, options: WaitOptions, created: Promise<void>): Promise<Out> {
     const { resultWaits } = this.#parts;
@@ -144,6 +135,10 @@ export class QueueResults<In, Out> {
       "retention.bytes": -1,
       "segment.ms": Math.min(max, Math.max(min, segmentMs)),
     };
-    return createTopic(this.#parts.admin, this.#topic, { partitions: 1, config });
+    return createTopic(this.#parts, this.#topic, {
+      queue: this.#definition.name,
+      partitions: 1,
+      config,
+    });
   }
 }

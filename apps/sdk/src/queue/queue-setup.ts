@@ -6,6 +6,7 @@ import { createQueueGroup } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { type ErrorName, isMillraceError } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
+import { claimQueueTopic } from "../claim-queue-topic.js";
 import type { TopicClient } from "../typed/topic.js";
 import type { QueueDefinition } from "./queue-definition.js";
 
@@ -17,6 +18,7 @@ type Definition = Pick<
 >;
 
 interface NewTopic {
+  readonly queue: string;
   readonly partitions: number | undefined;
   readonly config: Readonly<Record<string, number | string>>;
 }
@@ -38,7 +40,7 @@ export async function createQueue(
   const { name } = definition;
   const { partitions = 1, retentionMs } = definition;
   const config = retentionMs === undefined ? {} : { "retention.ms": retentionMs };
-  await createTopic(admin, name, { partitions, config });
+  await createTopic({ admin, cluster }, name, { queue: name, partitions, config });
   try {
     await createQueueGroup(cluster, { group: name, topic: name }, CREATION_MS).catch(
       (error: unknown) =>
@@ -57,9 +59,9 @@ export async function createQueue(
 
 /** The look-up comes first, so that an existing topic needs no permission to create it. */
 export async function createTopic(
-  admin: Admin,
+  { admin, cluster }: { readonly admin: Admin; readonly cluster: ClusterClient },
   name: string,
-  { config, partitions }: NewTopic,
+  { config, partitions, queue }: NewTopic,
 ): Promise<void> {
   try {
     await admin.describeTopic(name);
@@ -71,10 +73,11 @@ export async function createTopic(
   }
   try {
     // Compaction by a default of the cluster would refuse jobs, which have no key.
-    await admin.createTopic(name, {
+    const created = await admin.createTopic(name, {
       partitions,
       config: { ...config, "cleanup.policy": "delete" },
     });
+    await claimQueueTopic(cluster, queue, created);
   } catch (error) {
     if (!hasCode(error, "TOPIC_ALREADY_EXISTS")) {
       throw error;

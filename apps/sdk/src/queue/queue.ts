@@ -1,7 +1,12 @@
 // A defined queue on a client. It combines a typed topic, a queue's consumer, `admin` and the results.
 
 import type { Admin, JobStatus, NewSchedule, ScheduleListing } from "@millrace/client-admin";
-import { currentOutcome, type JobOutcome } from "@millrace/client-admin/internal";
+import {
+  countJobs,
+  findJob,
+  hasMetOlderBrokers,
+  type JobOutcome,
+} from "@millrace/client-admin/internal";
 import {
   abortSignal,
   copyOptions,
@@ -194,12 +199,10 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     const record = this.#records.job(jobRecordOf(data, options));
     if (transaction !== undefined) {
       transaction.send(record);
-      this.#results?.noteAdded(id, undefined);
       await underSignal(this.#creation.ensureForTransaction(), signal);
       return { jobId: id };
     }
     const sent = await this.#creation.send(record, signal);
-    this.#results?.noteAdded(id, sent);
     return Object.assign(sent, { jobId: jobIdOfSent(sent, id) });
   }
 
@@ -271,6 +274,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
       client: this.#client,
       results: this.#results?.writer(),
       workers: this.#parts.workers,
+      query: this.#parts.queryOf({}),
       prepare: () => this.#prepareWorker(),
     });
   }
@@ -285,7 +289,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     const results = this.#results;
     const { result, status } = await this.#call(options, async (given) => {
       const look = (): Promise<JobOutcome> =>
-        currentOutcome(this.#parts.queryOf(given), name, { withResult: results !== undefined });
+        findJob(this.#parts.queryOf(given), name, results !== undefined);
       const outcome = await look();
       const mayBeMissed = outcome.status.state === "unknown" && this.#creation.hasNewPartitions();
       return mayBeMissed ? await this.#creation.use(look, given.signal) : outcome;
@@ -329,8 +333,9 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
       }
       const isUnseen =
         isMillraceError(error) && error.code === "UNKNOWN_JOB" && !error.details["wasDelayed"];
-      // Another call may have noticed the new partitions first.
-      if (isUnseen && (this.#creation.hasNewPartitions() || created !== this.#creation.ensure())) {
+      if (isUnseen && hasMetOlderBrokers(this.#parts.cluster)) {
+        // The wait is repeated in any case, because another call may have noticed new partitions first.
+        this.#creation.hasNewPartitions();
         return await this.#creation.watched(this.#results.wait(id, given, this.#creation.ensure()));
       }
       throw error;
@@ -382,21 +387,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
 
   /** Counts the unfinished jobs. */
   async counts(options: QueueCallOptions = {}): Promise<JobCounts> {
-    const { counts, partitions } = await this.#call(options, async (given) => {
-      // A job moves from the schedule to its topic, so this order cannot miss it.
-      const delayed = await this.#admin.scheduled.list({ topic: this.name, limit: 0, ...given });
-      const all = await this.#admin.describeQueue(this.name, given);
-      return { counts: delayed.counts, partitions: all.filter(({ topic }) => topic === this.name) };
-    });
-    const sum = (field: "delayed" | "running" | "waiting"): number =>
-      partitions.reduce((total, partition) => total + partition[field], 0);
-    return {
-      delayed: counts.get(this.name) ?? 0,
-      waiting: sum("waiting"),
-      running: sum("running"),
-      // The broker's "delayed" records have been delivered, and wait for their next attempt.
-      retrying: sum("delayed"),
-    };
+    return await this.#call(options, (given) => countJobs(this.#parts.queryOf(given), this.name));
   }
 
   /** Stops the delivery of jobs to all workers. Running jobs finish. */

@@ -1,51 +1,38 @@
-// The callers of `queue.result` on one client.
-//
-// A wait ends in one of two ways. The feed shows a result that names the job's very record, which is
-// the quick way. Or a check of the stored state finds the result, or the reason why there will be
-// none. Each wait is checked again and again, so no missed record can make it hang. The checks of all
-// waits share a small budget, so that thousands of callers do not flood the brokers.
-//
-// A wait is "urgent" when a check is likely to end it: at its start, unless the feed covers its job,
-// and when the feed shows a record that may be about its job. Urgent checks follow each other without
-// a pause. The others start at the ticks of a timer, in turn.
+// The callers of `queue.result` on one client. A broker decides how each wait ends (result-session.ts).
+// When that broker fails, the waits move to the next one, with all that is known of their jobs.
 
 import type { CallOptions } from "@millrace/client-admin";
-import type { JobQuery } from "@millrace/client-admin/internal";
-import { AbortSource, abortedError, type ClusterClient, onAbort } from "@millrace/client-core";
-import { isMillraceError, MillraceError } from "@millrace/protocol";
 import {
-  type JobRecord,
-  jobIdAt,
-  parseJobRecord,
-  resultsTopicOf,
-} from "@millrace/protocol/internal";
+  type JobQuery,
+  type JobWait,
+  ResultPolls,
+  type WaitEnd,
+  type WaitListener,
+  type WaitTransport,
+} from "@millrace/client-admin/internal";
+import {
+  AbortSource,
+  abortedError,
+  type ClusterClient,
+  errorFromItem,
+  onAbort,
+} from "@millrace/client-core";
+import { retryLog } from "@millrace/client-core/internal";
+import { isMillraceError, MillraceError, type ResponseOf } from "@millrace/protocol";
 import type { AbortSignalLike, Timer } from "@millrace/runtime";
-import { type AwaitedJob, checkResult } from "./result-check.js";
-import { type FedResult, ResultFeed } from "./result-feed.js";
+import { hasCode } from "./queue-setup.js";
+import { ResultSession } from "./result-session.js";
 
-const TICK_MS = 50;
-const CHECKS_AT_ONCE = 8;
-/** The pause between two checks of a wait doubles from the first to the second of these. */
-const PAUSE_MS = 400;
-const PAUSE_MS_MAX = 2_000;
-/** The waits fail when no check has succeeded for this long. */
+/** The waits fail when no broker has responded for this long. */
 const OUTAGE_MS = 120_000;
-/** The feed stops when no caller has waited for this long. */
-const IDLE_MS = 5_000;
-/** A starting feed reads the results of this period at most. */
-const CATCH_UP_MS = 30_000;
-/** `result` takes an id for the job that this client has added under it within this time. */
-const ADDED_MS = 10_000;
-const ADDED_MAX = 50_000;
+const PAUSE_MS = { min: 10, max: 500 };
+/** After this time with older brokers, the client tries whether they have been upgraded. */
+const OLDER_BROKERS_MS = 30_000;
 
 type Value = Uint8Array | null;
 
-interface Wait extends AwaitedJob {
-  /** The id under which `#byJobId` has the wait. */
-  listedAs: string;
-  dueMs: number;
-  pauseMs: number;
-  isChecking: boolean;
+interface Wait {
+  job: JobWait;
   end(outcome: { readonly value: Value } | { readonly error: unknown }): void;
 }
 
@@ -54,50 +41,69 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+const problems = {
+  failed: ["JOB_FAILED", "has failed"],
+  removed: ["JOB_REMOVED", "was removed"],
+  done: [
+    "NO_RESULT",
+    "is done, but has no stored result: it is older than keepMs, or its worker's definition has no result, or the topic of results was not restored with the queue",
+  ],
+  unknown: ["UNKNOWN_JOB", "does not exist, or ended so long ago that its result is gone"],
+  gone: [
+    "UNKNOWN_JOB",
+    "was delayed, and is gone: it was cancelled, or dropped because an earlier job has its id",
+  ],
+} as const;
+
+function outcomeOf(
+  queue: string,
+  { jobId, previous }: JobWait,
+  ended: WaitEnd,
+): Parameters<Wait["end"]>[0] {
+  const { end, errorMessage, value } = ended;
+  if (end === "result") {
+    return { value };
+  }
+  const details = {
+    queue,
+    jobId,
+    ...((previous !== null || end === "gone") && { wasDelayed: true }),
+  };
+  if (end === "error") {
+    return { error: errorFromItem(ended, details) };
+  }
+  const [code, problem] = problems[end];
+  const cause = end === "failed" ? `: ${errorMessage ?? "it expired, or left no dead letter"}` : "";
+  const message = `job ${JSON.stringify(jobId)} of queue ${queue} ${problem}${cause}`;
+  return { error: new MillraceError(code, message, { fatal: false, details }) };
+}
+
 /** The code decides, because a call that has given up marks its own error as final. */
 const mayPass = (error: unknown): boolean =>
-  isMillraceError(error) && new MillraceError(error.code).retriable;
+  isMillraceError(error) &&
+  (new MillraceError(error.code).retriable || error.code === "UNKNOWN_TOPIC_ID");
 
 const closedError = (): MillraceError =>
   new MillraceError("CLOSED", "the client closed before the job had ended");
 
-export class ResultWaits {
+export class ResultWaits implements WaitListener {
   readonly #queue: string;
   readonly #cluster: ClusterClient;
   readonly #query: JobQuery;
-  readonly #feed: ResultFeed;
   readonly #closed = new AbortSource();
-  /** All waits, in the order of their turns. */
-  readonly #waits = new Set<Wait>();
-  readonly #urgent = new Set<Wait>();
-  readonly #byJobId = new Map<string, Set<Wait>>();
-  /** The records of the jobs that this client has just added with ids of their own. */
-  #added = new Map<string, JobRecord>();
-  #addedSinceMs = 0;
-  #checkCount = 0;
+  readonly #waits = new Map<number, Wait>();
+  #waitCount = 0;
+  /** Undefined before the first wait, and during the pause after a failure. */
+  #transport: WaitTransport | undefined;
+  /** Starts the next session. */
   #timer: Timer | undefined;
-  #isIdle = true;
-  /** When the first of the checks began that have failed in a row. */
+  /** When the first of the failures in a row came. */
   #failingSinceMs: number | undefined;
 
   constructor(queue: string, cluster: ClusterClient, queryOf: (options: CallOptions) => JobQuery) {
     this.#queue = queue;
     this.#cluster = cluster;
     this.#query = queryOf({ signal: this.#closed.signal });
-    this.#feed = new ResultFeed(cluster, resultsTopicOf(queue), (result) => this.#onFed(result));
-  }
-
-  /**
-   * Spares a wait for this id its first look-up.
-   * @param record undefined if the id's newest job is not known to be in the topic
-   */
-  noteAdded(jobId: string, record: JobRecord | undefined): void {
-    this.#forgetOldAdds();
-    if (record === undefined) {
-      this.#added.delete(jobId);
-    } else if (this.#feed.isRunning && this.#added.size < ADDED_MAX) {
-      this.#added.set(jobId, record);
-    }
   }
 
   /** Resolves to the job's stored result. @throws MillraceError why there is none */
@@ -105,224 +111,103 @@ export class ResultWaits {
     if (this.#closed.signal.aborted || signal?.aborted === true) {
       return Promise.reject(signal?.aborted === true ? abortedError(signal) : closedError());
     }
-    this.#forgetOldAdds();
-    const added = this.#added.get(jobId);
-    this.#added.delete(jobId);
-    const likely = added ?? parseJobRecord(this.#queue, jobId);
-    const fed = likely && this.#feed.get(jobIdAt(likely));
-    if (fed?.isFailure === false && fed.jobId === jobId) {
-      return Promise.resolve(fed.value);
+    if (this.#waits.size === 0) {
+      this.#failingSinceMs = undefined;
     }
-    const isCovered =
-      likely !== undefined && fed === undefined && this.#feed.covers(likely.timestamp);
-    const { clock } = this.#cluster.runtime;
+    if (this.#transport === undefined && this.#timer === undefined) {
+      this.#startSession();
+    }
     return new Promise((resolve, reject) => {
-      const stops: (() => void)[] = [];
+      const waitId = this.#waitCount++;
+      const expire = (): void => {
+        const message = `job ${JSON.stringify(jobId)} has not ended within timeoutMs: ${timeoutMs} ms; it goes on, and result can be called again`;
+        wait.end({ error: new MillraceError("REQUEST_TIMED_OUT", message) });
+      };
+      const timer =
+        timeoutMs === undefined
+          ? undefined
+          : this.#cluster.runtime.clock.setTimer(timeoutMs, expire);
+      const stopListening =
+        signal && onAbort(signal, () => wait.end({ error: abortedError(signal) }));
       const wait: Wait = {
-        jobId,
-        listedAs: jobId,
-        record: added,
-        previous: undefined,
-        dueMs: clock.monotonicMs() + PAUSE_MS,
-        pauseMs: PAUSE_MS,
-        isChecking: false,
+        job: { waitId, jobId, record: null, previous: null },
         end: (outcome) => {
-          this.#remove(wait);
-          for (const stop of stops) {
-            stop();
-          }
+          this.#waits.delete(waitId);
+          this.#transport?.drop(waitId);
+          timer?.cancel();
+          stopListening?.();
           return "error" in outcome ? reject(outcome.error) : resolve(outcome.value);
         },
       };
-      this.#add(wait);
-      if (timeoutMs !== undefined) {
-        const message = `job ${JSON.stringify(jobId)} has not ended within timeoutMs: ${timeoutMs} ms; it goes on, and result can be called again`;
-        const expire = (): void =>
-          wait.end({ error: new MillraceError("REQUEST_TIMED_OUT", message) });
-        const timer = clock.setTimer(timeoutMs, expire);
-        stops.push(() => timer.cancel());
-      }
-      if (signal !== undefined) {
-        stops.push(onAbort(signal, () => wait.end({ error: abortedError(signal) })));
-      }
-      if (!isCovered) {
-        this.#hurry(wait);
-      }
+      this.#waits.set(waitId, wait);
+      this.#transport?.add(wait.job);
     });
   }
 
   /** Rejects the waits for all jobs except these. */
-  endAllBut(jobIds: ReadonlySet<string>, error: MillraceError): void {
-    for (const wait of this.#waits) {
-      if (!jobIds.has(wait.jobId)) {
+  endAllBut(jobIds: ReadonlySet<string>, error: unknown): void {
+    for (const wait of this.#waits.values()) {
+      if (!jobIds.has(wait.job.jobId)) {
         wait.end({ error });
       }
     }
   }
 
-  async close(): Promise<void> {
+  close(): void {
+    this.#use(undefined);
     this.#closed.abort("the client is closed");
-    this.#endAll(closedError());
+    this.endAllBut(new Set(), closedError());
+  }
+
+  onResponse({ ended, updated }: ResponseOf<"awaitJobs">): void {
+    this.#failingSinceMs = undefined;
+    for (const job of updated) {
+      const wait = this.#waits.get(job.waitId);
+      if (wait !== undefined) {
+        wait.job = job;
+      }
+    }
+    for (const end of ended) {
+      const wait = this.#waits.get(end.waitId);
+      wait?.end(outcomeOf(this.#queue, wait.job, end));
+    }
+  }
+
+  onFailure(error: unknown): void {
+    const { runtime } = this.#cluster;
+    const { clock } = runtime;
+    const renew = (): void => (this.#waits.size > 0 ? this.#startSession() : this.#use(undefined));
+    if (hasCode(error, "UNSUPPORTED_VERSION") && this.#transport instanceof ResultSession) {
+      this.#use(new ResultPolls(this.#query, this));
+      this.#timer = clock.setTimer(OLDER_BROKERS_MS, renew);
+      return;
+    }
+    this.#use(undefined);
+    this.#failingSinceMs ??= clock.monotonicMs();
+    const forMs = clock.monotonicMs() - this.#failingSinceMs;
+    if (!mayPass(error) || forMs >= OUTAGE_MS) {
+      this.endAllBut(new Set(), error);
+      return;
+    }
+    retryLog(runtime, { operation: "waiting for results", topic: this.#queue }).retrying(
+      error,
+      forMs,
+    );
+    const pauseMs = Math.min(Math.max(PAUSE_MS.min, forMs), PAUSE_MS.max);
+    this.#timer = clock.setTimer(pauseMs, renew, { keepsAlive: true });
+  }
+
+  #startSession(): void {
+    this.#use(new ResultSession(this.#queue, this.#cluster, this, this.#waitCount > 0));
+  }
+
+  #use(transport: WaitTransport | undefined): void {
     this.#timer?.cancel();
-    await this.#feed.stop();
-  }
-
-  #forgetOldAdds(): void {
-    const nowMs = this.#cluster.runtime.clock.monotonicMs();
-    if (nowMs - this.#addedSinceMs >= ADDED_MS) {
-      this.#added = new Map();
-      this.#addedSinceMs = nowMs;
-    }
-  }
-
-  #add(wait: Wait): void {
-    this.#waits.add(wait);
-    this.#list(wait);
-    if (this.#isIdle) {
-      this.#isIdle = false;
-      this.#failingSinceMs = undefined;
-      this.#timer?.cancel();
-      this.#tickLater();
-    }
-  }
-
-  #remove(wait: Wait): void {
-    this.#waits.delete(wait);
-    this.#urgent.delete(wait);
-    this.#unlist(wait);
-  }
-
-  #list(wait: Wait): void {
-    wait.listedAs = wait.jobId;
-    this.#byJobId.set(wait.jobId, (this.#byJobId.get(wait.jobId) ?? new Set()).add(wait));
-  }
-
-  #unlist(wait: Wait): void {
-    const waits = this.#byJobId.get(wait.listedAs);
-    if (waits?.delete(wait) === true && waits.size === 0) {
-      this.#byJobId.delete(wait.listedAs);
-    }
-  }
-
-  #endAll(error: unknown): void {
-    for (const wait of this.#waits) {
-      wait.end({ error });
-    }
-  }
-
-  #onFed({ isFailure, jobId, recordName, value }: FedResult): void {
-    for (const wait of this.#byJobId.get(jobId) ?? []) {
-      const isOwn = recordName === (wait.record ? jobIdAt(wait.record) : jobId);
-      if (isOwn && !isFailure) {
-        wait.end({ value });
-      } else if (isOwn || wait.record === undefined) {
-        // The note of a failure comes before its dead letter, so the state follows soon.
-        wait.pauseMs = TICK_MS / 2;
-        this.#hurry(wait);
-      }
-    }
-  }
-
-  #hurry(wait: Wait): void {
-    if (this.#waits.has(wait)) {
-      this.#urgent.add(wait);
-      this.#startChecks(this.#urgent);
-    }
-  }
-
-  #tickLater(): void {
-    const { clock } = this.#cluster.runtime;
-    const tick = (): void => {
-      this.#isIdle = this.#waits.size === 0;
-      if (this.#isIdle) {
-        this.#timer = clock.setTimer(IDLE_MS, () => void this.#feed.stop());
-      } else {
-        this.#startChecks(this.#dueWaits());
-        this.#tickLater();
-      }
-    };
-    this.#timer = clock.setTimer(TICK_MS, tick, { keepsAlive: true });
-  }
-
-  *#dueWaits(): Generator<Wait> {
-    const nowMs = this.#cluster.runtime.clock.monotonicMs();
-    for (const wait of this.#waits) {
-      if (wait.dueMs <= nowMs) {
-        yield wait;
-      }
-    }
-  }
-
-  #startChecks(waits: Iterable<Wait>): void {
-    for (const wait of waits) {
-      if (this.#checkCount === CHECKS_AT_ONCE) {
-        return;
-      }
-      if (!wait.isChecking) {
-        void this.#check(wait);
-      }
-    }
-  }
-
-  /** Never rejects. */
-  async #check(wait: Wait): Promise<void> {
-    const { clock } = this.#cluster.runtime;
-    const startMs = clock.monotonicMs();
-    this.#urgent.delete(wait);
-    this.#checkCount += 1;
-    wait.isChecking = true;
-    let hasEnded = true;
-    try {
-      const result = await checkResult(this.#query, wait);
-      this.#failingSinceMs = undefined;
-      // One result that is stored already is not worth a feed.
-      if (result === undefined || this.#waits.size > 1) {
-        this.#startFeed(wait);
-      }
-      // The feed may have shown the result while the job's record was not known yet.
-      const fed = wait.record && this.#feed.get(jobIdAt(wait.record));
-      const found = result ?? (fed?.isFailure === false ? fed : undefined);
-      hasEnded = found !== undefined;
-      if (found !== undefined) {
-        wait.end({ value: found.value });
-      }
-    } catch (error) {
-      hasEnded = !mayPass(error);
-      this.#failingSinceMs = hasEnded ? undefined : (this.#failingSinceMs ?? startMs);
-      if (hasEnded) {
-        wait.end({ error });
-      } else if (clock.monotonicMs() - (this.#failingSinceMs ?? startMs) >= OUTAGE_MS) {
-        this.#endAll(error);
-      }
-    }
-    this.#checkCount -= 1;
-    wait.isChecking = false;
-    if (this.#waits.has(wait)) {
-      this.#requeue(wait);
-    }
-    this.#startChecks(this.#urgent);
-    if (hasEnded) {
-      // Jobs often end together, as when a queue is cleared.
-      this.#startChecks(this.#dueWaits());
-    }
-  }
-
-  /** Gives the wait its next turn behind all others. */
-  #requeue(wait: Wait): void {
-    wait.dueMs = this.#cluster.runtime.clock.monotonicMs() + wait.pauseMs;
-    wait.pauseMs = Math.min(2 * wait.pauseMs, PAUSE_MS_MAX);
-    this.#waits.delete(wait);
-    this.#waits.add(wait);
-    this.#unlist(wait);
-    this.#list(wait);
-  }
-
-  /** The feed begins with the results since the job was added, which serves the jobs behind it too. */
-  #startFeed({ record }: Wait): void {
-    const nowMs = this.#cluster.runtime.clock.nowMs();
-    const sinceMs = Math.min(record?.timestamp ?? nowMs, nowMs);
-    if (!this.#closed.signal.aborted && !this.#isIdle) {
-      this.#feed.start(Math.floor(Math.max(0, sinceMs, nowMs - CATCH_UP_MS)));
+    this.#timer = undefined;
+    this.#transport?.close();
+    this.#transport = transport;
+    for (const { job } of this.#waits.values()) {
+      transport?.add(job);
     }
   }
 }

@@ -1,7 +1,7 @@
 // Stores what a handler returns, and only then lets the job be acknowledged. A job that is done
 // therefore has its result, in every consistent copy of the cluster.
 
-import { findResult } from "@millrace/client-admin/internal";
+import { findJob, resultOf } from "@millrace/client-admin/internal";
 import type { HeldJob, ResultKeeper } from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
@@ -48,11 +48,16 @@ export class ResultWriter<Result> implements ResultKeeper {
 
   async has({ record }: HeldJob): Promise<boolean> {
     const query = this.#parts.queryOf({ timeoutMs: LOOK_UP_MS });
-    // A worker needs no right to read results. Without it, the job runs again.
-    const entries = await findResult(query, jobIdOf(record, record.recordId), record).catch(
-      () => undefined,
-    );
-    return entries?.result !== undefined;
+    const name = { topic: record.topic, jobId: jobIdOf(record, record.recordId) };
+    try {
+      return (await resultOf(query, name, record)) !== undefined;
+    } catch (error) {
+      // A worker needs no right to read results. A look at the job makes its leader adopt one.
+      const look = hasCode(error, "TOPIC_AUTHORIZATION_FAILED")
+        ? findJob(query, record)
+        : undefined;
+      return (await look?.catch(() => undefined))?.status.state === "done";
+    }
   }
 
   async finish(job: HeldJob, value: unknown): Promise<void> {

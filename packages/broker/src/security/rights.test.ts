@@ -224,6 +224,35 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     retrying: true,
     rest: null,
   }),
+  findJob: () => ({
+    groupId: GROUP,
+    topic: TOPIC,
+    jobId: "a",
+    place: null,
+    isRecordId: false,
+    wantsNewest: false,
+    withResult: false,
+  }),
+  awaitJobs: () => ({
+    queue: TOPIC,
+    sessionId: 0,
+    isFirst: true,
+    added: [],
+    dropped: [],
+    maxWaitMs: 0,
+  }),
+  changeJob: () => ({ groupId: GROUP, topic: TOPIC, jobId: "a", change: 0 }),
+  sweepJobs: () => ({
+    groupId: GROUP,
+    topic: null,
+    change: 0,
+    delayed: false,
+    waiting: false,
+    retrying: true,
+    cursor: null,
+  }),
+  claimQueueTopic: ({ topicId }) => ({ queue: TOPIC, topicId }),
+  countJobs: () => ({ groupId: GROUP, topic: TOPIC }),
   limitQueue: () => ({ groupId: GROUP, maxRunning: null, maxRunningPerKey: null }),
   listLimitedKeys: ({ topicId }) => ({ groupId: GROUP, topicId, partition: 0 }),
   createQueue: ({ topicId }) => ({ groupId: GROUP, topicId, partitions: [0] }),
@@ -609,7 +638,10 @@ async function expectRights(
   isServed: () => Promise<boolean>,
 ): Promise<void> {
   const needs = operationsOf(api.needs);
-  const asked = async (rules: readonly AclRule[]): Promise<boolean> => {
+  // This request names a queue's group, topic and topic of results by one name.
+  const scope = api.name === "awaitJobs" ? ({ name: TOPIC, patternType: "prefixed" } as const) : {};
+  const asked = async (given: readonly AclRule[]): Promise<boolean> => {
+    const rules = given.map((each) => ({ ...each, ...scope }));
     await controller.submit("alterAcls", { create: rules, delete: [], isEnforced: null });
     const served = await isServed();
     await controller.submit("alterAcls", { create: [], delete: rules, isEnforced: null });

@@ -44,8 +44,8 @@ const tokens = new WeakMap<QueueJob, string>();
 export const tokenOfJob = (job: QueueJob): string | undefined =>
   parseDelayedJobId(tokens.get(job) ?? "")?.token;
 
-function jobOf(
-  { partition, topic }: Query,
+export function jobOf(
+  { partition, topic }: Pick<Query, "partition" | "topic">,
   listed: ResponseOf<"listQueueJobs">["jobs"][number],
 ): QueueJob {
   const { isRemoved, memberId, progress, recordId, retryAt, state, token, ...rest } = listed;

@@ -25,9 +25,9 @@ import { callOptions, groupId as groupName, topicName } from "../arguments.js";
 import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions, refuseUnknown } from "../calls/call-options.js";
 import { atCoordinator } from "../groups/groups.js";
-import { changeJobs, changeJobsOfId, type JobChange, sweepJobs } from "./jobs/job-changes.js";
-import { jobStatus, newestOutcome } from "./jobs/job-outcome.js";
-import { findResult } from "./jobs/stored-result.js";
+import { findJob, resultOf } from "./jobs/job-answers.js";
+import { changeJobsOfId, sweepJobs } from "./jobs/job-changes.js";
+import { changeJobs, countChanges, type JobChange } from "./jobs/listed-changes.js";
 import { leaderOfJobs, listJobs, partitionsOfQueue, withoutUndefined } from "./queue-jobs.js";
 import type {
   ChosenDelayedJob,
@@ -224,7 +224,13 @@ export class QueueAdmin {
     const request = { groupId: readArgument(group, "group", groupName), catchesUp: false };
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
-    return withoutUndefined(await askAny(context, "describeQueueSettings", request, given));
+    const { createdTopics: _topics, ...settings } = await askAny(
+      context,
+      "describeQueueSettings",
+      request,
+      given,
+    );
+    return withoutUndefined(settings);
   }
 
   /**
@@ -241,7 +247,7 @@ export class QueueAdmin {
     const name = readArgument(job, "job", jobName);
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
-    return await jobStatus({ context, groupId, options: given }, name);
+    return (await findJob({ context, groupId, options: given }, name)).status;
   }
 
   /**
@@ -261,11 +267,9 @@ export class QueueAdmin {
     const given = readCallOptions(context, options, callOptions);
     const query = { context, groupId, options: given };
     const place = "timestamp" in job ? readArgument(job, "job", chosenJob) : undefined;
-    const outcome =
-      place?.timestamp === undefined
-        ? await newestOutcome(query, name)
-        : await findResult(query, name.jobId, { ...place, timestamp: place.timestamp });
-    return outcome.result;
+    const record =
+      place?.timestamp === undefined ? undefined : { ...place, timestamp: place.timestamp };
+    return await resultOf(query, name, record);
   }
 
   /**
@@ -309,7 +313,9 @@ export class QueueAdmin {
    */
   async retryAll(group: string, options: RetryAllOptions<Duration> = {}): Promise<number> {
     const given = readCallOptions(this.#context(), options, retryAllOptions);
-    return await sweepJobs(this.#changeOf("retry", group), { ...given, states: ["retrying"] });
+    return await this.#counted("retry", group, (it) =>
+      sweepJobs(it, { ...given, states: ["retrying"] }),
+    );
   }
 
   /**
@@ -352,11 +358,18 @@ export class QueueAdmin {
    */
   async clear(group: string, options: ClearQueueOptions<Duration> = {}): Promise<number> {
     const given = readCallOptions(this.#context(), options, clearOptions);
-    return await sweepJobs(this.#changeOf("remove", group), given);
+    return await this.#counted("remove", group, (it) => sweepJobs(it, given));
   }
 
-  #changeOf(change: JobChange["change"], group: string): JobChange {
-    return { change, groupId: readArgument(group, "group", groupName), newContext: this.#context };
+  /** Resolves to the number of jobs that the work has changed. */
+  #counted(
+    change: JobChange["change"],
+    group: string,
+    work: (jobChange: JobChange) => Promise<void>,
+  ): Promise<number> {
+    const groupId = readArgument(group, "group", groupName);
+    const jobChange = { change, groupId, newContext: this.#context, tally: { count: 0 } };
+    return countChanges(jobChange, work(jobChange));
   }
 
   async #change(
@@ -369,13 +382,13 @@ export class QueueAdmin {
     const { jobId, offset = null } = Object(jobs);
     if (jobId !== undefined && offset === null) {
       const name = readArgument(jobs, "job", jobIdentifier);
-      return await changeJobsOfId(this.#changeOf(change, group), name, given);
+      return (await this.#counted(change, group, (it) => changeJobsOfId(it, name, given))) > 0;
     }
     const isList = Array.isArray(jobs);
     const chosen = isList
       ? jobs.map((job, index) => readArgument(job, `jobs[${index}]`, storedOrDelayedJob))
       : [readArgument(jobs, "job", storedOrDelayedJob)];
-    const count = await changeJobs(this.#changeOf(change, group), chosen, given);
+    const count = await this.#counted(change, group, (it) => changeJobs(it, chosen, given));
     return isList ? count : count > 0;
   }
 

@@ -136,11 +136,8 @@ export interface ScheduledState {
   readonly record: ScheduledRecord | undefined;
   /** When a job with the id was removed, if that was within the last hour; else 0. */
   readonly removedAt: TimestampMs;
-  /** The end of that job's partition at its removal, if the broker knows it. */
-  readonly removedBefore?:
-    | { readonly partition: number; readonly offset: number }
-    | null
-    | undefined;
+  /** The end of each partition at that removal, as far as the broker knows it. */
+  readonly topicEnds?: readonly number[] | undefined;
   /** The token that the record will carry in its topic; empty if it has none. */
   readonly jobToken: string;
 }

@@ -3,14 +3,17 @@
  * @packageDocumentation
  */
 
-export type { JobQuery } from "../features/jobs/find-job.js";
-export {
-  currentOutcome,
-  type JobOutcome,
-  newestOutcome,
-  outcomeAt,
-} from "../features/jobs/job-outcome.js";
-export { findResult } from "../features/jobs/stored-result.js";
+export { countJobs, findJob, resultOf } from "../features/jobs/job-answers.js";
+export type {
+  JobOutcome,
+  JobQuery,
+  JobWait,
+  WaitEnd,
+  WaitListener,
+  WaitTransport,
+} from "../features/jobs/job-query.js";
+export { hasMetOlderBrokers } from "../features/jobs/older-brokers/find-job.js";
+export { ResultPolls } from "../features/jobs/older-brokers/result-polls.js";
 export { changeRecord } from "../features/scheduled-changes.js";
 export {
   type ClusterFigures,

@@ -75,6 +75,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
       link,
       supervisor: new Supervisor(runtime, config.onSlowClose),
       fetcher,
+      locks: this.#locks,
       events,
       failures: new FailureLog(runtime),
       expiry: config.onExpired === "skip" ? expiry : undefined,

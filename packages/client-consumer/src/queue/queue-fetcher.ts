@@ -13,7 +13,7 @@ import {
   type ResponseOf,
   readBatch,
 } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { LASTING_PRODUCER_EPOCH, queueActions } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
@@ -382,6 +382,7 @@ export class QueueFetcher {
           attempt,
           interruptions,
           leaderEpoch,
+          isDelivery: header.producerEpoch === LASTING_PRODUCER_EPOCH,
           lockedUntilMs,
           canPostpone,
           settle,

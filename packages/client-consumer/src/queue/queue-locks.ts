@@ -154,6 +154,26 @@ export class QueueLocks {
     );
   }
 
+  /**
+   * Tells the leader that the job's dead letter follows, so that a removal comes before or after it. A job
+   * that the leader has ended is lost afterwards. Resolves to false if the leader could not be asked.
+   */
+  async announceLetter(job: Job): Promise<boolean> {
+    const link = this.#link;
+    job.isFailing = true;
+    const renewal = { job, action: queueActions.renew, delayMs: 0, giveUpAtMs: 0 };
+    const error = (await this.#ask(link.leaderOf(job.assignedPartition), [renewal])).get(renewal);
+    if (error?.retriable === true) {
+      // The ordinary renewals find the new leader meanwhile.
+      await link.client.runtime.clock.sleep(RENEWAL_SOON_MS);
+      return false;
+    }
+    if (error !== undefined) {
+      job.lose();
+    }
+    return true;
+  }
+
   /** Ends the member's waiting fetch at a leader, or also releases its locks there. */
   async tell(nodeId: NodeId, { isLeaving }: { readonly isLeaving: boolean }): Promise<void> {
     const { channel, client, name } = this.#link;
@@ -372,7 +392,7 @@ function entryOf({ action, delayMs, job }: Outcome) {
     attempt: job.record.attempt,
     action,
     delayMs,
-    isComplete,
+    isComplete: isComplete || (job.isFailing && action === queueActions.renew),
     // A job that has lost its lock claims it only to report work that it has completed.
     leaderEpoch: job.isLost && !isComplete ? -1 : job.leaderEpoch,
     interruptions: job.interruptions,

@@ -38,6 +38,8 @@ export interface Delivery {
   readonly interruptions: number;
   /** The leader epoch of the record's batch. With the offset, it identifies the record. */
   readonly leaderEpoch: number;
+  /** The schedule has written the batch. */
+  readonly isDelivery: boolean;
   /** When the lock ends at the earliest, by the monotonic clock. */
   readonly lockedUntilMs: number;
   readonly canPostpone: boolean;
@@ -60,6 +62,7 @@ export class Job {
   readonly assignedPartition: QueuePartition;
   readonly interruptions: number;
   readonly leaderEpoch: number;
+  readonly isDelivery: boolean;
   readonly canPostpone: boolean;
   readonly logger: Logger;
   lockedUntilMs: number;
@@ -67,6 +70,8 @@ export class Job {
   isSettled = false;
   /** The leader has ended the job, so it needs no outcome. A removed job is also lost. */
   isRemoved = false;
+  /** Its dead letter is about to be written. Each renewal tells the leader so. */
+  isFailing = false;
   /** The handler's last progress as JSON. Each renewal repeats it. */
   progress: string | null = null;
   /** The text of this attempt's error, which goes to the leader with the outcome. */
@@ -97,6 +102,7 @@ export class Job {
       attempt,
       canPostpone,
       interruptions,
+      isDelivery,
       leaderEpoch,
       lockedUntilMs,
       logger,
@@ -105,6 +111,7 @@ export class Job {
     }: Delivery,
   ) {
     this.interruptions = interruptions;
+    this.isDelivery = isDelivery;
     this.leaderEpoch = leaderEpoch;
     this.assignedPartition = assignedPartition;
     this.logger = logger;

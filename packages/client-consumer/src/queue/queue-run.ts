@@ -22,6 +22,7 @@ import { type RunConfig, type RunOptions, readRunOptions } from "../processing/r
 import { errorNote } from "./job-notes.js";
 import type { JobSink, QueueFetcher } from "./queue-fetcher.js";
 import type { QueueLink } from "./queue-link.js";
+import type { QueueLocks } from "./queue-locks.js";
 import type { FailureByHand, Job, QueueRecord } from "./queue-record.js";
 
 /**
@@ -43,6 +44,7 @@ export interface QueueContext {
   readonly link: QueueLink;
   readonly supervisor: Supervisor;
   readonly fetcher: QueueFetcher;
+  readonly locks: QueueLocks;
   readonly events: EventListeners;
   readonly failures: FailureLog;
   /** Undefined: expired records are delivered. */
@@ -344,6 +346,10 @@ export class QueueRun implements JobSink {
     if (!isNamed && record.header(deadLetterHeaders.topic) !== null) {
       // Queues whose patterns match each other's dead letters would pass them around without end.
       return true;
+    }
+    // A run that is ending asks once, and then writes the letter anyway.
+    for (let isOver = false; !isOver && !job.isLost; ) {
+      isOver = (await this.#context.locks.announceLetter(job)) || this.#stop.signal.aborted;
     }
     const partitionState = {
       deadLetters: this.#letterHealth,

@@ -2,6 +2,7 @@
 
 import {
   type FeatureMark,
+  failurePagesMark,
   hasMark,
   MARK_KEY,
   parkedJobsMark,
@@ -28,6 +29,9 @@ export const enableParkedJobs = (image: MetadataImage, _request: Empty) =>
 
 export const enableRemovedJobs = (image: MetadataImage, _request: Empty) =>
   enable(image, [queuesMark, removedJobsMark]);
+
+export const enableFailurePages = (image: MetadataImage, _request: Empty) =>
+  enable(image, [queuesMark, failurePagesMark]);
 
 export const enableSchedules = (image: MetadataImage, request: { readonly replaces?: boolean }) =>
   enable(image, request.replaces === true ? [schedulesMark, replacementsMark] : [schedulesMark]);

@@ -25,12 +25,14 @@ import { deleteTopics } from "./delete-topics.js";
 import { drainBroker } from "./drain-broker.js";
 import { balanceLeaders, electLeaders } from "./elect-leaders.js";
 import {
+  enableFailurePages,
   enableParkedJobs,
   enableQueuesAndStreams,
   enableRemovedJobs,
   enableSchedules,
 } from "./enable-features.js";
 import { indexTopic } from "./indexed-topics.js";
+import { alterQueue } from "./queue-objects.js";
 import { alterPartitionReassignments, growInternalTopics } from "./reassign-partitions.js";
 import { enableRecordIds } from "./record-ids.js";
 import { registerBroker } from "./register-broker.js";
@@ -72,9 +74,11 @@ export const commands = {
   enableSchedules,
   enableParkedJobs,
   enableRemovedJobs,
+  enableFailurePages,
   enableQueuesAndStreams,
   enableRecordIds,
   indexTopic,
+  alterQueue,
   alterUsers,
   createToken,
   revokeToken,

@@ -5,6 +5,7 @@ import { backupCopies, backupRoundsTable } from "../backups/backup-entries.js";
 import { restoreParts, restores } from "../backups/restore-entries.js";
 import { clusterSettings } from "../image/cluster-settings.js";
 import {
+  failurePagesMark,
   parkedJobsMark,
   queuesMark,
   removedJobsMark,
@@ -26,6 +27,7 @@ import { quotas } from "../security/quotas.js";
 import { tokenTables } from "../security/tokens.js";
 import { users } from "../security/users.js";
 import { indexedTopics } from "./indexed-topics.js";
+import { queueObjects } from "./queue-objects.js";
 import { partitionsAdded } from "./record-ids.js";
 
 const tables: readonly DeclaredTable[] = [
@@ -36,6 +38,7 @@ const tables: readonly DeclaredTable[] = [
   clusterSettings,
   groupConfigs,
   indexedTopics,
+  queueObjects,
   mirroredTopicsTable,
   mirrorsTable,
   partitionsAdded,
@@ -51,6 +54,7 @@ const tables: readonly DeclaredTable[] = [
   replacementsMark,
   parkedJobsMark,
   removedJobsMark,
+  failurePagesMark,
   schemaIds,
   strandedReplicas,
   tightDisks,

@@ -30,6 +30,12 @@ export const removedJobsMark = mark("removed-jobs", {
   subject: "removing a job of a queue",
 });
 
+/** An older release would take these pages for damaged removals, and run the removed jobs. */
+export const failurePagesMark = mark("failure-pages", {
+  needs: "failurePages",
+  subject: "a queue with more than 128 runs of failed jobs in a partition",
+});
+
 /** An older release cannot read schedules or delayed records with ids. */
 export const schedulesMark = mark("schedules", {
   needs: "schedules",

@@ -74,11 +74,15 @@ export const versionOf = {
   fitness: 14,
   /** The jobs of a queue can be removed, and a queue can limit its running jobs. */
   jobControl: 14,
+  /** Any broker answers a question about a job, by asking the others. */
+  jobAnswers: 15,
+  /** A queue stores its failed jobs in pages. */
+  failurePages: 15,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;
 
-export const NEWEST_KNOWN = 14;
+export const NEWEST_KNOWN = 15;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.

@@ -33,6 +33,7 @@ export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export type { StartMovesRequest } from "../commands/balancing.js";
 export { commands } from "../commands/index.js";
 export { isIndexedTopic } from "../commands/indexed-topics.js";
+export { changedQueue, type QueueChange, queueObjects } from "../commands/queue-objects.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
 export { patienceOf, SLOW_DISK_MS } from "../fitness/find-faults.js";
@@ -48,6 +49,7 @@ export {
   withDepartures,
 } from "../image/cluster-settings.js";
 export {
+  failurePagesMark,
   hasMark,
   parkedJobsMark,
   queuesMark,

@@ -1,6 +1,7 @@
 // Committed offsets, read.
 
 import { errorCode } from "@millrace/protocol";
+import { withoutFailurePages } from "@millrace/protocol/internal";
 import type { CommandOf, GroupDecision } from "../command.js";
 import { pagesOf } from "../queues/queue-pages.js";
 import type { Group, GroupState } from "../state/group-state.js";
@@ -46,7 +47,8 @@ export function fetchOffsets(
         const progress = request.withProgress ? committed.progress : null;
         const place = { topicId, partition };
         const pages = progress && pagesOf(state, { groupId: request.groupId, ...place });
-        const stored = { ...committed, progress, ...(pages && { pages }) };
+        const whole = { ...committed, progress, ...(pages && { pages }) };
+        const stored = request.knowsFailures ? whole : withoutFailurePages(whole);
         return { ...place, ...stored, errorCode: 0, errorMessage: null };
       }),
       ...(request.withProgress && group?.share && { queueDefaults: group.share }),

@@ -154,7 +154,11 @@ export function queuePartitions(
     return noShareGroup(groupId);
   }
   const answer = [...group.offsets].flatMap(([topicId, offsets]) =>
-    Array.from(offsets.keys(), (partition) => ({ topicId, partition })),
+    Array.from(offsets, ([partition, { leaderEpoch }]) => ({
+      topicId,
+      partition,
+      isClaimed: leaderEpoch >= 0,
+    })),
   );
   return { answer };
 }

@@ -27,6 +27,7 @@ export {
   SCHEDULE_TIME_HEADER,
   SKIPPED_PERIODS_MAX,
 } from "../envelope-label.js";
+export { FIRST_FAILURE_PAGE, isFailurePage, withoutFailurePages } from "../failure-pages.js";
 export { type FirstPass, firstPassOf, withFirstPass } from "../first-pass.js";
 export { checkRequestSliced, encodeResponseSliced, readRequestSliced } from "../frame.js";
 export { formatIdMark, type IdMark, parseIdMark } from "../id-mark.js";
@@ -54,6 +55,7 @@ export {
 } from "../messages/fitness.js";
 export { GROUP_ID_LENGTH_MAX, type QueuePage } from "../messages/groups.js";
 export { branchKind, topicHistory } from "../messages/history.js";
+export { JOB_WAITS_MAX, READ_JOBS_MAX, WATCHED_JOBS_MAX } from "../messages/jobs.js";
 export { scheduleEnd, sourceCutPosition } from "../messages/mirror-cuts.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
@@ -137,6 +139,7 @@ export {
   type Envelope,
   EXPIRY_HEADER,
   encodeEnvelope,
+  LASTING_PRODUCER_EPOCH,
   MAX_DELAY_HEADER,
   PLACED_BY_KEY_HEADER,
   SCHEDULED_TOPIC,

@@ -185,16 +185,21 @@ export const offsetCommitResponse = map({
   partitions: array(tuple({ topicId, partition: count, errorCode: errorNumber, errorMessage })),
 });
 
-export const offsetFetchRequest = map({
-  groupId,
-  /** null: every partition with a committed offset. */
-  partitions: nullable(array(topicIdPartition)),
-  /**
-   * For a member that goes on there: the response has `progress`, too. An offset that a transaction of a client of Kafka is about to
-   * commit is refused with `UNSTABLE_OFFSET_COMMIT`.
-   */
-  withProgress: optional(boolean, false),
-});
+export const offsetFetchRequest = withOptional(
+  map({
+    groupId,
+    /** null: every partition with a committed offset. */
+    partitions: nullable(array(topicIdPartition)),
+    /**
+     * For a member that goes on there: the response has `progress`, too. An offset that a transaction of a client of Kafka is about to
+     * commit is refused with `UNSTABLE_OFFSET_COMMIT`.
+     */
+    withProgress: optional(boolean, false),
+    /** The caller can store the pages of a queue's failed jobs. Others do not get them. */
+    knowsFailures: sparse<boolean | undefined>(boolean, undefined),
+  }),
+  "knowsFailures",
+);
 
 /**
  * The settings that a share group takes from its first member. Group configurations override them.
@@ -211,10 +216,10 @@ export const queueDefaults = map({
   startOnlyFor: optional(nullable(array(tuple({ topicId, partitions: count }))), null),
 });
 
-/** `[number, jobs]`: the parked jobs among 256 offsets of a queue's partition. From the number 2^45 on: removed jobs. */
+/** `[number, jobs]`: the parked jobs among 256 offsets of a queue's partition. From the number 2^45 on: removed jobs. From 2^46 on: failed jobs. */
 export const queuePage = tuple({ number: integer(0), jobs: bytes(2048) });
 export type QueuePage = Infer<typeof queuePage>;
-/** The pages that belong to a `queue-progress` with the field `paged` or `removals`. */
+/** The pages that belong to a `queue-progress` with the field `paged`, `removals` or `failures`. */
 export const queuePages = sparse<readonly QueuePage[] | undefined>(
   array(queuePage, 200_000),
   undefined,

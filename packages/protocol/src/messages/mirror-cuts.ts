@@ -51,11 +51,16 @@ export const takeMirrorCutResponse = map({
   ),
 });
 
-export const readMirrorCutRequest = map({
-  cutId,
-  /** Ends the cut on this broker. Only `intactPartitions` is filled in. */
-  isRelease: optional(boolean, false),
-});
+export const readMirrorCutRequest = withOptional(
+  map({
+    cutId,
+    /** Ends the cut on this broker. Only `intactPartitions` is filled in. */
+    isRelease: optional(boolean, false),
+    /** The caller can store the pages of a queue's failed jobs. Others do not get them. */
+    knowsFailures: sparse<boolean | undefined>(boolean, undefined),
+  }),
+  "knowsFailures",
+);
 
 /** A group's position in a partition. */
 export const sourceCutPosition = withOptional(

@@ -162,65 +162,75 @@ const sourceQuestion = map({
 export const describeMirrorSourceRequest = withOptional(sourceQuestion, "withGroups");
 
 const groupConfig = map({ groupId, config: textMap });
-
-export const describeMirrorSourceResponse = map({
-  clusterId,
-  /** The end of the schema registry's log; -1 unless this broker leads it. */
-  schemasEndOffset: safeInteger,
-  /** The settings of the groups that have some, and that the caller may describe. */
-  groupConfigs: sparse<readonly Infer<typeof groupConfig>[] | undefined>(
-    array(groupConfig),
-    undefined,
-  ),
-  /** The matching topics that the caller may read. */
-  topics: array(
-    map({
-      name: topicName,
-      topicId,
-      partitionCount: count,
-      /** The settings that a mirror copies. */
-      config: textMap,
-      /** The clusters that the topic came through, oldest first. */
-      lineage: array(clusterId),
-      /** The topic is a mirror of the last cluster in `lineage`. */
-      isMirror: boolean,
-      /** The number of promotions in the topic's history. */
-      generation: count,
-      /** null: the broker keeps no histories. */
-      history: optional(nullable(topicHistory), null),
-      /** The cluster whose promotion has made the topic read-only. */
-      blockedBy: nullable(clusterId),
-      /** The topic's delayed records that wait on this broker. */
-      delayedRecords: optional(integer(0), 0),
-      /** Present for a promoted topic. `cuts`: each partition's end at the promotion. */
-      promotion: nullable(
-        map({
-          mirror: name,
-          pattern: name,
-          sourceTopicId: topicId,
-          cuts: offsets,
-          aborted: array(abortedAtPromotion),
-          /** By partition of the schedule: the delayed records that the mirror has taken over. */
-          handOver: sparse<readonly Infer<typeof scheduleEnd>[]>(array(scheduleEnd), []),
-          /** The subjects that the promoted mirror copied. */
-          schemas: sparse<Infer<typeof schemaScope> | undefined>(schemaScope, undefined),
-        }),
-      ),
-      /** The partitions that this broker leads. */
-      partitions: array(
-        tuple({
-          partition: count,
-          leaderEpoch: int32,
-          startOffset: safeInteger,
-          /** The high watermark. */
-          endOffset: safeInteger,
-          /** All appends are replicated, and no transaction is open. */
-          isSettled: boolean,
-        }),
-      ),
-    }),
-  ),
+const queueObject = map({
+  groupId,
+  subscriptions: array(topicName),
+  createdTopics: array(topicName),
 });
+
+export const describeMirrorSourceResponse = withOptional(
+  map({
+    /** With `withGroups`: the queues that the caller may describe. */
+    queues: sparse<readonly Infer<typeof queueObject>[] | undefined>(array(queueObject), undefined),
+    clusterId,
+    /** The end of the schema registry's log; -1 unless this broker leads it. */
+    schemasEndOffset: safeInteger,
+    /** The settings of the groups that have some, and that the caller may describe. */
+    groupConfigs: sparse<readonly Infer<typeof groupConfig>[] | undefined>(
+      array(groupConfig),
+      undefined,
+    ),
+    /** The matching topics that the caller may read. */
+    topics: array(
+      map({
+        name: topicName,
+        topicId,
+        partitionCount: count,
+        /** The settings that a mirror copies. */
+        config: textMap,
+        /** The clusters that the topic came through, oldest first. */
+        lineage: array(clusterId),
+        /** The topic is a mirror of the last cluster in `lineage`. */
+        isMirror: boolean,
+        /** The number of promotions in the topic's history. */
+        generation: count,
+        /** null: the broker keeps no histories. */
+        history: optional(nullable(topicHistory), null),
+        /** The cluster whose promotion has made the topic read-only. */
+        blockedBy: nullable(clusterId),
+        /** The topic's delayed records that wait on this broker. */
+        delayedRecords: optional(integer(0), 0),
+        /** Present for a promoted topic. `cuts`: each partition's end at the promotion. */
+        promotion: nullable(
+          map({
+            mirror: name,
+            pattern: name,
+            sourceTopicId: topicId,
+            cuts: offsets,
+            aborted: array(abortedAtPromotion),
+            /** By partition of the schedule: the delayed records that the mirror has taken over. */
+            handOver: sparse<readonly Infer<typeof scheduleEnd>[]>(array(scheduleEnd), []),
+            /** The subjects that the promoted mirror copied. */
+            schemas: sparse<Infer<typeof schemaScope> | undefined>(schemaScope, undefined),
+          }),
+        ),
+        /** The partitions that this broker leads. */
+        partitions: array(
+          tuple({
+            partition: count,
+            leaderEpoch: int32,
+            startOffset: safeInteger,
+            /** The high watermark. */
+            endOffset: safeInteger,
+            /** All appends are replicated, and no transaction is open. */
+            isSettled: boolean,
+          }),
+        ),
+      }),
+    ),
+  }),
+  "queues",
+);
 
 export const blockMirrorSourceRequest = map({
   /** The mirror's name. */

@@ -14,7 +14,7 @@ import {
   tuple,
   withOptional,
 } from "../schema.js";
-import { count, int32, milliseconds, safeInteger, topicId } from "./fields.js";
+import { count, int32, milliseconds, safeInteger, topicId, topicName } from "./fields.js";
 import { groupId } from "./groups.js";
 import { JOB_NOTE_BYTES_MAX } from "./queues.js";
 
@@ -66,10 +66,21 @@ export const describeQueueSettingsResponse = withOptional(
     maxRunning: ifAny(count),
     /** The most jobs with one key that run at once. */
     maxRunningPerKey: ifAny(count),
+    /** The existing topics that the queue has created. */
+    createdTopics: ifAny(array(topicName)),
   }),
+  "createdTopics",
   "maxRunning",
   "maxRunningPerKey",
 );
+
+export const claimQueueTopicRequest = map({
+  queue: topicName,
+  /** The queue's own topic, or that of its results or dead letters. */
+  topicId,
+});
+
+export const claimQueueTopicResponse = map({});
 
 export const limitQueueRequest = map({
   groupId,
@@ -121,55 +132,55 @@ export const listQueueJobsRequest = withOptional(
   "search",
 );
 
+/** A job whose record is in its topic. */
+export const listedJob = withOptional(
+  map({
+    offset: integer(0),
+    /** 0 waiting, 1 running, 2 retrying, 3 done, 4 failed. */
+    state: integer(0, 4),
+    /** The deliveries so far; null for a job that is done. */
+    attempts: nullable(count),
+    /** The holder of a running job. */
+    memberId: nullable(text()),
+    /** When a retrying job is due. */
+    retryAt: nullable(safeInteger),
+    recordId: nullable(text()),
+    timestamp: safeInteger,
+    /** Its first 256 bytes. */
+    key: nullable(bytes(JOB_PREVIEW_BYTES)),
+    /** Its first 256 bytes. */
+    value: nullable(bytes(JOB_PREVIEW_BYTES)),
+    valueBytes: count,
+    /** A user has removed the job. Its `state` is 4. */
+    isRemoved: ifAny(boolean),
+    /** The job waits because its key was at the limit. */
+    isHeldBack: ifAny(boolean),
+    /** When this leader handed out the running job. */
+    startedAt: ifAny(safeInteger),
+    /** The client id and the address of the running job's worker. */
+    worker: ifAny(text()),
+    /** The progress that the running job's worker has reported, as JSON. */
+    progress: ifAny(text(JOB_NOTE_BYTES_MAX)),
+    /** The error of the unfinished job's last failed attempt. */
+    error: ifAny(text(JOB_NOTE_BYTES_MAX)),
+    /** When that attempt failed. */
+    failedAt: ifAny(safeInteger),
+    /** The header `__job.token` of a job that was delayed. */
+    token: ifAny(text(RECORD_ID_BYTES_MAX)),
+  }),
+  "token",
+  "isRemoved",
+  "isHeldBack",
+  "startedAt",
+  "worker",
+  "progress",
+  "error",
+  "failedAt",
+);
+
 export const listQueueJobsResponse = map({
   /** In the order of their offsets. A job whose state is unknown is left out. */
-  jobs: array(
-    withOptional(
-      map({
-        offset: integer(0),
-        /** 0 waiting, 1 running, 2 retrying, 3 done, 4 failed. */
-        state: integer(0, 4),
-        /** The deliveries so far; null for a job that is done. */
-        attempts: nullable(count),
-        /** The holder of a running job. */
-        memberId: nullable(text()),
-        /** When a retrying job is due. */
-        retryAt: nullable(safeInteger),
-        recordId: nullable(text()),
-        timestamp: safeInteger,
-        /** Its first 256 bytes. */
-        key: nullable(bytes(JOB_PREVIEW_BYTES)),
-        /** Its first 256 bytes. */
-        value: nullable(bytes(JOB_PREVIEW_BYTES)),
-        valueBytes: count,
-        /** A user has removed the job. Its `state` is 4. */
-        isRemoved: ifAny(boolean),
-        /** The job waits because its key was at the limit. */
-        isHeldBack: ifAny(boolean),
-        /** When this leader handed out the running job. */
-        startedAt: ifAny(safeInteger),
-        /** The client id and the address of the running job's worker. */
-        worker: ifAny(text()),
-        /** The progress that the running job's worker has reported, as JSON. */
-        progress: ifAny(text(JOB_NOTE_BYTES_MAX)),
-        /** The error of the unfinished job's last failed attempt. */
-        error: ifAny(text(JOB_NOTE_BYTES_MAX)),
-        /** When that attempt failed. */
-        failedAt: ifAny(safeInteger),
-        /** The header `__job.token` of a job that was delayed. */
-        token: ifAny(text(RECORD_ID_BYTES_MAX)),
-      }),
-      "token",
-      "isRemoved",
-      "isHeldBack",
-      "startedAt",
-      "worker",
-      "progress",
-      "error",
-      "failedAt",
-    ),
-    LISTED_JOBS_MAX,
-  ),
+  jobs: array(listedJob, LISTED_JOBS_MAX),
   /** The `offset` for the next request; null if no job follows. */
   nextOffset: nullable(integer(0)),
 });

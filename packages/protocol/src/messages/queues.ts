@@ -168,7 +168,8 @@ export const queueAcknowledgeRequest = withOptional(
           /**
            * `action`: 1 accept, 2 release after `delayMs`, 3 reject, 4 renew, 5 return without counting
            * the attempt, 6 the same after `delayMs`. `isComplete`: the work ran to its end, so the
-           * acceptance also counts after the record was delivered again. `leaderEpoch` is that of the
+           * acceptance also counts after the record was delivered again. In a renewal it announces
+           * a dead letter, for which a removal then waits. `leaderEpoch` is that of the
            * record's batch, and `interruptions` is from its delivery: with them the member claims a
            * lock that it got from another leader, or on another connection. -1 claims nothing.
            */
@@ -333,7 +334,10 @@ export const queueProgress = withOptional(
     removals: sparse(safeInteger, -1),
     /** `[from, next, atMs]`: the records that ended in the last hour lie at or behind `from`. `next` was the first unfinished offset at `atMs`, and becomes `from` an hour later. */
     recent: sparse(nullable(tuple({ from: offset, next: offset, atMs: safeInteger })), null),
+    /** `[from, checksum]`: the pages of failed jobs have every failure from this offset on. */
+    failures: sparse(nullable(tuple({ from: offset, checksum: offset })), null),
   }),
+  "failures",
   "paged",
   "recent",
   "removals",

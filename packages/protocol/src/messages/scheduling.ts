@@ -116,10 +116,10 @@ export const findScheduledResponse = withOptional(
     removedAt: sparse(integer(0), 0),
     /** The token in the record's header `__job.token`, by which it is recognized in its topic; empty without one. */
     jobToken: sparse(text(16), ""),
-    /** `[partition, offset]`: the end of the removed record's partition at its removal; null if that is unknown. */
-    removedBefore: sparse(nullable(tuple({ partition: count, offset: integer(0) })), null),
+    /** The end of each partition of the topic at that removal, or -1 where it is unknown. Empty if none is known. */
+    topicEnds: sparse(array(integer(-1)), []),
   }),
-  "removedBefore",
+  "topicEnds",
 );
 
 export const confirmScheduledRequest = map({

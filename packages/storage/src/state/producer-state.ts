@@ -3,6 +3,7 @@
 // batches. Entries are immutable values, so taking a step back is putting the old one back.
 
 import { type BatchHeader, IN_FLIGHT_BATCHES_MAX } from "@millrace/protocol";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/protocol/internal";
 import {
   LogTransactions,
   type TransactionalBatch,
@@ -62,12 +63,7 @@ export interface ProducerUndo {
   readonly transactions?: TransactionsUndo | undefined;
 }
 
-/**
- * A producer that writes records under this epoch never expires by time. The broker delivers
- * delayed records with it, so that neither a long outage nor a jumping clock hides a repeated
- * batch.
- */
-export const LASTING_PRODUCER_EPOCH = 32_767;
+export { LASTING_PRODUCER_EPOCH };
 
 const SEQUENCE_MODULUS = 2 ** 31;
 const inOrder: SequenceVerdict = { kind: "in order" };

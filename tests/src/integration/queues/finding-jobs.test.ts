@@ -50,8 +50,7 @@ it("asks once for an unknown id, however long the backlog is", async () => {
     .send(Array.from({ length: 3_000 }, (_, at) => ({ topic, value, recordId: `job-${at}` })));
   using requests = vi.spyOn(ClusterClient.prototype, "request");
   expect(await stateOf("never sent")).toBe("unknown");
-  // A request reads 4 MiB at most, so a search through this backlog would need six.
-  expect(requests.mock.calls.filter(([, api]) => api === "listQueueJobs")).toHaveLength(2);
+  expect(requests.mock.calls.map(([, api]) => api)).toEqual(["findJob"]);
 });
 
 it("shows the outcome of a replay, to its own queue only", async () => {

@@ -64,9 +64,7 @@ describe("a result", () => {
       numbers.map((it) => run(it, it % 2 ? `id-${it}` : undefined)),
     );
     expect(reports.map(({ text }) => Number(text))).toEqual(numbers);
-    expect(requests.mock.calls.filter(([, api]) => api === "listQueueJobs").length).toBeLessThan(
-      1_000,
-    );
+    expect(requests.mock.calls.filter(([, api]) => api === "awaitJobs").length).toBeLessThan(1_000);
   });
 
   it("can be given to accept, and is not needed after postpone", async () => {
@@ -237,8 +235,8 @@ describe("a wait without a result", () => {
     await queue.add("later", { id: "a", delayMs: "1h", replace: true });
     using requests = vi.spyOn(ClusterClient.prototype, "request");
     const waiting = codeOf(queue.result("a"));
-    // The second check shows that the first has seen the delayed job.
-    const looks = () => requests.mock.calls.filter(([, api]) => api === "findScheduled").length;
+    // The second poll shows that the broker has seen the delayed job.
+    const looks = () => requests.mock.calls.filter(([, api]) => api === "awaitJobs").length;
     await expect.poll(looks, { timeout: 10_000 }).toBeGreaterThan(1);
     await queue.cancel("a");
     expect(await waiting).toBe("UNKNOWN_JOB");

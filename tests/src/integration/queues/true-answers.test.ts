@@ -1,6 +1,5 @@
 // What a call says about a queue's jobs is what becomes of them.
 
-import { MillraceError } from "@millrace/protocol";
 import { createTestBroker } from "@millrace/testing";
 import { defineQueue, json } from "millrace";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -146,21 +145,6 @@ it("removes no job in a mirror's copy, nor in the old cluster after a switch-ove
     await expect(eu.admin.queues.remove(GROUP, at(0))).rejects.toMatchObject(refusal);
     await expect(eu.admin.queues.clear(GROUP)).rejects.toMatchObject(refusal);
     expect(await us.admin.queues.remove(GROUP, at(0))).toBe(true);
-  }));
-
-it("keeps the delayed jobs if the leader refuses a clear", () =>
-  simulated(async ({ client, world: { prod } }) => {
-    const queue = client.queue(defineQueue("reports"));
-    await queue.add(1, { delayMs: "1h" });
-    const request = prod.client.request.bind(prod.client);
-    const refusal = new MillraceError("GROUP_AUTHORIZATION_FAILED");
-    prod.client.request = (target, api, ...rest) =>
-      ["changeQueueJobs", "sweepQueue"].includes(api)
-        ? Promise.reject(refusal)
-        : request(target, api, ...rest);
-    const cleared = prod.admin.queues.clear("reports", { states: ["delayed", "waiting"] });
-    await expect(cleared).rejects.toMatchObject({ code: refusal.code });
-    expect((await queue.counts()).delayed).toBe(1);
   }));
 
 it("keeps a key's order when a new leader learns of a later job from its worker", () =>

@@ -6,12 +6,14 @@ import {
   groupConfig,
   type Mirror,
   mirrorsOf,
+  queueObjects,
   SCHEMAS_TOPIC,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import type { LeaderVerdicts } from "../../fitness/leader-check.js";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
+import { createdTopicsOf } from "../queues/shared.js";
 import { OwnSchedule } from "../scheduling/shared.js";
 import { entryOf, isOriginal } from "./phases.js";
 import type { MirrorBroker } from "./services.js";
@@ -54,6 +56,7 @@ export async function describeSource(
         ? -1
         : schemasLog.highWatermark,
     groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
+    queues: withGroups ? queuesOf(image, access) : undefined,
     topics: matchingTopics(image, pattern)
       .filter(({ name }) => access.may("read", "topic", name))
       .map((topic) => ({
@@ -73,6 +76,17 @@ const groupConfigs = (image: MetadataImage, access: Access): Description["groupC
   configuredGroups(image)
     .filter((groupId) => access.shows("group", groupId))
     .map((groupId) => ({ groupId, config: Object.fromEntries(groupConfig(image, groupId) ?? []) }));
+
+const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>
+  [...queueObjects.all(image)]
+    .filter(([groupId]) => access.shows("group", groupId))
+    .map(([groupId, { subscriptions }]) => ({
+      groupId,
+      subscriptions: subscriptions.filter(
+        (name) => /[*?]/.test(name) || access.shows("topic", name),
+      ),
+      createdTopics: createdTopicsOf(image, groupId).filter((name) => access.shows("topic", name)),
+    }));
 
 function describeTopic(
   broker: MirrorBroker,

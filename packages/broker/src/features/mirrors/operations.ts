@@ -1,6 +1,7 @@
 // The operations of mirrors. `MirrorService` does the work, and is loaded when it is first needed.
 
 import { mirrorsOf } from "@millrace/controller/internal";
+import { withoutFailurePages } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { onCluster } from "../../requests/authorization.js";
 import { HiddenNames } from "../../security/hidden-names.js";
@@ -67,9 +68,14 @@ export const readMirrorCut: NativeOperation<"readMirrorCut", Services> = {
   authorize: {},
   audit: "none",
   quota: "time",
-  handle: async (broker, request, { access }) => ({
-    body: await (await broker.load()).sourceCuts.read(request, access),
-  }),
+  async handle(broker, request, { access }) {
+    const body = await (await broker.load()).sourceCuts.read(request, access);
+    return {
+      body: request.knowsFailures
+        ? body
+        : { ...body, positions: body.positions.map(withoutFailurePages) },
+    };
+  },
 };
 
 export const blockMirrorSource: NativeOperation<"blockMirrorSource", Services> = {

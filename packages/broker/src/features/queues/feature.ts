@@ -5,6 +5,7 @@ import { inParallel } from "../../partitions/in-parallel.js";
 import { groupBy } from "../../util/group-by.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
+import { forgetDeletedQueues } from "./control/queue-object.js";
 import { RateLimits } from "./control/rate-limits.js";
 import { describeGroupQueues, newFigureReads, type QueueFigures } from "./figures/queue-figures.js";
 import * as kafkaOperations from "./kafka/operations.js";
@@ -13,6 +14,7 @@ import * as operations from "./operations.js";
 import { QueueSettings } from "./queue-settings.js";
 import { Queues } from "./queues.js";
 import type { QueueBroker } from "./services.js";
+import { SESSION_IDLE_MS, WaitSessions } from "./waits/wait-sessions.js";
 
 /** A scrape waits this long for a group's figures, and omits them afterwards. */
 const SCRAPE_MS = 3_000;
@@ -20,6 +22,7 @@ const GROUPS_AT_ONCE = 128;
 /** A scrape begins no group after this time, so that it ends within Prometheus's 10 seconds. */
 const LAST_BEGIN_MS = 6_000;
 
+const FORGET_MS = 60_000;
 const LIMIT_CHECK_MS = 4_000;
 
 interface TopicFigures {
@@ -33,6 +36,7 @@ export function queues(
   const broker = {
     ...core,
     queues: new Queues(core),
+    waits: new WaitSessions(core),
     rateLimits: new RateLimits(core),
     figureReads: newFigureReads(core.runtime.clock),
   };
@@ -41,6 +45,16 @@ export function queues(
     kafkaOperations: withServices(broker, kafkaOperations),
     exposed: { queues: broker.queues },
     timers: [
+      {
+        name: "forgetting deleted queues",
+        intervalMs: FORGET_MS,
+        run: () => forgetDeletedQueues(broker, new Set(coordinatedQueues(broker))),
+      },
+      {
+        name: "closing idle waits for results",
+        intervalMs: SESSION_IDLE_MS,
+        run: () => broker.waits.closeIdle(),
+      },
       {
         name: "checking the limits of queues",
         intervalMs: LIMIT_CHECK_MS,
@@ -56,6 +70,7 @@ export function queues(
       addSettings(text, broker);
     },
     close() {
+      broker.waits.close();
       broker.queues.close();
       broker.rateLimits.close();
       return Promise.resolve();

@@ -6,6 +6,7 @@ import type { ConnectionCall } from "../../handlers/base/handler.js";
 import { connectionOf } from "../../handlers/groups/groups.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { within } from "../../util/within.js";
+import { recordSubscriptions } from "./control/queue-object.js";
 import type { QueuePartition } from "./queue-partition.js";
 import { QueueSettings } from "./queue-settings.js";
 import type { QueueBroker } from "./services.js";
@@ -31,5 +32,14 @@ export async function shareHeartbeat(
     sessionTimeoutMs: request.settings.sessionTimeoutMs || sessionTimeoutMs,
   };
   const heartbeat = { ...request, settings, partitions: null };
-  return await coordinator.heartbeat(heartbeat, connectionOf(call));
+  const response = await coordinator.heartbeat(heartbeat, connectionOf(call));
+  if (settings) {
+    // If the coordinator moves meanwhile, the next worker that joins records them.
+    recordSubscriptions(
+      broker,
+      request.groupId,
+      settings.topics.concat(settings.pattern ?? []),
+    ).catch(() => undefined);
+  }
+  return response;
 }

@@ -9,7 +9,6 @@ import { jobClock } from "@millrace/runtime/internal";
 import type { ConnectionOperation, NativeOperation } from "../../handlers/base/handler.js";
 import { refuseRepeats } from "../../handlers/base/repeats.js";
 import { memberAuthorization } from "../../handlers/groups/groups.js";
-import { enableParking } from "../../nodes/enable-queues-and-streams.js";
 import { ofGroup } from "../../requests/authorization.js";
 import type { Call } from "../../requests/operation.js";
 import { allSliced } from "../../requests/slices.js";
@@ -20,6 +19,7 @@ import { readerRights } from "./control/rights.js";
 import { describeGroupQueues, describeLedQueues } from "./figures/queue-figures.js";
 import { shareHeartbeat, whenStored } from "./member-requests.js";
 import { takeNotes } from "./notes/take-notes.js";
+import { admitPages } from "./parking/copied-pages.js";
 import { PartitionRanks } from "./partition-ranks.js";
 import type { QueueHolder } from "./queue-holder.js";
 import { listJobs } from "./queue-jobs.js";
@@ -29,11 +29,15 @@ import { QueueSettings } from "./queue-settings.js";
 import { endRemovedJobs, type Refused, verifyRemovals } from "./removal/running-jobs.js";
 import type { QueueBroker } from "./services.js";
 
+export { changeJob, countJobs, findJob, sweepJobs } from "./answers/operations.js";
 export { createQueue } from "./control/create-queue.js";
 export { alterQueueSettings, describeQueueSettings, queuePermits } from "./control/operations.js";
+export { claimQueueTopic } from "./control/queue-object.js";
 export { limitQueue, listLimitedKeys } from "./limits/operations.js";
 export { changeQueueJobs, sweepQueue } from "./removal/operations.js";
+export { readJobs } from "./search/read-jobs.js";
 export { searchRecords } from "./search/search-records.js";
+export { awaitJobs } from "./waits/operations.js";
 
 export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> = {
   authorize: memberAuthorization,
@@ -218,13 +222,13 @@ export const queueState: NativeOperation<"queueState", QueueBroker> = {
   async handle(broker, request) {
     // Copy the bytes, because the request's buffer will be reused.
     const { position: given } = request;
-    const position = given && {
+    let position: typeof given = given && {
       ...given,
       progress: given.progress && new Uint8Array(given.progress),
       pages: given.pages?.map(({ jobs, number }) => ({ number, jobs: new Uint8Array(jobs) })),
     };
     if (request.step === queueStateSteps.replace && position?.pages !== undefined) {
-      await enableParking(broker);
+      position = await admitPages(broker, position);
     }
     const { groupId, partition, step, topicId } = request;
     const groups = broker.groups.of(groupId);

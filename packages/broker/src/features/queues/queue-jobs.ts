@@ -46,7 +46,7 @@ type Status = Pick<
 type Window = QueueWindow<QueueHolder>;
 
 /** The leader's view of a queue's jobs. */
-interface QueueView {
+export interface QueueView {
   readonly window: Window;
   readonly notes: QueueNotes;
   readonly clock: Clock;
@@ -62,7 +62,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 const decoder = createTextDecoder();
 
-const inState = (name: (typeof jobStates)[number], attempts: number | null): Status => ({
+export const inState = (name: (typeof jobStates)[number], attempts: number | null): Status => ({
   state: jobStates.indexOf(name),
   attempts,
   memberId: null,
@@ -85,7 +85,10 @@ function statusIn(range: QueueRange<QueueHolder>, clock: Clock): Status {
 }
 
 /** Returns undefined for a finished record whose outcome is unknown. */
-function statusOf(record: DecodedRecord, { clock, notes, window }: QueueView): Status | undefined {
+export function statusOf(
+  record: DecodedRecord,
+  { clock, notes, window }: QueueView,
+): Status | undefined {
   const { offset } = record;
   if (window.removed.isPendingFor(record)) {
     return REMOVED;
@@ -126,7 +129,10 @@ function firstParkedIn({ parked }: Window, state: number, from: Offset, nowMs: n
   return state === RETRYING ? parked.firstDueWithin(from, nowMs, NEVER) : NEVER;
 }
 
-function jobOf({ headers, key, offset, timestamp, value }: DecodedRecord, status: Status): Job {
+export function jobOf(
+  { headers, key, offset, timestamp, value }: DecodedRecord,
+  status: Status,
+): Job {
   const id = headers.findLast((header) => header.key === RECORD_ID_HEADER)?.value;
   const token = headers.findLast((header) => header.key === JOB_TOKEN_HEADER)?.value;
   // A copy frees the batch.
@@ -231,7 +237,7 @@ async function searchJobs(
 }
 
 /** Returns an offset before the records since a time, which a sender may have chosen freely. */
-function startOfWindow(
+export function startOfWindow(
   { log, wholeLog }: Partition,
   sinceMs: number,
   nowMs: number,

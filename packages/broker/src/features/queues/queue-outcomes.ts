@@ -1,9 +1,10 @@
 // Tells the failed records of a queue's partition from those that are done. Only failures are
 // listed, so the list is complete from one offset on, and says nothing about earlier ones.
-// The leader's memory has many more failures than the stored progress has room for.
+// The stored progress has the end of the list, and pages have the failures before it (failure-pages.ts).
 
 import type { Offset } from "@millrace/protocol";
 import { firstIndexWhere } from "../../util/first-index.js";
+import { type FailedRun, FailurePages } from "./outcomes/failure-pages.js";
 
 /** The runs fit into the stored progress beside the most unfinished records. */
 export const FAILED_RUNS_MAX = 128;
@@ -21,16 +22,10 @@ export interface RecentEnds {
   readonly atMs: number;
 }
 
-/** Neighbouring records that failed after the same number of deliveries. */
-export interface FailedRun {
-  readonly first: Offset;
-  readonly last: Offset;
-  readonly attempts: number;
-}
-
 export class QueueOutcomes {
   /** Null until the first snapshot, and in the progress of an earlier release. */
   recent: RecentEnds | null = null;
+  pages: FailurePages = new FailurePages();
   #from: Offset;
   #failed: FailedRun[];
 
@@ -57,6 +52,11 @@ export class QueueOutcomes {
       : { from: dropped.last + 1, failed: this.#failed.slice(-FAILED_RUNS_MAX) };
   }
 
+  /** Whether the stored progress has too little room, and the pages are not in use yet. */
+  get needsPages(): boolean {
+    return this.#failed.length > FAILED_RUNS_MAX && !this.pages.isInUse;
+  }
+
   /** Notes the first unfinished offset, before each snapshot. */
   noteStart(start: Offset, nowMs: number): void {
     const { recent } = this;
@@ -71,10 +71,11 @@ export class QueueOutcomes {
     if (run !== undefined && run.first <= offset) {
       return run;
     }
-    return offset < this.#from ? "unknown" : "done";
+    return offset < this.#from ? this.pages.of(offset) : "done";
   }
 
   fail({ attempts, first, last }: FailedRun): void {
+    this.pages.add({ attempts, first, last });
     if (last < this.#from) {
       return;
     }
@@ -83,12 +84,17 @@ export class QueueOutcomes {
     this.#joinWithNext(index);
     this.#joinWithNext(index - 1);
     if (this.#failed.length > REMEMBERED_RUNS_MAX) {
-      this.forgetBefore((this.#failed[REMEMBERED_RUNS_MAX / 2] as FailedRun).last + 1);
+      this.#shortenList((this.#failed[REMEMBERED_RUNS_MAX / 2] as FailedRun).last + 1);
     }
   }
 
   /** Makes the outcomes before the offset unknown. */
   forgetBefore(offset: Offset): void {
+    this.pages.forgetBefore(offset);
+    this.#shortenList(offset);
+  }
+
+  #shortenList(offset: Offset): void {
     if (offset > this.#from) {
       this.#from = offset;
       this.#failed = this.#failed
@@ -99,6 +105,7 @@ export class QueueOutcomes {
 
   /** Forgets offsets that the log has lost, because other records will get them. */
   truncateTo(logEnd: Offset): void {
+    this.pages.truncateTo(logEnd);
     this.#from = Math.min(this.#from, logEnd);
     this.recent &&= {
       ...this.recent,

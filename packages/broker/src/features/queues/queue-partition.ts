@@ -16,7 +16,12 @@
 //      therefore never returns.
 //   3. Locks are only in memory. Closing can make a running job start again, but cannot lose one.
 
-import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
+import {
+  type DecodedRecord,
+  isMillraceError,
+  MillraceError,
+  type Offset,
+} from "@millrace/protocol";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
@@ -25,14 +30,15 @@ import type { QueueGate } from "./control/queue-gate.js";
 import { KeyLimit } from "./limits/key-limit.js";
 import type { QueueNotes } from "./notes/job-notes.js";
 import type { OpenQueue, QueueCounts } from "./open-queue.js";
-import type { ParkingPermit } from "./parking/parking-permit.js";
+import { JobEndings } from "./outcomes/job-endings.js";
+import type { PagePermits } from "./parking/page-permit.js";
 import { QueueParking } from "./parking/queue-parking.js";
 import { type PartitionLimits, QueueDelivery } from "./queue-delivery.js";
 import type { HeldQueue, QueueHolder } from "./queue-holder.js";
 import { QueueLocks } from "./queue-locks.js";
 import { windowOf } from "./queue-progress.js";
 import type { QueueDefaults, QueueSettings } from "./queue-settings.js";
-import type { QueueStore } from "./queue-store.js";
+import { LEASE_MS, type QueueStore } from "./queue-store.js";
 import type { QueueWindow, Span } from "./queue-window.js";
 import { JobChanges } from "./removal/job-changes.js";
 import type { TakenRecords } from "./taken-records.js";
@@ -43,7 +49,7 @@ export interface QueuePartitionOptions {
   readonly partition: Partition;
   readonly settings: QueueSettings;
   readonly gate: QueueGate;
-  readonly parking: ParkingPermit;
+  readonly permits: PagePermits;
   /** The most jobs that the window holds, running or waiting for a retry. */
   readonly capacity: number;
   readonly store: QueueStore;
@@ -59,6 +65,8 @@ interface Parts {
   readonly parking: QueueParking;
   readonly keyLimit: KeyLimit;
   readonly changes: JobChanges;
+  readonly endings: JobEndings;
+  readonly defaults: QueueDefaults;
 }
 
 /** A queue passes through these in order. A failure closes it. */
@@ -127,6 +135,28 @@ export class QueuePartition implements HeldQueue {
     return this.#openParts().changes;
   }
 
+  /** The jobs whose workers are writing their ends. @throws MillraceError if the queue has closed */
+  get endings(): JobEndings {
+    return this.#openParts().endings;
+  }
+
+  /** The state, if no other leader can have acknowledged a change of it. */
+  get leasedState(): Pick<Parts, "defaults" | "window"> | undefined {
+    const { runtime, store } = this.#options;
+    const isLeased = store.confirmedAtMs > runtime.clock.monotonicMs() - LEASE_MS;
+    return isLeased && this.#holders.size > 0 ? this.#parts : undefined;
+  }
+
+  /** Finishes a delivered job whose result is stored, unless it was removed. */
+  adoptResult(record: DecodedRecord): void {
+    this.#parts?.endings.adopt(record, this.hasHadLeader);
+  }
+
+  /** Resolves when the writes that have begun are durable. */
+  whenWritten(): Promise<void> {
+    return this.#options.store.whenWritten();
+  }
+
   /** Returns the state. @throws MillraceError if the queue has closed */
   openWindow(): QueueWindow<QueueHolder> {
     return this.#openParts().window;
@@ -154,9 +184,10 @@ export class QueuePartition implements HeldQueue {
     holder.queues.delete(this);
     this.#holders.delete(holder);
     const released = this.#parts?.locks.releaseWhere((range) => range.holder === holder) ?? 0;
+    const ended = this.#parts?.endings.dropAllOf(holder) ?? 0;
     if (this.#holders.size === 0) {
       void this.#closeWhenStored();
-    } else if (released > 0) {
+    } else if (released + ended > 0) {
       this.#storeLater();
     }
   }
@@ -164,6 +195,14 @@ export class QueuePartition implements HeldQueue {
   /** Notes that the member has claimed all its jobs of this partition. */
   hasClaimed({ memberId }: QueueHolder): void {
     this.#claimPeriod?.hear(memberId);
+  }
+
+  /** Uses the pages that the cluster has just begun to allow. */
+  usePermits(): void {
+    if (this.window?.outcomes.needsPages === true) {
+      this.#storeLater();
+    }
+    this.wake();
   }
 
   /** A paused queue hands out nothing, so it would not notice a trim before it is described. */
@@ -314,7 +353,7 @@ export class QueuePartition implements HeldQueue {
   }
 
   #partsOf(window: QueueWindow<QueueHolder>, defaults: QueueDefaults): Parts {
-    const { counts, gate, parking: permit, partition, runtime, settings, store } = this.#options;
+    const { counts, gate, permits, partition, runtime, settings, store } = this.#options;
     const queue: OpenQueue = {
       runtime,
       partition,
@@ -336,10 +375,12 @@ export class QueuePartition implements HeldQueue {
       warn: (message, offset) => this.#warn(message, offset),
     };
     const locks = new QueueLocks(queue);
-    const parking = new QueueParking(queue, permit);
+    const parking = new QueueParking(queue, permits);
     const keyLimit = new KeyLimit(queue);
     const delivery = new QueueDelivery(queue, locks, parking, keyLimit);
-    return { window, locks, parking, keyLimit, delivery, changes: new JobChanges(queue) };
+    const endings = new JobEndings(queue);
+    const changes = new JobChanges(queue, endings);
+    return { window, locks, parking, keyLimit, delivery, changes, endings, defaults };
   }
 
   async #confirm(neededMs: number): Promise<void> {

@@ -8,10 +8,11 @@ import {
   MillraceError,
   type RequestOf,
 } from "@millrace/protocol";
-import { type QueuePage, queueProgress } from "@millrace/protocol/internal";
+import { isFailurePage, type QueuePage, queueProgress } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
+import { type FailedRun, FailurePages } from "./outcomes/failure-pages.js";
 import { ParkedJobs } from "./parking/parked-jobs.js";
-import { type FailedRun, QueueOutcomes } from "./queue-outcomes.js";
+import { QueueOutcomes } from "./queue-outcomes.js";
 import { interrupted, lengthOf, type QueueRange, QueueWindow } from "./queue-window.js";
 import { isRemovalPage, RemovedJobs } from "./removal/removed-jobs.js";
 
@@ -51,17 +52,27 @@ function outcomesOf(
 export function positionOf(window: QueueWindow<unknown>, clock: Times): QueuePosition {
   const { lockedCount, next, parked, releasedCount, removed, start } = window;
   const removals = removed.isEmpty ? NO_REMOVALS : removed.checksum;
+  const failures = window.outcomes.pages.summary;
   if (parked.count === 0) {
-    return positionOfRanges(window, clock, removals);
+    return positionOfRanges(window, clock, removals, failures);
   }
   const paged = {
-    ...positionOfRanges(window, clock, NO_REMOVALS),
+    ...positionOfRanges(window, clock, NO_REMOVALS, null),
     finished: next - start - lockedCount - releasedCount - parked.count,
     checksum: parked.checksum,
     timeMs: Math.floor(parked.timeAt(clock.monotonicMs())),
   };
   const atMs = Math.floor(clock.nowMs());
-  const progress = { done: [], tried: [], atMs, outcomesFrom: -1, failed: [], paged, removals };
+  const progress = {
+    done: [],
+    tried: [],
+    atMs,
+    outcomesFrom: -1,
+    failed: [],
+    paged,
+    removals,
+    failures,
+  };
   return { offset: start, progress: encodeCbor(progress, queueProgress) };
 }
 
@@ -69,10 +80,11 @@ function positionOfRanges(
   window: QueueWindow<unknown>,
   clock: Times,
   removals: number,
+  failures: FailurePages["summary"],
 ): QueuePosition {
   const { next, outcomes, ranges } = window;
   const start = ranges[0]?.first ?? next;
-  if (ranges.length === 0 && outcomes.from === start && removals === NO_REMOVALS) {
+  if (ranges.length === 0 && outcomes.from === start && removals === NO_REMOVALS && !failures) {
     return { offset: start, progress: null };
   }
   const monotonicMs = clock.monotonicMs();
@@ -94,7 +106,16 @@ function positionOfRanges(
   const atMs = Math.floor(clock.nowMs());
   const { recent, storable } = outcomes;
   const failed = storedRuns(storable);
-  const progress = { done, tried, atMs, outcomesFrom: storable.from, failed, recent, removals };
+  const progress = {
+    done,
+    tried,
+    atMs,
+    outcomesFrom: storable.from,
+    failed,
+    recent,
+    removals,
+    failures,
+  };
   return { offset: start, progress: encodeCbor(progress, queueProgress) };
 }
 
@@ -115,7 +136,8 @@ export function windowOf<Holder>(
   clock: Times,
   onLostPages?: () => void,
 ): QueueWindow<Holder> {
-  const { offset, pages = [], progress } = position;
+  const { offset, pages: allPages = [], progress } = position;
+  const pages = allPages.filter((page) => !isFailurePage(page));
   const stored = progress === null ? undefined : decoded(progress);
   const jobPages = pages.filter((page) => !isRemovalPage(page));
   let areLost = false;
@@ -123,6 +145,10 @@ export function windowOf<Holder>(
     areLost = true;
     onLostPages?.();
   });
+  window.outcomes.pages = new FailurePages(
+    allPages.filter(isFailurePage),
+    areLost ? null : stored?.failures,
+  );
   window.removed = new RemovedJobs(pages.filter(isRemovalPage), (at) => window.isUnfinished(at));
   const { removals = NO_REMOVALS } = stored ?? {};
   if (window.removed.isEmpty ? removals !== NO_REMOVALS : window.removed.checksum !== removals) {

@@ -101,6 +101,11 @@ export class QueueStore {
     return this.#next;
   }
 
+  /** Resolves when the writes that were asked for so far are durable. */
+  whenWritten(): Promise<void> {
+    return this.#next ?? this.#writing;
+  }
+
   /** Ends the retries. */
   close(reason: MillraceError): void {
     this.#failure = reason;

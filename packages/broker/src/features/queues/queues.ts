@@ -9,7 +9,7 @@ import type { PartitionName } from "../../util/partition-map.js";
 import { QueueGate } from "./control/queue-gate.js";
 import { JobNotes } from "./notes/job-notes.js";
 import type { QueueCounts } from "./open-queue.js";
-import { ParkingPermit } from "./parking/parking-permit.js";
+import { PagePermit, type PagePermits } from "./parking/page-permit.js";
 import { QueueHolder } from "./queue-holder.js";
 import { QueuePartition } from "./queue-partition.js";
 import { QueueSettings } from "./queue-settings.js";
@@ -72,18 +72,22 @@ export class Queues {
   readonly #gates = new Map<string, QueueGate>();
   /** Each ends the locks of a holder whose connection has closed. */
   readonly #graceTimers = new Set<Timer>();
-  readonly #parking: ParkingPermit;
+  readonly #permits: PagePermits;
   readonly #unsubscribe: () => void;
 
   constructor(services: QueueServices) {
     this.#services = services;
-    this.#parking = new ParkingPermit(services);
-    let mayPark = this.#parking.isGiven;
+    this.#permits = {
+      parkedJobs: new PagePermit(services, "parkedJobs"),
+      failurePages: new PagePermit(services, "failurePages"),
+    };
+    const countGiven = (): number => Object.values(this.#permits).filter((it) => it.isGiven).length;
+    let givenCount = countGiven();
     this.#unsubscribe = services.controller.subscribe(() => {
-      if (!mayPark && this.#parking.isGiven) {
-        mayPark = true;
+      if (givenCount < countGiven()) {
+        givenCount = countGiven();
         for (const queue of this.#all()) {
-          queue.wake();
+          queue.usePermits();
         }
       }
       this.notes.dropOutdated();
@@ -201,7 +205,7 @@ export class Queues {
       partition,
       settings,
       gate,
-      parking: this.#parking,
+      permits: this.#permits,
       capacity: this.#services.limits.queuePlaces ?? UNFINISHED_MAX,
       store: new QueueStore(this.#services, groupId, partition),
       counts: this.counts,

@@ -4,9 +4,9 @@ import { changedPages } from "@millrace/groups/internal";
 import { encodeGroupRecord } from "@millrace/protocol";
 import { deadLetterMarksGroup } from "@millrace/protocol/internal";
 import type { Position } from "../../cuts/coordinator-state.js";
-import { enableParking } from "../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { RestoredCluster, RestoredLog, StoredGroup, TopicPart } from "../feature-state.js";
+import { admitPages } from "./parking/copied-pages.js";
 import { truncateProgress } from "./truncate-progress.js";
 
 /** Stores the positions of committed transactions, and lowers those beyond the end of their log. */
@@ -52,13 +52,11 @@ export async function loadGroups(part: TopicPart): Promise<void> {
       return;
     }
     // A position beyond an incomplete partition would skip the records that get those offsets.
-    const offsets = Array.from(group.offsets, ([number, position]) => ({
+    const fitted = Array.from(group.offsets, ([number, position]) => ({
       ...truncateProgress(position, part.endOffsetOf(number)),
       partition: number,
     }));
-    if (offsets.some(({ pages }) => pages !== undefined)) {
-      await enableParking(broker);
-    }
+    const offsets = await Promise.all(fitted.map((position) => admitPages(broker, position)));
     const coordinator = await broker.groups.whenLoaded(groupId);
     part.assertCurrent();
     await coordinator.restoreOffsets({ groupId, share: group.share, topicId, offsets });

@@ -66,7 +66,7 @@ function truncateQueue(position: QueuePosition, atMs: number, endOffset: Offset)
     return undefined;
   }
   window.truncateTo(endOffset);
-  const pages = [...window.parked.pages, ...window.removed.pages];
+  const pages = [...window.parked.pages, ...window.removed.pages, ...window.outcomes.pages.pages];
   const { progress } = positionOf(window, clock);
   return { progress, pages: pages.length === 0 ? undefined : pages };
 }

@@ -2,7 +2,7 @@
 
 import { allBrokersSupport, versionOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import { copyOriginOf, dueTimeOf } from "@millrace/protocol/internal";
+import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import type { Lane } from "./delivery/lane.js";
@@ -102,12 +102,8 @@ export const findScheduled: NativeOperation<"findScheduled", SchedulingBroker> =
     const entry = await inTime(broker, records.get(wanted));
     const record = entry === undefined ? null : previewOf(controller.image, entry);
     const removal = record ? undefined : await inTime(broker, records.removal(wanted));
-    const { topicEnd: offset = null, wasDueAt: removedAt = 0 } = removal?.label ?? {};
-    // After a forced promotion, the source's offsets may belong to later jobs.
-    const isOwn = removal !== undefined && copyOriginOf(removal.envelopeKey) === undefined;
-    const removedBefore =
-      isOwn && offset !== null ? { partition: removal.partition, offset } : null;
-    return { body: { record, removedAt, removedBefore, jobToken: entry?.jobToken ?? "" } };
+    const { topicEnds = [], wasDueAt: removedAt = 0 } = removal?.label ?? {};
+    return { body: { record, removedAt, topicEnds, jobToken: entry?.jobToken ?? "" } };
   },
 };
 

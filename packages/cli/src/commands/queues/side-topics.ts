@@ -1,5 +1,6 @@
 // Finds the topics that a defined queue keeps beside its own: its results and its dead letters. A topic
 // of that name may have another purpose, so its records, or else its settings, must show that it is the queue's.
+// If the metadata says which topics the queue has created, it must be one of those too.
 
 import type { Admin } from "@millrace/client-admin";
 import { Consumer, type ConsumerRecord, deadLetterHeaders } from "@millrace/client-consumer";
@@ -98,10 +99,20 @@ export async function sideTopicsOf(
     });
   }
   const existing = new Set((await clients.admin.listTopics({ signal })).map(({ name }) => name));
+  const request = { groupId: queue, catchesUp: true };
+  const { client } = clients;
+  const { createdTopics = [] } = (
+    await client.request("any", "describeQueueSettings", request, { signal })
+  ).body;
+  // A queue of an earlier release has recorded nothing.
+  const mayBeOwn = (topic: string): boolean =>
+    createdTopics.includes(topic) || !createdTopics.includes(queue);
   const own: string[] = [];
   const foreign: string[] = [];
   for (const [topic, marks] of [...tests].filter(([name]) => existing.has(name))) {
-    const isOwn = await belongsToQueue(clients, topic, marks, signal).catch(falseIfUnreadable);
+    const isOwn =
+      mayBeOwn(topic) &&
+      (await belongsToQueue(clients, topic, marks, signal).catch(falseIfUnreadable));
     (isOwn ? own : foreign).push(topic);
   }
   return { own, foreign };

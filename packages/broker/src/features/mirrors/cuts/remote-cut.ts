@@ -105,7 +105,7 @@ export class RemoteCut {
     const leaders = new Set(topics.flatMap((it) => it.partitions.map(({ leaderId }) => leaderId)));
     const ask = async (nodeId: NodeId): Promise<Reading> => {
       const options = isRelease ? {} : patient;
-      const request = { cutId, isRelease };
+      const request = { cutId, isRelease, knowsFailures: true };
       return (await this.#client.request({ nodeId }, "readMirrorCut", request, options)).body;
     };
     return Promise.all(Array.from(leaders, ask));

@@ -10,7 +10,12 @@ import {
 } from "@millrace/protocol/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { GroupOffset } from "../../cluster-requests.js";
-import { countFinished, type QueueDefaults, truncateProgress } from "../../queues/shared.js";
+import {
+  countFinished,
+  type QueueDefaults,
+  recordQueue,
+  truncateProgress,
+} from "../../queues/shared.js";
 import type { Source, SourceGroup, SourceView } from "../sources/source.js";
 import { explained, type Settings, SettingsFollower } from "./follow-settings.js";
 import type { Pass } from "./pass.js";
@@ -64,7 +69,8 @@ export class GroupFollower {
         .map(({ topic }) => [topic.name, topic.topicId]),
     );
     const groups = await this.#source.groups();
-    const configs = (await this.#source.groupConfigs?.()) ?? new Map<string, Settings>();
+    const { groupConfigs = [], queues = [] } = (await this.#source.groupMetadata?.()) ?? {};
+    const configs = new Map<string, Settings>(groupConfigs.map((it) => [it.groupId, it.config]));
     const followed = new Set<string>();
     // Settings can precede their group's first position, and name no topic.
     const unplaced = new Set(configs.keys());
@@ -98,6 +104,13 @@ export class GroupFollower {
       }
     }
     await this.#settings.follow(pass, { configs, followed, unplaced });
+    await inParallel(
+      queues.filter(({ groupId }) => followed.has(groupId)),
+      ({ createdTopics, groupId, subscriptions }) => {
+        const createdTopicIds = createdTopics.flatMap((name) => topicIds.get(name) ?? []);
+        return recordQueue(pass.broker, { groupId, subscriptions, createdTopicIds });
+      },
+    );
   }
 
   async #copy(pass: Pass, group: SourceGroup, offsets: readonly GroupOffset[]): Promise<void> {

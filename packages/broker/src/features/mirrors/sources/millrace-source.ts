@@ -1,7 +1,7 @@
 // Another Millrace cluster as a source. The mirror is one of its clients.
 
 import { ClusterClient } from "@millrace/client-core";
-import type { Mirror } from "@millrace/controller/internal";
+import { allBrokersSupport, type Mirror } from "@millrace/controller/internal";
 import {
   errorCode,
   isMillraceError,
@@ -107,6 +107,7 @@ export class MillraceSource implements Source {
 
   async groups(): Promise<SourceGroup[]> {
     const client = this.#client;
+    const knowsFailures = allBrokersSupport(this.#broker.controller.image, "failurePages");
     const groupOf = (nodeId: NodeId, groupId: string, isQueue: boolean): SourceGroup => ({
       groupId,
       isQueue,
@@ -116,7 +117,7 @@ export class MillraceSource implements Source {
       },
       async offsets(view) {
         const fetch = async (withProgress: boolean, wanted: PartitionNames | null) => {
-          const request = { groupId, partitions: wanted, withProgress };
+          const request = { groupId, partitions: wanted, withProgress, knowsFailures };
           return (await client.request({ nodeId }, "offsetFetch", request)).body.partitions;
         };
         const all = await fetch(true, null);
@@ -155,10 +156,12 @@ export class MillraceSource implements Source {
     await this.#client.request("any", "blockMirrorSource", request);
   }
 
-  async groupConfigs(): Promise<Map<string, Readonly<Record<string, string>>>> {
+  async groupMetadata(): Promise<
+    Pick<ResponseOf<"describeMirrorSource">, "groupConfigs" | "queues">
+  > {
     const request = { pattern: NO_TOPICS, withGroups: true };
     const { body } = await this.#client.request("any", "describeMirrorSource", request);
-    return new Map(body.groupConfigs?.map(({ config, groupId }) => [groupId, config]));
+    return body;
   }
 
   async #readRegistry(path: string): Promise<unknown> {

@@ -83,8 +83,8 @@ export interface Source {
   ): Promise<void>;
   /** Takes a cut of the mirror's topics. The caller must release it. */
   takeCut?(): Promise<RemoteCut>;
-  /** Returns the settings of the groups that have some, by group id. */
-  groupConfigs?(): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>>;
+  /** Returns the settings of the groups that have some, and the objects of the queues. */
+  groupMetadata?(): Promise<Pick<ResponseOf<"describeMirrorSource">, "groupConfigs" | "queues">>;
   readonly registry?: SourceRegistry;
   close(): Promise<void>;
 }

@@ -24,6 +24,27 @@ export function applyRecord(
   record: AcknowledgedRecord,
   nowMs: number,
 ): boolean {
+  const { action, isComplete, offset } = record;
+  const { endings } = queue;
+  const announcesLetter = action === queueActions.renew && isComplete === true;
+  // A job with an adopted result needs no lock any more, and must get no dead letter.
+  const isKept = endings.isAdoptedFrom(holder, offset)
+    ? !announcesLetter
+    : applyToWindow(queue, holder, record, nowMs);
+  if (action !== queueActions.renew) {
+    endings.acknowledged(holder, offset);
+  } else if (announcesLetter && isKept) {
+    endings.announceLetter(holder, offset);
+  }
+  return isKept;
+}
+
+function applyToWindow(
+  queue: QueuePartition,
+  holder: QueueHolder,
+  record: AcknowledgedRecord,
+  nowMs: number,
+): boolean {
   const { action, attempt, delayMs, isComplete, offset } = record;
   const window = queue.openWindow();
   const span = { first: offset, last: offset };

@@ -11,6 +11,7 @@ import { mapSliced } from "../../../requests/slices.js";
 import { groupBy } from "../../../util/group-by.js";
 import { QueueHolder } from "../queue-holder.js";
 import type { QueueBroker } from "../services.js";
+import { recordSubscriptions } from "./queue-object.js";
 import { workerRights } from "./rights.js";
 
 type Request = RequestOf<"createQueue">;
@@ -46,6 +47,7 @@ async function createGroup(broker: QueueBroker, { groupId, topicId }: Request): 
   await enableQueuesAndStreams(broker);
   const groups = broker.groups.of(groupId);
   await groups.createQueue(groupId, defaults);
+  await recordSubscriptions(broker, groupId, [topic.name]);
   const all = await groups.queuePartitions(groupId);
   const started = new Set(all.filter((it) => it.topicId === topicId).map((it) => it.partition));
   const missing = [...topic.partitions.keys()].filter((partition) => !started.has(partition));

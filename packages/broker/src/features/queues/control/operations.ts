@@ -12,6 +12,7 @@ import { groupText } from "../../../requests/audit-texts.js";
 import { ofGroup } from "../../../requests/authorization.js";
 import { QueueSettings } from "../queue-settings.js";
 import type { QueueBroker } from "../services.js";
+import { createdTopicsOf } from "./queue-object.js";
 
 /** A broker that does not confirm a change within this time applies it when it has caught up. */
 const CONFIRM_TIMEOUT_MS = 2_000;
@@ -80,7 +81,7 @@ export const describeQueueSettings: NativeOperation<"describeQueueSettings", Que
   authorize: { group: "describe", whole: ofGroup },
   audit: "none",
   quota: "time",
-  async handle(broker, { catchesUp, groupId }) {
+  async handle(broker, { catchesUp, groupId }, { access }) {
     if (catchesUp) {
       await broker.freshMetadata.whenCurrent();
     }
@@ -90,7 +91,18 @@ export const describeQueueSettings: NativeOperation<"describeQueueSettings", Que
       maxRunningPerKey,
       rateLimit,
     } = new QueueSettings(groupId, broker);
-    return { body: { paused, rateLimit, maxRunning, maxRunningPerKey } };
+    const createdTopics = createdTopicsOf(broker.controller.image, groupId).filter((name) =>
+      access.shows("topic", name),
+    );
+    return {
+      body: {
+        paused,
+        rateLimit,
+        maxRunning,
+        maxRunningPerKey,
+        createdTopics: createdTopics.length > 0 ? createdTopics : undefined,
+      },
+    };
   },
 };
 

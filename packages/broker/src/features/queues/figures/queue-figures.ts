@@ -13,6 +13,7 @@ import { groupBy } from "../../../util/group-by.js";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { itemError } from "../../../util/wire-error.js";
 import { within } from "../../../util/within.js";
+import { coveredTopics, definedTopicOf } from "../control/queue-object.js";
 import type { QueueHolder } from "../queue-holder.js";
 import { windowOf } from "../queue-progress.js";
 import { type QueueDefaults, QueueSettings } from "../queue-settings.js";
@@ -57,7 +58,7 @@ function failed(broker: QueueBroker, partitionName: PartitionName, cause: unknow
 }
 
 /**
- * Describes all partitions of the topics in which the group has started. Runs on its coordinator.
+ * Describes all partitions of the queue's topics. Runs on its coordinator.
  * @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_COORDINATOR`, ...
  */
 export async function describeGroupQueues(
@@ -66,12 +67,16 @@ export async function describeGroupQueues(
   { onlyStarted = false } = {},
 ): Promise<QueueFigures[]> {
   const started = await broker.groups.of(groupId).queuePartitions(groupId);
-  const partitions = groupBy(started, ({ topicId }) => topicId).flatMap(([topicId, some]) => {
-    const all = broker.controller.image.topicsById.get(topicId)?.partitions ?? [];
-    return onlyStarted || all.length <= some.length
-      ? some
-      : all.map(({ partition }) => ({ topicId, partition }));
-  });
+  const { image } = broker.controller;
+  const byTopic = new Map(groupBy(started, ({ topicId }) => topicId));
+  const partitionsOf = (topicId: string): readonly PartitionName[] => {
+    const some = byTopic.get(topicId) ?? [];
+    const all = image.topicsById.get(topicId)?.partitions ?? [];
+    return all.length <= some.length ? some : all.map(({ partition }) => ({ topicId, partition }));
+  };
+  const partitions = onlyStarted
+    ? started
+    : coveredTopics(image, groupId, started).flatMap(partitionsOf);
   const byLeader = groupBy(
     partitions.map(({ partition, topicId }) => ({ topicId, partition })),
     (it) => broker.partitions.currentLeader(it.topicId, it.partition)?.leaderId ?? broker.nodeId,
@@ -211,7 +216,11 @@ export async function currentState(
     return { defaults: first.defaults, window: used, arePagesFull };
   }
   const { defaults, position } = withPages ? first : await store.read({ withPages: true });
-  if (position === null && first.readsTopic === true) {
+  if (
+    position === null &&
+    (first.readsTopic === true ||
+      definedTopicOf(broker.controller.image, groupId) === partition.topicId)
+  ) {
     // No worker has opened this partition yet, so its jobs wait from where the first one will start.
     const settings = new QueueSettings(groupId, broker);
     const start = await settings.startOffset(partition, defaults, broker.runtime.clock.nowMs());

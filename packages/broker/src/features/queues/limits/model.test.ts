@@ -6,6 +6,7 @@ import { changeResults, jobChanges, queueActions } from "@millrace/protocol/inte
 import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { JobNotes } from "../notes/job-notes.js";
+import { JobEndings } from "../outcomes/job-endings.js";
 import { QueueParking } from "../parking/queue-parking.js";
 import { QueueDelivery } from "../queue-delivery.js";
 import { QueueHolder } from "../queue-holder.js";
@@ -71,7 +72,10 @@ function openLeader(world) {
     storeNow: () => Promise.resolve(store()),
   };
   const locks = new QueueLocks(queue);
-  const parking = new QueueParking(queue, { isGiven: true });
+  const parking = new QueueParking(queue, {
+    parkedJobs: { isGiven: true },
+    failurePages: { isGiven: true },
+  });
   const store = () => {
     const { onStored, position } = parking.snapshot();
     stored.position = { offset: position.offset, progress: position.progress };
@@ -85,7 +89,7 @@ function openLeader(world) {
     onStored();
   };
   const delivery = new QueueDelivery(queue, locks, parking, new KeyLimit(queue));
-  return { window, locks, delivery, store, changes: new JobChanges(queue) };
+  return { window, locks, delivery, store, changes: new JobChanges(queue, new JobEndings(queue)) };
 }
 
 class Model {

@@ -6,17 +6,18 @@ import type { TopicImage } from "@millrace/controller";
 import { configuredGroups, groupConfig, limitedTopicOf } from "@millrace/controller/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
+import { coveredTopics } from "../control/queue-object.js";
 import type { QueueBroker } from "../services.js";
 
-/** Returns the topics in which the queue has started. Runs on its coordinator. */
+/** Returns the queue's topics. Runs on its coordinator. */
 export async function topicsOfQueue(
   { controller, groups }: QueueBroker,
   groupId: string,
 ): Promise<TopicImage[]> {
   try {
     const started = await groups.of(groupId).queuePartitions(groupId);
-    const topicIds = new Set(started.map(({ topicId }) => topicId));
-    return [...topicIds].flatMap((topicId) => controller.image.topicsById.get(topicId) ?? []);
+    const topicIds = coveredTopics(controller.image, groupId, started);
+    return topicIds.flatMap((topicId) => controller.image.topicsById.get(topicId) ?? []);
   } catch (error) {
     // A setting may precede the queue's first worker.
     if (isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND") {

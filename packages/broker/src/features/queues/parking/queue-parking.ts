@@ -2,28 +2,30 @@
 
 import { jobClock } from "@millrace/runtime/internal";
 import type { OpenQueue } from "../open-queue.js";
+import { FAILURE_BYTES_MAX } from "../outcomes/failure-pages.js";
 import { positionOf } from "../queue-progress.js";
 import type { Snapshot } from "../queue-store.js";
-import type { ParkingPermit } from "./parking-permit.js";
+import type { PagePermits } from "./page-permit.js";
 
 export class QueueParking {
   readonly #queue: OpenQueue;
-  readonly #permit: ParkingPermit;
+  readonly #permits: PagePermits;
 
-  constructor(queue: OpenQueue, permit: ParkingPermit) {
+  constructor(queue: OpenQueue, permits: PagePermits) {
     this.#queue = queue;
-    this.#permit = permit;
+    this.#permits = permits;
   }
 
   /** Jobs are parked here, so that the window and the pages change in one write. */
   snapshot(): Snapshot {
     const { runtime, store, window } = this.#queue;
     const { parked, removed } = window;
-    if (!store.arePagesFull && this.#permit.isGiven) {
+    if (!store.arePagesFull && this.#permits.parkedJobs.isGiven) {
       window.park(this.#queue.nowMs());
     }
-    const changes = [...parked.changes, ...removed.changes];
     window.outcomes.noteStart(window.start, runtime.clock.nowMs());
+    this.#fitFailures();
+    const changes = [...parked.changes, ...removed.changes, ...window.outcomes.pages.changes];
     const position = positionOf(window, jobClock(runtime.clock));
     if (changes.length === 0) {
       return { position, onStored: () => undefined };
@@ -31,10 +33,26 @@ export class QueueParking {
     const onStored = (): void => {
       parked.stored(changes);
       removed.stored(changes);
+      window.outcomes.pages.stored(changes);
       this.wakeWhenDue(this.#queue.nowMs());
       this.#queue.wake();
     };
     return { position: { ...position, pages: changes }, onStored };
+  }
+
+  /** Pages hold the failures of the last hour. They give way to parked jobs, which are unfinished work. */
+  #fitFailures(): void {
+    const { store, window } = this.#queue;
+    const { failed, from, needsPages, pages, recent } = window.outcomes;
+    if (needsPages && this.#permits.failurePages.isGiven) {
+      pages.begin(from, failed);
+    } else if (needsPages) {
+      this.#permits.failurePages.request();
+    }
+    if (pages.isInUse) {
+      pages.forgetBefore(recent?.from ?? 0);
+      pages.trim(store.arePagesFull ? 0 : FAILURE_BYTES_MAX);
+    }
   }
 
   /** Brings due jobs into the window, and begins to park the delayed jobs of a full one. */
@@ -48,10 +66,10 @@ export class QueueParking {
       }
     }
     if (!store.arePagesFull && window.needsParking(nowMs)) {
-      if (this.#permit.isGiven) {
+      if (this.#permits.parkedJobs.isGiven) {
         this.#queue.storeLater();
       } else {
-        this.#permit.request();
+        this.#permits.parkedJobs.request();
       }
     }
   }

@@ -5,6 +5,7 @@ import { type DecodedRecord, MillraceError, type Offset } from "@millrace/protoc
 import { changeResults, jobChanges } from "@millrace/protocol/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import type { OpenQueue } from "../open-queue.js";
+import type { JobEndings } from "../outcomes/job-endings.js";
 import type { QueueHolder } from "../queue-holder.js";
 import { UNCOMMITTED } from "../queue-settings.js";
 import { lengthOf, type Span } from "../queue-window.js";
@@ -34,12 +35,16 @@ const COUNTED_BYTES = 512 * 1024;
 /** One step of a sweep changes this many pages, so that one write holds it. */
 const SWEPT_PAGES_MAX = 16;
 
+const LETTER_CHECK_MS = 10;
+
 const one = (offset: Offset): Span => ({ first: offset, last: offset });
 
 export class JobChanges {
   readonly #queue: OpenQueue;
+  readonly #endings: JobEndings;
 
-  constructor(queue: OpenQueue) {
+  constructor(queue: OpenQueue, endings: JobEndings) {
+    this.#endings = endings;
     this.#queue = queue;
   }
 
@@ -62,6 +67,9 @@ export class JobChanges {
       const record = mayMatter ? await this.#read(cursor, offset) : undefined;
       if (record !== undefined && record.timestamp === (timestamp ?? record.timestamp)) {
         await this.#makeRoom();
+        while (this.#endings.awaitsLetter(offset)) {
+          await this.#queue.runtime.clock.sleep(LETTER_CHECK_MS);
+        }
         results[index] = change === jobChanges.remove ? this.#remove(record) : this.#retry(record);
       }
     }

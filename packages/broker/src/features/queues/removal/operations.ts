@@ -10,6 +10,7 @@ import { MillraceError, type RequestOf } from "@millrace/protocol";
 import { changeResults, jobChanges } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { groupText } from "../../../requests/audit-texts.js";
+import { definedTopicOf } from "../control/queue-object.js";
 import { workerRights } from "../control/rights.js";
 import { whenStored } from "../member-requests.js";
 import { QueueHolder } from "../queue-holder.js";
@@ -40,7 +41,7 @@ async function enableRemovals({ controller }: QueueBroker): Promise<void> {
 }
 
 /** @throws MillraceError `POLICY_VIOLATION` if another cluster runs the jobs, whatever happens here */
-function demandOwn({ controller }: QueueBroker, { topicId }: Target): void {
+export function demandOwn({ controller }: QueueBroker, { topicId }: Pick<Target, "topicId">): void {
   const readOnly = readOnlyReason(controller.image, topicId);
   if (readOnly !== undefined) {
     throw new MillraceError("POLICY_VIOLATION", `the jobs cannot be changed here: ${readOnly}`);
@@ -64,7 +65,11 @@ async function withQueue<Result>(
   demandOwn(broker, target);
   // Opening a queue would fix its start in a topic that it does not read.
   const { position, readsTopic } = await new QueueStore(broker, groupId, partition).read();
-  if (position === null && readsTopic !== true) {
+  if (
+    position === null &&
+    readsTopic !== true &&
+    definedTopicOf(broker.controller.image, groupId) !== target.topicId
+  ) {
     return undefined;
   }
   if (target.change === jobChanges.remove) {

@@ -1,7 +1,12 @@
 // Reads the records of a led partition that have a name. The partition's index gives their offsets.
 
 import { textBytes } from "@millrace/client-core";
-import { type DecodedRecord, isMillraceError, type Offset } from "@millrace/protocol";
+import {
+  type DecodedRecord,
+  isMillraceError,
+  MillraceError,
+  type Offset,
+} from "@millrace/protocol";
 import {
   JOB_TOKEN_HEADER,
   LETTER_OFFSET_HEADER,
@@ -114,19 +119,61 @@ export async function visitNamed(
   return offset < end ? offset : null;
 }
 
+const hashesOf = ({ partitions }: Broker, { bytes, kinds }: RecordName): number[] =>
+  kinds.map((kind) => partitions.names.indexes.hash.of(bytes, kind));
+
+/** Answers from memory. False means that no record has the name; true means nothing. */
+export const mayHaveName = (
+  broker: Broker,
+  { logStartOffset, names }: Partition,
+  name: RecordName,
+): boolean =>
+  names.index.mayHave(hashesOf(broker, name), { from: logStartOffset, sinceMs: 0, limit: 1 });
+
+/**
+ * Resolves to the rising offsets from `from` on whose records may have the name.
+ * @throws MillraceError `OFFSET_NOT_AVAILABLE` while the index is being built
+ */
+export async function offsetsOfName(
+  broker: Broker,
+  { logStartOffset, names, partition, topic }: Partition,
+  name: RecordName,
+  from: Offset,
+): Promise<Offset[]> {
+  names.expectLookUps();
+  const query = {
+    from: Math.max(from, logStartOffset),
+    sinceMs: 0,
+    limit: Number.MAX_SAFE_INTEGER,
+  };
+  const found = names.index.find(hashesOf(broker, name), query);
+  const matches = await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch(
+    (error: unknown) => {
+      throw isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
+        ? new MillraceError(
+            "OFFSET_NOT_AVAILABLE",
+            `the index of ${topic}-${partition} is being built; try again`,
+          )
+        : error;
+    },
+  );
+  return [...new Set([...matches.values()].flat())].sort((one, other) => one - other);
+}
+
 async function candidatesOf(
-  { partitions, runtime }: Broker,
+  broker: Broker,
   { names }: Partition,
-  { bytes, kinds }: RecordName,
+  name: RecordName,
   { end, from }: { readonly from: Offset; readonly end: Offset },
 ): Promise<Candidates> {
   names.expectLookUps();
-  const hashes = kinds.map((kind) => partitions.names.indexes.hash.of(bytes, kind));
+  const hashes = hashesOf(broker, name);
   const found = names.index.find(hashes, { from, sinceMs: 0, limit: REQUEST_OFFSETS });
-  const matches = await within(runtime.clock, BUILD_WAIT_MS, found).catch((error: unknown) =>
-    isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
-      ? undefined
-      : Promise.reject(error),
+  const matches = await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch(
+    (error: unknown) =>
+      isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
+        ? undefined
+        : Promise.reject(error),
   );
   const offsets = [...(matches?.values() ?? [])].flat().sort((one, other) => one - other);
   const knownTo = Math.min(

@@ -11,7 +11,7 @@ import {
   TTL_HEADER,
 } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
-import { type Entry, withMovedExpiry } from "../log/entry.js";
+import { type Entry, originOf, withMovedExpiry } from "../log/entry.js";
 
 type Headers = Entry["headers"];
 
@@ -33,10 +33,19 @@ export const lastingHeaders = (headers: Headers): Headers =>
     ({ key }) => ![...envelopeHeaders, EXPIRY_HEADER, RECORD_COPY_HEADER].includes(key),
   );
 
+/** A delivery vouches for the token of a job without an id. One that is another job's is marked as a copy. */
+function withCheckedToken(entry: Entry, headers: Headers): Headers {
+  const { jobToken, label } = entry;
+  const isCopied = jobToken !== undefined && !label?.name && jobToken !== originOf(entry).token;
+  return isCopied && !headers.some(({ key }) => key === RECORD_COPY_HEADER)
+    ? [...headers, { key: RECORD_COPY_HEADER, value: new Uint8Array(0) }]
+    : headers;
+}
+
 /** Returns the record with that timestamp. Its `ttlMs` begins then, however late that is. */
 export function deliveredAt(entry: Entry, nowMs: number): RecordInput {
   const { dueAtMs, headers, key, value } = entry;
-  const own = ownHeaders(entry);
+  const own = withCheckedToken(entry, ownHeaders(entry));
   const ttl = headers.findLast((header) => header.key === TTL_HEADER)?.value;
   const ttlMs = ttl ? Number(decoder.decode(ttl)) : Number.NaN;
   if (!Number.isSafeInteger(ttlMs)) {

@@ -242,7 +242,11 @@ export function receiptOf(
 }
 
 /** Returns the receipt that tells for an hour that a delayed job was removed. */
-export function removalOf(entry: EntryHead, nowMs: number, topicEnd: Offset | null): EntryContent {
+export function removalOf(
+  entry: EntryHead,
+  nowMs: number,
+  topicEnds: readonly Offset[],
+): EntryContent {
   const { label, partition, topicId } = entry;
   const name = label?.kind === "record" ? label.name : "";
   const wasDueAt = Math.floor(nowMs);
@@ -255,7 +259,7 @@ export function removalOf(entry: EntryHead, nowMs: number, topicEnd: Offset | nu
       origin: originOf(entry),
       wasDueAt,
       isRemoval: true,
-      topicEnd,
+      topicEnds,
     },
     key: null,
     value: null,

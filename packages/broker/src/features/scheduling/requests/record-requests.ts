@@ -17,13 +17,14 @@ import {
   nameOf,
   newKey,
   openEnvelope,
+  originOf,
   receiptOf,
   removalOf,
 } from "../log/entry.js";
 import { tombstoneOf } from "../log/schedule-log.js";
 import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
 import { type Authorize, demandWritable } from "./change-checks.js";
-import { ANSWER_MS, takenIds, topicEndOf } from "./topic-questions.js";
+import { ANSWER_MS, takenIds, topicEndsOf } from "./topic-questions.js";
 
 /** The pause before another look at a record whose delivery has begun. */
 const DELIVERY_MS = 10;
@@ -89,17 +90,13 @@ export class RecordRequests {
     const { services } = this.#context;
     // The topic is asked outside the rounds, which must not wait for its leader.
     const seen = await this.get(id);
-    const end = seen?.label?.name ? await topicEndOf(services, seen) : null;
+    const ends = seen?.label?.name ? await topicEndsOf(services, seen.topicId) : [];
     return await this.#change(id, async (entry) => {
       authorize(entry);
       this.#demandOwn(entry);
       await enableLabels(services);
       const { clock, random } = services.runtime;
-      const receipt = removalOf(
-        entry,
-        clock.nowMs(),
-        entry.partition === seen?.partition ? end : null,
-      );
+      const receipt = removalOf(entry, clock.nowMs(), ends);
       return await this.#cancel(entry, [enclose(receipt, newKey(random))]);
     });
   }
@@ -280,7 +277,9 @@ export class RecordRequests {
       return holder && isDeliverable(holder) ? await this.#read(holder.offset) : undefined;
     }
     const movedOnes = await names.find(id.token ? nameOf.token(id.token) : nameOf.place(id.offset));
-    const newest = movedOnes.findLast(isDeliverable);
+    const waiting = movedOnes.filter(isDeliverable);
+    // Another record may have copied the token into its headers.
+    const newest = waiting.findLast((it) => originOf(it).token === id.token) ?? waiting.at(-1);
     const entry = newest === undefined ? undefined : await this.#read(newest.offset);
     return entry ? (isFor(entry, id) ? entry : undefined) : await this.#atPlace(id);
   }

@@ -70,20 +70,31 @@ export async function takenIds(
   return { differs, isComplete: !answers.includes(false) };
 }
 
-/** Resolves to the high watermark of the record's partition; null if its leader does not tell. */
-export async function topicEndOf(
-  { nodes, partitions, runtime }: SchedulerServices,
-  { partition, topicId }: EntryHead,
-): Promise<Offset | null> {
-  const leaderId = partitions.currentLeader(topicId, partition)?.leaderId ?? -1;
-  const wanted = { topicId, partition, timestamp: LATEST_TIMESTAMP, currentLeaderEpoch: -1 };
-  const response = nodes.request(
-    leaderId,
-    "listOffsets",
-    { isolationLevel: 0, partitions: [wanted] },
-    options,
-  );
-  const answer = await within(runtime.clock, ANSWER_MS, response).catch(() => undefined);
-  const listed = answer?.body.partitions[0];
-  return listed?.errorCode === 0 ? listed.offset : null;
+/** Resolves to the high watermark of each partition of the topic; -1 where its leader does not tell. */
+export async function topicEndsOf(
+  { controller, nodes, runtime }: SchedulerServices,
+  topicId: TopicId,
+): Promise<Offset[]> {
+  const all = controller.image.topicsById.get(topicId)?.partitions ?? [];
+  const ends = all.map(() => -1);
+  const asked = groupBy(all, ({ leader }) => leader).map(async ([leaderId, led]) => {
+    const partitions = led.map(({ partition }) => ({
+      topicId,
+      partition,
+      timestamp: LATEST_TIMESTAMP,
+      currentLeaderEpoch: -1,
+    }));
+    const response = nodes.request(
+      leaderId,
+      "listOffsets",
+      { isolationLevel: 0, partitions },
+      options,
+    );
+    const { body } = await within(runtime.clock, ANSWER_MS, response);
+    for (const { errorCode, offset, partition } of body.partitions) {
+      ends[partition] = errorCode === 0 ? offset : -1;
+    }
+  });
+  await Promise.allSettled(asked);
+  return ends;
 }

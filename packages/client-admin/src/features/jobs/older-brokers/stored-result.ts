@@ -8,8 +8,8 @@ import {
   parseJobRecord,
   resultsTopicOf,
 } from "@millrace/protocol/internal";
-import type { StoredResult } from "../queue-types.js";
-import type { JobQuery } from "./find-job.js";
+import type { StoredResult } from "../../queue-types.js";
+import type { JobQuery } from "../job-query.js";
 import { type SearchedRecord, searchTopic } from "./search-records.js";
 
 const WHOLE = 0x7fffffff;

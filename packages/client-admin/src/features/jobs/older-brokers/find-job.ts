@@ -1,7 +1,6 @@
 // Finds the jobs that have an id, in the schedule and in the queue's topic. Several can share one: a
 // debounce replaces only a delayed job, and a replayed dead letter keeps its id.
 
-import type { Duration } from "@millrace/client-core";
 import { isMillraceError, type Offset } from "@millrace/protocol";
 import {
   delayedJobId,
@@ -12,18 +11,18 @@ import {
   parseScheduleId,
   type ScheduleId,
 } from "@millrace/protocol/internal";
-import { type AdminContext, type CallOptions, call, knownTopic } from "../../calls/call.js";
-import { findRecord } from "../../topics/find-record.js";
-import { askLeader, tokenOfJob } from "../queue-jobs.js";
-import type { DelayedJob, JobIdentifier, JobName, JobPosition, QueueJob } from "../queue-types.js";
-import { findScheduled, type ScheduledRecord, type ScheduledState } from "../scheduled.js";
-
-/** The queue that a look-up is about, and the options of its call. */
-export interface JobQuery {
-  readonly context: AdminContext;
-  readonly groupId: string;
-  readonly options: CallOptions<Duration>;
-}
+import { call, knownTopic } from "../../../calls/call.js";
+import { findRecord } from "../../../topics/find-record.js";
+import { askLeader, tokenOfJob } from "../../queue-jobs.js";
+import type {
+  DelayedJob,
+  JobIdentifier,
+  JobName,
+  JobPosition,
+  QueueJob,
+} from "../../queue-types.js";
+import { findScheduled, type ScheduledRecord, type ScheduledState } from "../../scheduled.js";
+import type { JobQuery } from "../job-query.js";
 
 export interface JobsOfId {
   /** The name under which the jobs' results and dead letters are found. */
@@ -40,6 +39,11 @@ export interface JobsOfId {
 
 /** The clocks of senders, workers and brokers are taken to agree within this time. */
 export const SKEW_MS = 600_000;
+
+const olderClusters = new WeakSet<object>();
+
+/** Whether the client has had to look for a job this way. */
+export const hasMetOlderBrokers = (client: object): boolean => olderClusters.has(client);
 
 type Named = Exclude<JobName, JobPosition> | JobIdentifier;
 
@@ -63,6 +67,7 @@ export async function jobAt(
  */
 export async function jobsOfId(query: JobQuery, name: Named, wantsAll = false): Promise<JobsOfId> {
   const { topic } = name;
+  olderClusters.add(query.context.client);
   if ("recordId" in name) {
     return await byRecordId(query, { topic, jobId: name.recordId }, wantsAll);
   }
@@ -164,15 +169,16 @@ const hasArrived = (
  * broker's, and an id is often added again right after its removal.
  */
 function isLastRemoval(
-  { removedAt, removedBefore }: ScheduledState,
+  { removedAt, topicEnds = [] }: ScheduledState,
   jobs: readonly QueueJob[],
   last: Position | undefined,
 ): boolean {
   if (jobs.some(isUnfinished)) {
     return false;
   }
-  if (removedBefore && removedBefore.partition === last?.partition) {
-    return last.offset < removedBefore.offset;
+  const end = topicEnds[last?.partition ?? -1] ?? -1;
+  if (last !== undefined && end >= 0) {
+    return last.offset < end;
   }
   const [newest] = jobs;
   const hasBrokersTime = newest !== undefined && tokenOfJob(newest) !== undefined;

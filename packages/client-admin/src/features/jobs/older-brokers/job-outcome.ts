@@ -5,20 +5,14 @@ import { type JobRecord, jobIdAt } from "@millrace/protocol/internal";
 import type {
   JobIdentifier,
   JobName,
+  JobPosition,
   JobStatus,
   QueueJob,
   StoredResult,
-  UnknownJob,
-} from "../queue-types.js";
+} from "../../queue-types.js";
+import { type JobQuery, noContent, removedBeforeTopic, unknownAt } from "../job-query.js";
 import { findLetter, isOpen } from "./dead-letter.js";
-import {
-  isUnfinished,
-  type JobQuery,
-  type JobsOfId,
-  jobAt,
-  jobsOfId,
-  SKEW_MS,
-} from "./find-job.js";
+import { isUnfinished, type JobsOfId, jobAt, jobsOfId, SKEW_MS } from "./find-job.js";
 import { searchTopic } from "./search-records.js";
 import { findResult, recordOfLastResult } from "./stored-result.js";
 
@@ -36,26 +30,9 @@ interface Wishes {
   readonly withResult: boolean;
 }
 
-const noContent = { key: null, value: null, valueBytes: 0 };
-
-const unknownAt = (topic: string, position?: Omit<JobRecord, "timestamp">): UnknownJob => ({
-  state: "unknown",
-  attempts: null,
-  topic,
-  partition: position?.partition ?? null,
-  offset: position?.offset ?? null,
-});
-
-/** Resolves to the state that `queues.job` shows. */
-export async function jobStatus(
-  query: JobQuery,
-  name: JobName | JobIdentifier,
-): Promise<JobStatus> {
-  if ("offset" in name) {
-    const job = await jobAt(query, name);
-    return job === undefined ? unknownAt(name.topic, name) : await withError(query, job);
-  }
-  return (await currentOutcome(query, name, { withResult: false })).status;
+export async function statusAt(query: JobQuery, position: JobPosition): Promise<JobStatus> {
+  const job = await jobAt(query, position);
+  return job === undefined ? unknownAt(position.topic, position) : await withError(query, job);
 }
 
 /** Resolves to an unfinished job of the id if it has any, and else to its newest job. */
@@ -96,8 +73,7 @@ async function newestAmong(
     return { status: delayed, jobId, record: forgotten ?? newest };
   }
   if (removedAt !== undefined) {
-    const nowhere = { topic, partition: -1, offset: -1, timestamp: removedAt, ...noContent };
-    return { status: { state: "removed", attempts: 0, ...nowhere, jobId }, jobId };
+    return { status: removedBeforeTopic(topic, jobId, removedAt), jobId };
   }
   if (forgotten !== undefined) {
     return await complete(query, { jobId, record: forgotten, job: undefined }, wishes);

@@ -9,10 +9,11 @@ import {
   jobIdAt,
   RECORD_ID_HEADER,
 } from "@millrace/protocol/internal";
-import { call, knownTopic } from "../../calls/call.js";
-import { atCoordinator } from "../../groups/groups.js";
-import type { QueueJob } from "../queue-types.js";
-import { type JobQuery, SKEW_MS } from "./find-job.js";
+import { call, knownTopic } from "../../../calls/call.js";
+import { atCoordinator } from "../../../groups/groups.js";
+import type { QueueJob } from "../../queue-types.js";
+import type { JobQuery } from "../job-query.js";
+import { SKEW_MS } from "./find-job.js";
 import { type SearchedRecord, searchTopic } from "./search-records.js";
 
 const PREFIX = "__dlq.errors.";

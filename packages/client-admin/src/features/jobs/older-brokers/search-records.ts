@@ -6,8 +6,9 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { call, currentTopic, knownTopic } from "../../calls/call.js";
-import { type JobQuery, newestFirst } from "./find-job.js";
+import { call, currentTopic, knownTopic } from "../../../calls/call.js";
+import type { JobQuery } from "../job-query.js";
+import { newestFirst } from "./find-job.js";
 
 type Found = NonNullable<ResponseOf<"searchRecords">["record"]>;
 

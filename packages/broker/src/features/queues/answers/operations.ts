@@ -1,0 +1,101 @@
+// The requests about a queue's jobs that any broker answers whole (ADR 49).
+
+import { MillraceError } from "@millrace/protocol";
+import { jobChanges, recordIdProblem } from "@millrace/protocol/internal";
+import type { NativeOperation } from "../../../handlers/base/handler.js";
+import { groupText } from "../../../requests/audit-texts.js";
+import { groupResource, ofGroup, topicResource } from "../../../requests/authorization.js";
+import type { QueueBroker } from "../services.js";
+import { catchUp, demandAnswering, demandTopic } from "./asking.js";
+import { changeJobsOfId } from "./change-job.js";
+import { answerForId, answerForPlace } from "./job-answer.js";
+import { QueueReader } from "./queue-reader.js";
+import { countDelayed, figuresOf, JobSweep } from "./sweep-jobs.js";
+
+/** A change needs more, depending on the jobs that it finds. */
+const readerRights = {
+  group: "describe",
+  topic: "read",
+  whole: ({ groupId, topic }: { readonly groupId: string; readonly topic: string }) => [
+    topicResource(topic),
+    groupResource(groupId),
+  ],
+} as const;
+
+const verbOf = (change: number): string => (change === jobChanges.remove ? "remove" : "retry");
+
+async function prepare(broker: QueueBroker): Promise<void> {
+  demandAnswering(broker);
+  await catchUp(broker);
+}
+
+function checkedId(jobId: string | null): string {
+  const problem = recordIdProblem(jobId ?? "");
+  if (jobId === null || problem !== undefined) {
+    throw new MillraceError("INVALID_REQUEST", `jobId: ${problem}`);
+  }
+  return jobId;
+}
+
+export const findJob: NativeOperation<"findJob", QueueBroker> = {
+  authorize: readerRights,
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, { access }) {
+    await prepare(broker);
+    const { jobId, place, topic } = request;
+    const reader = new QueueReader(broker, request, access);
+    if (place === null) {
+      return { body: await answerForId(reader, { ...request, jobId: checkedId(jobId) }) };
+    }
+    if (jobId === null && place.partition >= reader.topic.partitions.length) {
+      const message = `topic ${topic} has no partition ${place.partition}`;
+      throw new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", message);
+    }
+    return { body: await answerForPlace(reader, place, request) };
+  },
+};
+
+export const changeJob: NativeOperation<"changeJob", QueueBroker> = {
+  authorize: readerRights,
+  audit: ({ change, groupId }) => [`${groupText(groupId)} ${verbOf(change)} the jobs of an id`],
+  quota: "time",
+  async handle(broker, request, { access }) {
+    checkedId(request.jobId);
+    await prepare(broker);
+    return { body: await changeJobsOfId(new QueueReader(broker, request, access), request) };
+  },
+};
+
+export const sweepJobs: NativeOperation<"sweepJobs", QueueBroker> = {
+  authorize: { group: "describe", whole: ofGroup },
+  audit(request) {
+    const states = (["delayed", "waiting", "retrying"] as const).filter((state) => request[state]);
+    return [
+      `${groupText(request.groupId)} ${verbOf(request.change)} all ${states.join(" and ")} jobs`,
+    ];
+  },
+  quota: "time",
+  async handle(broker, request, { access }) {
+    await prepare(broker);
+    return { body: await new JobSweep(broker, request, access).run() };
+  },
+};
+
+export const countJobs: NativeOperation<"countJobs", QueueBroker> = {
+  authorize: readerRights,
+  audit: "none",
+  quota: "time",
+  async handle(broker, request) {
+    await prepare(broker);
+    // A job moves from the schedule to its topic, so this order cannot miss it.
+    const delayed = await countDelayed(broker, demandTopic(broker, request.topic));
+    const partitions = await figuresOf(broker, request);
+    const sum = (field: "delayed" | "running" | "waiting"): number =>
+      partitions.reduce((total, partition) => total + partition[field], 0);
+    // A leader's "delayed" records have been delivered, and wait for their next attempt.
+    return {
+      body: { delayed, waiting: sum("waiting"), running: sum("running"), retrying: sum("delayed") },
+    };
+  },
+};

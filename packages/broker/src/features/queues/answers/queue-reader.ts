@@ -1,0 +1,113 @@
+// Reads a queue's jobs in one topic from the leaders of its partitions. Each partition gets one request
+// at a time, and the questions that arrive meanwhile share the next.
+
+import type { TopicImage } from "@millrace/controller";
+import type { Offset, RequestOf, ResponseOf } from "@millrace/protocol";
+import { READ_JOBS_MAX } from "@millrace/protocol/internal";
+import type { Access } from "../../../security/access.js";
+import type { QueueBroker } from "../services.js";
+import { askNode, demandTopic, leaderOf } from "./asking.js";
+import type { FoundJob } from "./job-rules.js";
+
+type Request = RequestOf<"readJobs">;
+type Response = ResponseOf<"readJobs">;
+export type JobPlace = NonNullable<RequestOf<"findJob">["place"]>;
+
+interface Round {
+  readonly names: Request["names"][number][];
+  readonly places: Request["places"][number][];
+  readonly response: Promise<Response>;
+  isSent: boolean;
+}
+
+export class QueueReader {
+  readonly broker: QueueBroker;
+  readonly groupId: string;
+  readonly topicName: string;
+  /** The rights of the client. */
+  access: Access;
+  /** The last request of each partition, until its response. */
+  readonly #rounds = new Map<number, Round>();
+
+  constructor(
+    broker: QueueBroker,
+    { groupId, topic }: { readonly groupId: string; readonly topic: string },
+    access: Access,
+  ) {
+    this.broker = broker;
+    this.groupId = groupId;
+    this.topicName = topic;
+    this.access = access;
+  }
+
+  /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
+  get topic(): TopicImage {
+    return demandTopic(this.broker, this.topicName);
+  }
+
+  /** Whether the queue is one of `defineQueue`, whose results and dead letters have known topics. */
+  get isDefined(): boolean {
+    return this.groupId === this.topicName;
+  }
+
+  /** Resolves to the records of a partition that carry the name, newest first. */
+  async named(partition: number, name: string, isThorough: boolean): Promise<FoundJob[]> {
+    const round = this.#nextRound(partition);
+    const index = round.names.push({ name, isThorough }) - 1;
+    return ((await round.response).named[index] ?? []).map((job) => ({ ...job, partition }));
+  }
+
+  /** @param hasResult lets the leader finish the job */
+  async placed(
+    { offset, partition, timestamp }: JobPlace,
+    hasResult = false,
+  ): Promise<FoundJob | undefined> {
+    // A recreated topic may have fewer partitions.
+    if (partition >= this.topic.partitions.length) {
+      return undefined;
+    }
+    const round = this.#nextRound(partition);
+    const index = round.places.push({ offset, timestamp, hasResult }) - 1;
+    const job = (await round.response).placed[index];
+    return job ? { ...job, partition } : undefined;
+  }
+
+  /** Resolves to those of the offsets that have no unfinished job. The leader reads no record for it. */
+  async ended(partition: number, watched: readonly Offset[]): Promise<readonly Offset[]> {
+    return (await this.#ask(partition, { names: [], places: [], watched })).ended;
+  }
+
+  #nextRound(partition: number): Round {
+    const last = this.#rounds.get(partition);
+    if (last?.isSent === false && last.names.length + last.places.length < READ_JOBS_MAX) {
+      return last;
+    }
+    const send = async (): Promise<Response> => {
+      round.isSent = true;
+      try {
+        return await this.#ask(partition, {
+          names: round.names,
+          places: round.places,
+          watched: [],
+        });
+      } finally {
+        if (this.#rounds.get(partition) === round) {
+          this.#rounds.delete(partition);
+        }
+      }
+    };
+    const response = (last?.response ?? Promise.resolve()).then(send, send);
+    const round: Round = { names: [], places: [], response, isSent: false };
+    this.#rounds.set(partition, round);
+    return round;
+  }
+
+  #ask(
+    partition: number,
+    questions: Pick<Request, "names" | "places" | "watched">,
+  ): Promise<Response> {
+    const { broker, groupId, topic } = this;
+    const request = { groupId, topicId: topic.topicId, partition, ...questions };
+    return askNode(broker, leaderOf(broker, topic, partition), "readJobs", request);
+  }
+}

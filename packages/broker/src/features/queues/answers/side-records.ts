@@ -1,0 +1,220 @@
+// Finds what workers have written about a job: its result in `NAME-results`, and its dead letter in `NAME-dead`.
+
+import type { TopicImage } from "@millrace/controller";
+import { visibleTopic } from "@millrace/controller/internal";
+import {
+  decodeOffsetProgress,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import {
+  deadLetterMarksGroup,
+  JOB_ERROR_HEADER,
+  JOB_NOTE_BYTES_MAX,
+  JOB_PREVIEW_BYTES,
+  JOB_RECORD_HEADER,
+  jobIdAt,
+  LETTER_OFFSET_HEADER,
+  parseJobRecord,
+  RECORD_ID_HEADER,
+  resultsTopicOf,
+} from "@millrace/protocol/internal";
+import { jobName, mayHaveName } from "../search/named-records.js";
+import type { LedJob } from "../search/read-jobs.js";
+import { askNode, leaderOf } from "./asking.js";
+import { FAILED, type RecordPlace } from "./job-rules.js";
+import type { QueueReader } from "./queue-reader.js";
+
+type Searched = NonNullable<ResponseOf<"searchRecords">["record"]>;
+type Search = Omit<RequestOf<"searchRecords">, "offset" | "topicId">;
+export type StoredResult = NonNullable<ResponseOf<"findJob">["result"]>;
+
+const WHOLE = 0x7fffffff;
+
+const headerOf = ({ headers }: Searched, name: string): string | undefined =>
+  headers.findLast(({ key }) => key === name)?.value;
+
+/** A cut must not leave half of a character. */
+const asNote = (text: string): string =>
+  text.slice(0, JOB_NOTE_BYTES_MAX).replace(/\p{Surrogate}$/u, "");
+
+/** Yields the matches in the order of the log. */
+async function* search(
+  { broker }: QueueReader,
+  topic: TopicImage,
+  wanted: Search,
+): AsyncGenerator<Searched> {
+  for (let offset: Offset | null = 0; offset !== null; ) {
+    const leader = leaderOf(broker, topic, wanted.partition);
+    const request: RequestOf<"searchRecords"> = { ...wanted, topicId: topic.topicId, offset };
+    const { nextOffset, record } = await askNode(broker, leader, "searchRecords", request);
+    if (record !== null) {
+      yield record;
+    }
+    offset = nextOffset;
+  }
+}
+
+export const resultsTopic = ({ broker, topicName }: QueueReader): TopicImage | undefined =>
+  visibleTopic(broker.controller.image, resultsTopicOf(topicName));
+
+export interface ResultEntries {
+  /** If the job ran twice, its first result. */
+  readonly result?: StoredResult | undefined;
+  /** The error in the worker's note of a failure. */
+  readonly error?: string | undefined;
+  /** The offset of the result, or else of that note. */
+  readonly endOffset?: Offset | undefined;
+}
+
+/** @param name the name in the headers of the job's record, or else its generated id */
+export async function findResult(
+  reader: QueueReader,
+  name: string,
+  record: RecordPlace,
+  withValue: boolean,
+): Promise<ResultEntries> {
+  const topic = resultsTopic(reader);
+  const here = topic && reader.broker.partitions.find(topic.topicId, 0);
+  if (!topic || (here?.ok && !mayHaveName(reader.broker, here.partition, jobName(name)))) {
+    return {};
+  }
+  const wanted = {
+    partition: 0,
+    name,
+    header: { key: JOB_RECORD_HEADER, value: jobIdAt({ ...record, topic: reader.topicName }) },
+    // A worker never gives a result an earlier timestamp than its job has, whatever its clock says.
+    sinceMs: record.timestamp,
+    wantsLast: false,
+    maxBytes: withValue ? WHOLE : 0,
+  };
+  let note: ResultEntries = {};
+  for await (const found of search(reader, topic, wanted)) {
+    const { offset: endOffset, timestamp, value } = found;
+    const error = headerOf(found, JOB_ERROR_HEADER);
+    if (error === undefined) {
+      return { error: note.error, result: { value, timestamp }, endOffset };
+    }
+    note = { error: asNote(error), endOffset };
+  }
+  return note;
+}
+
+/** Resolves to the job's record that the name's last result or note belongs to. */
+export async function recordOfLastResult(
+  reader: QueueReader,
+  name: string,
+): Promise<RecordPlace | undefined> {
+  const topic = resultsTopic(reader);
+  const wanted = { partition: 0, name, header: null, sinceMs: -1, wantsLast: true, maxBytes: 0 };
+  let last = "";
+  for await (const found of topic ? search(reader, topic, wanted) : []) {
+    last = headerOf(found, JOB_RECORD_HEADER) ?? last;
+  }
+  return parseJobRecord(reader.topicName, last);
+}
+
+export interface Letter {
+  /** The job that has failed, and its record. */
+  readonly job: LedJob["job"];
+  readonly record: RecordPlace;
+  /** The letter's own place. */
+  readonly topic: TopicImage;
+  readonly partition: number;
+  readonly offset: Offset;
+}
+
+/** Returns undefined unless the record is a well-formed letter of this queue. */
+function failureIn(
+  { groupId, topicName }: QueueReader,
+  found: Searched,
+): Pick<Letter, "job" | "record"> | undefined {
+  const field = (name: string): string | undefined => headerOf(found, `__dlq.errors.${name}`);
+  const record = parseJobRecord(
+    topicName,
+    jobIdAt({
+      topic: topicName,
+      partition: Number(field("partition")),
+      offset: Number(field("offset")),
+      timestamp: Number(headerOf(found, "__dlq.record.timestamp")),
+    }),
+  );
+  if (record === undefined || field("topic") !== topicName || field("group") !== groupId) {
+    return undefined;
+  }
+  const failedAt = Math.floor(Number(field("timestamp")));
+  const job = {
+    state: FAILED,
+    offset: record.offset,
+    timestamp: record.timestamp,
+    attempts: Math.max(0, Number(field("delivery.count")) | 0),
+    memberId: null,
+    retryAt: null,
+    recordId: headerOf(found, RECORD_ID_HEADER) ?? null,
+    error: asNote(field("message") ?? ""),
+    failedAt: Number.isSafeInteger(failedAt) ? failedAt : undefined,
+    key: found.key,
+    value: found.value,
+    valueBytes: found.valueBytes,
+  };
+  return { job, record };
+}
+
+/** Resolves to the last letter of a record or of a name; undefined if the client may not read letters. */
+export async function findLetter(
+  reader: QueueReader,
+  subject: RecordPlace | string,
+): Promise<Letter | undefined> {
+  const { access, broker, isDefined, topicName } = reader;
+  const topic = visibleTopic(broker.controller.image, `${topicName}-dead`);
+  if (!isDefined || topic === undefined || !access.may("read", "topic", topic.name)) {
+    return undefined;
+  }
+  const isName = typeof subject === "string";
+  const wanted = {
+    name: isName ? subject : null,
+    header: isName ? null : { key: LETTER_OFFSET_HEADER, value: String(subject.offset) },
+    sinceMs: -1,
+    wantsLast: isName,
+    maxBytes: JOB_PREVIEW_BYTES,
+  };
+  const isMeant = ({ partition, timestamp }: RecordPlace): boolean =>
+    isName || (partition === subject.partition && timestamp === subject.timestamp);
+  let letter: Letter | undefined;
+  for (const { partition } of topic.partitions) {
+    for await (const found of search(reader, topic, { ...wanted, partition })) {
+      const failure = failureIn(reader, found);
+      if (failure !== undefined && isMeant(failure.record)) {
+        letter = { ...failure, topic, partition, offset: found.offset };
+      }
+    }
+  }
+  return letter;
+}
+
+/** Resolves to false for a letter that was replayed or dropped. */
+export async function isOpen({ access, broker }: QueueReader, letter: Letter): Promise<boolean> {
+  const groupId = deadLetterMarksGroup(letter.topic);
+  if (!access.may("describe", "group", groupId)) {
+    return true;
+  }
+  const request = { groupId, partitions: null, withProgress: true };
+  const { partitions } = await askNode(
+    broker,
+    await broker.groups.locate(groupId),
+    "offsetFetch",
+    request,
+  );
+  const marks = partitions.find(
+    ({ partition, topicId }) => topicId === letter.topic.topicId && partition === letter.partition,
+  );
+  let doneTo = marks?.offset ?? 0;
+  for (const { done, open } of marks?.progress ? decodeOffsetProgress(marks.progress).done : []) {
+    if (letter.offset < doneTo + open) {
+      break;
+    }
+    doneTo += open + done;
+  }
+  return letter.offset >= doneTo;
+}

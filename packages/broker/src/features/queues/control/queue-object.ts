@@ -1,0 +1,127 @@
+// Keeps a queue's object in the metadata, and tells from it which topics make up the queue. A queue
+// works without its object, so a worker never fails or waits long for the controller.
+
+import type { MetadataImage } from "@millrace/controller";
+import {
+  allBrokersSupport,
+  changedQueue,
+  type QueueChange,
+  queueObjects,
+} from "@millrace/controller/internal";
+import { matchesTopicPattern } from "@millrace/groups/internal";
+import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
+import { resultsTopicOf } from "@millrace/protocol/internal";
+import type { Needs } from "../../../broker-services.js";
+import type { NativeOperation } from "../../../handlers/base/handler.js";
+import { within } from "../../../util/within.js";
+import type { QueueBroker } from "../services.js";
+
+const CONTROLLER_MS = 1_000;
+
+/** Stores a change, unless the object has it already, or a broker runs an older release. Never rejects. */
+export async function recordQueue(
+  { controller, runtime }: Needs<"controller" | "runtime">,
+  change: QueueChange,
+): Promise<void> {
+  const { image } = controller;
+  if (allBrokersSupport(image, "jobAnswers") && changedQueue(image, change) !== undefined) {
+    const stored = controller.submit("alterQueue", change).catch((error: unknown) => {
+      runtime.logger.warn(
+        { group: change.groupId, error },
+        "a queue's topics could not be recorded in the metadata",
+      );
+    });
+    await within(runtime.clock, CONTROLLER_MS, stored).catch(() => undefined);
+  }
+}
+
+/** Runs on the group's coordinator. A queue of an earlier release keeps the topics in which it has started. */
+export async function recordSubscriptions(
+  broker: QueueBroker,
+  groupId: string,
+  wanted: readonly string[],
+): Promise<void> {
+  const { image } = broker.controller;
+  const isKnown = (queueObjects.get(image, groupId)?.subscriptions.length ?? 0) > 0;
+  const started = isKnown ? [] : await broker.groups.of(groupId).queuePartitions(groupId);
+  const names = started.flatMap(({ topicId }) => image.topicsById.get(topicId)?.name ?? []);
+  await recordQueue(broker, { groupId, subscriptions: [...new Set([...names, ...wanted])] });
+}
+
+/** Returns the topic of a defined queue. It belongs to the queue before any position does, as after its recreation. */
+export const definedTopicOf = (image: MetadataImage, groupId: string): TopicId | undefined =>
+  queueObjects.get(image, groupId)?.subscriptions.includes(groupId)
+    ? image.topicsByName.get(groupId)?.topicId
+    : undefined;
+
+/**
+ * Returns the ids of the queue's topics. A position alone does not count, because a restore gives the
+ * group one in each copy. One that a worker has used does, as its subscription may be unrecorded.
+ */
+export function coveredTopics(
+  image: MetadataImage,
+  groupId: string,
+  started: readonly { readonly topicId: TopicId; readonly isClaimed: boolean }[],
+): TopicId[] {
+  const { subscriptions = [] } = queueObjects.get(image, groupId) ?? {};
+  const isSubscribed = (topicId: TopicId): boolean =>
+    subscriptions.length === 0 ||
+    subscriptions.some((pattern) =>
+      matchesTopicPattern(pattern, image.topicsById.get(topicId)?.name ?? ""),
+    );
+  const covered = started
+    .filter((it) => it.isClaimed || isSubscribed(it.topicId))
+    .map((it) => it.topicId);
+  return [...new Set(covered.concat(definedTopicOf(image, groupId) ?? []))];
+}
+
+/** Returns the names of the existing topics that the queue has created. */
+export const createdTopicsOf = (image: MetadataImage, groupId: string): string[] =>
+  queueObjects
+    .get(image, groupId)
+    ?.createdTopicIds.flatMap((id) => image.topicsById.get(id)?.name ?? []) ?? [];
+
+/** Ends the subscriptions of the deleted groups that this node would coordinate. */
+export async function forgetDeletedQueues(
+  broker: QueueBroker,
+  existing: ReadonlySet<string>,
+): Promise<void> {
+  for (const groupId of queueObjects
+    .keys(broker.controller.image)
+    .filter((id) => !existing.has(id))) {
+    try {
+      await broker.groups.of(groupId).queuePartitions(groupId);
+    } catch (error) {
+      if (isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND") {
+        await recordQueue(broker, { groupId, isDeleted: true });
+      }
+    }
+  }
+}
+
+export const claimQueueTopic: NativeOperation<"claimQueueTopic", QueueBroker> = {
+  authorize: { topic: "create", whole: ({ topicId }) => [{ topicId }] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { queue, topicId }, { access }) {
+    await broker.freshMetadata.whenCurrent();
+    const { image } = broker.controller;
+    const name = image.topicsById.get(topicId)?.name;
+    if (name === undefined) {
+      throw new MillraceError("UNKNOWN_TOPIC_ID");
+    }
+    // This node may not have known the topic when the request was authorized.
+    access.demand([{ type: "topic", name }]);
+    if (![queue, resultsTopicOf(queue), `${queue}-dead`].includes(name)) {
+      throw new MillraceError(
+        "INVALID_REQUEST",
+        `queue ${queue} has no topic with the name ${name}`,
+      );
+    }
+    // An ordinary group's dead letters can have such a name too.
+    if (name === queue || queueObjects.has(image, queue)) {
+      await recordQueue(broker, { groupId: queue, createdTopicIds: [topicId] });
+    }
+    return { body: {} };
+  },
+};

@@ -1,0 +1,243 @@
+// A leader's part of an answer about jobs: the jobs of its partition, by name or by offset.
+
+import {
+  type DecodedRecord,
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import {
+  contentChecksum,
+  isReplayForOthers,
+  jobStates,
+  LISTED_JOBS_MAX,
+  RECORD_COPY_HEADER,
+  replayGroupIn,
+} from "@millrace/protocol/internal";
+import { jobClock } from "@millrace/runtime/internal";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import type { NativeOperation } from "../../../handlers/base/handler.js";
+import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
+import type { Isolation, Partition } from "../../../partitions/partition.js";
+import { within } from "../../../util/within.js";
+import { currentState } from "../figures/queue-figures.js";
+import { withAdoptingQueue } from "../outcomes/adopting-queue.js";
+import { inState, jobOf, type QueueView, startOfWindow, statusOf } from "../queue-jobs.js";
+import { QueueSettings, UNCOMMITTED } from "../queue-settings.js";
+import type { QueueBroker } from "../services.js";
+import { hasHeader, jobName, offsetsOfName } from "./named-records.js";
+
+type Request = RequestOf<"readJobs">;
+type Response = ResponseOf<"readJobs">;
+export type LedJob = Response["named"][number][number];
+
+/** A search reads at most this many finished jobs of a name, besides its first one. */
+const FINISHED_MAX = 256;
+const STORE_WAIT_MS = 4_000;
+const DONE = jobStates.indexOf("done");
+
+export const readJobs: NativeOperation<"readJobs", QueueBroker> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request) {
+    const partition = broker.partitions.led(request.topicId, request.partition);
+    if (partition.leader?.isCaughtUp === false) {
+      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
+    }
+    const read = (): Promise<Response> => readLed(broker, partition, request);
+    const adopts = request.places.some(({ hasResult }) => hasResult);
+    return {
+      body: await (adopts ? withAdoptingQueue(broker, request.groupId, partition, read) : read()),
+    };
+  },
+};
+
+async function readLed(
+  broker: QueueBroker,
+  partition: Partition,
+  request: Request,
+): Promise<Response> {
+  const { groupId, names, places, watched } = request;
+  const state =
+    broker.queues.find(groupId, partition)?.leasedState ??
+    (await currentState(broker, groupId, partition).catch((error: unknown) =>
+      ignoreMissingGroup(broker, partition, request, error),
+    ));
+  if (state?.window === undefined) {
+    return { named: names.map(() => []), placed: places.map(() => null), ended: watched };
+  }
+  const { defaults, window } = state;
+  const queue = broker.queues.find(groupId, partition);
+  const reading = new Reading(broker, {
+    groupId,
+    partition,
+    isolation: new QueueSettings(groupId, broker).isolation(defaults),
+    window,
+    notes: broker.queues.notes.of(groupId, partition),
+    clock: jobClock(broker.runtime.clock),
+  });
+  const named: LedJob[][] = [];
+  for (const wanted of names) {
+    named.push(await reading.named(wanted));
+  }
+  const placed: (LedJob | null)[] = [];
+  for (const place of places) {
+    placed.push(await reading.placed(place));
+  }
+  // A failover must not take back an end that was reported. A stored result is durable by itself.
+  const reportsEnd =
+    named.some((jobs) => jobs.some(({ job }) => job.state >= DONE)) ||
+    placed.some((it, at) => it !== null && it.job.state >= DONE + Number(places[at]?.hasResult));
+  if (reportsEnd && queue?.window === window) {
+    await within(broker.runtime.clock, STORE_WAIT_MS, queue.whenWritten());
+  }
+  const hasEnded = (offset: Offset): boolean =>
+    !window.isUnfinished(offset) ||
+    window.removed.pending.has(offset) ||
+    offset < partition.logStartOffset ||
+    offset >= partition.highWatermark;
+  return { named, placed, ended: watched.filter(hasEnded) };
+}
+
+/** An id that no record has is unknown, whether the queue exists or not. */
+async function ignoreMissingGroup(
+  broker: QueueBroker,
+  partition: Partition,
+  { names, places, watched }: Request,
+  error: unknown,
+): Promise<undefined> {
+  const isMissing = isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
+  if (!isMissing || places.length + watched.length > 0) {
+    throw error;
+  }
+  for (const { name } of names) {
+    if ((await offsetOfRecordId(broker, partition, name)) >= 0) {
+      throw error;
+    }
+  }
+  return undefined;
+}
+
+/** Resolves to the committed record that has the id within the topic's window; -1 for none. */
+async function offsetOfRecordId(
+  { nodeId, nodes }: QueueBroker,
+  { partition, topicId }: Partition,
+  recordId: string,
+): Promise<Offset> {
+  const request = { topicId, partition, recordId };
+  return (await nodes.request(nodeId, "findRecord", request, { channel: "clients" })).body.offset;
+}
+
+interface LedView extends QueueView {
+  readonly groupId: string;
+  readonly partition: Partition;
+  readonly isolation: Isolation;
+}
+
+/** The reads of one request. Neighbouring jobs share their batch. */
+class Reading {
+  readonly #broker: QueueBroker;
+  readonly #view: LedView;
+  readonly #cursor: BatchCursor;
+  #recentFrom: Offset | undefined;
+
+  constructor(broker: QueueBroker, view: LedView) {
+    this.#broker = broker;
+    this.#view = view;
+    this.#cursor = new BatchCursor(view.partition, broker.runtime.compute, 1);
+  }
+
+  async placed({
+    hasResult,
+    offset,
+    timestamp,
+  }: Request["places"][number]): Promise<LedJob | null> {
+    const { groupId, partition } = this.#view;
+    const batch = await this.#batchAt(offset);
+    const record = batch?.record(offset);
+    if (!batch || !record || record.timestamp !== (timestamp ?? record.timestamp)) {
+      return null;
+    }
+    if (hasResult) {
+      this.#broker.queues.find(groupId, partition)?.adoptResult(record);
+    }
+    return this.#jobOf(batch, record, false);
+  }
+
+  async named({ isThorough, name }: Request["names"][number]): Promise<LedJob[]> {
+    const { partition, window } = this.#view;
+    this.#recentFrom ??= await this.#findRecentStart();
+    const from = isThorough
+      ? Math.min(this.#recentFrom, partition.log.logStartOffset)
+      : this.#recentFrom;
+    const offsets = await offsetsOfName(this.#broker, partition, jobName(name), from);
+    const jobs: LedJob[] = [];
+    let finishedLeft = FINISHED_MAX;
+    for (let at = offsets.length - 1; at >= 0 && jobs.length < LISTED_JOBS_MAX; at--) {
+      const offset = offsets[at] as Offset;
+      const isFinished = !window.isUnfinished(offset) || window.removed.pending.has(offset);
+      const isWanted = !isFinished || finishedLeft > 0 || (isThorough && at === 0);
+      const job = isWanted ? await this.#namedAt(offset, name, isThorough) : undefined;
+      if (job !== undefined) {
+        jobs.push(job);
+        // A debounced id has many finished jobs, and only its last one matters.
+        finishedLeft = isThorough ? finishedLeft - Number(isFinished) : 0;
+      }
+    }
+    return jobs;
+  }
+
+  async #namedAt(offset: Offset, name: string, withChecksum: boolean): Promise<LedJob | undefined> {
+    const { groupId, isolation, partition } = this.#view;
+    const isStable = offset < partition.readableEnd(isolation);
+    const batch = await this.#batchAt(offset);
+    const record = batch?.record(offset);
+    const { bytes, headers } = jobName(name);
+    if (!batch || !record || !headers.some((key) => hasHeader(record, key, bytes))) {
+      return undefined;
+    }
+    const isCommitted =
+      isStable ||
+      !batch.header.isTransactional ||
+      (await offsetOfRecordId(this.#broker, partition, name)) === offset;
+    return isCommitted && !isReplayForOthers(record.headers, partition.topic, groupId)
+      ? this.#jobOf(batch, record, withChecksum)
+      : undefined;
+  }
+
+  /** Returns an offset before the unfinished jobs, those of the last hour, and the window of ids. */
+  async #findRecentStart(): Promise<Offset> {
+    const { clock, partition, window } = this.#view;
+    const { from, recent } = window.outcomes;
+    const start = Math.min(window.start, recent?.from ?? from);
+    return start <= partition.logStartOffset
+      ? start
+      : Math.min(start, await startOfWindow(partition, 0, clock.nowMs()));
+  }
+
+  #batchAt(offset: Offset): Promise<OpenBatch> | undefined {
+    const { isolation, partition } = this.#view;
+    return offset < partition.logStartOffset || offset >= partition.highWatermark
+      ? undefined
+      : this.#cursor.get(
+          offset,
+          offset < partition.readableEnd(isolation) ? isolation : UNCOMMITTED,
+        );
+  }
+
+  #jobOf({ header }: OpenBatch, record: DecodedRecord, withChecksum: boolean): LedJob {
+    const { groupId, partition } = this.#view;
+    const status = statusOf(record, this.#view);
+    return {
+      job: jobOf(record, status ?? inState("done", null)),
+      isForgotten: status === undefined,
+      isCopy: record.headers.some(({ key }) => key === RECORD_COPY_HEADER),
+      isDelivery: header.producerEpoch === LASTING_PRODUCER_EPOCH,
+      isReplay: replayGroupIn(record.headers, partition.topic) === groupId,
+      checksum: withChecksum ? contentChecksum(record.key, record.value) : 0,
+    };
+  }
+}

@@ -1,0 +1,114 @@
+// Asks any broker for a job's state or result, and for the counts of a queue. Each is one request.
+
+import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import { type JobRecord, jobIdAt, recordIdProblem } from "@millrace/protocol/internal";
+import { call } from "../../calls/call.js";
+import { jobOf } from "../queue-jobs.js";
+import type { JobIdentifier, JobName, JobStatus, StoredResult } from "../queue-types.js";
+import {
+  answerOr,
+  askBroker,
+  type JobOutcome,
+  type JobQuery,
+  removedBeforeTopic,
+  unknownAt,
+} from "./job-query.js";
+import { countSeparately } from "./older-brokers/counts.js";
+import { currentOutcome, newestOutcome, statusAt } from "./older-brokers/job-outcome.js";
+import { findResult } from "./older-brokers/stored-result.js";
+
+type Question = Partial<RequestOf<"findJob">> & { readonly topic: string };
+
+const defaults = {
+  jobId: null,
+  place: null,
+  isRecordId: false,
+  wantsNewest: false,
+  withResult: false,
+};
+
+function statusOf(
+  { place, topic }: Question,
+  { delayed, job, jobId, record, removedAt }: ResponseOf<"findJob">,
+): JobStatus {
+  if (delayed !== null) {
+    return { state: "delayed", attempts: 0, topic, offset: null, jobId, ...delayed };
+  }
+  if (removedAt !== null) {
+    return removedBeforeTopic(topic, jobId, removedAt);
+  }
+  if (job !== null && record !== null) {
+    return { ...jobOf({ topic, partition: record.partition }, job), jobId };
+  }
+  // A generated id names a position even if no record has ever had it.
+  return unknownAt(
+    topic,
+    place ?? (record && jobId !== jobIdAt({ ...record, topic }) ? record : null),
+  );
+}
+
+async function ask(
+  { context, groupId, options }: JobQuery,
+  question: Question,
+): Promise<JobOutcome> {
+  const answer = await call(context, options, (attempt) =>
+    askBroker(context, "findJob", { ...defaults, groupId, ...question }, attempt),
+  );
+  return { status: statusOf(question, answer), result: answer.result ?? undefined };
+}
+
+/**
+ * Resolves to an unfinished job of the id if it has any, and else to its newest job.
+ * @param withResult needs the right to read the topic of results
+ */
+export async function findJob(
+  query: JobQuery,
+  name: JobName | JobIdentifier,
+  withResult = false,
+): Promise<JobOutcome> {
+  const { topic } = name;
+  if ("offset" in name) {
+    const place = { partition: name.partition, offset: name.offset, timestamp: null };
+    return await answerOr(query, topic, ask(query, { topic, place }), async () => ({
+      status: await statusAt(query, name),
+    }));
+  }
+  const id =
+    "recordId" in name ? { jobId: name.recordId, isRecordId: true } : { jobId: name.jobId };
+  const problem = recordIdProblem(id.jobId);
+  if (problem !== undefined) {
+    throw new MillraceError("INVALID_ARGUMENT", `recordId: ${problem}`);
+  }
+  return await answerOr(query, topic, ask(query, { topic, ...id, withResult }), () =>
+    currentOutcome(query, name, { withResult }),
+  );
+}
+
+/** Resolves to the result of exactly this record, or without one to that of the id's newest job. */
+export async function resultOf(
+  query: JobQuery,
+  name: JobIdentifier,
+  record?: JobRecord,
+): Promise<StoredResult | undefined> {
+  const answer = ask(query, {
+    ...name,
+    place: record ?? null,
+    wantsNewest: true,
+    withResult: true,
+  });
+  const older = (): Promise<Pick<JobOutcome, "result">> =>
+    record ? findResult(query, name.jobId, record) : newestOutcome(query, name);
+  return (await answerOr(query, name.topic, answer, older)).result;
+}
+
+export function countJobs(query: JobQuery, topic: string): Promise<ResponseOf<"countJobs">> {
+  const { context, groupId, options } = query;
+  return answerOr(
+    query,
+    topic,
+    call(context, options, (attempt) =>
+      askBroker(context, "countJobs", { groupId, topic }, attempt),
+    ),
+    () => countSeparately(query, topic),
+  );
+}
