@@ -180,6 +180,11 @@ export class LogManager {
     return this.#reserve.isDiskFull;
   }
 
+  /** Says that space has been freed, so that earlier refusals no longer count. @internal */
+  forgetRefusedWrites(): void {
+    this.#reserve.forgetRefusals();
+  }
+
   /** The totals of the background verification since the start. */
   get scrubTotals(): ScrubTotals {
     return this.#scrubber.totals;

@@ -12,6 +12,7 @@ import { DISK_ERROR_BYTES_MAX, type DiskCondition } from "@millrace/protocol/int
 import { FileError, type FileErrorCode, type FileSystem } from "@millrace/runtime";
 import { TRIAL_DIRECTORY } from "@millrace/storage/internal";
 import type { DiskListener, DiskWatch, ReadRange } from "./disk-watch.js";
+import { FreedSpace, type FullLogs } from "./freed-space.js";
 import { runTrialSteps } from "./trial-steps.js";
 import type { UnreadableFiles } from "./unreadable-files.js";
 
@@ -31,12 +32,13 @@ export interface DiskTrialOptions {
   readonly fileSystem: FileSystem;
   /** Without it no operation is reported, so no trial runs. */
   readonly watch: Pick<DiskWatch, "timeTrial"> | undefined;
-  readonly logs: { readonly path: string; readonly isDiskFull: boolean };
+  readonly logs: FullLogs;
   readonly unreadable: UnreadableFiles;
 }
 
 export class DiskTrial implements DiskListener {
   readonly #options: DiskTrialOptions;
+  readonly #freedSpace: FreedSpace;
   #trialsLeft = 0;
   /** Counts the slow and the failed operations, so that a trial notices those beside it. */
   #doubtCount = 0;
@@ -46,6 +48,7 @@ export class DiskTrial implements DiskListener {
 
   constructor(options: DiskTrialOptions) {
     this.#options = options;
+    this.#freedSpace = new FreedSpace(options.fileSystem, options.logs);
   }
 
   get verdict(): Pick<DiskCondition, "error" | "isFull" | "isInDoubt"> {
@@ -82,6 +85,7 @@ export class DiskTrial implements DiskListener {
 
   /** Begins a trial if one is due. Call it before each heartbeat. */
   check(): void {
+    this.#freedSpace.check();
     this.#options.unreadable.check(this.#trialsLeft === 0);
     if (this.#trialsLeft > 0 && !this.#isRunning) {
       void this.#runTrial();

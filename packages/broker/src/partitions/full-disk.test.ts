@@ -105,3 +105,18 @@ describe("a disk that others have filled", () => {
       expect(await health()).toEqual([200, "ok"]);
     }));
 });
+
+it("frees a trimmed active segment of a full disk without waiting for the regular retention", () =>
+  World.run(async ({ world, client }) => {
+    const topicId = await createTopic(client, "t");
+    const { disk } = world.simulation.node("broker");
+    const send = () =>
+      produce(client, topicId, batchOf(world.clientRuntime, ["x".repeat(100_000)]));
+    await send();
+    disk.setCapacity(disk.usedBytes);
+    expect((await send()).errorCode).toBe(STORAGE_FULL);
+    const partitions = [{ topicId, partition: 0, beforeOffset: -1 }];
+    await client.request("deleteRecords", { partitions, timeoutMs: 1_000 });
+    await world.simulation.sleep(6_000);
+    expect(disk.paths()).not.toContain("/data/t-0/00000000000000000000.log");
+  }));

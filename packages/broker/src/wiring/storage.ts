@@ -1,25 +1,40 @@
 // Retention, compaction and the metrics of the data directory.
 
-import { jobClock } from "@millrace/runtime/internal";
+import { jobClock, Mutex } from "@millrace/runtime/internal";
 import type { CompactionReport, Log } from "@millrace/storage";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
 import type { Part, PartContext } from "./part.js";
 
+/** Only retention frees a trimmed active segment, and an operator must not wait minutes for that. */
+const FULL_DISK_RETENTION_MS = 5_000;
+
 export function storagePart(broker: PartContext): Part {
   const { config, cuts, logs, partitions, runtime } = broker;
+  const retentionTurns = new Mutex();
+  const applyRetention = (): Promise<void> =>
+    retentionTurns.run(async () => {
+      await cuts.whenBackedUp();
+      const offsets = offsetsByLog(broker, ({ lastStableOffset }) => lastStableOffset);
+      await partitions.undelivered.countDeleted(partitions, "retention", () =>
+        logs.applyRetention(runtime.clock.nowMs(), offsets),
+      );
+    });
   return {
     timers: [
       {
         name: "retention",
         intervalMs: config["log.retention.check.interval.ms"],
         clock: jobClock(runtime.clock),
+        run: applyRetention,
+      },
+      {
+        name: "retention on a full disk",
+        intervalMs: FULL_DISK_RETENTION_MS,
         async run() {
-          await cuts.whenBackedUp();
-          const offsets = offsetsByLog(broker, ({ lastStableOffset }) => lastStableOffset);
-          await partitions.undelivered.countDeleted(partitions, "retention", () =>
-            logs.applyRetention(runtime.clock.nowMs(), offsets),
-          );
+          if (logs.isDiskFull) {
+            await applyRetention();
+          }
         },
       },
       {

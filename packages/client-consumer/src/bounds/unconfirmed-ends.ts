@@ -37,6 +37,6 @@ export class UnconfirmedEnds {
       const remedy = 'try again when they are reachable, or set onUnconfirmedEnd: "accept"';
       throw new MillraceError("UNCONFIRMED_END", `${problem}; ${remedy}`, { details });
     }
-    this.#runtime.logger.warn(details, problem);
+    this.#runtime.logger.warn({ ...details, source: "broker" }, problem);
   }
 }

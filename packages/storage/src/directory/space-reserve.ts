@@ -68,6 +68,10 @@ export class SpaceReserve {
     this.#refusedAtMs = this.#options.runtime.clock.monotonicMs();
   }
 
+  forgetRefusals(): void {
+    this.#refusedAtMs = Number.NEGATIVE_INFINITY;
+  }
+
   /** Takes over the file that an earlier start left, or makes one if there is room. */
   async open(): Promise<void> {
     const { reserveBytes, runtime } = this.#options;

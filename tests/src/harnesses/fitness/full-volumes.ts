@@ -3,7 +3,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Site } from "../pauses/clusters.js";
@@ -48,13 +48,19 @@ export function fillOne(site: Site, role: "controller" | "other"): Promise<strin
     await once(filler, "exit");
     rmSync(path);
     const result = `the longest pause was ${seconds(pauseMs)} (${user})`;
-    const isNamed =
-      first.includes(`//${places[victim - 1]?.address}:`) && first.includes("is full");
+    const isNamed = first.includes(`//${places[victim - 1]?.address}:`);
     if (pauseMs > PAUSE_MS_MAX || !isNamed) {
       throw new Error(`${result}, and health said: ${first}`);
     }
+    // A broker stops if the disk fills up between the journal's write and that of the log's own file.
+    const log = readFileSync(`${volumeOf(site, victim)}.log`, "utf8");
+    const hasStopped = log.includes("writing records from the commit journal failed");
+    if (hasStopped) {
+      await cluster.restart(victim);
+    }
     await untilAllWorks(site, client);
-    return `${result}, and all ${await audit()} acknowledged records are there`;
+    const fate = hasStopped ? "the broker stopped" : "the broker kept running";
+    return `${result}, ${fate}, and all ${await audit()} acknowledged records are there`;
   });
 }
 

@@ -38,12 +38,12 @@ export async function problemsOf(client: Millrace): Promise<string[]> {
 export async function untilAllWorks({ progress }: Site, client: Millrace): Promise<void> {
   const startMs = performance.now();
   for (;;) {
-    const [problem] = await problemsOf(client);
-    if (problem === undefined && progress.hasAllSince(startMs)) {
+    const problems = await problemsOf(client);
+    if (problems.length === 0 && progress.hasAllSince(startMs)) {
       return;
     }
     if (performance.now() - startMs > PATIENCE_MS) {
-      throw new Error(problem ?? `${progress.longestPause().user} makes no progress`);
+      throw new Error(problems.join(" ") || `${progress.longestPause().user} makes no progress`);
     }
     await sleep(500);
   }

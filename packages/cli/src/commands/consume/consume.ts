@@ -72,6 +72,9 @@ async function consume(
       "--partition cannot be used with --group: the group shares the partitions out.",
     );
   }
+  if (options.acceptUnconfirmedEnd && !options.untilEnd) {
+    throw usageError("--accept-unconfirmed-end needs --until-end.");
+  }
   const { from, group } = options;
   if (terminal.showsProgress && typeof from === "object" && "timestamp" in from) {
     terminal.note(terminal.noteColors.dim(`From ${formatMoment(from.timestamp)} on.`));

@@ -2,6 +2,7 @@
 
 import { Consumer, type ConsumerBatch, type ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
+import { isMillraceError } from "@millrace/protocol";
 import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import type { StartPosition } from "../../parse.js";
@@ -99,7 +100,12 @@ async function checkPartitions(
   client: ClusterClient,
   { options, topic }: ReadRequest,
 ): Promise<void> {
-  const { partitions } = await client.metadata.topic(topic, { signal });
+  const lookUp = (): ReturnType<typeof client.metadata.topic> =>
+    client.metadata.topic(topic, { signal });
+  // A broker that has been replaced closes its connections every few seconds.
+  const { partitions } = await lookUp().catch((error: unknown) =>
+    isMillraceError(error) && error.code === "NETWORK_EXCEPTION" ? lookUp() : Promise.reject(error),
+  );
   const missing = options.partition?.find((partition) => partition >= partitions.length);
   if (missing !== undefined) {
     throw usageError(

@@ -2,16 +2,17 @@
 
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
+import { asking } from "../cluster/planted-bugs.js";
 import { loadModules } from "../everything/load-modules.js";
 import { Cluster } from "./cluster.js";
 import { checkBlame, checkProgress, checkReadiness } from "./judge.js";
 import { Progress } from "./progress.js";
 import { Users } from "./users.js";
 
-async function withUsers(play) {
+async function withUsers(play, planted = {}) {
   await loadModules();
   const simulation = new Simulation({ seed: 1, maxVirtualMs: 600_000 });
-  const cluster = new Cluster({ simulation, brokers: 3, planted: {}, log: undefined });
+  const cluster = new Cluster({ simulation, brokers: 3, planted, log: undefined });
   const progress = new Progress(() => simulation.nowMs);
   const users = new Users(cluster, progress, undefined);
   await simulation.run(async () => {
@@ -88,3 +89,32 @@ it("does not fetch in a busy loop what its disk keeps refusing", () =>
     // A replica tries again about once a second, with a few operations each time.
     expect(await operationsOfFiveSeconds()).toBeLessThan(3_000);
   }));
+
+it("takes a broker back into the ISR within seconds after its space is freed", () =>
+  withUsers(async ({ cluster, other, simulation }) => {
+    await fillSlowly(simulation, other.machine.disk);
+    await simulation.sleep(5_000);
+    await checkReadiness(cluster, [other]);
+    other.machine.disk.setCapacity(2 ** 40);
+    await cluster.until("the broker is ready", () => cluster.isReady(other), 8_000);
+  }));
+
+it("leaves a full broker although the controller ignores the disk in heartbeats", () => {
+  const changeBroker = asking("brokerHeartbeat", (it) => ({ ...it, condition: undefined }));
+  return withUsers(
+    async ({ cluster, other, progress, simulation }) => {
+      await fillSlowly(simulation, other.machine.disk);
+      await simulation.sleep(12_000);
+      checkProgress(progress);
+      await checkReadiness(cluster, [other]);
+    },
+    { changeBroker },
+  );
+});
+
+/** The broker sees it coming, and so keeps running. */
+async function fillSlowly(simulation, disk) {
+  disk.setCapacity(disk.usedBytes + 2 ** 20);
+  await simulation.sleep(2_000);
+  fill(disk);
+}
