@@ -60,19 +60,29 @@ async function park(
   call: Call,
 ): Promise<void> {
   call.releaseRequest(0);
-  await parkedFetches.park({
-    watched: [],
-    isolation: 0,
-    minBytes: 1,
-    maxWaitMs: Math.min(maxWaitMs, SESSION_IDLE_MS / 2),
-    onCancel(end) {
-      session.wake = end;
-      call.caller.waits.add(end);
-      return () => {
-        session.wake = undefined;
-        call.caller.waits.delete(end);
-      };
-    },
+  await new Promise<void>((respond) => {
+    void parkedFetches
+      .park({
+        watched: [],
+        isolation: 0,
+        minBytes: 1,
+        maxWaitMs: Math.min(maxWaitMs, SESSION_IDLE_MS / 2),
+        onCancel(end) {
+          session.wake = () => {
+            end();
+            // A parked request goes on a turn later, which gathers more ends. The last wait need not wait for that.
+            if (session.isEmpty) {
+              respond();
+            }
+          };
+          call.caller.waits.add(end);
+          return () => {
+            session.wake = undefined;
+            call.caller.waits.delete(end);
+          };
+        },
+      })
+      .then(respond);
   });
   // The wait is not part of the request's duration.
   call.startedAtMs = runtime.clock.monotonicMs();

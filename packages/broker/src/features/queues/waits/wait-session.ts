@@ -70,8 +70,12 @@ export class WaitSession implements FeedListener {
     return this.#waits.size + this.#ended.length;
   }
 
+  get isEmpty(): boolean {
+    return this.#waits.size === 0;
+  }
+
   get hasResponse(): boolean {
-    return this.#ended.length > 0 || this.#waits.size === 0;
+    return this.#ended.length > 0 || this.isEmpty;
   }
 
   change({ added, dropped }: RequestOf<"awaitJobs">): void {
@@ -98,7 +102,9 @@ export class WaitSession implements FeedListener {
       this.#remove(waitId);
     }
     this.#tickLater();
-    this.#startChecks();
+    // A quick job's result arrives together with its wait. Its write begins first, and the check runs during the sync.
+    const { clock } = this.reader.broker.runtime;
+    clock.defer(() => clock.defer(() => this.#startChecks()));
   }
 
   takeResponse(): Response {
