@@ -84,6 +84,16 @@ it("orders the jobs and the removal of an id in several partitions against their
     await expect(queue.result("a")).rejects.toMatchObject({ code: "JOB_REMOVED" });
   }));
 
+it("runs a job at retryNow, within the window of an earlier job with its id", () =>
+  simulated(async ({ client }) => {
+    const queue = client.queue(reports());
+    void queue.work(({ data }) => data);
+    await queue.add("May", { id: "a" });
+    await queue.result("a");
+    expect((await queue.add("June", { id: "a", delayMs: "2h" })).duplicate).toBe(false);
+    expect([await queue.retryNow("a"), await queue.result("a")]).toEqual([true, "June"]);
+  }));
+
 it("gives a job either its removal, or its result or dead letter, however close they are", () =>
   simulated(
     async ({ client, connect, sleep }) => {

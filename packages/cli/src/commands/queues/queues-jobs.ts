@@ -188,7 +188,7 @@ async function showJob(
     throw new CliError("The job's state is unknown.", {
       hint:
         job.offset === null
-          ? "No record has this id within the topic's deduplication.window.ms."
+          ? "No job has this id, or it ended more than an hour ago."
           : "The offset has no record, or the queue has no outcome for it.",
     });
   }

@@ -6,7 +6,7 @@ import { copyOriginOf, idTokenOf } from "@millrace/protocol/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
 import type { SchedulerContext } from "../context.js";
 import type { LabelledEntries } from "../labels/labelled-entries.js";
-import { enableLabels } from "../log/enable-labels.js";
+import { enableLabels, enableReplacements } from "../log/enable-labels.js";
 import {
   type Entry,
   type EntryHead,
@@ -24,6 +24,7 @@ import {
 import { tombstoneOf } from "../log/schedule-log.js";
 import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
 import { type Authorize, demandWritable } from "./change-checks.js";
+import { hurriedJob } from "./hurried-jobs.js";
 import { ANSWER_MS, takenIds, topicEndsOf } from "./topic-questions.js";
 
 /** The pause before another look at a record whose delivery has begun. */
@@ -199,16 +200,19 @@ export class RecordRequests {
   }
 
   /** Resolves to false if no such record waits, or if its delivery has begun. */
-  reschedule(
+  async reschedule(
     id: BrokerId | RecordName,
     { delayMs, dueAtMs }: NewTime,
     authorize: Authorize,
   ): Promise<boolean> {
     const { log, services } = this.#context;
     this.mayHaveMoved = true;
-    return this.#change(id, async (entry) => {
+    const hurried =
+      delayMs === 0 ? await hurriedJob(services, await this.get(id), dueAtMs) : undefined;
+    return await this.#change(id, async (stored) => {
+      const entry = hurried?.offset === stored.offset ? hurried : stored;
       authorize(entry);
-      await enableLabels(services);
+      await (entry === hurried ? enableReplacements(services) : enableLabels(services));
       demandWritable(services.controller.image, entry.topicId);
       const successor = enclose(moved(entry, dueAtMs), newKey(services.runtime.random), delayMs);
       if (!log.fits([tombstoneOf(entry), successor])) {

@@ -1,0 +1,27 @@
+// A delayed job may reuse an id if it is due after that id's window. `retryNow` moves it into the window,
+// where its topic would drop it as a duplicate. Such a job becomes a replacement, which is always stored.
+
+import { textBytes } from "@millrace/client-core";
+import { formatIdMark, RECORD_MARK_HEADER } from "@millrace/protocol/internal";
+import type { SchedulerServices } from "../delivery/lane.js";
+import type { Entry } from "../log/entry.js";
+import { takenIds } from "./topic-questions.js";
+
+/** Resolves to the job as a replacement, if only its new time would make it a duplicate. */
+export async function hurriedJob(
+  services: SchedulerServices,
+  entry: Entry | undefined,
+  dueAtMs: number,
+): Promise<Entry | undefined> {
+  const id = entry?.label?.name;
+  if (entry?.jobToken === undefined || !id || entry.isReplacement === true) {
+    return undefined;
+  }
+  const isDropped = async (job: Entry): Promise<boolean> =>
+    (await takenIds(services, job.topicId, [job])).differs.has(job);
+  if (!(await isDropped({ ...entry, dueAtMs })) || (await isDropped(entry))) {
+    return undefined;
+  }
+  const mark = { key: RECORD_MARK_HEADER, value: textBytes(formatIdMark(id, { rule: "replace" })) };
+  return { ...entry, headers: [...entry.headers.filter(({ key }) => key !== mark.key), mark] };
+}
