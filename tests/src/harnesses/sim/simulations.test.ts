@@ -18,6 +18,7 @@ const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: s
   "transaction-rules": { seeds: 2 },
   queues: { seeds: 4, bug: "a-release-drops-the-record" },
   jobs: { seeds: 3 },
+  "job-answers": { seeds: 4 },
   handlers: { seeds: 8 },
   operator: { seeds: 3 },
   everything: { seeds: 1 },

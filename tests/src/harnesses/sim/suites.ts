@@ -5,6 +5,7 @@ import { clusterSuite } from "./cluster/cluster-suite.js";
 import { everythingSuite, shortEverythingSuite } from "./everything/everything-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
 import { handlersSuite } from "./handlers/handlers-suite.js";
+import { jobAnswersSuite } from "./job-answers/job-answers-suite.js";
 import { jobsSuite } from "./jobs/jobs-suite.js";
 import { livenessSuite } from "./liveness/liveness-suite.js";
 import { operatorSuite } from "./operator/operator-suite.js";
@@ -31,6 +32,7 @@ export const suites: readonly Suite[] = [
   transactionRulesSuite,
   queuesSuite,
   jobsSuite,
+  jobAnswersSuite,
   handlersSuite,
   streamsSuite,
   operatorSuite,

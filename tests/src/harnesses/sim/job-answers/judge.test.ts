@@ -1,0 +1,51 @@
+import { expect, it } from "vitest";
+import { History } from "./history.js";
+import { judge } from "./judge.js";
+
+const at = (seconds) => ({ fromMs: 1_000 * seconds, toMs: 1_000 * seconds + 5 });
+
+/** May's report is done. June's has the same id and a delay, and is removed. */
+function problemsWith({ call, deadLetters = [], run = {} }) {
+  const history = new History();
+  const calls = [
+    { ...at(1), kind: "add", name: "May", duplicate: false },
+    { ...at(5), kind: "add", name: "June", delayMs: 9_000, replaces: true, duplicate: false },
+    { ...at(7), kind: "remove", hasChanged: true },
+    ...(call ? [call] : []),
+  ];
+  history.calls.push(...calls.map((it) => ({ id: "report", caller: "app", ...it })));
+  history.runs.push({ ...at(2), name: "May", jobId: "report", outcome: "done", ...run });
+  return judge(history, {
+    atMs: 60_000,
+    deadLetters: new Set(deadLetters),
+    keepsIds: true,
+    offsets: new Map([["May", 0]]),
+    partitionOf: () => 0,
+  });
+}
+
+const may = { kind: "result", state: "done", name: "May" };
+const counts = { delayed: 0, retrying: 0, running: 0, waiting: 0 };
+
+it.each([
+  ["May's result", may, 5, 8],
+  ["a removal as the result", { kind: "result", state: "removed" }, 7, 6],
+  ["a delayed job", { kind: "job", state: "delayed" }, 7, 8],
+  ["an unknown id", { kind: "job", state: "unknown" }, 1, 4],
+  ["a removal of nothing", { kind: "remove", hasChanged: false }, 4, 6],
+  ["a duplicate", { kind: "add", name: "July", duplicate: true }, 1, 0],
+  ["an empty queue", { kind: "counts", counts }, 4, 6],
+])("allows %s only while it is true", (_, call, right, wrong) => {
+  expect(problemsWith({ call: { ...call, ...at(right) } })).toEqual([]);
+  expect(problemsWith({ call: { ...call, ...at(wrong) } })[0]).toContain(`app: ${call.kind}`);
+});
+
+it.each([
+  ["app: add", { call: { ...at(8), kind: "add", name: "July", delayMs: 1, duplicate: false } }],
+  ["May starts", { run: at(8) }],
+  ["its handler saw", { run: { jobId: "other" } }],
+  ["dead letters of June", { deadLetters: ["June"] }],
+  ["the cluster was healthy", { call: { ...at(8), kind: "job", error: "timed out" } }],
+])("reports a fault as '%s'", (text, change) => {
+  expect(problemsWith(change)[0]).toContain(text);
+});

@@ -1,0 +1,101 @@
+// The specification of a queue: a map from each id to its jobs, oldest first. It has no clock.
+// Each rule takes the jobs of one id, and returns them as they are afterwards.
+
+/** A `due` job is on its way to the topic. A `dropped` one was cancelled, replaced or superseded. */
+export type State = Unfinished | "done" | "dropped" | "failed" | "removed";
+type Unfinished = "delayed" | "due" | "retrying" | "running" | "waiting";
+
+export interface Job {
+  readonly name: string;
+  readonly state: State;
+  readonly replaces: boolean;
+  /** Undefined until the job is in its topic. */
+  readonly partition?: number;
+  /** The calls of `result` that wait for this job. */
+  readonly waits: readonly number[];
+}
+
+export type Jobs = readonly Job[];
+
+/** A call's answer, and the jobs after it. */
+export type Outcome = readonly [answer: boolean, jobs: Jobs];
+
+export interface Topic {
+  /** False if the deduplication window is 0. Any other window outlasts a run. */
+  readonly keepsIds: boolean;
+  partitionOf(name: string): number;
+}
+
+export const is =
+  (...states: State[]) =>
+  ({ state }: Job): boolean =>
+    states.includes(state);
+
+const isScheduled = is("delayed", "due");
+export const isQueued = is("retrying", "running", "waiting");
+export const isUnfinished = (job: Job): boolean => isScheduled(job) || isQueued(job);
+
+const isTaken = (jobs: Jobs, { keepsIds }: Topic): boolean =>
+  keepsIds && jobs.some(({ partition }) => partition !== undefined);
+
+/** Gives the chosen jobs a state. A job that leaves the schedule goes behind the topic's jobs. */
+export function move(jobs: Jobs, isChosen: (job: Job) => boolean, state: State): Outcome {
+  const moved = jobs.map((job) => (isChosen(job) ? { ...job, state } : job));
+  return jobs.some(isChosen) ? [true, scheduledLast(moved)] : [false, jobs];
+}
+
+const scheduledLast = (jobs: Jobs): Jobs =>
+  jobs.toSorted((one, other) => Number(isScheduled(one)) - Number(isScheduled(other)));
+
+const append = (jobs: Jobs, job: Job, topic: Topic): Jobs =>
+  scheduledLast([...jobs, { ...job, state: "waiting", partition: topic.partitionOf(job.name) }]);
+
+/** The answer is `duplicate`. */
+export function add(jobs: Jobs, job: Job, topic: Topic): Outcome {
+  if (job.state === "waiting") {
+    return isTaken(jobs, topic) ? [true, jobs] : [false, append(jobs, job, topic)];
+  }
+  if (job.replaces) {
+    return [false, [...cancel(jobs)[1], job]];
+  }
+  return isTaken(jobs, topic) || jobs.some(isScheduled) ? [true, jobs] : [false, [...jobs, job]];
+}
+
+/** The brokers' own steps: a due job reaches its topic, unless a later plain job has superseded it. */
+export function advance(jobs: Jobs, topic: Topic): Jobs[] {
+  return jobs.filter(isScheduled).flatMap((job) => {
+    if (isTaken(jobs, topic) && !job.replaces) {
+      return [move(jobs, (it) => it === job, "dropped")[1]];
+    }
+    const others = jobs.filter((it) => it !== job);
+    return job.state === "due" ? [append(others, job, topic)] : [];
+  });
+}
+
+export const cancel = (jobs: Jobs): Outcome => move(jobs, is("delayed"), "dropped");
+
+export const remove = (jobs: Jobs): Outcome => move(jobs, isUnfinished, "removed");
+
+/** `clear` removes these jobs in two steps, in the order in which jobs move. */
+export const clearSteps = [isScheduled, is("retrying", "waiting")];
+export const isClearable = (job: Job): boolean => clearSteps.some((isChosen) => isChosen(job));
+
+export function retryNow(jobs: Jobs): Outcome {
+  const [wasDelayed, hurried] = move(jobs, is("delayed"), "due");
+  const [wasRetrying, after] = move(hurried, is("retrying"), "waiting");
+  return [wasDelayed || wasRetrying, after];
+}
+
+/** Returns the jobs that `result` may belong to. No log orders the jobs of two partitions. */
+export function newest(jobs: Jobs): Jobs {
+  const known = jobs.filter((job) => job.state !== "dropped");
+  if (known.at(-1)?.partition === undefined) {
+    return known.slice(-1);
+  }
+  const stored = known.filter(({ partition }) => partition !== undefined);
+  return [...new Map(stored.map((job) => [job.partition, job])).values()];
+}
+
+/** Returns the jobs that `job` may show. */
+export const shown = (jobs: Jobs): Jobs =>
+  jobs.some(isUnfinished) ? jobs.filter(isUnfinished) : newest(jobs);

@@ -1,0 +1,138 @@
+// A linearizability check for the jobs of one id. It follows all orders in which the steps can have
+// taken effect, each at one moment of its period, and fails when no order is left.
+
+import type { Jobs } from "./model.js";
+
+const ORDERS_MAX = 100_000;
+
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+export interface Step extends Period {
+  readonly text: string;
+  /** A call that has failed may have had no effect. */
+  readonly isOptional?: boolean;
+  /** The step before it in the list must take effect first. */
+  readonly isSecond?: boolean;
+  /**
+   * The only moment that is tried for the step while it changes nothing, which keeps the search small.
+   * An answer is explained by the first such moment, and a timer can still act until its last.
+   */
+  readonly idleAt?: "first" | "last" | undefined;
+  /** Returns the possible jobs after the step: none if it cannot happen now, `jobs` if it changes nothing. */
+  readonly apply: (jobs: Jobs) => Jobs[];
+}
+
+/** All states that the jobs can have had in a period. */
+export interface Stretch extends Period {
+  readonly states: readonly Jobs[];
+}
+
+interface Order {
+  readonly jobs: Jobs;
+  /** The steps that have begun, and have not taken effect. */
+  readonly open: readonly number[];
+}
+
+export interface Verdict {
+  readonly stretches: readonly Stretch[];
+  /** The first step that no order explains. The last stretch has the states before its end. */
+  readonly unexplained?: Step;
+}
+
+export interface Rules {
+  /** Returns the changes that need no step. */
+  readonly unseen: (jobs: Jobs) => Jobs[];
+  readonly isPossible: (jobs: Jobs) => boolean;
+}
+
+export function search(steps: readonly Step[], rules: Rules): Verdict {
+  const borders = [
+    ...steps.map(({ fromMs }, index) => ({ atMs: fromMs, index, isEnd: false })),
+    ...steps.map(({ toMs }, index) => ({ atMs: toMs, index, isEnd: true })),
+  ].sort((one, other) => one.atMs - other.atMs);
+  const stretches: Stretch[] = [];
+  let orders: Order[] = [{ jobs: [], open: [] }];
+  let fromMs = 0;
+  for (const { atMs, index, isEnd } of borders) {
+    const step = steps[index] as Step;
+    orders = extended(orders, steps, rules);
+    stretches.push({ fromMs, toMs: atMs, states: orders.map(({ jobs }) => jobs) });
+    fromMs = atMs;
+    orders = isEnd
+      ? orders
+          .filter(
+            ({ jobs, open }) => !open.includes(index) || step.isOptional || isIdle(step, jobs),
+          )
+          .map(({ jobs, open }) => ({ jobs, open: without(open, index) }))
+      : orders.map(({ jobs, open }) => ({ jobs, open: [...open, index] }));
+    if (orders.length === 0) {
+      return { stretches, unexplained: step };
+    }
+  }
+  return { stretches };
+}
+
+const isIdle = (step: Step, jobs: Jobs): boolean => step.apply(jobs).includes(jobs);
+
+const without = (list: readonly number[], item: number): number[] =>
+  list.filter((it) => it !== item);
+
+export const describe = (jobs: Jobs): string =>
+  jobs
+    .map(({ name, partition, state }) => `${name} ${state} in ${partition ?? "the schedule"}`)
+    .join(", ");
+
+/** The log fixes the order within a partition, so only a job's place among the delayed ones counts. */
+function keyOf(jobs: Jobs): string {
+  let place = 0;
+  return jobs
+    .filter(({ state, waits }) => state !== "dropped" || waits.length > 0)
+    .map(({ name, partition, state, waits }) => {
+      place += Number(partition === undefined);
+      return `${name}${state}${place}/${waits.join()}`;
+    })
+    .sort()
+    .join();
+}
+
+/** Returns the orders, and all that follow from them without the end of a step. */
+function extended(
+  orders: readonly Order[],
+  steps: readonly Step[],
+  { isPossible, unseen }: Rules,
+): Order[] {
+  const all = new Map<string, Order>();
+  const note = (jobs: Jobs, begun: readonly number[]): void => {
+    if (!isPossible(jobs)) {
+      return;
+    }
+    const open = begun.filter((index) => {
+      const step = steps[index] as Step;
+      return step.idleAt !== "first" || !isIdle(step, jobs);
+    });
+    all.set(`${keyOf(jobs)} ${open.join()}`, { jobs, open });
+  };
+  for (const { jobs, open } of orders) {
+    note(jobs, open);
+  }
+  // The iterator also visits the entries that are added meanwhile.
+  for (const { jobs, open } of all.values()) {
+    if (all.size > ORDERS_MAX) {
+      const texts = orders[0]?.open.map((index) => steps[index]?.text);
+      throw new Error(`too many orders to judge ${describe(jobs)}, in ${texts?.join("; ")}`);
+    }
+    for (const next of unseen(jobs)) {
+      note(next, open);
+    }
+    for (const index of open.filter((it) => !(steps[it]?.isSecond && open.includes(it - 1)))) {
+      const { apply, idleAt } = steps[index] as Step;
+      for (const next of apply(jobs).filter((it) => it !== jobs || idleAt === undefined)) {
+        note(next, without(open, index));
+      }
+    }
+  }
+  return [...all.values()];
+}
