@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import type { Millrace, Queue } from "millrace";
-import { load } from "../../integration/releases/checkout.js";
+import { load, ownRoot } from "../../integration/releases/checkout.js";
 
 const PAUSE_MS = 50;
 const WORK_MS = 30;
@@ -161,11 +161,15 @@ export class JobLoad {
   }
 
   async #checkResult(side: Side, job: Job): Promise<void> {
+    const meetsOldRelease = this.#isSending || side.checkout !== ownRoot;
     const state = await side[job.queue].result(job.jobId, { timeoutMs: RESULT_TIMEOUT_MS }).then(
       (value) => (value === job.name ? "done" : `the result of ${value}`),
       (error: Error & { readonly code: string }) => statesByCode[error.code] ?? String(error),
     );
-    this.#check(side, job, state, this.#isSending ? "a wait" : "result");
+    // Release 0.6.0 gives the value of a job that was removed while it ran.
+    if (!(meetsOldRelease && state === "done" && job.isRemoved)) {
+      this.#check(side, job, state, "result");
+    }
   }
 
   #check({ checkout }: Side, job: Job, state: string, call: string): void {
