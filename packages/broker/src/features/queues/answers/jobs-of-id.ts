@@ -3,6 +3,7 @@
 // asked first, and no job is missed.
 
 import { textBytes } from "@millrace/client-core";
+import { readOnlyReason } from "@millrace/controller/internal";
 import { partitionForKey, type ResponseOf } from "@millrace/protocol";
 import {
   delayedJobId,
@@ -77,6 +78,7 @@ async function byName(
   reader: QueueReader,
   query: IdQuery,
   id: ScheduleId | undefined,
+  isConfirmed = false,
 ): Promise<JobsOfId> {
   const name = id === undefined ? query.jobId : delayedJobId(id);
   const scheduled = await findScheduled(reader, id ?? name);
@@ -95,15 +97,31 @@ async function byName(
   // A delayed record that has only copied the token may be the replay of a failure.
   const isDelayed =
     record && (isOwn ? !jobs.some((it) => isDeliveryOf(scheduled, it)) : jobs.every(hasFailed));
+  if (isDelayed && id === undefined && jobs.length > 0 && !isConfirmed) {
+    await dropIfDuplicate(reader, name, scheduled);
+    return await byName(reader, query, id, true);
+  }
   const isLastRemoval =
-    removedAt > 0 &&
-    jobs.every((it) => id === undefined && !isUnfinished(it) && precedesRemoval(it, scheduled));
+    removedAt > 0 && jobs.every((it) => id === undefined && precedesRemoval(it, scheduled));
   return {
     name,
     jobs,
     delayed: isDelayed ? { ...record, schedulePartition: scheduled.schedulePartition } : undefined,
     removedAt: isLastRemoval ? removedAt : undefined,
   };
+}
+
+/** A delayed duplicate is stored before it is checked. It will never run, so it must not hide the id's job. */
+async function dropIfDuplicate(
+  { broker, topic: { topicId } }: QueueReader,
+  recordId: string,
+  { schedulePartition: partition }: Scheduled,
+): Promise<void> {
+  const schedule = scheduleTopic(broker);
+  if (schedule !== undefined && readOnlyReason(broker.controller.image, topicId) === undefined) {
+    const request = { partition, topicId, recordIds: [recordId] };
+    await askNode(broker, leaderOf(broker, schedule, partition), "confirmScheduled", request);
+  }
 }
 
 /** A record that is being delivered is in both places. Its timestamp is then from the schedule's own clock. */

@@ -7,6 +7,9 @@ const replace = { ...send, isReplacement: true };
 const cancel = { kind: "cancellation" };
 const receipt = { kind: "receipt", checksum: 1 };
 
+const removal = { label: { ...labelOf("receipt", "id"), isRemoval: true } };
+const dropped = { label: { ...labelOf("receipt", "id"), isDuplicate: true } };
+
 const entriesOf = (kinds) =>
   kinds.map(({ kind, ...fields }, offset) => ({
     offset,
@@ -36,6 +39,10 @@ it.each([
   [[receipt, send], { isInTopic: () => true }, "holder 0, 1 duplicate"],
   [[receipt, send], { isInTopic: () => false }, "holder 1, 0 finished"],
   [[receipt, send], { nowMs: 100 }, "holder 1"],
+  [[removal, send], { isInTopic: () => false }, "holder 1"],
+  [[removal, dropped], {}, "holder 1"],
+  [[removal, receipt], {}, "holder 1, 0 finished"],
+  [[receipt, removal, removal], {}, "holder 0, 1 finished"],
   [[receipt, replace], {}, "holder 1"],
 ])("judges the entries of one record id, case %#", (kinds, circumstances, expected) => {
   const usual = { nowMs: 0, hasLeft: () => false, isInTopic: () => undefined };

@@ -43,6 +43,12 @@ const duplicateOf = (first: EntryHead, entry: EntryHead): Loser => ({
     (first.checksum ?? entry.checksum) === entry.checksum ? "duplicate" : "differing_duplicate",
 });
 
+const isRemoval = ({ label }: EntryHead): boolean => label?.isRemoval === true;
+
+/** Returns the receipt of the last record that was delivered or removed. */
+export const lastEndAmong = (entries: readonly EntryHead[]): EntryHead | undefined =>
+  entries.findLast(({ label }) => label?.kind === "receipt" && label.isDuplicate !== true);
+
 /** Applies the sends and cancellations of one record id in the order of the log. */
 export function judgeRecords(entries: readonly EntryHead[], circumstances: Circumstances): Verdict {
   const { hasLeft, isInTopic, nowMs } = circumstances;
@@ -101,7 +107,13 @@ export function judgeRecords(entries: readonly EntryHead[], circumstances: Circu
   const kept = notes.findLast(({ envelopeKey }) => copyOriginOf(envelopeKey) === undefined);
   losers.push(...notes.filter((note) => note !== kept).map((entry) => ({ entry })));
 
-  const decisive = entries.filter((entry) => !isCancellationNote(entry));
+  // A removal stays the id's outcome through later sends that are dropped or cancelled.
+  const lastEnd = lastEndAmong(entries);
+  losers.push(
+    ...entries.filter((it) => isRemoval(it) && it !== lastEnd).map((entry) => ({ entry })),
+  );
+
+  const decisive = entries.filter((entry) => !isCancellationNote(entry) && !isRemoval(entry));
   for (const entry of decisive.sort((a, b) => rankOf(a) - rankOf(b) || a.offset - b.offset)) {
     const kind = entry.label?.kind;
     if (kind === "cancellation") {

@@ -57,6 +57,8 @@ export const MOVE_BYTES = 256;
 /** A topic gets its own window with its first record id. */
 const DEFAULT_WINDOW_MS = Number(topicConfigKeys["deduplication.window.ms"].default);
 
+/** Without a window, a receipt only tells the senders of duplicates that still wait for their answers. */
+const CONFIRMATION_MS = 30_000;
 const REMOVAL_MS = 3_600_000;
 /** Differs from the checksum of every record. */
 export const OTHER_CHECKSUM = 2 ** 32;
@@ -222,12 +224,15 @@ export function receiptOf(
 ): Entry | undefined {
   const { dueAtMs: wasDueAt, label } = entry;
   const checksum = duplicate?.differs === true ? OTHER_CHECKSUM : (entry.checksum ?? null);
-  if (label?.kind !== "record" || label.name === "" || windowMs === 0) {
+  if (label?.kind !== "record" || label.name === "") {
     return undefined;
   }
   return {
     ...entry,
-    dueAtMs: Math.min(Math.ceil(deliveredAtMs + windowMs), Number.MAX_SAFE_INTEGER),
+    dueAtMs: Math.min(
+      Math.ceil(deliveredAtMs + (windowMs || CONFIRMATION_MS)),
+      Number.MAX_SAFE_INTEGER,
+    ),
     label: {
       ...labelOf("receipt", label.name),
       origin: originOf(entry),

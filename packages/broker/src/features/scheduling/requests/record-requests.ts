@@ -5,6 +5,7 @@ import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { copyOriginOf, idTokenOf } from "@millrace/protocol/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
 import type { SchedulerContext } from "../context.js";
+import { lastEndAmong } from "../labels/conflicts.js";
 import type { LabelledEntries } from "../labels/labelled-entries.js";
 import { enableLabels, enableReplacements } from "../log/enable-labels.js";
 import {
@@ -80,8 +81,7 @@ export class RecordRequests {
     const name =
       "recordId" in id ? nameOf.record(id.topicId, id.recordId) : nameOf.token(id.token ?? "");
     return rounds.read(async () => {
-      const receipts = (await names.find(name)).filter(({ label }) => label?.kind === "receipt");
-      const newest = receipts.at(-1);
+      const newest = lastEndAmong(await names.find(name));
       return newest?.label?.isRemoval && isFor(newest, id) ? newest : undefined;
     });
   }
@@ -309,7 +309,7 @@ export class RecordRequests {
 
 /** A replacement is always stored, and a record with an origin was confirmed before it moved. */
 const mayBeDuplicate = (entry: EntryHead | undefined): entry is EntryHead =>
-  entry?.label?.kind === "record" && entry.label.origin === null && entry.isReplacement !== true;
+  entry?.label?.kind === "record" && entry.isReplacement !== true;
 
 const isFor = (entry: EntryHead, { topicId = entry.topicId }: BrokerId | RecordName): boolean =>
   topicId === entry.topicId;
