@@ -26,6 +26,16 @@ it("keeps a removal as the result while an earlier job runs, and after a duplica
     await expect(queue.result(id)).rejects.toMatchObject(removed);
   }));
 
+it("takes a job in an added partition for the newest, although an earlier one still runs", () =>
+  simulated(async ({ client, sleep }) => {
+    const queue = client.queue(reports);
+    void queue.work(({ data }) => sleep(data).then(() => data), { concurrency: 2 });
+    await queue.add(20_000, { id });
+    await client.admin().createPartitions("reports", 7);
+    await queue.add(1, { id, delayMs: 100, replace: true });
+    expect([await queue.result(id), await queue.result(id)]).toEqual([1, 1]);
+  }));
+
 it("gives the result of the job that has superseded a delayed one", () =>
   simulated(async ({ client }) => {
     const queue = client.queue(reports);

@@ -2,7 +2,7 @@
 // job that was neither removed nor has failed. Where the leader has forgotten the job, its result or its
 // dead letter still shows how it ended.
 
-import { readOnlyReason } from "@millrace/controller/internal";
+import { partitionsAddedAtMs, readOnlyReason } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import { jobIdAt, resultsTopicOf, scheduleIdOf } from "@millrace/protocol/internal";
 import { topicResource } from "../../../requests/authorization.js";
@@ -17,6 +17,7 @@ import {
   lastOfEachPartition,
   lastToEnd,
   ownsName,
+  placedLast,
   placeOf,
   type RecordPlace,
 } from "./job-rules.js";
@@ -172,6 +173,14 @@ async function newestOf(
   const last = jobs.length > 1 ? lastOfEachPartition(jobs) : jobs;
   if (last.length <= 1) {
     return last[0];
+  }
+  const { partitions, topicId } = reader.topic;
+  const hasGrown = partitionsAddedAtMs(reader.broker.controller.image, topicId) !== undefined;
+  // A replay may return to the partition of its original.
+  const isPlacedByKey = hasGrown && !last.some(({ isCopy }) => isCopy);
+  const placed = isPlacedByKey ? placedLast(last, partitions.length) : undefined;
+  if (placed !== undefined) {
+    return placed;
   }
   const rivals = last.map(async (found) => {
     const { endOffset } = reader.isDefined

@@ -1,7 +1,8 @@
 // The rules that decide which records are the jobs of an id, and which job is the newest. They are pure.
 
-import type { Offset, ResponseOf } from "@millrace/protocol";
-import { jobStates } from "@millrace/protocol/internal";
+import { textBytes } from "@millrace/client-core";
+import { type Offset, partitionForKey, type ResponseOf } from "@millrace/protocol";
+import { JOB_PREVIEW_BYTES, jobStates } from "@millrace/protocol/internal";
 import type { LedJob } from "../search/read-jobs.js";
 
 export interface FoundJob extends LedJob {
@@ -58,6 +59,23 @@ export function rightfulJobs(
 export const lastOfEachPartition = (jobs: readonly FoundJob[]): FoundJob[] => [
   ...new Map(jobs.toReversed().map((it) => [it.partition, it])).values(),
 ];
+
+/**
+ * Returns the job that is in its key's present partition, if all jobs have one key. After partitions
+ * were added, the others are from before that. An id stands in for a missing key.
+ */
+export function placedLast(
+  jobs: readonly FoundJob[],
+  partitionCount: number,
+): FoundJob | undefined {
+  const keys = jobs.map(({ job }) => job.key ?? textBytes(job.recordId ?? ""));
+  const [key] = keys;
+  // A longer key is cut short here.
+  const isWhole = key !== undefined && key.length > 0 && key.length < JOB_PREVIEW_BYTES;
+  return isWhole && keys.every((other) => other.join() === key.join())
+    ? jobs.find(({ partition }) => partition === partitionForKey(key, partitionCount))
+    : undefined;
+}
 
 export interface Rival {
   readonly found: FoundJob;
