@@ -145,6 +145,14 @@ export class Registration {
     }
   }
 
+  /** Reports the disk's space by a command, for a controller that ignores it in heartbeats. */
+  async reportDisk(isDiskFull: boolean): Promise<void> {
+    const { controller } = this.#options;
+    if (this.#incarnation !== undefined && controller.image.brokers.size > 1) {
+      await controller.submit("reportDisk", { ...this.#incarnation, isDiskFull });
+    }
+  }
+
   /** Repeats the report of the configuration, if a controller of an earlier release dropped it. */
   async reportConfiguration(): Promise<void> {
     const { controller, createRequest } = this.#options;
@@ -252,7 +260,7 @@ export class Registration {
           : (await nodes.request(controllerId, "brokerHeartbeat", body, options)).body;
       fitness.told(fault);
       this.#succeeded();
-      this.#remindOfSpace({ nodeId, brokerEpoch, isDiskFull: body.condition.disk.isFull === true });
+      this.#remindOfSpace(body.condition.disk.isFull === true);
     } catch (error) {
       const isOver = isMillraceError(error) && error.code === "STALE_BROKER_EPOCH";
       if (!isOver || this.#incarnation !== incarnation) {
@@ -264,13 +272,12 @@ export class Registration {
   }
 
   /** A controller of 0.6.0 or earlier ignores the space in heartbeats, and needs a command. */
-  #remindOfSpace(request: CommandRequest<"reportDisk">): void {
+  #remindOfSpace(isDiskFull: boolean): void {
     const { controller, logger } = this.#options;
-    const isKnown = controller.image.brokers.get(request.nodeId)?.isDiskFull === request.isDiskFull;
+    const isKnown = controller.image.brokers.get(controller.nodeId)?.isDiskFull === isDiskFull;
     this.#ignoredCount = isKnown ? 0 : this.#ignoredCount + 1;
     if (this.#ignoredCount === IGNORED_HEARTBEATS_MAX) {
-      controller
-        .submit("reportDisk", request)
+      this.reportDisk(isDiskFull)
         .catch((error: unknown) =>
           logger.debug({ reason: reasonOf(error) }, "the disk's space is not recorded yet"),
         )

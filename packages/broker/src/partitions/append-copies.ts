@@ -8,7 +8,8 @@ import {
   patchBatchPosition,
 } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { assertInvariant, placeholderBatches } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
+import { placeholderBatches } from "@millrace/storage/internal";
 import type { Partition } from "./partition.js";
 
 export interface AppendOptions {

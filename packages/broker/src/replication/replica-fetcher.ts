@@ -29,8 +29,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
-import { type Work, YoungSet } from "@millrace/runtime/internal";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant, type Work, YoungSet } from "@millrace/runtime/internal";
 import type { NodeChannelName, NodeRequests } from "../nodes/node-requests.js";
 import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 import { FlushWait } from "./flush-wait.js";

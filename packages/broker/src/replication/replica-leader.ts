@@ -10,8 +10,8 @@
 //   3. After `end`, every waiting request has failed, and the producer retries at the new leader.
 
 import { type LeaderEpoch, MillraceError, type NodeId, type Offset } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { type EpochEnd, type FlushWaiter, FlushWaiters, type Log } from "@millrace/storage";
-import { assertInvariant } from "@millrace/storage/internal";
 import { FollowerStarts } from "./follower-starts.js";
 import { divergence, type FollowerEnd } from "./follower-step.js";
 import {

@@ -3,7 +3,6 @@
  * @packageDocumentation
  */
 
-export { assertInvariant } from "@millrace/runtime/internal";
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export { parsePartitionDirectory, TRIAL_DIRECTORY } from "../files/segment-name.js";

@@ -10,7 +10,7 @@ import {
   mirroredTopics,
 } from "@millrace/controller/internal";
 import type { RequestOf, TopicId } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 
 type Action = RequestOf<"alterMirror">["action"];
 type State = Mirror["state"];

@@ -31,7 +31,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { firstIndexWhere } from "../../util/first-index.js";
 import { PARKED_ATTEMPTS_MAX } from "./parking/job-page.js";
 import { ParkedJobs } from "./parking/parked-jobs.js";

@@ -5,7 +5,7 @@
 import type { MetadataImage } from "@millrace/controller";
 import type { MirroredTopic } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { receivingTopic } from "../topics.js";
 
 /** @param sourceEnds by partition; undefined if the source does not have the topic */

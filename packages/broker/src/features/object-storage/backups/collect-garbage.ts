@@ -10,7 +10,7 @@ import {
   roundsOf,
   runningRestores,
 } from "@millrace/controller/internal";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { tiersOf } from "../tiers.js";
 import { type Archive, isDamage, type ListedObject, type PartitionFolder } from "./archive.js";

@@ -2,7 +2,7 @@
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { Archive, PartitionFolder } from "../backups/archive.js";

@@ -2,7 +2,7 @@
 
 import { batchHeaders, type ProducerId, transactionMarker } from "@millrace/protocol";
 import { patchProducerId } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import { appendCopies } from "../../../partitions/append-copies.js";
 import { InternalProducer } from "../../../partitions/internal-producer.js";

@@ -12,7 +12,8 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import { idTokenOf, RECORD_ID_HEADER, scheduleIdOf } from "@millrace/protocol/internal";
-import { assertInvariant, LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { Admission } from "../../../partitions/admission.js";
 import { InternalProducer } from "../../../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";

@@ -8,7 +8,7 @@ import type { MetadataImage } from "@millrace/controller";
 import { mirroredTopics } from "@millrace/controller/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { EnvelopeLabel } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { isDeliverable } from "../log/entry.js";
 import type { WaitingRecords } from "./waiting-records.js";

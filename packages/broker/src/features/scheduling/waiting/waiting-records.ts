@@ -3,7 +3,7 @@
 // yet.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/storage/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { firstIndexWhere } from "../../../util/first-index.js";
 
 export interface WaitingRecord {
