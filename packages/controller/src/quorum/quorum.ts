@@ -340,7 +340,7 @@ export class Quorum {
   }
 
   /**
-   * The leader resends at once what a full disk has taken back, which would be a busy loop. Entries
+   * The leader at once resends entries that a full disk has refused, which is a busy loop. Entries
    * that are left out here come again after its next heartbeat.
    */
   #appendUnlessRepeated(fromOffset: number, bytes: Uint8Array): void {

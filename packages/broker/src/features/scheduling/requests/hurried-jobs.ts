@@ -2,12 +2,16 @@
 // where its topic would drop it as a duplicate. Such a job becomes a replacement, which is always stored.
 
 import { textBytes } from "@millrace/client-core";
+import { MillraceError } from "@millrace/protocol";
 import { formatIdMark, RECORD_MARK_HEADER } from "@millrace/protocol/internal";
 import type { SchedulerServices } from "../delivery/lane.js";
 import type { Entry } from "../log/entry.js";
 import { takenIds } from "./topic-questions.js";
 
-/** Resolves to the job as a replacement, if only its new time would make it a duplicate. */
+/**
+ * Resolves to the job as a replacement, if only its new time would make it a duplicate.
+ * @throws MillraceError `LEADER_NOT_AVAILABLE` if the topic cannot tell, because the job might be lost
+ */
 export async function hurriedJob(
   services: SchedulerServices,
   entry: Entry | undefined,
@@ -17,8 +21,16 @@ export async function hurriedJob(
   if (entry?.jobToken === undefined || !id || entry.isReplacement === true) {
     return undefined;
   }
-  const isDropped = async (job: Entry): Promise<boolean> =>
-    (await takenIds(services, job.topicId, [job])).differs.has(job);
+  const isDropped = async (job: Entry): Promise<boolean> => {
+    const { differs, isComplete } = await takenIds(services, job.topicId, [job]);
+    if (!isComplete) {
+      throw new MillraceError(
+        "LEADER_NOT_AVAILABLE",
+        "the queue's leader cannot tell whether the job's id is taken, so the job stays delayed; try again",
+      );
+    }
+    return differs.has(job);
+  };
   if (!(await isDropped({ ...entry, dueAtMs })) || (await isDropped(entry))) {
     return undefined;
   }

@@ -1,4 +1,4 @@
-// What the schedule asks the leader of a delayed record's topic while a client waits. The schedule
+// Questions to the leader of a delayed record's topic while a client waits. The schedule
 // must work while that leader is away, so each question has a short time limit, and may stay unanswered.
 
 import { textBytes } from "@millrace/client-core";
@@ -91,8 +91,8 @@ export async function topicEndsOf(
       options,
     );
     const { body } = await within(runtime.clock, ANSWER_MS, response);
-    for (const { errorCode, offset, partition } of body.partitions) {
-      ends[partition] = errorCode === 0 ? offset : -1;
+    for (const { errorCode, isUnconfirmed, offset, partition } of body.partitions) {
+      ends[partition] = errorCode === 0 && isUnconfirmed !== true ? offset : -1;
     }
   });
   await Promise.allSettled(asked);
