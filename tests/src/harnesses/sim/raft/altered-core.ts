@@ -8,6 +8,9 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 
 type Testing = typeof import("@millrace/raft/testing");
 
+/** The core's only import. The copy lies outside the workspace, and cannot find it by its package. */
+const assertions = new URL("../../../../../packages/runtime/dist/invariant.js", import.meta.url);
+
 /** `alter` gets each file by its path without the ending, and gives back its new text. */
 export async function loadAltered(alter: (file: string, text: string) => string): Promise<Testing> {
   const folder = mkdtempSync(join(tmpdir(), "millrace-raft-"));
@@ -19,7 +22,9 @@ export async function loadAltered(alter: (file: string, text: string) => string)
       if (name.endsWith(".js")) {
         const path = join(folder, name);
         // The source map would point to sources that are not copied.
-        const text = readFileSync(path, "utf8").replace(/^\/\/# sourceMappingURL=.*$/m, "");
+        const text = readFileSync(path, "utf8")
+          .replace(/^\/\/# sourceMappingURL=.*$/m, "")
+          .replace('"@millrace/runtime/internal"', () => JSON.stringify(assertions.href));
         writeFileSync(path, alter(name.slice(0, -3).replaceAll(sep, "/"), text));
       }
     }
