@@ -53,7 +53,7 @@ export const right = {
 };
 export const tokenRight = {
   ...right,
-  operation: oneOf(...aclOperations, "writeKeys"),
+  operation: oneOf(...aclOperations, "writeKeys", "readKeys"),
   keyPrefix: optional(
     rule<string | null>(
       "the key prefix",

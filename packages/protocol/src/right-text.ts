@@ -1,6 +1,11 @@
 // Rights as people write them for `millrace acls` and `millrace tokens`, and read them in answers.
 
+import type { AclOperation } from "./messages/acls.js";
 import type { TokenRight } from "./messages/tokens.js";
+
+/** Returns the operation that a token's owner needs for a right, which may cover only some keys. */
+export const wholeOperation = (operation: TokenRight["operation"]): AclOperation =>
+  operation === "writeKeys" ? "write" : operation === "readKeys" ? "read" : operation;
 
 /** `topic:orders-*`, `cluster`, `everything`. */
 export function resourceText({
@@ -18,7 +23,6 @@ export function rightText(right: TokenRight): string {
   if (resourceType === "everything") {
     return resourceText(right);
   }
-  return operation === "writeKeys"
-    ? `write ${resourceText(right)} keys:${keyPrefix}*`
-    : `${operation} ${resourceText(right)}`;
+  const whole = wholeOperation(operation);
+  return `${whole} ${resourceText(right)}${whole === operation ? "" : ` keys:${keyPrefix}*`}`;
 }

@@ -21,8 +21,12 @@ import {
 } from "@millrace/protocol";
 import { aclCommand, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { printable } from "@millrace/runtime";
+import { sameBytes } from "../util/same-bytes.js";
+import type { User } from "./login.js";
 import {
+  coversKey,
   everyOperationOn,
+  keyReadRights,
   narrowed,
   Permissions,
   permissionsOfToken,
@@ -59,6 +63,9 @@ export interface Subject {
   readonly permissions: Pick<Permissions, "may" | "on"> | undefined;
   /** It has logged in with a token that may do no more than this. */
   readonly rights?: readonly TokenRight[] | undefined;
+  /** The permissions of the token's owner; undefined if the owner may do everything. */
+  readonly ownerPermissions?: Subject["permissions"];
+  readonly linkKeys?: User["linkKeys"] | undefined;
 }
 
 export class Access {
@@ -116,9 +123,27 @@ export class Access {
     if (permissions === undefined || permissions.may(operation, type, name)) {
       return undefined;
     }
+    if (type === "topic" && operation === "read" && this.#readsOnlyKeys(name)) {
+      return this.#onlyKeys(name, "name them with the option keys, or use client.key");
+    }
     const isOfToken = rights && !permissionsOfToken(rights).may(operation, type, name);
     const lacking = isOfToken === undefined ? "user" : isOfToken ? "token" : "owner";
     return new MillraceError(errors[type], lackOf({ lacking, principal, operation, type, name }));
+  }
+
+  #readsOnlyKeys(topic: string): boolean {
+    const { rights } = this.#caller;
+    return (
+      rights !== undefined &&
+      !permissionsOfToken(rights).may("read", "topic", topic) &&
+      keyReadRights(rights, topic).length > 0
+    );
+  }
+
+  #onlyKeys(topic: string, advice: string): MillraceError {
+    const login = this.#caller.linkKeys === undefined ? "token" : "link";
+    const message = `this ${login} may read only some keys of the topic ${printable(topic)}: ${advice}`;
+    return new MillraceError(errors.topic, message);
   }
 
   #isInternal(name: string): boolean {
@@ -146,6 +171,30 @@ export class Access {
     return problem === undefined || this.shows("topic", name as string)
       ? problem
       : new MillraceError("UNKNOWN_TOPIC_ID");
+  }
+
+  /**
+   * As `topicProblem`, for reading the records of one key. The right to read the whole topic allows
+   * that, and so do a token's right `readKeys` and a link that names the key.
+   */
+  keyProblem(topicId: TopicId, key: Uint8Array): MillraceError | undefined {
+    const { linkKeys, ownerPermissions, principal, rights = [] } = this.#caller;
+    const topic = this.#image.topicsById.get(topicId);
+    if (topic === undefined || this.isUnbound) {
+      return this.isUnbound ? undefined : new MillraceError("UNKNOWN_TOPIC_ID");
+    }
+    const { isInternal, name } = topic;
+    if (isInternal || !this.#readsOnlyKeys(name) || !this.shows("topic", name)) {
+      return this.topicProblem(topicId, "read");
+    }
+    if (ownerPermissions?.may("read", "topic", name) === false) {
+      const wish = { lacking: "owner", principal, operation: "read", type: "topic", name } as const;
+      return new MillraceError(errors.topic, lackOf(wish));
+    }
+    const isCovered =
+      linkKeys?.some((named) => sameBytes(named, key)) ??
+      keyReadRights(rights, name).some((right) => coversKey(right, key));
+    return isCovered ? undefined : this.#onlyKeys(name, "the requested key is not one of them");
   }
 
   /**
@@ -265,9 +314,7 @@ export interface Identity {
   readonly isNode: boolean;
   /** `user` undefined: it has not logged in. */
   readonly credentials: {
-    readonly user:
-      | { readonly name: string; readonly rights?: readonly TokenRight[] | null }
-      | undefined;
+    readonly user: (Pick<User, "name" | "linkKeys"> & Partial<Pick<User, "rights">>) | undefined;
   };
 }
 
@@ -298,10 +345,14 @@ export class Callers {
     if (isNode) {
       return node;
     }
-    const { name: principal, rights } = credentials.user ?? { name: ANONYMOUS };
+    const { linkKeys, name: principal, rights } = credentials.user ?? { name: ANONYMOUS };
     const owner = this.#principalOf(image, principal);
+    if (!rights) {
+      return owner;
+    }
     // Also while the cluster enforces no rules.
-    return rights ? { principal, permissions: narrowed(owner.permissions, rights), rights } : owner;
+    const permissions = narrowed(owner.permissions, rights);
+    return { principal, permissions, rights, ownerPermissions: owner.permissions, linkKeys };
   }
 
   #principalOf(image: MetadataImage, principal: string): Subject {

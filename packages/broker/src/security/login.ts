@@ -23,6 +23,8 @@ export interface User {
   readonly expiresAtMs: number;
   /** A token's maximum permissions; null for all of its user's. */
   readonly rights: readonly TokenRight[] | null;
+  /** Set for a signed link: the exact keys that its right `readKeys` covers. */
+  readonly linkKeys?: readonly Uint8Array[];
 }
 
 /** Returns what another node needs to apply a caller's ACLs; null for an anonymous caller. */

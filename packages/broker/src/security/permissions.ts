@@ -11,6 +11,7 @@ import {
   aclOperations,
   type TokenRight,
 } from "@millrace/protocol";
+import { wholeOperation } from "@millrace/protocol/internal";
 
 /** Kafka's number of "all", the first operation. */
 const FIRST_OPERATION = 2;
@@ -168,10 +169,11 @@ export class Permissions {
   }
 }
 
+/** `readKeys` only shows its topic here, so that each operation which ignores keys refuses it. */
 const ruleOf = ({ keyPrefix: _, operation, ...resource }: TokenRight): AclRule => ({
   principal: "",
   effect: "allow",
-  operation: operation === "writeKeys" ? "write" : operation,
+  operation: operation === "readKeys" ? "describe" : wholeOperation(operation),
   ...resource,
 });
 
@@ -188,6 +190,16 @@ export function writtenKeys(
     ? writing.map(({ keyPrefix }) => textBytes(keyPrefix ?? ""))
     : undefined;
 }
+
+/** Returns a token's rights `readKeys` on the topic. */
+export const keyReadRights = (rights: readonly TokenRight[], topic: string): TokenRight[] =>
+  rights.filter(
+    (right) => right.operation === "readKeys" && effectOf(ruleOf(right), "topic", topic) !== 0,
+  );
+
+/** Whether the key begins with the right's prefix. A right without a prefix covers no key. */
+export const coversKey = ({ keyPrefix }: TokenRight, key: Uint8Array): boolean =>
+  typeof keyPrefix === "string" && textBytes(keyPrefix).every((byte, at) => key[at] === byte);
 
 const ofTokens = new WeakMap<readonly TokenRight[], Permissions>();
 

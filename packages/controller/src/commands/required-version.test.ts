@@ -87,6 +87,15 @@ describe("metadata.version rises with data that an older release would misread",
     expect(withRequiredVersion(TestCluster.of(1).image, [record])[0].body.level).toBe(level);
   });
 
+  it("for a token that reads keys, to 16", () => {
+    const topic = { resourceType: "topic", patternType: "literal", name: "a" };
+    const rights = [{ ...topic, operation: "readKeys", keyPrefix: "u/" }];
+    const verifier = { salt: "", iterations: 4096, storedKey: "", serverKey: "" };
+    const times = { createdAtMs: 0, expiresAtMs: 1 };
+    const record = tokenRecord("t", { tokenId: "t", owner: "alice", verifier, rights, ...times });
+    expect(withRequiredVersion(TestCluster.of(1).image, [record])[0].body.level).toBe(16);
+  });
+
   it("at the next start, when an earlier release stored such data", () => {
     const cluster = TestCluster.of(1);
     applyRecord(cluster.image, userRecord);

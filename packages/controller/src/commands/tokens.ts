@@ -17,9 +17,11 @@ export interface CreateTokenRequest {
   readonly rights: Token["rights"];
 }
 
-/** Keys narrow writing to topics, and only that. */
+/** Only the rights for keys have a prefix, and they need one. */
 const isClear = ({ keyPrefix, operation, resourceType }: TokenRight): boolean =>
-  operation === "writeKeys" ? resourceType === "topic" && Boolean(keyPrefix) : !keyPrefix;
+  operation === "writeKeys" || operation === "readKeys"
+    ? resourceType === "topic" && Boolean(keyPrefix)
+    : !keyPrefix;
 
 export function createToken(
   image: MetadataImage,
@@ -41,7 +43,7 @@ export function createToken(
   if (unclear !== undefined) {
     return refusal(
       "INVALID_REQUEST",
-      `${unclear.operation} ${unclear.resourceType}: a key prefix can only restrict writes to topics; reads always cover the whole topic`,
+      `${unclear.operation} ${unclear.resourceType}: the operations readKeys and writeKeys need a topic and a keyPrefix, and no other operation takes a keyPrefix`,
     );
   }
   if (storedVerifier(image, owner) === undefined) {

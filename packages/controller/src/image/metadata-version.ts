@@ -78,11 +78,13 @@ export const versionOf = {
   jobAnswers: 15,
   /** A queue stores its failed jobs in pages. */
   failurePages: 15,
+  /** Topics may have `key.index`, and tokens the right `readKeys`. */
+  keys: 16,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;
 
-export const NEWEST_KNOWN = 15;
+export const NEWEST_KNOWN = 16;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.

@@ -54,7 +54,10 @@ export const tokenTables = storedTables({
   needs: "security",
   subject: "a token",
   isRestored: false,
-  needsMore: (_key, { rights }) => subjectRights(rights ?? []),
+  needsMore: (_key, { rights }) =>
+    rights?.some(({ operation }) => operation === "readKeys")
+      ? { needs: "keys", subject: "a token with the right readKeys" }
+      : subjectRights(rights ?? []),
 });
 
 const tokenOf = (image: MetadataImage, tokenId: string): Token | undefined =>

@@ -120,6 +120,7 @@ export {
   replaySealHeader,
   replayTargetHeader,
 } from "../replay-target.js";
+export { wholeOperation } from "../right-text.js";
 export {
   type CopyOrigin,
   copyKey,

@@ -14,15 +14,15 @@ const RIGHTS_MAX = 100;
 /** As an ACL that allows it. */
 export const tokenRight = map({
   /**
-   * "writeKeys": to write to a topic, but only records whose key begins with `keyPrefix`. It is an operation of its own so that
-   * brokers which do not know it allow nothing.
+   * "writeKeys": to write to a topic, but only records whose key begins with `keyPrefix`. "readKeys": to read such records by
+   * their keys. They are operations of their own so that brokers which do not know them allow nothing.
    */
-  operation: oneOf(...aclOperations, "writeKeys"),
+  operation: oneOf(...aclOperations, "writeKeys", "readKeys"),
   resourceType: aclResourceType,
   /** "prefixed": all whose name begins with `name`. */
   patternType: oneOf("literal", "prefixed"),
   name: text(249),
-  /** Only for the operation "writeKeys". */
+  /** Only for the operations "writeKeys" and "readKeys". */
   keyPrefix: sparse(nullable(text(249)), null),
 });
 type WireRight = Infer<typeof tokenRight>;

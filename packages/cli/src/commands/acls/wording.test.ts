@@ -31,14 +31,18 @@ describe("what people write of a right", () => {
 });
 
 describe("what people write of a token's right", () => {
-  it("may narrow the keys that are written, and nothing else", () => {
+  it("may narrow the keys that are written or read, and nothing else", () => {
     const text = "write topic:notes-* keys:user-42/*";
     expect(parseTokenRight(text).map(rightText)).toEqual([text]);
     expect(parseTokenRight("read,write topic:a").map(rightText)).toEqual([
       "read topic:a",
       "write topic:a",
     ]);
-    for (const wrong of ["read topic:a keys:b*", "write topic:a keys:b", "write group:a keys:b*"]) {
+    expect(parseTokenRight("read,write topic:a keys:b*")).toMatchObject([
+      { operation: "readKeys", keyPrefix: "b" },
+      { operation: "writeKeys", keyPrefix: "b" },
+    ]);
+    for (const wrong of ["all topic:a keys:b*", "write topic:a keys:b", "write group:a keys:b*"]) {
       expect(() => parseTokenRight(wrong)).toThrow("keys narrow what is written");
     }
   });

@@ -78,10 +78,14 @@ export function parseTokenRight(text: string): readonly TokenRight[] {
   if (keys === undefined) {
     return rights;
   }
-  const [only, ...others] = rights;
-  const isWriting = only?.operation === "write" && only.resourceType === "topic";
-  if (!isWriting || others.length > 0 || !/^[^*]+\*$/.test(keys)) {
-    throw usageError("keys narrow what is written to topics: write topic:notes keys:user-42/*");
-  }
-  return [{ ...only, operation: "writeKeys", keyPrefix: keys.slice(0, -1) }];
+  return rights.map(({ operation, ...resource }) => {
+    const takesKeys = resource.resourceType === "topic" && ["read", "write"].includes(operation);
+    if (!takesKeys || !/^[^*]+\*$/.test(keys)) {
+      throw usageError(
+        "keys narrow what is written to topics or read from them, by a prefix: read,write topic:notes keys:user-42/*",
+      );
+    }
+    const keyPrefix = keys.slice(0, -1);
+    return { ...resource, operation: operation === "read" ? "readKeys" : "writeKeys", keyPrefix };
+  });
 }

@@ -2,7 +2,7 @@
 
 import type { Admin, TokenListing } from "@millrace/client-admin";
 import { type AclRule, rightText, type TokenRight } from "@millrace/protocol";
-import { aclCommand } from "@millrace/protocol/internal";
+import { aclCommand, wholeOperation } from "@millrace/protocol/internal";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parseDurationMs } from "../../parse.js";
@@ -67,7 +67,7 @@ async function beyondOwner(
   const missing: AclRight[] = [];
   for (const { keyPrefix: _, operation: named, ...resource } of rights) {
     const { name, patternType, resourceType } = resource;
-    const operation = named === "writeKeys" ? "write" : named;
+    const operation = wholeOperation(named);
     // Only a rule for all names with this beginning covers them.
     const asked = patternType === "prefixed" ? `${name}*` : name;
     const question = { principal: owner, operation, resourceType, name: asked };
@@ -107,6 +107,7 @@ export const tokensCreateCommand: Definition = (command) =>
     .examples([
       'millrace tokens create --lifetime 15m --only "read topic:prices"',
       'millrace tokens create --only "write topic:notes keys:user-42/*"',
+      'millrace tokens create --only "read topic:inbox keys:user-42/*"',
       "millrace tokens create --owner shop --lifetime 90d > shop.token",
     ])
     .runs(createToken);
