@@ -110,8 +110,8 @@ export function jobRecordOf<Data>(
   const { id, maxDelayMs, signal, transaction, ...rest } = options;
   const headers = headersOf(options);
   return headers === undefined
-    ? { ...rest, recordId: id, value }
-    : { ...rest, headers, recordId: id, value };
+    ? Object.assign(rest, { recordId: id, value })
+    : Object.assign(rest, { headers, recordId: id, value });
 }
 
 const idHeaders = new Set([

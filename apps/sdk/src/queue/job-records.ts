@@ -4,7 +4,7 @@ import type { Duration } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { type ClientRuntime, createTextEncoder } from "@millrace/runtime";
 import { innerOfNullable, type Serde, toSerde } from "../typed/serde.js";
-import type { Topic } from "../typed/topic.js";
+import { Topic } from "../typed/topic.js";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
 import { findInventions, type Inventions } from "./invented-values.js";
 import type { QueueDefinition } from "./queue-definition.js";
@@ -39,7 +39,7 @@ export class JobRecords<In, Out> {
 
   /** @throws MillraceError `INVALID_RECORD` */
   job(job: TypedProducerRecord<JobKey, In, Duration>): ProducerRecord<Duration> {
-    const record = this.#topic.record(job);
+    const record = Topic.recordToSend(this.#topic, job);
     const inventions = this.#inventionsOf(job.value, record);
     if (inventions === undefined) {
       return record;

@@ -231,9 +231,17 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
    * @throws MillraceError `INVALID_RECORD` when it does not fit
    */
   record(record: TypedProducerRecord<KeyIn, ValueIn, Duration>): ProducerRecord<Duration> {
-    const made = this.#ids.stamp(serialize(this.name, this.#serdes, record));
+    const made = Topic.recordToSend(this, record);
     serialized.add(made);
     return made;
+  }
+
+  /** @internal As `record`, for one that no user gets. It saves the entry that `isSerialized` needs. */
+  static recordToSend<KeyIn, KeyOut, ValueIn, ValueOut>(
+    topic: Topic<KeyIn, KeyOut, ValueIn, ValueOut>,
+    record: TypedProducerRecord<KeyIn, ValueIn, Duration>,
+  ): ProducerRecord<Duration> {
+    return topic.#ids.stamp(serialize(topic.name, topic.#serdes, record));
   }
 
   /**

@@ -139,12 +139,12 @@ export function serialize<KeyIn, ValueIn>(
   record: TypedProducerRecord<KeyIn, ValueIn, Duration>,
 ): ProducerRecord<Duration> {
   const { key, value, ...rest } = readArgument(record, "record", copyOptions);
-  return {
-    ...rest,
+  // A literal that begins with a spread would give each record a hidden class of its own in V8.
+  return Object.assign(rest, {
     topic,
     key: written(topic, "key", () => serdes.key.serialize((key ?? null) as KeyIn)),
     value: written(topic, "value", () => serdes.value.serialize(value)),
-  };
+  });
 }
 
 /** Nothing was sent: whatever a serde throws here means that the record does not fit. */
