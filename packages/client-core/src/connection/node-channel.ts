@@ -14,6 +14,7 @@ import type { ConnectionLog } from "./connection-log.js";
 import type { CorrelationIds } from "./correlation.js";
 import { CreditQueue } from "./credits.js";
 import type { PendingRequest, RequestHolder } from "./pending-request.js";
+import { openWithRedials } from "./redial.js";
 
 /**
  * Requests that may wait for one connection; more are refused, so that a stalled broker fills no
@@ -298,7 +299,9 @@ export class NodeChannel implements RequestHolder {
     };
     let timer: Timer = clock.setTimer(SILENCE_MS, tell);
     try {
-      return await BrokerConnection.open(settings, url, closing);
+      return await (settings.isNode
+        ? BrokerConnection.open(settings, url, closing)
+        : openWithRedials(settings, url, closing));
     } finally {
       timer.cancel();
     }

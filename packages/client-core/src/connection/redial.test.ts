@@ -27,3 +27,23 @@ it.each([
       expect({ code, seconds, dials }).toEqual(expected);
     }),
 );
+
+it("reaches a broker within two seconds after its name leads to it again", () =>
+  inWorld(async (world) => {
+    await world.broker("broker");
+    const { clock, network } = world.runtime();
+    let staleUntilMs = 0;
+    const dial: typeof network.dial = async (url, options, attach) => {
+      if (clock.monotonicMs() >= staleUntilMs) {
+        return await network.dial(url, options, attach);
+      }
+      await clock.sleep(options.connectTimeoutMs, options.signal);
+      throw new Error("no response");
+    };
+    const client = world.client({ runtime: world.runtime({ network: { dial } }) });
+    await client.request("any", "describeCluster", {});
+    staleUntilMs = clock.monotonicMs() + 1_000;
+    await client.request({ nodeId: 1 }, "describeCluster", {}, { channel: "fetch" });
+    expect(clock.monotonicMs() - staleUntilMs).toBeGreaterThan(0);
+    expect(clock.monotonicMs() - staleUntilMs).toBeLessThan(2_000);
+  }));

@@ -1,5 +1,6 @@
 // A client's only address may be a load balancer that sends some connections to a dead machine, as a
-// service of Kubernetes does. Another dial then succeeds long before the first one times out.
+// service of Kubernetes does. A restarted broker's name may lead to its old address until a DNS cache
+// expires. In both cases another dial succeeds long before the first one times out.
 
 import type { AbortSignalLike, Timer } from "@millrace/runtime";
 import { AbortSource, linkSignals } from "../abort.js";
