@@ -3,7 +3,7 @@
 
 import { setMaxListeners } from "node:events";
 import { CommanderError } from "commander";
-import { commandWords } from "./catalogue.js";
+import { catalogue, commandWords } from "./catalogue.js";
 import { commandDefaults } from "./commands/profile/profile-defaults.js";
 import type { CommandContext, CommandDefaults } from "./context.js";
 import { type ExitCode, exitCodes } from "./exit-codes.js";
@@ -65,11 +65,20 @@ function readDefaults(
   return commandDefaults(argv, env, (warning) => terminal.note(`warning: ${warning}`));
 }
 
+/** Commander answers `queue --help` with the general help. Without the flag, it suggests `queues`. */
+function withoutHelpForUnknown(argv: readonly string[]): readonly string[] {
+  const words = commandWords(argv);
+  const isKnown = catalogue.some(({ path }) =>
+    path.every((word, index) => [word, "help", undefined].includes(words[index])),
+  );
+  return isKnown ? argv : argv.filter((word) => !["--help", "-h", "help"].includes(word));
+}
+
 async function execute(context: CommandContext, argv: readonly string[]): Promise<number> {
   const asJson = argv.includes("--json") || context.defaults.json === true;
   try {
     const program = await createProgram(context, { argv });
-    await program.parseAsync(argv, { from: "user" });
+    await program.parseAsync(withoutHelpForUnknown(argv), { from: "user" });
     return context.exitCode;
   } catch (error) {
     if (error instanceof CommanderError) {

@@ -33,6 +33,29 @@ it("delays, lists and cancels records, and drains a queue", async () => {
   expect((await run("consume emails --queue -g mailers --max 1")).stdout).toBe("overdue\n");
 });
 
+it("counts delayed jobs, finds a job without its topic, and points to the right command", async () => {
+  await using broker = await createTestBroker();
+  const run = (line: string) => millrace([...line.split(" "), "--bootstrap", broker.url]);
+  const queue = broker.client().queue(defineQueue("mails"));
+  await queue.add(1, { id: "now" });
+  await queue.add(2, { delayMs: "1h" });
+  await queue.add(3, { delayMs: "1h" });
+  expect((await run("queues list")).stdout).toMatch(/Delayed\n.* 1 +0 +0 +mails +2\n/);
+  for (const name of ["now", "--partition 0 --offset 0"]) {
+    expect((await run(`queues job mails ${name}`)).stdout).toMatch(/now +waiting/);
+  }
+  for (const [line, pointer] of Object.entries({
+    "queues job mails": "by its id",
+    "queues jobs mails --state delayed": "scheduled list",
+    "queues jobs mails --state lost": "waiting, running, retrying",
+    "queue --help": "Did you mean queues?",
+    "help queue": "Did you mean queues?",
+    "queues lst -h": "Did you mean list?",
+  })) {
+    expect(await run(line)).toMatchObject({ code: 64, stderr: expect.stringContaining(pointer) });
+  }
+});
+
 it("pauses and limits a queue, and shows its jobs", async () => {
   await using broker = await createTestBroker({ topics: [{ name: "emails", partitions: 1 }] });
   const run = (line: string) => millrace([...line.split(" "), "--bootstrap", broker.url]);
@@ -118,7 +141,7 @@ it("shows why jobs wait, and retries, removes and clears them", async () => {
   await expect
     .poll(() => output("jobs hooks --state running"), { timeout: 30_000 })
     .toMatch(/runs +running +1 +\d{4}-.* 127\.0\.0\.1.*"percent":40/);
-  expect(await output("job hooks hooks fails")).toMatch(/\nError: .*the target is down \\/);
+  expect(await output("job hooks hooks fails")).toMatch(/\nError: the target is down \\/);
   expect(await output("keys hooks")).toMatch(/acme +1 +2/);
   expect(await output("list")).toContain("5 at once, 1 per key");
   expect(await output("retry hooks fails")).toBe("Made 1 job due now.\n");

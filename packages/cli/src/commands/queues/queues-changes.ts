@@ -1,6 +1,5 @@
 // `millrace queues retry`, `remove` and `clear`.
 
-import type { Admin } from "@millrace/client-admin";
 import type { Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { CliCommand, ClientOptions, Definition } from "../../command.js";
@@ -11,6 +10,7 @@ import { counted } from "../../terminal/numbers.js";
 import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
+import { onlyTopicOf } from "./only-topic.js";
 
 interface Options extends ClientOptions {
   readonly topic?: string;
@@ -36,23 +36,6 @@ function report(
   terminal.out(options.json ? jsonText({ [changes[change].field]: count }) : text);
 }
 
-/** @throws CliError unless the queue reads exactly one topic */
-async function onlyTopicOf(
-  { signal }: CommandContext,
-  admin: Admin,
-  queue: string,
-): Promise<string> {
-  const partitions = await admin.describeQueue(queue, { signal });
-  const [first, ...others] = new Set(partitions.map(({ topic }) => topic));
-  if (first === undefined || others.length > 0) {
-    throw usageError(
-      `The queue ${escapeControls(queue)} does not read exactly one topic.`,
-      "Name the jobs' topic with --topic.",
-    );
-  }
-  return first;
-}
-
 async function changeByIds(
   context: CommandContext,
   {
@@ -65,7 +48,9 @@ async function changeByIds(
   const distinct = new Set(jobIds);
   const unchanged: string[] = [];
   await withAdmin(context, options, async (admin) => {
-    const topic = options.topic ?? (await onlyTopicOf(context, admin, queue));
+    const topic =
+      options.topic ??
+      (await onlyTopicOf(context, admin, queue, "Name the jobs' topic with --topic."));
     for (const jobId of distinct) {
       if (!(await admin.queues[change](queue, { topic, jobId }, { signal: context.signal }))) {
         unchanged.push(jobId);
@@ -77,7 +62,7 @@ async function changeByIds(
     throw new CliError(
       `No ${changes[change].state} job has the id ${escapeControls(unchanged.join(", "))}.`,
       {
-        hint: "See a job's state with: millrace queues job QUEUE TOPIC JOB-ID",
+        hint: "See a job's state with: millrace queues job QUEUE [TOPIC] JOB-ID",
       },
     );
   }

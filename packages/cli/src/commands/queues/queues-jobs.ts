@@ -1,6 +1,7 @@
 // `millrace queues jobs` and `job`.
 
 import type {
+  Admin,
   JobIdentifier,
   JobName,
   JobStatus,
@@ -10,7 +11,7 @@ import type {
 } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
 import { LISTED_JOBS_MAX, resultsTopicOf } from "@millrace/protocol/internal";
-import { Option } from "commander";
+import { InvalidArgumentError, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -21,6 +22,7 @@ import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
+import { onlyTopicOf } from "./only-topic.js";
 
 interface ListOptions extends ClientOptions, Pick<ListJobsOptions, "state" | "topic"> {
   readonly max: number;
@@ -117,21 +119,43 @@ async function listJobs(
   }
 }
 
-/** @throws CliError */
+/** A job's name, whose topic may be left to the queue. */
+type GivenName = { readonly topic: string | undefined } & (
+  | { readonly jobId: string }
+  | { readonly partition: number; readonly offset: number }
+);
+
+/** Reads the arguments after the queue. @throws CliError */
 function nameOf(
-  topic: string,
-  jobId: string | undefined,
+  first: string | undefined,
+  second: string | undefined,
   { offset, partition }: JobOptions,
-): JobName | JobIdentifier {
-  if (jobId === undefined && partition !== undefined && offset !== undefined) {
-    return { topic, partition, offset };
+): GivenName {
+  if (second === undefined && partition !== undefined && offset !== undefined) {
+    return { topic: first, partition, offset };
   }
-  if (jobId !== undefined && partition === undefined && offset === undefined) {
-    return { topic, jobId };
+  if (first !== undefined && partition === undefined && offset === undefined) {
+    return second === undefined
+      ? { topic: undefined, jobId: first }
+      : { topic: first, jobId: second };
   }
-  throw usageError(
-    "Give the group, the topic and the job's id, or else name the job by --partition and --offset.",
-  );
+  throw usageError("Name the job by its id, or else by --partition and --offset.");
+}
+
+/** @throws CliError */
+async function withTopic(
+  context: CommandContext,
+  admin: Admin,
+  queue: string,
+  name: GivenName,
+): Promise<JobName | JobIdentifier> {
+  const topic =
+    name.topic ??
+    (await onlyTopicOf(context, admin, queue, "Name the job's topic after the queue."));
+  if (name.topic === undefined && "jobId" in name && name.jobId === topic) {
+    throw usageError(`${topic} is the queue's topic.`, "Give the job's id after it.");
+  }
+  return { ...name, topic };
 }
 
 /** A user who may not read the results still sees the job's state. */
@@ -158,12 +182,13 @@ async function resultOf(
 async function showJob(
   context: CommandContext,
   queue: string,
-  name: JobName | JobIdentifier,
+  name: GivenName,
   options: JobOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { job, result } = await withAdmin(context, options, async ({ queues }) => {
-    const found = await queues.job(queue, name, { signal });
+  const { job, result } = await withAdmin(context, options, async (admin) => {
+    const { queues } = admin;
+    const found = await queues.job(queue, await withTopic(context, admin, queue, name), { signal });
     return {
       job: found,
       result: found.state === "done" ? await resultOf(context, queues, queue, found) : undefined,
@@ -177,8 +202,9 @@ async function showJob(
     terminal.out("The job was removed while it was delayed.");
   } else if (job.state !== "unknown") {
     printJobs(context, job.state, [job]);
-    // The table cuts long texts.
-    for (const [title, text] of Object.entries({ Error: job.error, Result: result })) {
+    // The table cuts long texts. The text of a plain Error begins with its name, as the title does.
+    const error = job.error?.replace(/^Error: /, "");
+    for (const [title, text] of Object.entries({ Error: error, Result: result })) {
       if (typeof text === "string") {
         terminal.out(`${title}: ${escapeControls(text)}`);
       }
@@ -188,10 +214,25 @@ async function showJob(
     throw new CliError("The job's state is unknown.", {
       hint:
         job.offset === null
-          ? "No job has this id, or it ended more than an hour ago."
+          ? "No job has this id, or it ended so long ago that nothing is left of it."
           : "The offset has no record, or the queue has no outcome for it.",
     });
   }
+}
+
+const listedStates = ["waiting", "running", "retrying"];
+const otherLists = new Map([
+  ["delayed", "List delayed jobs with: millrace scheduled list TOPIC"],
+  ["failed", "List failed jobs with: millrace dead list TOPIC-dead"],
+]);
+
+function parseState(state: string): string {
+  if (!listedStates.includes(state)) {
+    throw new InvalidArgumentError(
+      otherLists.get(state) ?? `Allowed choices are ${listedStates.join(", ")}.`,
+    );
+  }
+  return state;
 }
 
 export const queuesJobsCommand: Definition = (command) =>
@@ -199,7 +240,8 @@ export const queuesJobsCommand: Definition = (command) =>
     .argument("<queue>", "the queue's group")
     .addOption(
       new Option("--state <state>", "the jobs to list")
-        .choices(["waiting", "running", "retrying"])
+        .choices(listedStates)
+        .argParser(parseState)
         .default("waiting"),
     )
     .option("--topic <topic>", "only the jobs of this topic")
@@ -216,15 +258,21 @@ export const queuesJobsCommand: Definition = (command) =>
 export const queuesJobCommand: Definition = (command) =>
   command
     .argument("<queue>", "the queue's group")
-    .argument("<topic>", "the job's topic")
+    .argument("[topic]", "the job's topic, if the queue reads several")
     .argument("[job-id]", "the job's id, or its record id")
     .option("--partition <n>", "the job's partition, in place of an id", parsePartition)
     .option("--offset <n>", "the job's offset in that partition", parseCount)
     .clientOptions()
     .examples([
-      "millrace queues job mailers emails receipt-17",
+      "millrace queues job mailers receipt-17",
       "millrace queues job mailers emails --partition 0 --offset 42",
     ])
-    .runs((context, queue: string, topic: string, jobId: string | undefined, options: JobOptions) =>
-      showJob(context, queue, nameOf(topic, jobId, options), options),
+    .runs(
+      (
+        context,
+        queue: string,
+        first: string | undefined,
+        second: string | undefined,
+        options: JobOptions,
+      ) => showJob(context, queue, nameOf(first, second, options), options),
     );

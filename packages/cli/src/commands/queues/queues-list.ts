@@ -2,6 +2,7 @@
 
 import type { Admin, GroupListing, QueueSettings } from "@millrace/client-admin";
 import { mapBounded } from "@millrace/client-admin/internal";
+import { reasonOf } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { formatCount } from "../../terminal/numbers.js";
@@ -19,7 +20,13 @@ interface Row extends QueueSettings {
   readonly running: number;
   readonly retrying: number;
   readonly topics: readonly string[];
+  /** The delayed records of those topics; null if they could not be counted. */
+  readonly delayed: number | null;
 }
+
+type DelayedCounts = ReadonlyMap<string, number> | null;
+
+const COUNT_TIMEOUT_MS = 5_000;
 
 function limitsOf(row: Row): string {
   const rate = row.rateLimit === null ? [] : [formatRateLimit(row.rateLimit)];
@@ -35,9 +42,33 @@ const columns: readonly Column<Row>[] = [
   { title: "Running", value: (row) => formatCount(row.running), align: "right" },
   { title: "Retrying", value: (row) => formatCount(row.retrying), align: "right" },
   { title: "Topics", value: (row) => row.topics.join(", "), isFlexible: true },
+  {
+    title: "Delayed",
+    value: (row) => (row.delayed === null ? "-" : formatCount(row.delayed)),
+    align: "right",
+  },
 ];
 
-async function rowOf({ signal }: CommandContext, admin: Admin, group: GroupListing): Promise<Row> {
+/** Resolves to the count of each topic. The other figures are still of use without them. */
+async function countDelayed(
+  { signal, terminal }: CommandContext,
+  admin: Admin,
+): Promise<DelayedCounts> {
+  try {
+    return (await admin.scheduled.list({ limit: 0, signal, timeoutMs: COUNT_TIMEOUT_MS })).counts;
+  } catch (error) {
+    signal.throwIfAborted();
+    terminal.note(`The delayed jobs could not be counted: ${escapeControls(reasonOf(error))}`);
+    return null;
+  }
+}
+
+async function rowOf(
+  { signal }: CommandContext,
+  admin: Admin,
+  group: GroupListing,
+  delayed: DelayedCounts,
+): Promise<Row> {
   const { groupId: queue, memberCount: workers } = group;
   const [settings, partitions] = await Promise.all([
     admin.queues.settings(queue, { signal }),
@@ -45,6 +76,7 @@ async function rowOf({ signal }: CommandContext, admin: Admin, group: GroupListi
   ]);
   const total = (state: "waiting" | "running" | "delayed"): number =>
     partitions.reduce((sum, each) => sum + each[state], 0);
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
   return {
     queue,
     ...settings,
@@ -52,7 +84,8 @@ async function rowOf({ signal }: CommandContext, admin: Admin, group: GroupListi
     waiting: total("waiting"),
     running: total("running"),
     retrying: total("delayed"),
-    topics: [...new Set(partitions.map(({ topic }) => topic))],
+    topics,
+    delayed: delayed && topics.reduce((sum, topic) => sum + (delayed.get(topic) ?? 0), 0),
   };
 }
 
@@ -60,7 +93,8 @@ async function listQueues(context: CommandContext, options: ClientOptions): Prom
   const { signal, terminal } = context;
   const rows = await withAdmin(context, options, async (admin) => {
     const queues = (await admin.listGroups({ signal })).filter(({ type }) => type === "share");
-    return await mapBounded(queues, (group) => rowOf(context, admin, group));
+    const delayed = await countDelayed(context, admin);
+    return await mapBounded(queues, (group) => rowOf(context, admin, group, delayed));
   });
   printList(terminal, options, rows, columns, "There is no queue. Its first worker creates one.");
 }
