@@ -119,7 +119,9 @@ export {
 } from "./security/quotas.js";
 // Users and their tokens
 export {
+  type CreatedLink,
   type CreatedToken,
+  type LinkOptions,
   TokenAdmin,
   type TokenListing,
   type TokenOptions,

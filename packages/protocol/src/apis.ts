@@ -113,6 +113,7 @@ export const apis = {
   authenticate: forAnyone(36, nodes.authenticateRequest, nodes.authenticateResponse),
   createPartitions: forClients(37, topics.createPartitionsRequest, topics.createPartitionsResponse),
   createToken: forClients(38, tokens.createTokenRequest, tokens.createTokenResponse),
+  createLink: forClients(1190, tokens.createLinkRequest, tokens.createLinkResponse),
   revokeToken: forClients(40, tokens.revokeTokenRequest, tokens.revokeTokenResponse),
   describeTokens: forClients(41, tokens.describeTokensRequest, tokens.describeTokensResponse),
   deleteGroups: forClients(42, groups.deleteGroupsRequest, groups.deleteGroupsResponse),

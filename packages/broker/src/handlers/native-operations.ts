@@ -33,6 +33,7 @@ import * as produce from "./records/produce.js";
 import * as reportExpired from "./records/report-expired.js";
 import * as acls from "./security/acls.js";
 import * as authenticate from "./security/authenticate.js";
+import * as links from "./security/links.js";
 import * as quotas from "./security/quotas.js";
 import * as tokens from "./security/tokens.js";
 import * as users from "./security/users.js";
@@ -61,6 +62,7 @@ const modules = [
   groups,
   hello,
   initProducerId,
+  links,
   listOffsets,
   findRecord,
   reportExpired,

@@ -10,15 +10,16 @@ export function splitAt(text: string, separator: string): [before: string, after
 export const decodeParams = (params: Readonly<Record<string, string>>): Record<string, string> =>
   Object.fromEntries(Object.entries(params).map(([name, value]) => [name, percentDecode(value)]));
 
-export function parseQuery(query: string): Map<string, string> {
+/** Returns the decoded names and values in their order, also those of a repeated name. */
+export function queryPairs(query: string): [name: string, value: string][] {
   const pairs = query.replaceAll("+", " ").split("&").filter(Boolean);
-  return new Map(
-    pairs.map((pair) => {
-      const [name, value] = splitAt(pair, "=");
-      return [percentDecode(name), percentDecode(value)];
-    }),
-  );
+  return pairs.map((pair) => {
+    const [name, value] = splitAt(pair, "=");
+    return [percentDecode(name), percentDecode(value)];
+  });
 }
+
+export const parseQuery = (query: string): Map<string, string> => new Map(queryPairs(query));
 
 function percentDecode(text: string): string {
   try {

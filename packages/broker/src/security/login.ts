@@ -1,6 +1,7 @@
 // One connection's login, step by step. It has one try.
 
 import { BEARER_MECHANISM } from "@millrace/client-core";
+import { LINK_MECHANISM } from "@millrace/client-core/internal";
 import { MillraceError, type TokenRight } from "@millrace/protocol";
 import type { ForwardedUser } from "@millrace/protocol/internal";
 import type { ScramExchange } from "./scram-exchange.js";
@@ -46,9 +47,17 @@ export interface LoginStep {
   readonly user?: User;
 }
 
+/** The broker's side of a login with a signed link. */
+export interface LinkExchange {
+  readonly challenge: Uint8Array;
+  /** @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED` */
+  finish(proof: Uint8Array): Promise<User>;
+}
+
 export interface LoginParts {
   readonly mechanisms: readonly string[];
   createExchange(mechanism: string): ScramExchange;
+  beginLink(claims: Uint8Array): LinkExchange;
   /** Undefined: what this node knows of the name is the newest. */
   whenKnown(name: string): Promise<void> | undefined;
   /** @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED` */
@@ -70,6 +79,7 @@ export class Login {
   readonly #parts: LoginParts;
   #step: "first" | "last" | "over" = "first";
   #exchange: ScramExchange | undefined;
+  #link: LinkExchange | undefined;
   #name = "";
 
   constructor(parts: LoginParts) {
@@ -95,7 +105,8 @@ export class Login {
         `here a client logs in by ${mechanisms.join(" or ")}${hint}`,
       );
     }
-    if (step === "over" || (step === "last" && !isScram(mechanism))) {
+    const continues = this.#link === undefined ? isScram(mechanism) : mechanism === LINK_MECHANISM;
+    if (step === "over" || (step === "last" && !continues)) {
       throw new MillraceError("ILLEGAL_SASL_STATE", "a connection has one login");
     }
     if (mechanism === PLAIN_MECHANISM) {
@@ -104,7 +115,22 @@ export class Login {
     if (mechanism === BEARER_MECHANISM) {
       return this.#parts.byProvider(message).then((user) => ({ authBytes: noBytes, user }));
     }
+    if (mechanism === LINK_MECHANISM) {
+      return this.#linkStep(message);
+    }
     return step === "first" ? this.#first(mechanism, message) : this.#last(message);
+  }
+
+  #linkStep(message: Uint8Array): LoginStep | Promise<LoginStep> {
+    if (this.#link !== undefined) {
+      // The message's memory is used again when this returns.
+      return this.#link
+        .finish(Uint8Array.from(message))
+        .then((user) => ({ authBytes: noBytes, user }));
+    }
+    this.#link = this.#parts.beginLink(message);
+    this.#step = "last";
+    return { authBytes: this.#link.challenge };
   }
 
   #first(mechanism: string, message: Uint8Array): LoginStep | Promise<LoginStep> {

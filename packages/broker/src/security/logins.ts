@@ -11,6 +11,7 @@ import {
   textBytes,
   toBase64,
 } from "@millrace/client-core";
+import { LINK_MECHANISM } from "@millrace/client-core/internal";
 import {
   areAclsEnforced,
   type ClusterMetadata,
@@ -32,11 +33,12 @@ import { type BearerMessage, readBearerMessage, type TokenChecker } from "./bear
 import { certificateUser } from "./certificate-user.js";
 import { FailedLogins } from "./failed-logins.js";
 import { hostOf } from "./host.js";
-import { Login, PLAIN_MECHANISM, type User } from "./login.js";
+import { type LinkExchange, Login, PLAIN_MECHANISM, type User } from "./login.js";
 import { isLoopbackHost } from "./origin.js";
 import { PasswordKeys } from "./password-keys.js";
 import { ScramExchange, type Verifier } from "./scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM } from "./scram-hashes.js";
+import { userOfLink } from "./signed-links.js";
 import { credentialFor } from "./user-credentials.js";
 
 /** The iteration count of `millrace users`, which is also reported for unknown users. */
@@ -135,7 +137,11 @@ export class Logins {
   }
 
   /** For Millrace's own clients. */
-  ownMechanismsFor({ remoteAddress, security }: Visitor): readonly string[] {
+  ownMechanismsFor(visitor: Visitor): readonly string[] {
+    return [...this.#commonMechanismsFor(visitor), LINK_MECHANISM];
+  }
+
+  #commonMechanismsFor({ remoteAddress, security }: Visitor): readonly string[] {
     const isPrivate = security !== undefined || isLoopbackHost(hostOf(remoteAddress));
     return this.#options.identityProvider !== undefined && isPrivate
       ? [SCRAM_MECHANISM, BEARER_MECHANISM]
@@ -144,7 +150,7 @@ export class Logins {
 
   /** For Kafka's clients. */
   mechanismsFor(visitor: Visitor): readonly string[] {
-    const own = [...this.ownMechanismsFor(visitor), SCRAM_SHA_512_MECHANISM];
+    const own = [...this.#commonMechanismsFor(visitor), SCRAM_SHA_512_MECHANISM];
     return visitor.security === undefined ? own : [...own, PLAIN_MECHANISM];
   }
 
@@ -168,6 +174,7 @@ export class Logins {
           nonce: this.#nonce(),
           verifierOf: (name) => this.#verifierOf(name, mechanism),
         }),
+      beginLink: (claims) => this.#beginLink(decoder.decode(claims), visitor),
       byPassword: (message) => this.byPassword(message, visitor),
       byProvider: async (message) =>
         await this.byProviderToken(readBearerMessage(message), visitor),
@@ -276,6 +283,25 @@ export class Logins {
     }
   }
 
+  #beginLink(claims: string, visitor: Visitor): LinkExchange {
+    const { compute } = this.#options.runtime;
+    const challenge = textBytes(this.#nonce());
+    // Failures count per link, because other pages behind the same address may have valid ones.
+    const guess = toBase64(compute.sha256(textBytes(claims)));
+    const finish = async (proof: Uint8Array): Promise<User> => {
+      this.#assertMayTry(guess, visitor, true);
+      const hasSignature = (signature: Uint8Array): boolean =>
+        isSame(proof, compute.hmacSha256(signature, challenge));
+      try {
+        return this.#welcome(await userOfLink(this.#options, { claims, hasSignature }), visitor);
+      } catch (error) {
+        this.#count(guess, visitor);
+        throw error;
+      }
+    };
+    return { challenge, finish };
+  }
+
   /** An external identity must not become a user of the cluster by having the same name. */
   #assertNoAccount(name: string, by: string): void {
     if (this.#storedOf(name) !== "") {
@@ -296,7 +322,7 @@ export class Logins {
     watch?.loginRefused(known, remoteAddress);
   }
 
-  /** @param isSigned it is a token of an identity provider */
+  /** @param isSigned it is a link, or a token of an identity provider */
   #assertMayTry(name: string, { credentials, remoteAddress }: Visitor, isSigned = false): void {
     const nowMs = this.#options.runtime.clock.monotonicMs();
     const address = hostOf(remoteAddress);

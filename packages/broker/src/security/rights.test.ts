@@ -386,6 +386,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
       serverKey: new Uint8Array(32),
     },
   }),
+  createLink: () => ({ topic: TOPIC, keys: [Uint8Array.of(1)], lifetimeMs: 60_000 }),
   revokeToken: () => ({ tokenId: "mrt_0123456789abcdef" }),
   describeTokens: () => ({}),
   describeAcls: () => ({}),

@@ -3,6 +3,7 @@
 
 import {
   type Duration,
+  isBytes,
   listOf,
   numberFrom,
   type OptionTable,
@@ -10,12 +11,20 @@ import {
   optional,
   readArgument,
   readOptions,
+  rule,
   scramKeys,
+  textBytes,
   textOf,
   withDefault,
 } from "@millrace/client-core";
 import { duration } from "@millrace/client-core/internal";
 import { isMillraceError, TOKEN_BYTES, type TokenRight, tokenFrom } from "@millrace/protocol";
+import {
+  LINK_KEY_BYTES_MAX,
+  LINK_KEYS_MAX,
+  LINK_LIFETIME_MS_DEFAULT,
+  LINK_LIFETIME_MS_MAX,
+} from "@millrace/protocol/internal";
 import { callOptions, tokenRight } from "../arguments.js";
 import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
@@ -67,7 +76,50 @@ const tokenOptions = {
   rights: optional(listOf(objectOf<TokenRight>(tokenRight))),
 } satisfies OptionTable<TokenOptions<Duration>>;
 
-/** Creates, lists and revokes tokens. */
+/** The options of a new signed link. */
+export interface LinkOptions<Time = number> extends CallOptions<Time> {
+  readonly topic: string;
+  /** The exact keys that the link may read: one, or up to 100 with 2,048 bytes together. */
+  readonly keys: string | Uint8Array | readonly (string | Uint8Array)[];
+  /** From a second to a week. Default an hour. */
+  readonly lifetimeMs?: Time | undefined;
+}
+
+/** A signed link, which is a secret. */
+export interface CreatedLink {
+  /** For `auth: { token }`, or for the parameter `link` of the HTTP API. */
+  readonly link: string;
+  /** By the broker's clock. A link ends with its token at the latest. */
+  readonly expiresAtMs: number;
+}
+
+const bytesOfKeys = (keys: LinkOptions["keys"]): Uint8Array[] =>
+  [keys].flat().map((key) => (typeof key === "string" ? textBytes(key) : key));
+
+function fitsLink(value: unknown): boolean {
+  const keys: unknown[] = [value].flat();
+  return (
+    keys.length > 0 &&
+    keys.length <= LINK_KEYS_MAX &&
+    keys.every((key) => typeof key === "string" || isBytes(key)) &&
+    bytesOfKeys(keys).reduce((sum, key) => sum + key.length, 0) <= LINK_KEY_BYTES_MAX
+  );
+}
+
+const linkOptions = {
+  ...callOptions,
+  topic: textOf("a topic's name"),
+  keys: rule<LinkOptions["keys"]>(
+    `1 to ${LINK_KEYS_MAX} keys, as text or bytes, with at most ${LINK_KEY_BYTES_MAX} bytes together`,
+    fitsLink,
+  ),
+  lifetimeMs: withDefault(
+    duration(numberFrom(1_000, LINK_LIFETIME_MS_MAX)),
+    LINK_LIFETIME_MS_DEFAULT,
+  ),
+} satisfies OptionTable<LinkOptions<Duration>>;
+
+/** Creates, lists and revokes tokens, and signs links with them. */
 export class TokenAdmin {
   readonly #context: () => AdminContext;
 
@@ -100,11 +152,24 @@ export class TokenAdmin {
     return { token, tokenId, ...(await askAny(context, "createToken", request, given)) };
   }
 
+  /**
+   * Creates a signed link that reads some keys of a topic, for one user's web page. The cluster
+   * stores nothing for it. This client must have logged in with a token, whose end also ends the link.
+   * @throws MillraceError `INVALID_REQUEST` without a token, `TOPIC_AUTHORIZATION_FAILED` when the
+   *   token may not read one of the keys, ...
+   */
+  async createLink(options: LinkOptions<Duration>): Promise<CreatedLink> {
+    const given = readOptions(options, linkOptions, {}, refuseUnknown);
+    const { keys, lifetimeMs, topic } = given;
+    const request = { topic, keys: bytesOfKeys(keys), lifetimeMs: Math.round(lifetimeMs) };
+    return await askAny(this.#context(), "createLink", request, given);
+  }
+
   /** Lists the unexpired tokens, oldest first. */
   async list(options: CallOptions<Duration> = {}): Promise<readonly TokenListing[]> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
-    return (await askAny(context, "describeTokens", {}, given)).tokens;
+    return (await askAny(context, "describeTokens", { knowsReadKeys: true }, given)).tokens;
   }
 
   /**

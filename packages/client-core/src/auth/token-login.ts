@@ -9,13 +9,14 @@ import { underSignal } from "../abort.js";
 import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";
 import { describeError } from "../error-text.js";
 import { BearerLogin, isJwt } from "./bearer-login.js";
+import { isKeyLink, LinkLogin } from "./link-login.js";
 import { ScramLogin } from "./scram.js";
 
 export interface TokenAuth {
   /**
    * The token, or a function that gets one, for example from your own server. It is called for the
    * first login, and again when most of the token's time is over. If a call has not ended after
-   * 10 seconds, the client warns and calls again.
+   * 10 seconds, the client warns and calls again. A link from `tokens.createLink` serves as a token.
    */
   readonly token: string | (() => string | Promise<string>);
 }
@@ -28,12 +29,12 @@ const CALL_TIMEOUT_MS = 10_000;
 
 /** The text does not show it. */
 export const tokenProblem = (token: unknown): string | undefined =>
-  typeof token === "string" && (parseToken(token) !== undefined || isJwt(token))
+  typeof token === "string" && (parseToken(token) !== undefined || isJwt(token) || isKeyLink(token))
     ? undefined
-    : "expected a token, as `millrace tokens create` prints it or an identity provider makes it, or a function that returns one";
+    : "expected a token, as `millrace tokens create` prints it or an identity provider makes it, a link from `tokens.createLink`, or a function that returns one";
 
 interface Held {
-  readonly login: ScramLogin | BearerLogin;
+  readonly login: ScramLogin | BearerLogin | LinkLogin;
   /** A broker knew it. */
   isProven: boolean;
   /** By the monotonic clock. */
@@ -122,11 +123,7 @@ export class TokenLogin {
     if (problem !== undefined) {
       throw new MillraceError("INVALID_CONFIG_VALUE", `auth.token: ${problem}`);
     }
-    const parts = parseToken(token);
-    const login =
-      parts === undefined
-        ? new BearerLogin(token)
-        : new ScramLogin({ username: parts.tokenId, password: parts.secret }, this.#runtime);
+    const login = this.#loginWith(token);
     const held = { login, isProven: false, renewAtMs: Number.POSITIVE_INFINITY };
     // A token that comes too late for its login serves the next one, unless there is a newer one.
     if (call > this.#heldCall) {
@@ -134,6 +131,14 @@ export class TokenLogin {
       this.#held = held;
     }
     return held;
+  }
+
+  #loginWith(token: string): Held["login"] {
+    const parts = parseToken(token);
+    if (parts !== undefined) {
+      return new ScramLogin({ username: parts.tokenId, password: parts.secret }, this.#runtime);
+    }
+    return isKeyLink(token) ? new LinkLogin(token, this.#runtime.compute) : new BearerLogin(token);
   }
 
   async #call(getToken: () => string | Promise<string>): Promise<string> {

@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 
+export { LINK_MECHANISM, LinkLogin, splitLink } from "../auth/link-login.js";
 export { describeCauses, describeError } from "../error-text.js";
 export { FROZEN_FROM_MS, IdleTimer, isIdleTimeout, withIdleTimeouts } from "../idle-timeout.js";
 export {

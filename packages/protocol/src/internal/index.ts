@@ -76,7 +76,13 @@ export {
   SUSPECT_INTERRUPTIONS,
 } from "../messages/queues.js";
 export { LISTED_SCHEDULED_MAX } from "../messages/scheduling.js";
-export { tokenRight } from "../messages/tokens.js";
+export {
+  LINK_KEY_BYTES_MAX,
+  LINK_KEYS_MAX,
+  LINK_LIFETIME_MS_DEFAULT,
+  LINK_LIFETIME_MS_MAX,
+  tokenRight,
+} from "../messages/tokens.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchMaxTimestamp, patchProducerId } from "../record-batch/patch.js";

@@ -1,7 +1,19 @@
 // Tokens that act for a user until they end. Like passwords they never travel: who creates one makes it up, and the broker gets
 // what it checks it by (RFC 5802).
 
-import { array, type Infer, integer, map, nullable, oneOf, sparse, text } from "../schema.js";
+import {
+  array,
+  boolean,
+  bytes,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  oneOf,
+  sparse,
+  text,
+  withOptional,
+} from "../schema.js";
 import { aclOperations, aclResourceType } from "./acls.js";
 import { safeInteger } from "./fields.js";
 import { verifier } from "./users.js";
@@ -54,7 +66,33 @@ export const revokeTokenRequest = map({ tokenId });
 
 export const revokeTokenResponse = map({});
 
-export const describeTokensRequest = map({});
+export const LINK_LIFETIME_MS_DEFAULT = 3_600_000;
+export const LINK_LIFETIME_MS_MAX = 604_800_000;
+export const LINK_KEYS_MAX = 100;
+/** The limit for all keys of a link together, because the link must fit into a URL. */
+export const LINK_KEY_BYTES_MAX = 2_048;
+
+export const createLinkRequest = map({
+  topic: text(249),
+  /** The exact keys that the link may read: at least one, with at most 2,048 bytes together. */
+  keys: array(bytes(LINK_KEY_BYTES_MAX), LINK_KEYS_MAX),
+  /** At least a second, at most a week. */
+  lifetimeMs: integer(1_000, LINK_LIFETIME_MS_MAX),
+});
+
+export const createLinkResponse = map({
+  link: text(4_096),
+  /** By the broker's clock. A link ends with its token at the latest. */
+  expiresAtMs: safeInteger,
+});
+
+export const describeTokensRequest = withOptional(
+  map({
+    /** Whether the client knows the operation "readKeys". If not, the response has "describe" in its place. */
+    knowsReadKeys: sparse(boolean, false),
+  }),
+  "knowsReadKeys",
+);
 
 export const describeTokensResponse = map({
   /** Those that have not ended; the newest last. */

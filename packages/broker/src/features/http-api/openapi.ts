@@ -1,11 +1,17 @@
 // The OpenAPI description of the routes under /v1. A test holds every response against it.
 
+import {
+  LINK_KEYS_MAX,
+  LINK_LIFETIME_MS_DEFAULT,
+  LINK_LIFETIME_MS_MAX,
+} from "@millrace/protocol/internal";
 import { PARTITIONS_MAX } from "./cursor.js";
 import { encodings } from "./encode-line.js";
+import { keyEncodings } from "./key-urls.js";
 import { LIMIT_DEFAULT, LIMIT_MAX, liveModes } from "./read-request.js";
 
-export const LINK_SECONDS_DEFAULT = 3_600;
-export const LINK_SECONDS_MAX = 7 * 86_400;
+export const LINK_SECONDS_DEFAULT: number = LINK_LIFETIME_MS_DEFAULT / 1_000;
+export const LINK_SECONDS_MAX: number = LINK_LIFETIME_MS_MAX / 1_000;
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -29,6 +35,12 @@ const query = (name: string, schema: Json, description: string): Json => ({
   schema,
   description,
 });
+
+const keyEncoding = query(
+  "keyEncoding",
+  { enum: keyEncodings },
+  "The form of keys in the URL. The keys . and .. and the empty key need base64url.",
+);
 
 const response = (description: string, schema: string): Json => ({
   description,
@@ -105,7 +117,17 @@ function schemas(): Json {
       },
       ["records"],
     ),
-    Link: object({ path: string, expiresAtMs: count }, ["path", "expiresAtMs"]),
+    Link: object(
+      {
+        path: { ...string, description: "The path that reads the topic, or the first key." },
+        link: {
+          ...string,
+          description: "With keys: the link alone, for the other keys and for the SDK.",
+        },
+        expiresAtMs: count,
+      },
+      ["path", "expiresAtMs"],
+    ),
     Error: object(
       {
         ...problem,
@@ -219,13 +241,20 @@ const read = (): Json => ({
 
 const createLink = (): Json => ({
   operationId: "createLink",
-  summary: "Signs a link that reads this topic until it expires or its token is revoked.",
+  summary:
+    "Signs a link that reads this topic, or some of its keys, until it expires or its token is revoked.",
   parameters: [
     query(
       "seconds",
       { type: "integer", minimum: 1, maximum: LINK_SECONDS_MAX, default: LINK_SECONDS_DEFAULT },
       "The link's lifetime.",
     ),
+    query(
+      "key",
+      { ...list(string), maxItems: LINK_KEYS_MAX },
+      "The only keys that the link may read. Default: the whole topic.",
+    ),
+    keyEncoding,
   ],
   security: [{ bearer: [] }],
   responses: { 200: response("The link.", "Link"), ...failures({}) },

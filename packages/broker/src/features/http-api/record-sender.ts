@@ -12,6 +12,7 @@ import {
 } from "@millrace/protocol";
 import { type Duplicates, decodeDuplicates, provesNotAppended } from "@millrace/protocol/internal";
 import { retry } from "@millrace/runtime/internal";
+import { topicNamed } from "../../handlers/base/topic-named.js";
 import { produceAt } from "../../handlers/records/forward-produce.js";
 import type { Call } from "../../requests/operation.js";
 import type { JsonEncoding } from "../registry/shared.js";
@@ -20,7 +21,7 @@ import { RequestIds } from "./request-ids.js";
 import { encodedRecords } from "./schema-encoding.js";
 import type { SendRequest, SentRecord } from "./send-request.js";
 import type { HttpApiBroker } from "./services.js";
-import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
+import { assertPartition, byLeader, noLeader } from "./topic.js";
 
 /** The outcome of one record. */
 export type Sent = { readonly partition: number } & (

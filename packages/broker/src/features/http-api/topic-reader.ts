@@ -4,6 +4,7 @@
 import type { StartPosition } from "@millrace/client-core/internal";
 import type { TopicImage } from "@millrace/controller";
 import { EARLIEST_TIMESTAMP, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { topicNamed } from "../../handlers/base/topic-named.js";
 import type { Caller } from "../../requests/caller.js";
 import { execute } from "../../requests/execute.js";
 import { type Call, createCall, type Operation } from "../../requests/operation.js";
@@ -22,7 +23,7 @@ import {
   type SharedReads,
 } from "./shared-reads.js";
 import { startPositions } from "./start-positions.js";
-import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
+import { assertPartition, byLeader, noLeader } from "./topic.js";
 
 /** A page reads after this time, although a leader has not named its ends yet. */
 const ENDS_WAIT_MS = 250;

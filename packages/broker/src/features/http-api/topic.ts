@@ -1,29 +1,8 @@
-// Looks up the topic that a request's path names.
+// The partitions and leaders of the topic that a request's path names.
 
 import type { TopicImage } from "@millrace/controller";
-import { visibleTopic } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import { printable } from "@millrace/runtime";
 import { groupBy } from "../../util/group-by.js";
-import type { HttpApiBroker } from "./services.js";
-
-/** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
-export async function topicNamed(
-  { controller, freshMetadata }: HttpApiBroker,
-  name: string,
-): Promise<TopicImage> {
-  if (visibleTopic(controller.image, name) === undefined) {
-    await freshMetadata.whenCurrent();
-  }
-  const topic = visibleTopic(controller.image, name);
-  if (topic === undefined) {
-    throw new MillraceError(
-      "UNKNOWN_TOPIC_OR_PARTITION",
-      `the topic ${printable(name, 249)} does not exist: create it with \`millrace topics create\``,
-    );
-  }
-  return topic;
-}
 
 /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
 export function assertPartition({ name, partitions }: TopicImage, partition: number): void {

@@ -10,7 +10,11 @@ describe("authenticate", () => {
   it("lets a node in that has the secret", () =>
     World.run(
       async ({ world, client }) => {
-        expect((await client.hello()).body.authMechanisms).toEqual([mechanism, "SCRAM-SHA-256"]);
+        expect((await client.hello()).body.authMechanisms).toEqual([
+          mechanism,
+          "SCRAM-SHA-256",
+          "SIGNED-LINK",
+        ]);
         await client.proveNode(new ClusterSecret(SECRET, world.clientRuntime));
         expect((await client.request("describeCluster", {})).error).toBe("NONE");
       },

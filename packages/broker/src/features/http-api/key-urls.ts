@@ -1,0 +1,37 @@
+// Keys in URLs. A key is percent-encoded, or written in base64url with `keyEncoding=base64url`.
+// Clients and proxies remove the segments "." and ".." from a path, so these keys need base64url.
+
+import { textBytes } from "@millrace/client-core";
+import { quoteInput } from "@millrace/client-core/internal";
+import { queryPairs, splitAt } from "../../http/query.js";
+import type { RouteRequest } from "../../http/route.js";
+import { fromBase64Url, toBase64Url } from "../../util/base64url.js";
+import { choiceIn, invalid } from "./parameters.js";
+
+export const keyEncodings = ["text", "base64url"] as const;
+
+const isBase64 = ({ query }: RouteRequest): boolean =>
+  choiceIn(query, "keyEncoding", keyEncodings) === "base64url";
+
+function decodeBase64(text: string): Uint8Array {
+  const key = fromBase64Url(text);
+  if (key === undefined) {
+    throw invalid(`the key ${quoteInput(text)} is not base64url: use letters, digits, - and _`);
+  }
+  return key;
+}
+
+/** Returns the values of the parameter `key`, which may be repeated. */
+export function keysInQuery(request: RouteRequest): Uint8Array[] {
+  const decode = isBase64(request) ? decodeBase64 : textBytes;
+  const [, query] = splitAt(request.http.path, "?");
+  return queryPairs(query).flatMap(([name, value]) => (name === "key" ? [decode(value)] : []));
+}
+
+/** Returns the path of a key with a query, in a form that no client or proxy changes. */
+export function urlOfKey(topic: string, key: Uint8Array, query: string): string {
+  const text = String.fromCharCode(...key);
+  return /^\w[\w.-]*$/.test(text)
+    ? `/v1/topics/${topic}/keys/${text}?${query}`
+    : `/v1/topics/${topic}/keys/${toBase64Url(key)}?keyEncoding=base64url&${query}`;
+}

@@ -1,0 +1,35 @@
+// The options that the routes under /v1 share.
+
+import { MAX_MESSAGE_BYTES_DEFAULT } from "@millrace/protocol";
+import type { RouteRequest } from "../../http/route.js";
+import { type Authorization, topicResource } from "../../requests/authorization.js";
+import { apiErrorResponse } from "./errors.js";
+import type { HttpApiBroker } from "./services.js";
+
+export const TOPIC_PATH = "/v1/topics/:topic";
+
+export const common = {
+  encodeError: apiErrorResponse,
+  // Writers choose the bytes of these responses, so a browser must never run them as a page.
+  headers: {
+    "cache-control": "private, no-store",
+    "content-security-policy": "sandbox; default-src 'none'",
+    "cross-origin-resource-policy": "same-origin",
+    "x-content-type-options": "nosniff",
+  },
+} as const;
+
+export const onTopic = (
+  operation: "read" | "write",
+): Authorization<{ readonly topic: string }> => ({
+  topic: operation,
+  whole: ({ topic }) => [topicResource(topic)],
+});
+
+export const topicOf = ({ params }: RouteRequest): string => params["topic"] ?? "";
+
+export function maxBodyBytes({ partitions }: HttpApiBroker, request: RouteRequest): number {
+  return Number(
+    partitions.configEntries(topicOf(request))["max.message.bytes"] ?? MAX_MESSAGE_BYTES_DEFAULT,
+  );
+}
