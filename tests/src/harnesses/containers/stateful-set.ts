@@ -98,11 +98,15 @@ export class StatefulSet {
     ordinals: readonly number[],
     { losesVolume = false, skipsHook = false } = {},
   ): Promise<void> {
-    await Promise.all(ordinals.map((ordinal) => this.#delete(ordinal, skipsHook)));
-    for (const ordinal of losesVolume ? ordinals : []) {
-      rmSync(this.volumeOf(ordinal), { recursive: true });
-    }
-    await this.#createMissing();
+    // A pod's successor does not wait for another pod that is slow to stop.
+    const replacements = ordinals.map(async (ordinal) => {
+      await this.#delete(ordinal, skipsHook);
+      if (losesVolume) {
+        rmSync(this.volumeOf(ordinal), { recursive: true });
+      }
+      await this.#createMissing();
+    });
+    await Promise.all(replacements);
   }
 
   /** @throws if a pod fails meanwhile, or after three minutes */
