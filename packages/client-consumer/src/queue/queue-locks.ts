@@ -1,6 +1,6 @@
 // The locks that a worker holds: renews them while their records are at work, and sends the
 // outcomes. Each leader gets one request of outcomes at a time, so those that arrive meanwhile
-// share the next.
+// share the next. They do not wait for a response that is overdue.
 //
 // A renewal is also a claim. It names the record and its attempt, so a leader that has not handed
 // the record out, or that knew this worker on another connection, can give it the lock. Leaders wait
@@ -32,6 +32,13 @@ const RENEWAL_INTERVAL_MS_MAX = 1_000;
 const RENEWAL_SOON_MS = 100;
 /** The time that a leaving worker waits for a leader. Its connection's end has the same effect. */
 const LEAVE_TIMEOUT_MS = 2_000;
+/**
+ * Later outcomes wait this long for a response. A partition's new leader holds its first one for two
+ * seconds, and the jobs of its other partitions must not stay locked meanwhile.
+ */
+const OVERDUE_MS = 250;
+/** With more requests of outcomes in flight than this, later outcomes wait without a limit. */
+const OVERDUE_REQUESTS_MAX = 16;
 
 const noResult = { errorCode: -1, errorMessage: null, lost: [], removed: [] };
 
@@ -303,8 +310,14 @@ export class QueueLocks {
       this.#send();
     };
     this.#sendingCount += 1;
+    const overdue = link.client.runtime.clock.setTimer(OVERDUE_MS, () => {
+      if (this.#sendingCount <= OVERDUE_REQUESTS_MAX) {
+        letNextGo();
+      }
+    });
     // Later outcomes do not wait for a response that is behind a slow download.
     const errors = await this.#ask(nodeId, outcomes, 0, letNextGo);
+    overdue.cancel();
     const { nowMs } = link;
     const again: Outcome[] = [];
     for (const outcome of outcomes) {

@@ -124,3 +124,24 @@ it("refuses the claim of another record at the same offset, and of one that does
     expect(await accept(2, 0)).toMatchObject({ errorCode: 0, lost: [2] });
     expect(await accept(1, 0)).toMatchObject({ errorCode: 0, lost: [] });
   }));
+
+it("finishes the jobs of other partitions while a new leader waits for the former lease", () =>
+  SimulatedQueue.run({ nodes: 3 }, async (queue) => {
+    const { simulation, site } = queue;
+    const { admin } = site;
+    void queue.work();
+    await queue.send("bulk", 1);
+    await simulation.sleep(3_000);
+    const { replicas } = (await admin.describeTopic("bulk")).partitions[1];
+    await admin.alterPartitionReassignments("bulk", [{ partition: 0, replicas }]);
+    await admin.electLeaders("preferred");
+    const { partitions } = await admin.describeTopic("bulk");
+    expect(partitions[0].leaderId).toBe(partitions[1].leaderId);
+    await queue.send("bulk", 1, [0]);
+    await site.until(() => queue.starts.length === 4);
+    await queue.send("bulk", 1, [1]);
+    await site.until(() => queue.starts.length === 5);
+    await simulation.sleep(500);
+    const job = await admin.queues.job(QUEUE, { topic: "bulk", partition: 1, offset: 1 });
+    expect(job.state).toBe("done");
+  }));
