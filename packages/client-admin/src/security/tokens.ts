@@ -78,6 +78,7 @@ const tokenOptions = {
 
 /** The options of a new signed link. */
 export interface LinkOptions<Time = number> extends CallOptions<Time> {
+  /** The topic that has the keys. */
   readonly topic: string;
   /** The exact keys that the link may read: one, or up to 100 with 2,048 bytes together. */
   readonly keys: string | Uint8Array | readonly (string | Uint8Array)[];
