@@ -19,6 +19,8 @@ export type BatchAdmission = (
 export interface Extensions extends PartitionExtensions {
   /** Returns the admission of an internal topic that clients may write; undefined for other topics. */
   readonly admissionOf?: (topicId: TopicId) => BatchAdmission | undefined;
+  /** Waits for the check of a topic that has just got `key.index`, and resolves to its problem. */
+  readonly keyCheckProblem?: (topic: string) => Promise<string | undefined>;
   /** The delayed records, as the cuts see them. */
   readonly schedule?: { schedulers(): readonly CutScheduler[] };
 }

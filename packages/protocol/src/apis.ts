@@ -1,6 +1,7 @@
 // The table of APIs: key, versions, and the schemas of both directions. Kafka's keys where Kafka has the API.
 
 import { direct } from "./cbor/direct.js";
+import * as keys from "./messages/keys.js";
 import * as acls from "./messages/acls.js";
 import * as backups from "./messages/backups.js";
 import * as balance from "./messages/balance.js";
@@ -361,6 +362,11 @@ export const apis = {
     mirrorCuts.followScheduleRequest,
     mirrorCuts.followScheduleResponse,
   ),
+  readKey: forClients(1180, direct(keys.readKeyRequest), direct(keys.readKeyResponse), "response"),
+  appendKeys: forClients(1181, direct(keys.appendKeysRequest), direct(keys.appendKeysResponse), "request"),
+  produceExpecting: forClients(1182, keys.produceExpectingRequest, produceMessages.produceResponse, "request"),
+  fetchKeys: forClients(1183, direct(keys.fetchKeysRequest), direct(keys.fetchKeysResponse), "response"),
+  checkKeys: forNodes(1184, keys.checkKeysRequest, keys.checkKeysResponse),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
   probeBroker: forNodes(1005, fitness.probeBrokerRequest, fitness.probeBrokerResponse),

@@ -229,6 +229,10 @@ export const wireErrors = {
     1110,
     "The schedule's cron expression, time zone, interval or header is invalid.",
   ),
+  VERSION_CONFLICT: row(1120, "The key has another version, and nothing was stored; read it again."),
+  VERSION_LOST: row(1121, "The key's history no longer has that version; read the key from its start."),
+  KEY_PENDING: row(1122, "The key waits for a transaction or for its index; try again.", retriable),
+  APPEND_OUTCOME_UNKNOWN: row(1123, "An earlier attempt of the append may have been stored, and removed since."),
 } as const satisfies Record<string, WireErrorRow>;
 
 /** Errors of a client's own, never on the wire. */
@@ -254,6 +258,7 @@ export const clientErrors = {
     "The broker cannot confirm that it still leads, so a read to the end may lack records.",
     retriable,
   ),
+  HISTORY_TOO_LARGE: row(-1, "The key has too many records for one read; pass a limit."),
   JOB_FAILED: row(-1, "The job has failed."),
   JOB_REMOVED: row(-1, "The job was removed."),
   NO_RESULT: row(-1, "The job has no stored result."),

@@ -35,6 +35,8 @@ export interface LogConfig {
   readonly checksValueSchema?: boolean;
   /** How long a record id is remembered. Default: the topic has had no record id. */
   readonly deduplicationWindowMs?: number;
+  /** Records are indexed by their keys. Default false. */
+  readonly hasKeyIndex?: boolean;
   readonly cleanupPolicy: CleanupPolicy;
   readonly deleteRetentionMs: number;
   readonly minCompactionLagMs: number;
@@ -160,6 +162,7 @@ export function parseLogConfig(entries: Readonly<Record<string, string>> = {}): 
     maxDecompressedBytes: number("max.decompressed.message.bytes"),
     ...(text("confluent.key.schema.validation") === "true" && { checksKeySchema: true }),
     ...(text("confluent.value.schema.validation") === "true" && { checksValueSchema: true }),
+    ...(text("key.index") === "true" && { hasKeyIndex: true }),
     ...("deduplication.window.ms" in entries && {
       deduplicationWindowMs: number("deduplication.window.ms"),
     }),

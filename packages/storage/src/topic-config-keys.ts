@@ -181,6 +181,9 @@ export const topicConfigKeys = {
     { default: 4096, min: 0, max: INT32_MAX, unit: "bytes", example: 16_384 },
     "Bytes of log between two index entries.",
   ),
+  "key.index": flag(
+    "Keeps an index of the keys, so that each key can be read and appended to as a log of its own. The topic then takes no more partitions, and no record in another partition than its key's.",
+  ),
   "leader.replication.throttled.replicas": throttledReplicas,
   "local.retention.bytes": integer(
     { default: -2, min: -2, unit: "bytes", example: 1_073_741_824 },

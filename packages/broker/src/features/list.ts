@@ -2,6 +2,7 @@
 // requests.
 
 import type { ApiName as KafkaApiName } from "@millrace/kafka-protocol";
+import { keys } from "./keys/feature.js";
 import type { ApiName } from "@millrace/protocol";
 import type { CoreApiName } from "../handlers/native-operations.js";
 import type { CoreKafkaApiName } from "../kafka/kafka-operations.js";
@@ -20,6 +21,7 @@ const byName = {
   registry,
   scheduling,
   queues,
+  keys,
   httpApi,
   mirrors,
   objectStorage,

@@ -34,6 +34,11 @@ export class Admission {
     return isCompacted(this.#config);
   }
 
+  /** Whether a record must go to the partition of its key. */
+  get hasKeyIndex(): boolean {
+    return this.#config.hasKeyIndex === true;
+  }
+
   /** The size of the largest batch, which must also fit into a segment. */
   get maxBatchBytes(): number {
     return Math.min(this.#config.maxMessageBytes, this.#config.segmentBytes);
@@ -41,7 +46,7 @@ export class Admission {
 
   /** A text that changes when `admit` may judge a record differently. */
   get fingerprint(): string {
-    return `${this.maxBatchBytes} ${this.requiresKey} ${this.needsConfirmation}`;
+    return `${this.maxBatchBytes} ${this.requiresKey} ${this.needsConfirmation} ${this.hasKeyIndex}`;
   }
 
   /** Whether `confirm` has work, which may take a request. */

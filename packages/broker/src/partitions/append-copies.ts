@@ -32,6 +32,7 @@ export function appendCopies(
   { fillTo = 0, keeps = () => true, mismatch, runtime }: AppendOptions,
 ): void {
   const { leaderEpoch, log, traffic } = partition;
+  partition.names.forgetVersions();
   const append = (batches: Uint8Array): void => {
     // The log copies a small part, so that it does not keep the whole response in memory.
     const isBorrowed = batches.length < batches.buffer.byteLength / 2;

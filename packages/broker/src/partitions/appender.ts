@@ -58,6 +58,8 @@ export interface AppendRequest {
   readonly hasJoined?: boolean;
   /** Undefined: the batch is stored whole, whatever record ids it has. */
   readonly idSender?: IdSender | undefined;
+  /** Runs in one step with the append. If it returns false, the batch gets `KEY_PENDING`. */
+  readonly precondition?: (() => boolean) | undefined;
 }
 
 /** The services that all appenders of a broker share. */
@@ -84,8 +86,7 @@ export type Appended = Deduplicated;
 
 type Limits = ProducedBatchLimits & {
   readonly ids: SentIds | undefined;
-  /** Undefined if the batch has changed since its validation. The index then reads it. */
-  readonly names: BatchNames | undefined;
+  readonly names: BatchNames;
 };
 
 interface Validated {
@@ -112,11 +113,15 @@ export class Appender {
 
   /** Forgets what it has derived from the log, because the log or its leader epoch changes. */
   reset(): void {
+    this.#target.names.forgetVersions();
     this.recordIds.reset();
   }
 
   /** Runs before the log gets a new configuration. */
-  reconfigure({ deduplicationWindowMs }: LogConfig): void {
+  reconfigure({ deduplicationWindowMs, hasKeyIndex }: LogConfig): void {
+    if (hasKeyIndex !== this.#target.log.config.hasKeyIndex) {
+      this.#target.names.forgetNames();
+    }
     if (deduplicationWindowMs !== this.#target.log.config.deduplicationWindowMs) {
       this.recordIds.reset();
     }
@@ -219,10 +224,8 @@ export class Appender {
     // A compressed batch can grow by a few bytes, and its sender has done nothing wrong.
     const fits = marked.length <= new Admission(topic, config).maxBatchBytes;
     const batch = fits ? marked : request.batch;
-    const validated = {
-      header: readBatchHeader(batch, 0),
-      limits: { ...limits, names: undefined },
-    };
+    limits.names.isOutdated = true;
+    const validated = { header: readBatchHeader(batch, 0), limits };
     return this.#obstacle(request) ?? (await this.#deduplicate({ ...request, batch }, validated));
   }
 
@@ -241,14 +244,10 @@ export class Appender {
       idCount: sent.hashes.length,
       sent,
       // Retention counts from the append of such a batch, so old records need no warning.
-      store: (batch, stored) =>
-        this.#obstacle(request) ??
-        this.#write(
-          { ...request, batch },
-          stored,
-          batch === request.batch ? names : undefined,
-          undefined,
-        ),
+      store: (batch, stored) => {
+        names.isOutdated ||= batch !== request.batch;
+        return this.#obstacle(request) ?? this.#write({ ...request, batch }, stored, names, undefined);
+      },
     });
     return outcome instanceof Promise ? outcome.catch(refusalOf) : outcome;
   }
@@ -256,19 +255,23 @@ export class Appender {
   #write(
     request: AppendRequest,
     header: BatchHeader,
-    names: BatchNames | undefined,
+    names: BatchNames,
     oldestMs: number | undefined,
   ): Appended {
     const { leaderEpoch, log, traffic } = this.#target;
     const { batch, isBorrowed, nowMs } = request;
+    if ((names.placement !== undefined) !== (log.config.hasKeyIndex === true)) {
+      return refuse("LEADER_NOT_AVAILABLE", "key.index has changed while the batch waited");
+    }
+    if (request.precondition?.() === false) {
+      return refuse("KEY_PENDING", "a key has changed during the check of its version");
+    }
     const outcome = log.append(batch, { leaderEpoch, headers: [header], isBorrowed });
     if (!outcome.ok) {
       return outcome;
     }
     if (!outcome.isDuplicate) {
-      if (names !== undefined) {
-        this.#target.names.noteAppended(header, outcome, names);
-      }
+this.#target.names.noteAppended(header, outcome, names);
       this.#services.producers.keep(header.producerId, request.writer);
       traffic.appended(header.recordCount, batch.length, nowMs);
     }
@@ -294,12 +297,14 @@ export class Appender {
     const { compute, recordIds } = this.#services;
     const { hasJoined: mayBeTransactional, idSender, keyPrefixes, nowMs } = request;
     const ids = idSender && new SentIds(recordIds, idSender);
+    const names = new BatchNames(recordIds.nameHash, ids, this.#target.names.keyPlacement);
     return Object.assign(admission.batchLimits(nowMs), {
       compute,
       mayBeTransactional,
       keyPrefixes,
       ids,
-      names: new BatchNames(recordIds.nameHash, ids),
+      names,
+      keyNames: names.placement && names,
     });
   }
 }

@@ -70,7 +70,7 @@ export async function throttled<Reply>(
   const reply = await running;
   const nowMs = runtime.clock.monotonicMs();
   if (isFetch) {
-    const sent = exchange.sizeOf(reply);
+    const sent = Math.max(exchange.sizeOf(reply), call.scannedBytes ?? 0);
     read?.use(sent, nowMs);
     own?.use(sent, nowMs);
     return announce ? announce(reply, quotas.throttleMs([read, own, time])) : reply;

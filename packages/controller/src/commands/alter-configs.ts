@@ -2,6 +2,7 @@
 // stay. A resource changes completely or not at all.
 
 import { applyRecord } from "../image/apply.js";
+import { keyIndexChanges } from "./key-index.js";
 import type { TopicImage } from "../image/metadata-image.js";
 import { copyImage, type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "../image/metadata-record.js";
@@ -14,7 +15,6 @@ import {
   failure,
   type ItemResult,
   success,
-  type TopicPolicy,
 } from "./command.js";
 import {
   type ConfigOperation,
@@ -71,8 +71,11 @@ export function alterConfigs(
     types.has("cluster") && types.has("topic") ? copyImage(image, () => new Map()) : undefined;
   const response = request.resources.map((resource): AlteredResource => {
     const { type, name } = resource;
-    const alter = type === "topic" ? alterTopic : alterSettings;
-    const changes = repetition(resource, seen) ?? alter(draft ?? image, resource, context.policy);
+    const changes =
+      repetition(resource, seen) ??
+      (type === "topic"
+        ? alterTopic(draft ?? image, resource, context)
+        : alterSettings(draft ?? image, resource, context.policy));
     if ("error" in changes) {
       return { ...changes, type, name };
     }
@@ -103,7 +106,7 @@ function repetition(
 function alterTopic(
   image: MetadataImage,
   { name, operations }: AlterRequestResource,
-  nodePolicy: TopicPolicy,
+  { nowMs, policy: nodePolicy }: CommandContext,
 ): MetadataRecord[] | ItemResult {
   const topic = image.topicsByName.get(name);
   if (topic === undefined) {
@@ -129,6 +132,7 @@ function alterTopic(
   return (
     changeProblem(before, after, policy) ??
     holderProblem(image, topic, after) ?? [
+      ...keyIndexChanges(image, topic, { after, nowMs }),
       ...configChanges(name, before, after),
       ...endTiering(image, name, after),
       ...(affectsElections ? eligibilityChanges(image, name, after, policy) : []),

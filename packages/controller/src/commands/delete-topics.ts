@@ -1,6 +1,7 @@
 // Deleting topics, by name or by id. Internal topics stay.
 
 import type { MetadataImage, TopicImage } from "../image/metadata-image.js";
+import { forgetKeyCheck } from "./key-index.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { pinnedPartitions, unpinRecords } from "../partitions/pins.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "./command.js";
@@ -36,6 +37,7 @@ export function deleteTopics(
     records.push(
       { kind: "removeTopic", body: { topicId } },
       ...forgetPartitionsAdded(image, topicId),
+      ...forgetKeyCheck(image, topicId),
       ...forgetIndexedTopic(image, topicId),
       ...unpinRecords(topicId, pinnedPartitions(image, topicId)),
     );

@@ -1,6 +1,7 @@
 // The table of commands: their names, requests and responses.
 
 import { allocateProducerIds } from "./allocate-producer-ids.js";
+import { endKeyCheck } from "./key-index.js";
 import { alterAcls } from "./alter-acls.js";
 import { alterClientQuotas } from "./alter-client-quotas.js";
 import { alterConfigs } from "./alter-configs.js";
@@ -78,6 +79,7 @@ export const commands = {
   enableQueuesAndStreams,
   enableRecordIds,
   indexTopic,
+  endKeyCheck,
   alterQueue,
   alterUsers,
   createToken,

@@ -3,6 +3,7 @@
 // data directory instead.
 
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { KEY_INDEX_KEY } from "./key-index.js";
 import { clusterSettings } from "../image/cluster-settings.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -83,6 +84,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
 function topicRequirementOf(topic: string, key: string, value: string): Requirement | undefined {
   if (key === TIERING_KEY && value === "true") {
     return { needs: "tiering", subject: `tiered storage for topic ${topic}` };
+  }
+  if (key === KEY_INDEX_KEY) {
+    return { needs: "keys", subject: `${key} of topic ${topic}` };
   }
   if (key === DEDUPLICATION_KEY) {
     return { needs: "recordIds", subject: `deduplication in topic ${topic}` };

@@ -2,6 +2,7 @@
 // because it could not tell which `metadata.version` the row needs.
 
 import { backupCopies, backupRoundsTable } from "../backups/backup-entries.js";
+import { keyCheckProblems, keyChecks } from "./key-index.js";
 import { restoreParts, restores } from "../backups/restore-entries.js";
 import { clusterSettings } from "../image/cluster-settings.js";
 import {
@@ -38,6 +39,8 @@ const tables: readonly DeclaredTable[] = [
   clusterSettings,
   groupConfigs,
   indexedTopics,
+  keyChecks,
+  keyCheckProblems,
   queueObjects,
   mirroredTopicsTable,
   mirrorsTable,

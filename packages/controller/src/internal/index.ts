@@ -153,3 +153,4 @@ export {
   withTopics,
 } from "../restore-metadata.js";
 export { aclPrincipals } from "../security/acls.js";
+export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "../commands/key-index.js";

@@ -44,6 +44,18 @@ export {
   resultsTopicOf,
 } from "../job-id.js";
 export { joined } from "../joined.js";
+export {
+  ANY_VERSION,
+  APPEND_ID_HEADER,
+  expectationProblem,
+  keyLimits,
+  keyName,
+  NO_VERSION,
+  parseVersion,
+  type VersionedRecord,
+  versionOfRecord,
+  versionProblem,
+} from "../key-version.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export {
   type BrokerCondition,
@@ -86,6 +98,7 @@ export {
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchMaxTimestamp, patchProducerId } from "../record-batch/patch.js";
+export { isPlaceholder, placeholderBatches } from "../record-batch/placeholder-batch.js";
 export type { IdPlace, RecordIdCollector, VisitedRecord } from "../record-batch/record-check.js";
 export {
   type EncodedHeaders,
@@ -95,6 +108,8 @@ export {
   turnMarkIntoCopy,
 } from "../record-batch/record-id-reader.js";
 export {
+  appendName,
+  keyedRecordNames,
   LETTER_OFFSET_HEADER,
   nameKinds,
   type RecordNameCollector,

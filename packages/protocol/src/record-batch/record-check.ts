@@ -8,6 +8,8 @@ import type { BatchHeader } from "./header.js";
 import type { EncodedHeaders } from "./record-id-reader.js";
 import {
   collectNames,
+  collectKeyNames,
+  type NameHeaders,
   isBehindNameKey,
   type RecordNameCollector,
   readNameHeaders,
@@ -34,6 +36,8 @@ export interface RecordLimits {
   readonly ids?: RecordIdCollector | undefined;
   /** @internal Sees each record's names after `ids` has seen its id. */
   readonly names?: RecordNameCollector | undefined;
+  /** @internal Sees the names that only a topic with `key.index` has. */
+  readonly keyNames?: RecordNameCollector | undefined;
 }
 
 export interface RecordIdCollector {
@@ -128,9 +132,8 @@ export class RecordCheck {
           `has a record (${index}) whose parts do not fill its length`,
         );
       }
-      if (hasId) {
-        this.#collectId(index, valueEnd, keyLength >= 0);
-      }
+      const named = hasId ? this.#collectId(index, valueEnd, keyLength >= 0) : undefined;
+      this.#collectKey(index, keyEnd, keyLength, named);
       visit?.({
         index,
         key: fieldBefore(reader, keyEnd, keyLength),
@@ -143,7 +146,14 @@ export class RecordCheck {
     return this.#isAtEnd();
   }
 
-  #collectId(index: number, start: number, hasKey: boolean): void {
+  #collectKey(index: number, end: number, length: number, headers: NameHeaders | undefined): void {
+    const { keyNames } = this.#limits;
+    if (keyNames !== undefined && length >= 0) {
+      collectKeyNames(this.#reader.bytes.subarray(end - length, end), headers, index, keyNames);
+    }
+  }
+
+  #collectId(index: number, start: number, hasKey: boolean): NameHeaders {
     const { bytes, position: end } = this.#reader;
     const headers = readNameHeaders(bytes, start, end);
     const { id, isCopy } = headers;
@@ -153,6 +163,7 @@ export class RecordCheck {
     if (this.#limits.names !== undefined) {
       collectNames(headers, index, this.#limits.names);
     }
+    return headers;
   }
 
   #isAtEnd(): boolean {

@@ -1,6 +1,7 @@
-// The names under which a broker's index finds a record (ADR 47). All of them come from headers.
+// The names under which a broker's index finds a record (ADR 47).
 
 import { createTextEncoder } from "@millrace/runtime";
+import { APPEND_ID_HEADER } from "../key-version.js";
 import { JOB_TOKEN_HEADER } from "../job-id.js";
 import { joined } from "../joined.js";
 import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../record-id.js";
@@ -23,6 +24,10 @@ export const nameKinds = {
   alias: 3,
   /** The value of `LETTER_OFFSET_HEADER`. */
   letter: 4,
+  /** The record's key, on a topic with `key.index`. */
+  key: 5,
+  /** The id of an append together with its key, on such a topic. */
+  append: 6,
 } as const;
 
 export interface RecordNameCollector {
@@ -36,16 +41,20 @@ const copyKey = encoder.encode(RECORD_COPY_HEADER);
 const markKey = encoder.encode(RECORD_MARK_HEADER);
 const tokenKey = encoder.encode(JOB_TOKEN_HEADER);
 const letterKey = encoder.encode(LETTER_OFFSET_HEADER);
+const appendKey = encoder.encode(APPEND_ID_HEADER);
 /** Only the mark of a request has a colon. */
 const COLON = 0x3a;
 
 export const requestName = (id: Uint8Array, digest: string): Uint8Array =>
   joined([id, encoder.encode(digest)]);
 
+export const appendName = (key: Uint8Array, appendId: Uint8Array): Uint8Array => joined([key, appendId]);
+
 /** Whether the key before the reader's position is that of a header with a name. */
 export const isBehindNameKey = (reader: VarintReader, keyLength: number): boolean =>
   isBehind(reader, keyLength, idKey) ||
   isBehind(reader, keyLength, tokenKey) ||
+  isBehind(reader, keyLength, appendKey) ||
   isBehind(reader, keyLength, letterKey);
 
 /** Passes on a record's names. */
@@ -87,10 +96,40 @@ export const recordNames = {
   },
 } as const;
 
+/** The scheme of a topic with `key.index`. */
+export const keyedRecordNames = {
+  id: 2,
+  collect(record: RecordWalker, names: RecordNameCollector): void {
+    const { bytes, end, keyLength, keyStart, offset, valueLength, valueStart } = record;
+    const start = valueStart + Math.max(0, valueLength);
+    const headers = end - start > 1 ? readNameHeaders(bytes, start, end) : undefined;
+    if (headers !== undefined) {
+      collectNames(headers, offset, names);
+    }
+    if (keyLength >= 0) {
+      collectKeyNames(bytes.subarray(keyStart, keyStart + keyLength), headers, offset, names);
+    }
+  },
+} as const;
+
+/** Passes on the names that only a topic with `key.index` has. */
+export function collectKeyNames(
+  key: Uint8Array,
+  headers: NameHeaders | undefined,
+  offset: number,
+  names: RecordNameCollector,
+): void {
+  names.add(key, nameKinds.key, offset);
+  if (headers?.appendId !== undefined) {
+    names.add(appendName(key, headers.appendId), nameKinds.append, offset);
+  }
+}
+
 export interface NameHeaders extends EncodedHeaders {
   id: Uint8Array | undefined;
   token: Uint8Array | undefined;
   letter: Uint8Array | undefined;
+  appendId: Uint8Array | undefined;
   isCopy: boolean;
   mayBeRequest: boolean;
 }
@@ -105,6 +144,7 @@ export function readNameHeaders(bytes: Uint8Array, start: number, end: number): 
     id: undefined,
     token: undefined,
     letter: undefined,
+    appendId: undefined,
     isCopy: false,
     mayBeRequest: false,
   };
@@ -118,6 +158,8 @@ export function readNameHeaders(bytes: Uint8Array, start: number, end: number): 
       found.token = readField(reader);
     } else if (isBehind(reader, keyLength, letterKey)) {
       found.letter = readField(reader);
+    } else if (isBehind(reader, keyLength, appendKey)) {
+      found.appendId = readField(reader);
     } else {
       found.isCopy ||= isBehind(reader, keyLength, copyKey);
       skipField(reader);

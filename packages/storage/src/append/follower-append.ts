@@ -4,8 +4,8 @@
 // nothing.
 
 import { type BatchHeader, isBatchCrcValid } from "@millrace/protocol";
+import { isPlaceholder, placeholderBatches } from "@millrace/protocol/internal";
 import type { AppendOutcome, AppendRefused, FollowerAppendOptions } from "../log-types.js";
-import { isPlaceholder, placeholderBatches } from "../segment/placeholder-batch.js";
 import type { LogState } from "../state/log-state.js";
 import { appendObstacle, copyOf, refused, wholeBatches, withOutcome } from "./append-decision.js";
 

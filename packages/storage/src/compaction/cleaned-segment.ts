@@ -3,10 +3,10 @@
 // the log until it is swapped in (compaction-swap.ts).
 
 import { type BatchHeader, readBatchHeader } from "@millrace/protocol";
+import { placeholderBatches } from "@millrace/protocol/internal";
 import type { FileHandle } from "@millrace/runtime";
 import { removeIfPresent, writeFully } from "../files/files.js";
 import { CLEANED_SUFFIX, LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";
-import { placeholderBatches } from "../segment/placeholder-batch.js";
 import { SegmentIndexes, type SegmentLocation } from "../segment/segment-indexes.js";
 import type { CompactionPacer } from "./compaction-pacer.js";
 

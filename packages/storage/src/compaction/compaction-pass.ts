@@ -11,13 +11,12 @@ import {
   RecordWalker,
   rebaseTimestamps,
 } from "@millrace/protocol";
-import { mayRepeatOldValue } from "@millrace/protocol/internal";
+import { isPlaceholder, mayRepeatOldValue } from "@millrace/protocol/internal";
 import type { LogWriter } from "../append/log-writer.js";
 import { CHUNK_BYTES } from "../files/files.js";
 import { isCompacted } from "../log-config.js";
 import type { LogDamage } from "../read/log-damage.js";
 import { SegmentDamage } from "../read/segment-reader.js";
-import { isPlaceholder } from "../segment/placeholder-batch.js";
 import type { Segment } from "../segment/segment.js";
 import { type LogState, segmentLocation } from "../state/log-state.js";
 import { CleanedSegment } from "./cleaned-segment.js";

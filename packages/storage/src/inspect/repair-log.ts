@@ -4,6 +4,7 @@
 // one rename: a crash leaves the old one or the new one.
 
 import { MillraceError } from "@millrace/protocol";
+import { placeholderBatches } from "@millrace/protocol/internal";
 import type { FileHandle } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { hasFiles } from "../directory/found-log.js";
@@ -19,7 +20,6 @@ import {
 import { loadStoredOffsets } from "../files/stored-offsets.js";
 import { journaledPlaces } from "../journal/journal-reader.js";
 import { INDEX_STATE_SUFFIX } from "../segment/index-state.js";
-import { placeholderBatches } from "../segment/placeholder-batch.js";
 import type { DamagedRange } from "../segment/survey.js";
 import { removeSnapshotsBeyond } from "../state/producer-snapshots.js";
 import type { StorageRuntime } from "../storage-config.js";

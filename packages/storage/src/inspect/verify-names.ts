@@ -2,7 +2,7 @@
 // names, because records get deleted. It must lack none.
 
 import type { RecordBatch } from "@millrace/protocol";
-import { recordNames } from "@millrace/protocol/internal";
+import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
 import { BatchEntries, FIELDS, HASH, NameHash, OFFSET } from "../names/entries.js";
 import { NameRun, type RunMeans } from "../names/name-run.js";
 import { PageCache } from "../names/page-cache.js";
@@ -49,7 +49,7 @@ export class NamesCheck {
     for (const name of names.filter(isRunFileName).sort()) {
       const path = `${directory}/${name}`;
       const header = await readRunHeader(runtime, path);
-      if (header?.schemeId === recordNames.id) {
+      if (header?.schemeId === recordNames.id || header?.schemeId === keyedRecordNames.id) {
         this.#ahead.push(new NameRun(means, path, header));
       } else {
         this.#report("hint", path, "damaged or of another release; the broker builds it again");
@@ -124,7 +124,8 @@ async function findableKeys(run: NameRun): Promise<Float64Array> {
 
 function compare(comparison: Comparison, batch: RecordBatch): void {
   const { hash, keys, run } = comparison;
-  const entries = new BatchEntries(recordNames, hash);
+  const scheme = run.header.schemeId === keyedRecordNames.id ? keyedRecordNames : recordNames;
+  const entries = new BatchEntries(scheme, hash);
   entries.addBatch(batch);
   for (let at = 0; at < entries.list.length; at += FIELDS) {
     const offset = entries.list[at + OFFSET] as number;

@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 
+export { placeholderBatches } from "@millrace/protocol/internal";
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export { parsePartitionDirectory, TRIAL_DIRECTORY } from "../files/segment-name.js";
@@ -12,7 +13,6 @@ export { type NameIndex, PendingNames } from "../names/name-index.js";
 export type { NameIndexes } from "../names/name-indexes.js";
 export type { NameQuery } from "../names/name-types.js";
 export { visibleSlice } from "../read/visible-slice.js";
-export { placeholderBatches } from "../segment/placeholder-batch.js";
 export { Hold } from "../state/hold.js";
 export { decodeProducerSnapshot, encodeProducerSnapshot } from "../state/producer-snapshot.js";
 export type { ProducerEntries } from "../state/producer-state.js";

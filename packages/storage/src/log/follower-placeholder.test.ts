@@ -1,6 +1,6 @@
+import { placeholderBatches } from "@millrace/protocol/internal";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
-import { placeholderBatches } from "../segment/placeholder-batch.js";
 import { createLog, openManager } from "../testdata/harness.js";
 import { appendKeyed, headersOf } from "../testdata/keyed-log.js";
 

@@ -3,9 +3,10 @@
 // offset is ever missing, because a query is answered only for a range that the index covers.
 
 import { type BatchHeader, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { ENTRY_BYTES } from "./run-format.js";
 import type { Log } from "../log/log.js";
 import { type LogDependent, logName } from "../state/log-state.js";
-import { FIELDS, OFFSET, SECOND, secondOf } from "./entries.js";
+import { FIELDS, HASH, OFFSET, SECOND, secondOf } from "./entries.js";
 import { IndexBuilder } from "./index-builder.js";
 import type { IndexMeans } from "./index-means.js";
 import type { IndexPart } from "./index-parts.js";
@@ -18,6 +19,9 @@ import { RunDamage } from "./run-file.js";
 const STORED_LOG_BYTES_MIN = 256 * 1024;
 /** A query gives up if the files that it has built again are unreadable again and again. */
 const REBUILDS_MAX = 3;
+/** A run is built again when it is this many times larger than what compaction has left of its records. */
+const STALE_RUN_FACTOR = 4;
+const STALE_RUN_BYTES_MIN = 1024 * 1024;
 
 /** The names of a batch that is not appended yet. */
 export class PendingNames {
@@ -27,6 +31,14 @@ export class PendingNames {
   /** @param index the record's place in the batch, which must not fall */
   addHash(hash: number, index: number): void {
     this.entries.push(hash, index, 0);
+  }
+
+  get count(): number {
+    return this.entries.length / FIELDS;
+  }
+
+  hashAt(place: number): number {
+    return this.entries[place * FIELDS + HASH] as number;
   }
 }
 
@@ -45,6 +57,8 @@ export class NameIndex implements LogDependent {
   /** The end of each table at the last `maintain`. */
   readonly #lastEnds = new WeakMap<NameTable, number>();
   #following: Promise<void> | undefined;
+  /** The end of the last run that was dropped because of compaction. */
+  #rebuiltTo = 0;
 
   constructor(log: Log, source: NameSource, means: IndexMeans) {
     this.#log = log;
@@ -126,9 +140,7 @@ export class NameIndex implements LogDependent {
       while (this.coveredTo(query.from) < Math.min(logEndOffset, this.#log.logEndOffset)) {
         await this.cover(query.from);
       }
-      if (this.isClosed) {
-        throw new MillraceError("KAFKA_STORAGE_ERROR", "the log is closed");
-      }
+      this.#assertOpen();
       const bounded = { ...query, from: Math.max(query.from, this.#source.startOffset()) };
       const outcomes = await Promise.allSettled(
         this.#partsFor(bounded).map(async (part) => await part.find(hashes, bounded)),
@@ -140,10 +152,37 @@ export class NameIndex implements LogDependent {
         );
       }
       for (const { reason } of outcomes.filter((outcome) => outcome.status === "rejected")) {
-        if (!(reason instanceof RunDamage) || rebuilds === REBUILDS_MAX) {
-          throw this.#failure(reason);
+        this.#discardOrThrow(reason, rebuilds);
+      }
+    }
+  }
+
+  /**
+   * Resolves to the highest offset below `before` that has the hash. It indexes older records only
+   * if the newer ones lack the hash.
+   * @throws MillraceError
+   */
+  async findLast(hash: number, before: number): Promise<number | undefined> {
+    for (let end = before, rebuilds = 0; ; ) {
+      end = Math.min(end, this.#log.logEndOffset);
+      if (end <= this.#source.startOffset()) {
+        return undefined;
+      }
+      this.#assertOpen();
+      const part = this.#store.parts.all.findLast(({ from }) => from < end);
+      if (part === undefined || part.to < end) {
+        const { logStartOffset } = this.#log;
+        await this.cover(Math.max(part?.to ?? 0, logStartOffset < end ? logStartOffset : 0));
+        continue;
+      }
+      try {
+        const offset = part.mayHave(hash) ? await part.findLast(hash, end) : undefined;
+        if (offset !== undefined) {
+          return offset;
         }
-        this.#store.discard(reason);
+        end = part.from;
+      } catch (error) {
+        this.#discardOrThrow(error, rebuilds++);
       }
     }
   }
@@ -176,6 +215,7 @@ export class NameIndex implements LogDependent {
     const store = this.#store;
     const start = this.#source.startOffset();
     store.parts.drop(({ to }) => to <= start);
+    this.#dropCompactedRun();
     for (const table of store.parts.tables) {
       table.isSealed ||= this.#lastEnds.get(table) === table.to && isWorthAFile(table);
       this.#lastEnds.set(table, table.to);
@@ -201,6 +241,38 @@ export class NameIndex implements LogDependent {
       await this.storeTables(isWorthAFile).catch(() => undefined);
     }
     await this.#store.close();
+  }
+
+  #assertOpen(): void {
+    if (this.isClosed) {
+      throw new MillraceError("KAFKA_STORAGE_ERROR", "the log is closed");
+    }
+  }
+
+  #discardOrThrow(failure: unknown, rebuilds: number): void {
+    if (!(failure instanceof RunDamage) || rebuilds === REBUILDS_MAX) {
+      throw this.#failure(failure);
+    }
+    this.#store.discard(failure);
+  }
+
+  /** Merges keep the names of compacted records, so without this the index would grow for ever. */
+  #dropCompactedRun(): void {
+    const log = this.#log;
+    const { parts } = this.#store;
+    const stale = parts.runs.find(({ count, from, to }) => {
+      // Well compressed records can be smaller than their entries, and are not indexed twice.
+      const bytes = Math.min(count, to - this.#rebuiltTo) * ENTRY_BYTES;
+      return (
+        to <= log.cleanedTo &&
+        bytes >= STALE_RUN_BYTES_MIN &&
+        bytes > STALE_RUN_FACTOR * log.availableBytes(from, to)
+      );
+    });
+    if (stale !== undefined) {
+      this.#rebuiltTo = stale.to;
+      parts.replace([stale], []);
+    }
   }
 
   #partsFor({ from, sinceMs }: NameQuery): IndexPart[] {

@@ -94,6 +94,28 @@ export class NameRun {
     return places.length === 0 ? new Map() : this.#findAt(places, hashes, query);
   }
 
+  /** @throws RunDamage */
+  async findLast(hash: number, before: number): Promise<number | undefined> {
+    this.file.enter();
+    try {
+      const [passes] = await this.passFilter([hash]);
+      if (passes !== true) {
+        return undefined;
+      }
+      const delta = before - this.from;
+      const index = await this.#firstPageOf(hash, delta);
+      const number = 1 + this.#filterPages + index;
+      const page = this.#entryCache.get(number) ?? (await this.#load(this.#entryCache, number, 1));
+      let slot = Math.min(PAGE_ENTRIES, this.count - index * PAGE_ENTRIES) - 1;
+      while (slot >= 0 && !isBefore(page, slot, hash, delta)) {
+        slot--;
+      }
+      return slot >= 0 && hashAt(page, slot) === hash ? this.from + deltaAt(page, slot) : undefined;
+    } finally {
+      this.file.leave();
+    }
+  }
+
   ages(kind: number): NameAge[] {
     const { counts, minSecond } = this.header;
     const seconds = periodSeconds(this.header);

@@ -103,6 +103,14 @@ export class NameTable {
     return matches;
   }
 
+  findLast(hash: number, before: number): number | undefined {
+    let entry = this.#newestWith(hash);
+    while (entry !== NONE && this.#field(entry, OFFSET) >= before) {
+      entry = this.#nextWith(hash, this.#older[entry] as number);
+    }
+    return entry === NONE ? undefined : this.#field(entry, OFFSET);
+  }
+
   ages(kind: number): NameAge[] {
     const counts = new Map<number, number>();
     for (let entry = 0; entry < this.count; entry++) {

@@ -20,6 +20,7 @@ export interface NameScheme {
 
 /** The records that an index describes. Those of a tiered log begin before its files do. */
 export interface NameSource {
+  /** When it changes, the owner cuts the index to offset 0. */
   readonly scheme: NameScheme;
   startOffset(): number;
   /** A truncation below this offset is rare, so only the runs below it are merged. */

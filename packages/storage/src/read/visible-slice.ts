@@ -3,9 +3,9 @@
 // offsets have no gap and no client needs a filter.
 
 import { type BatchHeader, batchHeaders } from "@millrace/protocol";
+import { placeholderBatches } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 import type { LogSlice } from "../log-types.js";
-import { placeholderBatches } from "../segment/placeholder-batch.js";
 import type { AbortedRanges } from "../state/aborted-ranges.js";
 
 export interface VisibilityOptions {

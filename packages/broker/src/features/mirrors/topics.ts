@@ -27,6 +27,7 @@ export const copiedKeys: readonly string[] = [
   "confluent.key.schema.validation",
   "confluent.value.schema.validation",
   "delete.retention.ms",
+  "key.index",
   "max.compaction.lag.ms",
   "max.decompressed.message.bytes",
   "max.message.bytes",

@@ -1,13 +1,16 @@
 // Changing configurations; what may be changed is the controller's decision.
 
 import type { Needs } from "../../broker-services.js";
+import { KEY_INDEX_KEY } from "@millrace/controller/internal";
+import type { RequestOf } from "@millrace/protocol";
+import type { AlteredResource } from "@millrace/controller";
 import { settingsText } from "../../requests/audit-texts.js";
 import { clusterResource, topicResource } from "../../requests/authorization.js";
 import type { Resource } from "../../security/access.js";
 import { HiddenNames } from "../../security/hidden-names.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 
-type Services = Needs<"controller">;
+type Services = Needs<"controller" | "extensions">;
 
 export const configResource = (resource: {
   readonly name: string;
@@ -34,7 +37,7 @@ export const alterConfigs: NativeOperation<"alterConfigs", Services> = {
         ),
   quota: "time",
   async handle(broker, request, { access }) {
-    const altered = await broker.controller.submit("alterConfigs", request);
+    const altered = await alter(broker, request);
     const hidden = new HiddenNames(broker.controller.image, access);
     // The refusal of a default names the topic with which it conflicts.
     const shown = (resource: (typeof altered)[number]): typeof resource =>
@@ -52,3 +55,26 @@ export const alterConfigs: NativeOperation<"alterConfigs", Services> = {
     };
   },
 };
+
+/** The check of a topic's records can turn `key.index` off again, and the caller must learn that. */
+async function alter(
+  { controller, extensions }: Services,
+  request: RequestOf<"alterConfigs">,
+): Promise<AlteredResource[]> {
+  const altered = [...(await controller.submit("alterConfigs", request))];
+  const checks = request.resources.flatMap(({ name, operations }, index) => {
+    const resource = altered[index];
+    const turnsOn = operations.some(
+      ({ key, value }) => key === KEY_INDEX_KEY && value?.trim().toLowerCase() === "true",
+    );
+    const report = (message: string | undefined): void => {
+      if (message !== undefined) {
+        altered[index] = { type: "topic", name, error: "INVALID_CONFIG", message };
+      }
+    };
+    const isChecked = turnsOn && resource?.error === "NONE" && !request.validateOnly;
+    return isChecked ? (extensions.keyCheckProblem?.(name).then(report) ?? []) : [];
+  });
+  await Promise.all(checks);
+  return altered;
+}

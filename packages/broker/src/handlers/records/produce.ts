@@ -124,6 +124,7 @@ export interface ProduceCall
   readonly logReady?: (target: Target) => Promise<unknown> | undefined;
   /** Default: the SDK, if the request asks for deduplication. */
   readonly idSender?: IdSender;
+  readonly precondition?: AppendRequest["precondition"];
 }
 
 export const produce: NativeOperation<"produce", Services> = {
@@ -229,7 +230,7 @@ function authorizeAll(
   request: RequestOf<"produce">,
   call: ProduceCall,
 ): BatchInProgress[] | Promise<BatchInProgress[]> {
-  const { access, caller, logReady, records } = call;
+  const { access, caller, logReady, precondition, records } = call;
   const isBorrowed = call.releaseRecords !== undefined;
   const acks = request.acks as Acks;
   const knowsDiffers = request.knowsDiffers === true;
@@ -263,7 +264,18 @@ function authorizeAll(
       target,
       logReady,
       knowsDiffers,
-      entry: { batch, isBorrowed, acks, owner, sender, writer, nowMs, idSender, keyPrefixes },
+      entry: {
+        batch,
+        isBorrowed,
+        acks,
+        owner,
+        sender,
+        writer,
+        nowMs,
+        idSender,
+        keyPrefixes,
+        precondition,
+      },
       mayBeInternal: caller.isNode,
     };
     return inAppendOrder(sender, incoming, routeWhenLogIsReady);
@@ -420,7 +432,11 @@ function takenWithoutAcks(entry: DurabilityWait): BatchResponse {
   };
 }
 
-function refuse(target: Target, error: WireErrorName, errorMessage: string | null): BatchResponse {
+export function refuse(
+  target: Target,
+  error: WireErrorName,
+  errorMessage: string | null,
+): BatchResponse {
   return {
     topicId: target.topicId,
     partition: target.partition,

@@ -1,6 +1,7 @@
 // Collects the names of a produced batch while it is validated, so that the index need not read it.
 
 import { nameKinds, type RecordNameCollector } from "@millrace/protocol/internal";
+import { demandPlacement, type KeyPlacement } from "./key-placement.js";
 import { type NameHash, PendingNames } from "@millrace/storage/internal";
 
 interface HashedIds {
@@ -10,17 +11,25 @@ interface HashedIds {
 export class BatchNames extends PendingNames implements RecordNameCollector {
   /** Whether a record is a copy or a delayed job. A result and a job's dead letter are copies. */
   hasAliases = false;
+  /** Whether the batch has changed since its validation. The index then reads it. */
+  isOutdated = false;
+  /** Present if the topic has `key.index`. */
+  readonly placement: KeyPlacement | undefined;
   readonly #hash: NameHash;
   readonly #sent: HashedIds | undefined;
 
   /** @param sent sees each record first, so most ids need no second hashing */
-  constructor(hash: NameHash, sent: HashedIds | undefined) {
+  constructor(hash: NameHash, sent: HashedIds | undefined, placement?: KeyPlacement) {
     super();
+    this.placement = placement;
     this.#hash = hash;
     this.#sent = sent;
   }
 
   add(name: Uint8Array, kind: number, index: number): void {
+    if (kind === nameKinds.key && this.placement !== undefined) {
+      demandPlacement(name, this.placement);
+    }
     const known = kind === nameKinds.id ? this.#sent?.lastHashAt(index) : undefined;
     this.addHash(known ?? this.#hash.of(name, kind), index);
     this.hasAliases ||= kind === nameKinds.alias;

@@ -1,6 +1,7 @@
 // A broker's name indexes, and the mark that makes all replicas of a topic keep one.
 
 import type { ClusterMetadata } from "@millrace/controller";
+import { VersionBudget } from "./key-heads.js";
 import { isIndexedTopic } from "@millrace/controller/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { NameIndexes } from "@millrace/storage/internal";
@@ -13,6 +14,7 @@ type NamesRuntime = Pick<ServerRuntime, "clock" | "logger">;
 export class BrokerNames {
   readonly runtime: NamesRuntime;
   readonly indexes: NameIndexes;
+  readonly versions = new VersionBudget();
   readonly #controller: ClusterMetadata;
   /** The topics whose mark was requested since `#requestedSinceMs`. */
   readonly #requested = new Set<string>();
@@ -22,6 +24,10 @@ export class BrokerNames {
     this.runtime = runtime;
     this.indexes = indexes;
     this.#controller = controller;
+  }
+
+  partitionCountOf(topicId: string): number {
+    return this.#controller.image.topicsById.get(topicId)?.partitions.length ?? 1;
   }
 
   isMarked(topicId: string): boolean {

@@ -1,11 +1,13 @@
 // Decides whether a replica keeps a name index, and for which records (ADR 47):
-// - all local records, if jobs, results or dead letters are looked up in the topic;
+// - all local records, if keys, jobs, results or dead letters are looked up in the topic;
 // - else those from the window of record ids on, if the topic has one;
 // - else none.
 // A look-up of other records indexes them on demand.
 
 import type { BatchHeader, Offset } from "@millrace/protocol";
-import { recordNames } from "@millrace/protocol/internal";
+import { KeyHeads } from "./key-heads.js";
+import type { KeyPlacement } from "./key-placement.js";
+import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
 import type { Appended } from "@millrace/storage";
 import { deduplicationSlackMs, type NameIndex } from "@millrace/storage/internal";
 import type { WholeLog } from "../whole-log.js";
@@ -28,6 +30,7 @@ export class PartitionNames {
   readonly #partition: IndexedPartition;
   readonly #broker: BrokerNames;
   #index: NameIndex | undefined;
+  #heads: KeyHeads | undefined;
   #expectsLookUps = false;
   /** The offset at which the window began, when the replica first saw this length of it. */
   #window: { readonly windowMs: number; from?: Offset } | undefined;
@@ -43,6 +46,34 @@ export class PartitionNames {
     return this.#index;
   }
 
+  get heads(): KeyHeads {
+    this.#heads ??= new KeyHeads(this.#broker.versions);
+    return this.#heads;
+  }
+
+  /** Undefined without `key.index`. */
+  get keyPlacement(): KeyPlacement | undefined {
+    const { config, partition, topic, topicId } = this.#partition.wholeLog.local;
+    return config.hasKeyIndex === true
+      ? { topic, partition, partitionCount: this.#broker.partitionCountOf(topicId) }
+      : undefined;
+  }
+
+  hashOf(name: Uint8Array, kind: number): number {
+    return this.#broker.indexes.hash.of(name, kind);
+  }
+
+  /** Forgets the keys' versions, because the log or its leader epoch changes. */
+  forgetVersions(): void {
+    this.#heads?.reset();
+  }
+
+  /** Drops the index, because a change of `key.index` gives the records other names. */
+  forgetNames(): void {
+    this.forgetVersions();
+    this.#index?.cutTo(0);
+  }
+
   /** Makes this replica index all its records, and soon the others too. */
   expectLookUps(): void {
     if (!this.#expectsLookUps && !this.#broker.isInternal(this.#partition.wholeLog.local.topicId)) {
@@ -55,7 +86,10 @@ export class PartitionNames {
     const { baseOffset, lastOffset, logAppendTime } = outcome;
     const { sizeBytes } = header;
     const maxTimestamp = logAppendTime < 0 ? header.maxTimestamp : logAppendTime;
-    this.#index?.noteAppended({ baseOffset, lastOffset, maxTimestamp, sizeBytes }, names);
+    this.#heads?.noteAppended(names);
+    if (!names.isOutdated) {
+      this.#index?.noteAppended({ baseOffset, lastOffset, maxTimestamp, sizeBytes }, names);
+    }
     if (names.hasAliases) {
       this.expectLookUps();
     }
@@ -81,7 +115,7 @@ export class PartitionNames {
   #keptFrom(): Offset | undefined {
     const { local } = this.#partition.wholeLog;
     const { deduplicationWindowMs: windowMs = 0 } = local.config;
-    if (this.#expectsLookUps || this.#broker.isMarked(local.topicId)) {
+    if (local.config.hasKeyIndex || this.#expectsLookUps || this.#broker.isMarked(local.topicId)) {
       return 0;
     }
     if (windowMs === 0) {
@@ -116,7 +150,9 @@ export class PartitionNames {
       }
     });
     return this.#broker.indexes.open(local, {
-      scheme: recordNames,
+      get scheme() {
+ return local.config.hasKeyIndex ? keyedRecordNames : recordNames;
+},
       startOffset: () => wholeLog.startOffset,
       committedOffset: () => this.#partition.highWatermark,
       recentSinceMs: () => this.#recentSinceMs(),

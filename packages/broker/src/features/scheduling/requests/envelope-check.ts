@@ -2,6 +2,7 @@
 // admission of their own topics. Their delivery then needs no permission.
 
 import { textBytes } from "@millrace/client-core";
+import { demandPlacement } from "../../../partitions/names/key-placement.js";
 import {
   type DecodedRecord,
   MillraceError,
@@ -83,6 +84,17 @@ export function checkName(name: string, subject: string): void {
   }
 }
 
+/** @throws MillraceError `INVALID_RECORD` */
+function checkPartition(topic: TargetTopic, partition: number, key: Uint8Array | null): void {
+  const { admission, name, partitionCount } = topic;
+  if (partition < 0 || partition >= partitionCount) {
+    throw invalid(`names partition ${partition}, which ${name} lacks`);
+  }
+  if (key !== null && admission.hasKeyIndex) {
+    demandPlacement(key, { topic: name, partition, partitionCount });
+  }
+}
+
 interface Labelled {
   readonly label: EnvelopeLabel;
   readonly record: DecodedRecord;
@@ -144,9 +156,7 @@ export async function checkEnvelopes(
     const topic = topics.get(topicId) ?? (await targetTopic(broker, topicId, access));
     topics.set(topicId, topic);
     demandKey(access, topicId, key);
-    if (partition < 0 || partition >= topic.partitionCount) {
-      throw invalid(`names partition ${partition}, which ${topic.name} lacks`);
-    }
+    checkPartition(topic, partition, key);
     checkDueTime(dueTimeOf(envelope, nowMs), nowMs);
     if (envelope.label !== undefined) {
       checkLabel(broker, { label: envelope.label, record, schedulePartition });

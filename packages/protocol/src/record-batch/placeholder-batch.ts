@@ -2,8 +2,8 @@
 // cleaner leaves such batches too, so every reader of the format knows them; offsets stay
 // contiguous, and no scan needs to be told of a gap.
 
-import type { BatchHeader } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
+import type { BatchHeader } from "./header.js";
 
 const BATCH_BYTES = 61;
 /** Base offset and length field, which the length does not count. */

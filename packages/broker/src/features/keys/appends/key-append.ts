@@ -1,0 +1,130 @@
+// Decides one conditional append: it is stored, it repeats a stored one, or it conflicts.
+//
+// Invariants:
+//   1. No record of the key is appended between the check of its version and its own records.
+//   2. No two appends have the same key and id. The last record of an append has its id, so any leader
+//      recognizes a repeat, and gives it the first answer.
+//   3. A conflict comes from a confirmed leader, and only after the search for the id.
+
+import { MillraceError, type RecordInput } from "@millrace/protocol";
+import { ANY_VERSION, appendName, nameKinds, parseVersion, versionOfRecord } from "@millrace/protocol/internal";
+import { hasGaps, KeySet } from "../log/key-records.js";
+import { KeySearch } from "../log/key-search.js";
+import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
+import { type LedLog, SCAN_BYTES } from "../log/led-log.js";
+import type { AppendWriter, StoredAppend } from "./append-writer.js";
+import { type Asker, checkVersion, conflictError, type Verdict } from "./version-check.js";
+
+/** A client repeats an append for two minutes, and its clock may differ. */
+const REPEAT_WINDOW_MS = 300_000;
+/** The search for the gaps of a recent compaction takes at most this many reads. */
+const GAP_READS_MAX = 64;
+
+export interface SentAppend {
+  readonly key: Uint8Array;
+  readonly expect: string;
+  readonly appendId: Uint8Array;
+  readonly isNamed: boolean;
+  readonly isRepeat: boolean;
+  /** With their key, and the last one with the id. */
+  readonly records: readonly RecordInput[];
+}
+
+export interface AppendMeans {
+  readonly broker: TargetServices;
+  readonly writer: AppendWriter;
+  readonly asker: Asker;
+}
+
+export interface AppendResult extends StoredAppend {
+  readonly isDuplicate: boolean;
+}
+
+/** @throws MillraceError `VERSION_CONFLICT`, `KEY_PENDING`, `APPEND_OUTCOME_UNKNOWN`, and a producer's errors */
+export async function appendToKey(means: AppendMeans, target: KeyTarget, append: SentAppend): Promise<AppendResult> {
+  const { appendId, expect, isNamed, key, records } = append;
+  const { names } = target.log.partition;
+  const keyHash = names.hashOf(key, nameKinds.key);
+  const isAny = expect === ANY_VERSION;
+  const observedHash = isAny ? names.hashOf(appendName(key, appendId), nameKinds.append) : keyHash;
+  for (;;) {
+    target.log.assertCurrent();
+    const observation = names.heads.observe(observedHash);
+    try {
+      const checked = checkVersion(target, { key, hash: keyHash, expect }, means.asker);
+      const verdict = checked instanceof Promise ? await checked : checked;
+      // If the version still matches, no attempt with the same expectation is stored.
+      const isNew = verdict === "match" && !isAny && !isNamed;
+      const next = isNew ? "store" : await decide(means, target, append, verdict);
+      if (typeof next === "object") {
+        return next;
+      }
+      const stored = next === "store" && (await means.writer.store({ target, records, keyHash, observation }));
+      if (stored) {
+        // The one change is its own batch. Compaction removes a tombstone, and so changes the version.
+        if (!isAny && observation.changes === 1 && records.at(-1)?.value !== null) {
+          names.heads.cache(keyHash, stored.version);
+        }
+        return { version: stored.version, warning: stored.warning, isDuplicate: false };
+      }
+    } finally {
+      names.heads.end(observation);
+    }
+  }
+}
+
+async function decide(
+  { asker, broker }: AppendMeans,
+  { log, origin }: KeyTarget,
+  append: SentAppend,
+  verdict: Verdict,
+): Promise<AppendResult | "store" | "check again"> {
+  const { appendId, expect, isNamed, isRepeat, key } = append;
+  if (verdict === "changed") {
+    return "check again";
+  }
+  const { highWatermark, topic } = log.partition;
+  const first = await new KeySearch(log, new KeySet([key]), asker.patienceMs).appended(key, appendId);
+  if (first !== undefined && first.offset < highWatermark) {
+    return { version: versionOfRecord(first, origin), warning: null, isDuplicate: true };
+  }
+  if (first !== undefined) {
+    await log.whenSettled(first.offset);
+    return "check again";
+  }
+  if (verdict === "mismatch") {
+    await confirmLeader(broker, log);
+  }
+  const isInDoubt = verdict === "mismatch" ? isRepeat || isNamed : isRepeat && expect === ANY_VERSION;
+  if (isInDoubt && (await mayBeRemoved(log, append))) {
+    const message = `an earlier attempt of this append may have been stored, because topic ${topic} has removed recent records. Read the key to see its state, and give the topic a longer min.compaction.lag.ms or retention`;
+    throw new MillraceError("APPEND_OUTCOME_UNKNOWN", message);
+  }
+  if (verdict === "mismatch") {
+    throw conflictError(topic, expect);
+  }
+  return "store";
+}
+
+/** Whether the log lacks records at offsets where an earlier attempt could have been stored. */
+async function mayBeRemoved(log: LedLog, { expect, isRepeat, records }: SentAppend): Promise<boolean> {
+  const { compactedTo, partition, runtime } = log;
+  const earliest = (parseVersion(expect)?.offset ?? -1) + 1;
+  if (isRepeat && earliest > 0 && earliest < partition.logStartOffset) {
+    return true;
+  }
+  if (earliest >= compactedTo) {
+    return false;
+  }
+  const sentAtMs = Math.min(runtime.clock.nowMs(), records.at(-1)?.timestamp ?? 0);
+  const recent = await partition.wholeLog.searchStart(Math.max(0, sentAtMs - REPEAT_WINDOW_MS));
+  // The batch before the first recent one may stand for removed recent records.
+  let from = Math.max(earliest, recent - 1, partition.logStartOffset);
+  let hasGap = false;
+  for (let reads = 0; from < compactedTo && !hasGap && reads < GAP_READS_MAX; reads++) {
+    from = await log.scan({ from, to: compactedTo, maxBytes: SCAN_BYTES }, (batch) => {
+      hasGap ||= hasGaps(batch);
+    });
+  }
+  return hasGap || from < partition.log.cleanedTo;
+}

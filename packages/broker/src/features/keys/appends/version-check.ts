@@ -1,0 +1,69 @@
+// Compares a key's version with the expected one. A match counts only while the caller's observation
+// of the key shows no change. A mismatch is final, because it rests on a committed record.
+
+import { type BatchHeader, MillraceError, type Offset } from "@millrace/protocol";
+import { ANY_VERSION, NO_VERSION, parseVersion, versionOfRecord } from "@millrace/protocol/internal";
+import { type BatchFacts, KeySet } from "../log/key-records.js";
+import { KeySearch } from "../log/key-search.js";
+import type { KeyTarget } from "../log/key-target.js";
+
+export interface Expectation {
+  readonly key: Uint8Array;
+  /** The key's hash in the name index. */
+  readonly hash: number;
+  readonly expect: string;
+}
+
+export interface Asker {
+  /** The records of this producer's open transaction do not count. -1: none. */
+  readonly producerId: number;
+  /** How long to wait for the index. */
+  readonly patienceMs: number;
+  /** Returns how long to wait for the open transaction of a batch that has the key. */
+  patienceFor(holder: BatchHeader): number;
+}
+
+/** `changed`: the check has waited, and must begin again with a new observation. */
+export type Verdict = "match" | "mismatch" | "changed";
+
+/** Answers synchronously for a cached version. */
+export function checkVersion(target: KeyTarget, expectation: Expectation, asker: Asker): Verdict | Promise<Verdict> {
+  const { log } = target;
+  const { expect, hash } = expectation;
+  const { logStartOffset, names } = log.partition;
+  const isKnown =
+    expect === ANY_VERSION
+      ? log.openTransactions.size === 0
+      : names.heads.versionOf(hash) === expect &&
+        (logStartOffset === 0 || (parseVersion(expect)?.offset ?? -1) >= logStartOffset);
+  return isKnown ? "match" : compare(target, expectation, asker, log.partition.log.logEndOffset);
+}
+
+async function compare(target: KeyTarget, expectation: Expectation, asker: Asker, before: Offset): Promise<Verdict> {
+  const { log, origin } = target;
+  const { expect, key } = expectation;
+  const { highWatermark } = log.partition;
+  const isOwn = ({ header }: BatchFacts): boolean => header.producerId === asker.producerId && log.isOpen(header);
+  const head = await new KeySearch(log, new KeySet([key]), asker.patienceMs).last(before, isOwn);
+  if (head !== undefined && (log.isOpen(head.batch.header) || log.isAborted(head.batch))) {
+    await log.whenEnded(head.batch.header, asker.patienceFor(head.batch.header));
+    return "changed";
+  }
+  const version = head === undefined ? NO_VERSION : versionOfRecord(head.record, origin);
+  if (expect === ANY_VERSION || expect === version) {
+    return "match";
+  }
+  if (head === undefined || head.record.offset < highWatermark) {
+    return "mismatch";
+  }
+  // The second look leaves out later records, so a busy key cannot put the verdict off for ever.
+  const { offset } = head.record;
+  await log.whenSettled(offset);
+  const verdict = await compare(target, expectation, asker, offset + 1);
+  return verdict === "mismatch" ? verdict : "changed";
+}
+
+export function conflictError(topic: string, expect: string): MillraceError {
+  const problem = expect === NO_VERSION ? "already has records" : `no longer has the version ${expect}`;
+  return new MillraceError("VERSION_CONFLICT", `the key in topic ${topic} ${problem}; read it again`);
+}

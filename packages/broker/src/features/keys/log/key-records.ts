@@ -1,0 +1,128 @@
+// The records that one stored batch has for some keys. They are copies, so they outlive the read.
+
+import { type BatchHeader, type Offset, type RecordBatch, RecordWalker, readRecordHeaders } from "@millrace/protocol";
+import { APPEND_ID_HEADER, cutBatch, keyLimits, keyName, type VersionedRecord } from "@millrace/protocol/internal";
+import type { Compute } from "@millrace/runtime";
+import type { AbortedBatches } from "../../../partitions/whole-log.js";
+
+/** The place of a record's parts in `bytes`. */
+export interface PlacedRecord extends VersionedRecord {
+  readonly start: number;
+  readonly headersStart: number;
+}
+
+/** A stored batch without its records. */
+export interface BatchFacts {
+  readonly header: BatchHeader;
+  readonly headerBytes: Uint8Array;
+  /** The log forgets aborted transactions with their records, so these lists are from before the read. */
+  readonly aborted: readonly (AbortedBatches | undefined)[];
+}
+
+export class KeyRecords {
+  readonly batch: BatchFacts;
+  readonly records: PlacedRecord[];
+  #encoded: Uint8Array | undefined;
+
+  constructor(batch: BatchFacts, records: PlacedRecord[]) {
+    this.batch = batch;
+    this.records = records;
+  }
+
+  /** Returns at most `limit` records from the offset on. */
+  from(offset: Offset, limit: number = Number.POSITIVE_INFINITY): KeyRecords {
+    const { batch, records } = this;
+    return offset <= batch.header.baseOffset && records.length <= limit
+      ? this
+      : new KeyRecords(batch, records.filter((record) => record.offset >= offset).slice(0, limit));
+  }
+
+  /** Returns the batch with only these records. Readers of the same key share the result. */
+  encode(compute: Compute): Uint8Array {
+    if (this.#encoded === undefined) {
+      const parts = this.records.map(({ bytes, end, start }) => bytes.subarray(start, end));
+      this.#encoded = cutBatch(this.batch.headerBytes, { parts, recordCount: parts.length }, compute);
+    }
+    return this.#encoded;
+  }
+}
+
+/** The keys that a reader wants. */
+export class KeySet {
+  /** The keys by their `keyName`. */
+  readonly byName: ReadonlyMap<string, Uint8Array>;
+  readonly #only: Uint8Array | undefined;
+
+  constructor(keys: readonly Uint8Array[]) {
+    this.byName = new Map(keys.map((key) => [keyName(key), key]));
+    this.#only = keys.length === 1 ? keys[0] : undefined;
+  }
+
+  /** Returns copies of the batch's records with one of the keys. */
+  pick({ header, payload }: RecordBatch): PlacedRecord[] {
+    const records: PlacedRecord[] = [];
+    for (const walker = new RecordWalker(header, payload); walker.next(); ) {
+      if (this.#has(walker)) {
+        const copy = new Uint8Array(payload.subarray(walker.start, walker.end));
+        records.push(placed(walker, copy, walker.start));
+      }
+    }
+    return records;
+  }
+
+  #has(record: RecordWalker): boolean {
+    const key = this.#only;
+    if (key === undefined) {
+      const name = nameOfKey(record);
+      return name !== undefined && this.byName.has(name);
+    }
+    if (record.keyLength !== key.length) {
+      return false;
+    }
+    // Keys often share their beginning, so the comparison starts at their end.
+    let at = key.length - 1;
+    while (at >= 0 && record.bytes[record.keyStart + at] === key[at]) {
+      at--;
+    }
+    return at < 0;
+  }
+}
+
+/** Returns all records of a batch by their `keyName`, as views of one copy. */
+export function groupByKey(facts: BatchFacts, { header, payload }: RecordBatch): Map<string, KeyRecords> {
+  const groups = new Map<string, KeyRecords>();
+  const copy = new Uint8Array(payload);
+  for (const walker = new RecordWalker(header, copy); walker.next(); ) {
+    const name = nameOfKey(walker);
+    if (name !== undefined) {
+      const group = groups.get(name) ?? new KeyRecords(facts, []);
+      group.records.push(placed(walker, copy, 0));
+      groups.set(name, group);
+    }
+  }
+  return groups;
+}
+
+export function appendIdOf({ bytes, end, headersStart: start, offset }: PlacedRecord): Uint8Array | undefined {
+  const headers = readRecordHeaders({ bytes, start, end, offset });
+  return headers.findLast(({ key }) => key === APPEND_ID_HEADER)?.value ?? undefined;
+}
+
+/** Returns undefined for a key that nobody can ask for. */
+const nameOfKey = ({ bytes, keyLength, keyStart }: RecordWalker): string | undefined =>
+  keyLength < 0 || keyLength > keyLimits.keyBytes ? undefined : keyName(bytes.subarray(keyStart, keyStart + keyLength));
+
+/** @param shift the place in the payload at which `bytes` begin */
+const placed = (record: RecordWalker, bytes: Uint8Array, shift: number): PlacedRecord => ({
+  bytes,
+  start: record.start - shift,
+  keyStart: record.keyStart - shift,
+  keyLength: record.keyLength,
+  headersStart: record.valueStart + Math.max(0, record.valueLength) - shift,
+  end: record.end - shift,
+  offset: record.offset,
+  timestamp: record.timestamp,
+});
+
+/** Whether one of the batch's offsets has no record, as after compaction. */
+export const hasGaps = ({ header }: BatchFacts): boolean => header.recordCount <= header.lastOffsetDelta;

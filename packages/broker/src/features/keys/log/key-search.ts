@@ -1,0 +1,160 @@
+// Finds the records of keys. The name index gives offsets, and each is confirmed in the log, because
+// hashes collide and compaction removes records. Without `key.index` the log is scanned.
+
+import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
+import { appendName, nameKinds } from "@millrace/protocol/internal";
+import { sameBytes } from "../../../util/same-bytes.js";
+import { within } from "../../../util/within.js";
+import { appendIdOf, type BatchFacts, KeyRecords, type KeySet, type PlacedRecord } from "./key-records.js";
+import { type LedLog, PATIENCE_MS, SCAN_BYTES } from "./led-log.js";
+
+/** One step asks the index for this many offsets of each key. */
+const PAGE_OFFSETS = 256;
+/** The reads of one step that overlap. The thread pool's other threads stay free for syncs. */
+const READS_AT_ONCE = 4;
+/** A step ends when it has read this much of the log. */
+const STEP_BYTES = 1024 * 1024;
+
+export interface SearchStep {
+  /** In the order of the log, and none without records. Their transactions may be open or aborted. */
+  readonly found: readonly KeyRecords[];
+  /** The step has found all records before this offset. */
+  readonly nextOffset: Offset;
+  /** The bytes that were read for lack of an index. */
+  readonly scannedBytes: number;
+}
+
+export interface Head {
+  readonly batch: BatchFacts;
+  readonly record: PlacedRecord;
+}
+
+export class KeySearch {
+  readonly #log: LedLog;
+  readonly #keys: KeySet;
+  readonly #patienceMs: number;
+
+  /** @param patienceMs how long to wait for an index that is being built */
+  constructor(log: LedLog, keys: KeySet, patienceMs: number = PATIENCE_MS) {
+    this.#log = log;
+    this.#keys = keys;
+    this.#patienceMs = patienceMs;
+  }
+
+  /** Searches a bounded part of the range, from its start. @param to the end of a batch */
+  step(from: Offset, to: Offset): Promise<SearchStep> {
+    return this.#log.partition.log.config.hasKeyIndex ? this.#lookUp(from, to) : this.#scan(from, to);
+  }
+
+  /** Resolves to the last record of the only key below `before`. It passes over aborted records. */
+  async last(before: Offset, isSkipped?: (batch: BatchFacts) => boolean): Promise<Head | undefined> {
+    const { partition } = this.#log;
+    const [hash = 0] = this.#hashes;
+    for (let end = before; ; ) {
+      const offset = await this.#patiently(partition.names.index.findLast(hash, end));
+      if (offset === undefined || offset < partition.logStartOffset) {
+        return undefined;
+      }
+      const { batch, records } = await this.at(offset);
+      const record = records.findLast((each) => each.offset < end && each.offset >= partition.logStartOffset);
+      if (record !== undefined && !this.#log.isAborted(batch) && isSkipped?.(batch) !== true) {
+        return { batch, record };
+      }
+      end = Math.min(offset, batch.header.baseOffset);
+    }
+  }
+
+  /** Resolves to the last record of the first append with this key and id. */
+  async appended(key: Uint8Array, appendId: Uint8Array): Promise<PlacedRecord | undefined> {
+    const { names } = this.#log.partition;
+    const hashes = [names.hashOf(appendName(key, appendId), nameKinds.append)];
+    for (let from = 0; ; ) {
+      const query = { from, sinceMs: 0, limit: 1 };
+      const matches = names.index.mayHave(hashes, query) ? await this.#patiently(names.index.find(hashes, query)) : undefined;
+      const offset = matches?.get(0)?.[0];
+      if (offset === undefined) {
+        return undefined;
+      }
+      const { batch, records } = await this.at(offset);
+      const record = records.find((each) => each.offset === offset);
+      const stored = record && appendIdOf(record);
+      // A transaction has the header only as a copy, which may yet be rolled back.
+      if (stored !== undefined && sameBytes(stored, appendId) && !batch.header.isTransactional) {
+        return record;
+      }
+      from = offset + 1;
+    }
+  }
+
+  /** Resolves to the keys' records in the batch that has the offset. */
+  async at(offset: Offset): Promise<KeyRecords> {
+    let found: KeyRecords | undefined;
+    await this.#log.scan({ from: offset, to: offset + 1, maxBytes: 1 }, (facts, batch) => {
+      found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch));
+    });
+    return found as KeyRecords;
+  }
+
+  get #hashes(): number[] {
+    const { names } = this.#log.partition;
+    return Array.from(this.#keys.byName.values(), (key) => names.hashOf(key, nameKinds.key));
+  }
+
+  async #lookUp(from: Offset, to: Offset): Promise<SearchStep> {
+    const query = { from, sinceMs: 0, limit: PAGE_OFFSETS };
+    const matches = await this.#patiently(this.#log.partition.names.index.find(this.#hashes, query));
+    const lists = [...matches.values()];
+    // Behind a full page, that key's offsets are unknown.
+    const end = Math.min(to, ...lists.map((list) => (list[PAGE_OFFSETS - 1] ?? to) + 1));
+    let offsets = lists.flat().filter((offset) => offset < end).sort((one, other) => one - other);
+    const found: KeyRecords[] = [];
+    let readTo = from;
+    let batchOffsets = Number.POSITIVE_INFINITY;
+    for (let bytes = 0; offsets.length > 0 && bytes < STEP_BYTES; ) {
+      const together = inSeparateBatches(offsets, batchOffsets);
+      for (const records of await Promise.all(together.map((offset) => this.at(offset)))) {
+        const { baseOffset, lastOffset, sizeBytes } = records.batch.header;
+        found.push(records.from(readTo));
+        readTo = Math.max(readTo, lastOffset + 1);
+        batchOffsets = lastOffset - baseOffset;
+        bytes += records.records.reduce((sum, { end: length }) => sum + length, sizeBytes);
+      }
+      offsets = offsets.filter((offset) => offset >= readTo);
+    }
+    const nextOffset = offsets.length > 0 ? readTo : Math.max(end, readTo);
+    return { found: found.filter(hasRecords), nextOffset, scannedBytes: 0 };
+  }
+
+  async #scan(from: Offset, to: Offset): Promise<SearchStep> {
+    const found: KeyRecords[] = [];
+    let scannedBytes = 0;
+    const nextOffset = await this.#log.scan({ from, to, maxBytes: SCAN_BYTES }, (facts, batch) => {
+      scannedBytes += facts.header.sizeBytes;
+      if (batch !== undefined) {
+        found.push(new KeyRecords(facts, this.#keys.pick(batch)).from(from));
+      }
+    });
+    return { found: found.filter(hasRecords), nextOffset, scannedBytes };
+  }
+
+  async #patiently<T>(lookUp: Promise<T>): Promise<T> {
+    try {
+      return await within(this.#log.runtime.clock, this.#patienceMs, lookUp);
+    } catch (error) {
+      throw isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
+        ? new MillraceError("KEY_PENDING", "the leader is building the topic's key index")
+        : error;
+    } finally {
+      this.#log.assertCurrent();
+    }
+  }
+}
+
+const hasRecords = ({ records }: KeyRecords): boolean => records.length > 0;
+
+/** Returns the first offsets, as long as they lie further apart than those of the last batch did. */
+function inSeparateBatches(offsets: readonly Offset[], batchOffsets: number): Offset[] {
+  const first = offsets.slice(0, READS_AT_ONCE);
+  const near = first.findIndex((offset, at) => at > 0 && offset - (first[at - 1] as Offset) <= batchOffsets);
+  return near < 0 ? first : first.slice(0, near);
+}

@@ -1,0 +1,89 @@
+// Finds the log of a key on this broker, and says why its topic cannot be used by key.
+
+import { keyCheckProblems, keyChecks } from "@millrace/controller/internal";
+import { isMillraceError, MillraceError, partitionForKey, type TopicId } from "@millrace/protocol";
+import { pasteable } from "@millrace/protocol/internal";
+import type { Needs } from "../../../broker-services.js";
+import { shortId } from "../../../history/stamp.js";
+import { historyOf } from "../../../history/topic-history.js";
+import type { Partition } from "../../../partitions/partition.js";
+import { LedLog } from "./led-log.js";
+
+export type TargetServices = Needs<"clusterId" | "controller" | "freshMetadata" | "leaderCheck" | "partitions" | "runtime">;
+
+/** The counts behind the metrics. */
+export class KeyFigures {
+  reads = 0;
+  scannedBytes = 0;
+  readonly appends = { stored: 0, repeated: 0, conflict: 0 };
+}
+
+export interface KeyTarget {
+  readonly log: LedLog;
+  /** The topic's part of its versions. */
+  readonly origin: string;
+}
+
+/** The last origin that was computed for a partition, with the id that it comes from. */
+const origins = new WeakMap<Partition, { readonly topicId: TopicId; readonly origin: string }>();
+
+/**
+ * Returns a promise only if the topic seems to lack the index, which may just have been turned on.
+ * @throws MillraceError (also as a rejection) with a code which proves that nothing was stored
+ */
+export function targetOf(broker: TargetServices, topicId: TopicId, key: Uint8Array): KeyTarget | Promise<KeyTarget> {
+  try {
+    return presentTarget(broker, topicId, key);
+  } catch (error) {
+    if (isMillraceError(error) && error.code === "POLICY_VIOLATION") {
+      return Promise.resolve(broker.freshMetadata.whenCurrent()).then(() => presentTarget(broker, topicId, key));
+    }
+    throw error;
+  }
+}
+
+function presentTarget(broker: TargetServices, topicId: TopicId, key: Uint8Array): KeyTarget {
+  const { image } = broker.controller;
+  const partitionCount = image.topicsById.get(topicId)?.partitions.length ?? 1;
+  const lookup = broker.partitions.find(topicId, partitionForKey(key, partitionCount));
+  if (!lookup.ok) {
+    throw new MillraceError(lookup.error === "NOT_LEADER_OR_FOLLOWER" ? "LEADER_NOT_AVAILABLE" : lookup.error);
+  }
+  const { partition } = lookup;
+  if (partition.log.config.hasKeyIndex !== true) {
+    const command = pasteable`millrace topics alter ${partition.topic} --set key.index=true`;
+    const remedy = keyCheckProblems.get(image, topicId) ?? `turn it on with ${command}`;
+    const message = `topic ${partition.topic} has no key.index, which reads and appends by key need: ${remedy}`;
+    throw new MillraceError("POLICY_VIOLATION", message);
+  }
+  if (keyChecks.has(image, topicId)) {
+    const message = `topic ${partition.topic} has just got key.index, and its records are being checked`;
+    throw new MillraceError("KEY_PENDING", message);
+  }
+  return { log: new LedLog(partition, broker.runtime), origin: originOf(broker, partition) };
+}
+
+/** A copy or a restored topic has the origin of the first topic in its history. */
+function originOf({ clusterId, controller }: TargetServices, partition: Partition): string {
+  const [topicId = partition.topicId] = historyOf({ clusterId, image: controller.image }, partition.topicId).topicIds;
+  let known = origins.get(partition);
+  if (known?.topicId !== topicId) {
+    known = { topicId, origin: shortId(topicId) };
+    origins.set(partition, known);
+  }
+  return known.origin;
+}
+
+/**
+ * Makes sure that the log has every record which was committed before the call.
+ * @throws MillraceError `LEADER_NOT_AVAILABLE`
+ */
+export async function confirmLeader({ leaderCheck }: TargetServices, log: LedLog): Promise<void> {
+  const { partition } = log;
+  const verdictOn = await leaderCheck.confirm([partition]);
+  log.assertCurrent();
+  if (verdictOn(partition) !== "confirmed") {
+    const message = "the broker cannot confirm that it still leads the key's partition";
+    throw new MillraceError("LEADER_NOT_AVAILABLE", message);
+  }
+}

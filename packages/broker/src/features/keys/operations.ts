@@ -1,0 +1,62 @@
+// The native operations on keys. The reads check each key, so a token with `readKeys` may use them.
+
+import { MillraceError } from "@millrace/protocol";
+import { versionProblem } from "@millrace/protocol/internal";
+import type { NativeOperation } from "../../handlers/base/handler.js";
+import { type AppendServices, appendAll } from "./appends/append-request.js";
+import { appendInTransaction } from "./appends/transactional-append.js";
+import { KeyReading } from "./key-reading.js";
+import type { KeySessions } from "./live/key-sessions.js";
+import { confirmLeader, targetOf } from "./log/key-target.js";
+import { type CheckServices, checkPart } from "./placement-check.js";
+
+type Services = AppendServices & CheckServices & { readonly keySessions: KeySessions };
+
+export const readKey: NativeOperation<"readKey", Services> = {
+  authorize: { topic: "read" },
+  audit: "none",
+  quota: "fetch",
+  async handle(broker, { after, isLatest, key, limit, topicId }, { access }) {
+    const forbidden = access.keyProblem(topicId, key);
+    if (forbidden !== undefined) {
+      throw forbidden;
+    }
+    const problem = versionProblem(after, key);
+    if (problem !== undefined) {
+      throw new MillraceError("INVALID_REQUEST", `after: ${problem}`);
+    }
+    const target = await targetOf(broker, topicId, key);
+    await confirmLeader(broker, target.log);
+    broker.keyFigures.reads += 1;
+    const reading = new KeyReading(target, key);
+    return await (isLatest ? reading.latest() : reading.page(after, limit));
+  },
+};
+
+export const appendKeys: NativeOperation<"appendKeys", Services> = {
+  authorize: { topic: "write" },
+  audit: "none",
+  quota: "produce",
+  handle: appendAll,
+};
+
+export const produceExpecting: NativeOperation<"produceExpecting", Services> = {
+  authorize: { topic: "write" },
+  audit: "none",
+  quota: "produce",
+  handle: appendInTransaction,
+};
+
+export const fetchKeys: NativeOperation<"fetchKeys", Services> = {
+  authorize: { topic: "read" },
+  audit: "none",
+  quota: "fetch",
+  handle: (broker, request, call) => broker.keySessions.fetch(request, call),
+};
+
+export const checkKeys: NativeOperation<"checkKeys", Services> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, request) => ({ body: await checkPart(broker, request) }),
+};

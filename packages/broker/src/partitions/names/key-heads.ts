@@ -1,0 +1,116 @@
+// A leader's memory for conditional appends. Finding a key's version takes reads, during which other
+// batches are appended. An `Observation` shows whether one of them had the key, so the final check
+// and the append are one synchronous step. The versions of recent appends are cached, and save
+// those reads. Keys and append ids appear here as their hashes in the name index. Pure.
+
+import type { PendingNames } from "@millrace/storage/internal";
+
+/** All partitions together cache this many versions in one generation, and keep two generations. */
+const GENERATION_VERSIONS = 100_000;
+
+export class Observation {
+  /** The appended batches with the name since the observation began. A reset makes it infinite. */
+  changes = 0;
+  readonly hash: number;
+
+  constructor(hash: number) {
+    this.hash = hash;
+  }
+}
+
+/** Bounds the cached versions of a broker. */
+export class VersionBudget {
+  readonly #users = new Set<KeyHeads>();
+  #count = 0;
+
+  spend(user: KeyHeads): void {
+    if (++this.#count > GENERATION_VERSIONS) {
+      this.#count = 0;
+      for (const heads of this.#users) {
+        if (!heads.age()) {
+          this.#users.delete(heads);
+        }
+      }
+    }
+    this.#users.add(user);
+  }
+}
+
+export class KeyHeads {
+  readonly #budget: VersionBudget;
+  readonly #observations = new Map<number, Set<Observation>>();
+  /** null: the key has changed. Its entry stays, so that its next version spends no budget. */
+  #young = new Map<number, string | null>();
+  #old = new Map<number, string | null>();
+
+  constructor(budget: VersionBudget) {
+    this.#budget = budget;
+  }
+
+  observe(hash: number): Observation {
+    const observation = new Observation(hash);
+    this.#observations.set(hash, (this.#observations.get(hash) ?? new Set()).add(observation));
+    return observation;
+  }
+
+  end(observation: Observation): void {
+    const others = this.#observations.get(observation.hash);
+    if (others?.delete(observation) === true && others.size === 0) {
+      this.#observations.delete(observation.hash);
+    }
+  }
+
+  /** Returns the version of the last record with this key's hash, if it is cached. */
+  versionOf(hash: number): string | undefined {
+    return this.#young.get(hash) ?? this.#old.get(hash) ?? undefined;
+  }
+
+  /** @param version that of a committed record, behind which the log has none with this hash */
+  cache(hash: number, version: string): void {
+    if (!this.#young.has(hash)) {
+      this.#budget.spend(this);
+    }
+    this.#young.set(hash, version);
+  }
+
+  noteAppended(names: PendingNames): void {
+    if (this.#observations.size + this.#young.size + this.#old.size === 0) {
+      return;
+    }
+    const observed = new Set<Set<Observation>>();
+    for (let place = 0; place < names.count; place++) {
+      const hash = names.hashAt(place);
+      this.#old.delete(hash);
+      if (this.#young.has(hash)) {
+        this.#young.set(hash, null);
+      }
+      const observations = this.#observations.get(hash);
+      if (observations !== undefined) {
+        observed.add(observations);
+      }
+    }
+    for (const observations of observed) {
+      for (const observation of observations) {
+        observation.changes += 1;
+      }
+    }
+  }
+
+  /** Treats every key as changed, because the log changes in another way than by a producer. */
+  reset(): void {
+    this.#young.clear();
+    this.#old.clear();
+    for (const observations of this.#observations.values()) {
+      for (const observation of observations) {
+        observation.changes = Number.POSITIVE_INFINITY;
+      }
+    }
+  }
+
+  /** Drops the older generation, and returns whether versions are left. */
+  age(): boolean {
+    this.#old = this.#young;
+    this.#young = new Map();
+    return this.#old.size > 0;
+  }
+}
