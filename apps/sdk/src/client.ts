@@ -32,16 +32,19 @@ import {
 } from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import {
+  type KeyedTransaction,
   LateTransactions,
   Producer,
   type ProducerOptions,
-  type ReportingTransaction,
   type TransactionOptions,
 } from "@millrace/client-producer";
 import { SchemaRegistry } from "@millrace/client-schemas";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Logger } from "@millrace/runtime";
 import { createOutlet } from "./dead-letter-outlet.js";
+import { plainCodec, typedCodec } from "./keys/key-codec.js";
+import { KeyLog } from "./keys/key-log.js";
+import { LateKeys } from "./keys/late-keys.js";
 import { type ConsoleLike, type LineLogger, loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
 import { Queue } from "./queue/queue.js";
@@ -54,6 +57,7 @@ import { type TracedClient, type Tracing, tracedClient, tracingRule } from "./tr
 import { resolveTopic, Topic, type TopicKey, type TopicTypes } from "./typed/topic.js";
 import type { TypedConsumer, TypedConsumerOptions } from "./typed/typed-consumer.js";
 import { isQueue, type TypedQueueConsumer, type TypedQueueOptions } from "./typed/typed-queue.js";
+import type { TypedRecord } from "./typed/typed-record.js";
 
 /** Options of a client. */
 export interface MillraceOptions<Time = number>
@@ -146,6 +150,7 @@ export abstract class Client implements AsyncDisposable {
   readonly #cluster: ClusterClient;
   readonly #lookUps: PendingWork;
   readonly #shutdown: Shutdown;
+  readonly #keys: LateKeys;
   readonly #queues = new WeakMap<object, object>();
   /** By name, because a program may define the same queue in each of its requests. */
   readonly #queueParts = new Map<string, QueueParts>();
@@ -208,6 +213,11 @@ export abstract class Client implements AsyncDisposable {
       about,
       aroundSend: createSendTracer(tracing, about, this.#cluster.runtime),
     };
+    this.#keys = new LateKeys({
+      cluster: () => this.#shutdown.demandOpen(),
+      pending: this.#lookUps,
+      aroundSend: this.#tracing?.aroundSend,
+    });
   }
 
   /** @internal */
@@ -255,7 +265,7 @@ export abstract class Client implements AsyncDisposable {
    * ```
    */
   async transaction<T>(
-    callback: (transaction: ReportingTransaction) => T | Promise<T>,
+    callback: (transaction: KeyedTransaction) => T | Promise<T>,
     options?: TransactionOptions<Duration>,
   ): Promise<T> {
     const client = this.#shutdown.demandOpen();
@@ -330,6 +340,27 @@ export abstract class Client implements AsyncDisposable {
     return new Topic(this, name, types, this.#lookUps, this.#cluster.runtime);
   }
 
+  /** Returns the log of one key of a typed topic, with typed values. */
+  key<KeyIn, KeyOut, ValueIn, ValueOut, Given extends KeyIn>(
+    topic: Topic<KeyIn, KeyOut, ValueIn, ValueOut>,
+    key: NonNullable<Given>,
+  ): KeyLog<ValueIn, TypedRecord<KeyOut, ValueOut>>;
+  /**
+   * Returns the log of one key, to read it, follow it, or append to it with an expected version. The
+   * topic needs `key.index`. The call sends no request.
+   * @throws MillraceError `INVALID_ARGUMENT`
+   * @example
+   * ```ts
+   * const { records, version } = await client.key("accounts", "acct-17").read();
+   * ```
+   */
+  key(topic: string, key: string | Uint8Array): KeyLog;
+  key(topic: string | object, key: unknown): object {
+    const codec =
+      topic instanceof Topic ? typedCodec(Topic.partsOf(topic), key) : plainCodec(topic, key);
+    return new KeyLog<unknown, unknown>(this.#keys, codec);
+  }
+
   /**
    * Returns the queue that `defineQueue` has described, to add jobs or to work on them. Each call
    * with that definition returns the same object.
@@ -355,7 +386,7 @@ export abstract class Client implements AsyncDisposable {
     topic: Topic<KeyIn, KeyOut, ValueIn, ValueOut>,
     options?: Pick<
       TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
-      "onInvalid" | "onUnconfirmedEnd"
+      "keys" | "onInvalid" | "onUnconfirmedEnd"
     >,
   ): Table<
     TopicKey<KeyIn, KeyOut, Exclude<KeyIn, null>, string>,
@@ -379,7 +410,7 @@ export abstract class Client implements AsyncDisposable {
     return this.#shutdown.tables.add(
       new Table<never, unknown, never, unknown>(
         this,
-        { cluster, lookUps: this.#lookUps },
+        { cluster, keys: this.#keys, lookUps: this.#lookUps },
         name,
         all,
       ),

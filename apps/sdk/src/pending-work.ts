@@ -1,4 +1,4 @@
-// Work that must end before producers close: schema look-ups, behind which records wait.
+// Work that must end before producers close: schema look-ups, behind which records wait, and appends to keys.
 
 import type { Duration } from "@millrace/client-core";
 import { settlesWithin } from "@millrace/client-core/internal";

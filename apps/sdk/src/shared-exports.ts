@@ -177,6 +177,13 @@ export {
 } from "@millrace/client-consumer";
 // Durations
 export type { Duration } from "@millrace/client-core";
+// Topics with types
+export type {
+  AppendedRecord,
+  AppendTarget,
+  Expectation,
+  KeyedTransaction,
+} from "@millrace/client-producer";
 // Producer
 export {
   type CloseOptions,
@@ -231,6 +238,17 @@ export {
 export type { AbortSignalLike, ClientRuntime, CompressionCodec, Logger } from "@millrace/runtime";
 // The client
 export type { MillraceOptions, TlsOptions } from "./client.js";
+export type { KeyLog } from "./keys/key-log.js";
+export type {
+  KeyAppended,
+  KeyAppendOptions,
+  KeyCallOptions,
+  KeyHistory,
+  KeyLatest,
+  KeyReadOptions,
+  KeyWatchOptions,
+  Versioned,
+} from "./keys/key-options.js";
 export type { ConsoleLike, LineLogger } from "./logger-option.js";
 export { type NodeSink, type PipeOptions, pipeRecords, type WebSink } from "./pipe-records.js";
 // Queues with one definition
@@ -254,7 +272,6 @@ export type {
   ResultOptions,
 } from "./queue/queue.js";
 export { defineQueue, type QueueDefinition, type QueueOptions } from "./queue/queue-definition.js";
-// Topics with types
 export type { TableChange } from "./table/rows.js";
 export type { Table, TableEvents, TableOptions, TableWaitOptions } from "./table/table.js";
 // Tracing

@@ -32,6 +32,7 @@ import {
   isPattern,
   readGroupConfig,
 } from "./group-options.js";
+import { KEYS_IN_GROUP, keysRule } from "./key-option.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import type { DeadLetterProducer } from "./processing/dead-letters.js";
 import { runOptionHints } from "./processing/run-options.js";
@@ -57,6 +58,11 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
   readonly topics?: string | readonly string[] | undefined;
   /** Single partitions to read, each with an optional start. */
   readonly partitions?: readonly AssignedPartition[] | undefined;
+  /**
+   * Reads only the records with this key, or with one of up to 1,000 keys. The broker sends no others.
+   * It scans a topic without `key.index`. A group cannot have the option.
+   */
+  readonly keys?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
   /**
    * Where to begin, looked up once, at the start: `"earliest"`, `"latest"` (records that arrive
    * from now on), `{ offset }`, `{ timestamp }` (the first record at or after it), `{ last: n }`
@@ -99,7 +105,7 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
   readonly onReplay?: "skip" | "deliver" | undefined;
   /** Whether every batch's CRC is checked. Default true. */
   readonly checkCrcs?: boolean | undefined;
-  /** Time that the broker may hold a fetch while it waits for records. Default 500. */
+  /** Time that the broker may hold a fetch while it waits for records. Default 500; with `keys`, 10,000. */
   readonly maxWaitMs?: Time | undefined;
   /** The broker responds to a fetch once it has this many bytes. Default 1. */
   readonly minBytes?: number | undefined;
@@ -125,6 +131,8 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
 }
 
 const SIZE_MAX = 0x7fffffff;
+/** Most keys are quiet, and a broker may have a reader for each. */
+const KEYED_WAIT_MS = 10_000;
 const size = integerFrom(1, SIZE_MAX);
 const delay = duration(integerFrom(1, SIZE_MAX));
 
@@ -155,6 +163,7 @@ export const consumerOptions = {
   ),
   onSlowClose: optional(rule<OnSlowClose>("a function", (value) => typeof value === "function")),
   topics: optional(topics),
+  keys: optional(keysRule),
   partitions: optional(listOf(objectOf<AssignedPartition>(assignedPartition))),
   from: withDefault(startPosition, "latest"),
   onOutOfRange: optional(oneOf("earliest", "latest", "fail")),
@@ -211,11 +220,12 @@ const consumerHints: OptionHints = {
 /** The options as they hold; `topics` or `partitions` is empty. */
 export type ConsumerConfig = Omit<
   ConfigOf<typeof consumerOptions>,
-  "topics" | "partitions" | keyof typeof groupOptions
+  "keys" | "topics" | "partitions" | keyof typeof groupOptions
 > & {
   /** Names only. */
   readonly topics: readonly string[];
   readonly group: GroupConfig | undefined;
+  readonly keys?: readonly Uint8Array[] | undefined;
   /** Whether the caller has named a start, with `from` or with the offset of a partition. */
   readonly hasChosenStart: boolean;
   /** Whether `requestTimeoutMs` is the default, which limits only silence. */
@@ -282,6 +292,7 @@ export function readConsumerOptions(options: ConsumerConstructorOptions<Duration
   }
   const config = {
     ...rest,
+    ...keyedSettings(given, options),
     topics: [...new Set(topicNames)].filter((topic) => !isPattern(topic)),
     partitions,
     group,
@@ -290,6 +301,27 @@ export function readConsumerOptions(options: ConsumerConstructorOptions<Duration
       options.from !== undefined || partitions.some(({ offset }) => offset !== undefined),
   };
   return { client, ownsClient, config };
+}
+
+function keyedSettings(
+  { from, group, keys, maxWaitMs }: ConfigOf<typeof consumerOptions>,
+  options: ConsumerOptions<Duration>,
+): { readonly keys: readonly Uint8Array[] | undefined; readonly maxWaitMs: number } {
+  if (keys === undefined) {
+    return { keys, maxWaitMs };
+  }
+  if (group !== undefined) {
+    throw refusal(KEYS_IN_GROUP);
+  }
+  if (typeof from === "object" && "last" in from) {
+    throw refusal(
+      "from: { last } counts the records of all keys, so it does not go with keys; use a timestamp",
+    );
+  }
+  return {
+    keys: keys as readonly Uint8Array[],
+    maxWaitMs: options.maxWaitMs === undefined ? KEYED_WAIT_MS : maxWaitMs,
+  };
 }
 
 function givenNames(options: object): ReadonlySet<string> {

@@ -22,8 +22,10 @@ export type {
 export type { ProducerMetrics } from "./producer-metrics.js";
 export type { ProducerRecord, RecordMetadata } from "./producer-record.js";
 export type { ProducerHealth, StalledDelivery } from "./sending/delivery-health.js";
+export type { AppendedRecord, AppendTarget, Expectation } from "./transactions/key-appends.js";
 export type { TransactionDuplicate } from "./transactions/transaction-duplicates.js";
 export type {
+  KeyedTransaction,
   ReportingTransaction,
   Transaction,
   TransactionOptions,

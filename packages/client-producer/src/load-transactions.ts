@@ -5,7 +5,7 @@ import type { ClusterPort } from "./cluster-port.js";
 import type { GroupReader, GroupResults } from "./transactions/group-results.js";
 import type { AroundSend } from "./transactions/held-records.js";
 import type {
-  ReportingTransaction,
+  KeyedTransaction,
   TransactionOptions,
   Transactions,
 } from "./transactions/transactions.js";
@@ -21,7 +21,7 @@ export class LateTransactions {
   }
 
   async run<T>(
-    callback: (transaction: ReportingTransaction) => T | Promise<T>,
+    callback: (transaction: KeyedTransaction) => T | Promise<T>,
     options?: TransactionOptions<Duration>,
   ): Promise<T> {
     return await (await this.#loaded).run(callback, options);

@@ -13,25 +13,35 @@ import {
   optional,
   readArgument,
   readOptions,
+  rule,
   textOf,
   underSignal,
 } from "@millrace/client-core";
-import { millisecondsOf } from "@millrace/client-core/internal";
-import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { millisecondsOf, settlesWithin } from "@millrace/client-core/internal";
+import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
+import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { typedCodec } from "../keys/key-codec.js";
+import { KeyLog } from "../keys/key-log.js";
+import type { LateKeys } from "../keys/late-keys.js";
 import type { PendingWork } from "../pending-work.js";
 import { type RegistryOptions, registryOptions, SchemaIds } from "../typed/schema-ids.js";
 import { type SerdeLike, serdeLike } from "../typed/serde.js";
 import type { TopicClient } from "../typed/topic.js";
 import { type OnInvalid, onInvalidOption, watchedOnInvalid } from "../typed/typed-consumer.js";
+import { serializedKeys, type TypedParts } from "../typed/typed-key.js";
 import { TypedProducer } from "../typed/typed-producer.js";
 import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
 import { warnUnlessCompacted } from "./compaction-check.js";
 import { decodeRow } from "./row-decoder.js";
+import { RowUpdates } from "./row-updates.js";
 import { idOf, type Row, type TableChange } from "./rows.js";
 import { type TableContent, TableReader } from "./table-reader.js";
 import { type TableTypes, tableTypes } from "./table-types.js";
+
+/** `NoInfer` for the releases of TypeScript that lack it. */
+type Uninferred<T> = [T][T extends unknown ? 0 : never];
 
 /** The types of a table's keys and values, and its response to invalid records. */
 export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> extends RegistryOptions {
@@ -39,6 +49,8 @@ export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> extends Registry
   readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
   /** Default: `json()`. */
   readonly value?: SerdeLike<ValueIn, ValueOut> | undefined;
+  /** Holds only this key, or up to 1,000 keys. The broker sends no others, and using one is an error. */
+  readonly keys?: Uninferred<KeyIn> | readonly Uninferred<KeyIn>[] | undefined;
   /**
    * The response to a record without a key, or one that does not fit the types. With `"fail"`, the
    * default, reading the key throws until a later record repairs it, and a record without a key stops
@@ -65,10 +77,16 @@ export type TableEvents = Pick<ConsumerEvents, "gap" | "recovered" | "stalled" |
 const tableOptions = {
   key: optional(serdeLike),
   value: optional(serdeLike),
+  keys: optional(rule<unknown>("a key or a list of keys", (keys) => keys !== null)),
   onInvalid: onInvalidOption,
   onUnconfirmedEnd: optional(oneOf("fail", "accept")),
   ...registryOptions,
 };
+const changeRule = rule(
+  "a function that returns the new value",
+  (change) => typeof change === "function",
+);
+const CLOSE_TIMEOUT_MS = 30_000;
 const waitOptions = { signal: optional(abortSignal) } satisfies OptionTable<TableWaitOptions>;
 
 /**
@@ -83,6 +101,10 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #client: TopicClient;
   readonly #types: TableTypes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
+  readonly #keyLogs: LateKeys;
+  readonly #updates: RowUpdates;
+  /** The option `keys`, by the ids of their rows. */
+  readonly #keys: ReadonlyMap<string, Uint8Array> | undefined;
   readonly #onInvalid: OnInvalid;
   readonly #onUnconfirmedEnd: "fail" | "accept" | undefined;
   readonly #supervisor: Supervisor;
@@ -102,7 +124,11 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   /** @internal */
   constructor(
     client: TopicClient,
-    { cluster, lookUps }: { readonly cluster: ClusterClient; readonly lookUps: PendingWork },
+    {
+      cluster,
+      keys: keyLogs,
+      lookUps,
+    }: { readonly cluster: ClusterClient; readonly keys: LateKeys; readonly lookUps: PendingWork },
     name: string,
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
   ) {
@@ -114,6 +140,10 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#types = tableTypes(given, registry);
     const { schemas } = this.#types;
     this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
+    const keys = serializedKeys(this.#parts, given.keys);
+    this.#keys = keys && new Map(keys.map((key) => [idOf(key), key]));
+    this.#keyLogs = keyLogs;
+    this.#updates = new RowUpdates(cluster.runtime);
     this.#runtime = cluster.runtime;
     this.#cluster = cluster;
     this.#onInvalid = watchedOnInvalid(given.onInvalid, cluster.runtime);
@@ -194,10 +224,45 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
    * @throws MillraceError `INVALID_RECORD`, `ABORTED`, and what `Producer.send` throws
    */
   async set(key: KeyIn, value: ValueIn, options: TableWaitOptions = {}): Promise<void> {
-    if (value === null || value === undefined) {
-      throw this.#invalid(`a value cannot be ${String(value)}; delete() removes a key`);
-    }
-    await this.#write(this.#recordOf(key, value), options);
+    await this.#write(this.#recordOf(key, this.#present(value)), options);
+  }
+
+  /**
+   * Replaces a key's value by what `change` makes of it, and loses no concurrent update. After a
+   * conflict `change` runs again, so it should have no side effects. Resolves with the new value when
+   * `set` would resolve. The topic needs `key.index`.
+   * @throws what `change` throws
+   * @throws MillraceError `INVALID_RECORD`, `ABORTED`, and what `KeyLog.append` throws
+   * @example
+   * ```ts
+   * const counters = client.table<number>("counters");
+   * await counters.update("visits", (count = 0) => count + 1);
+   * ```
+   */
+  async update(
+    key: KeyIn,
+    change: (value: ValueOut | undefined) => ValueIn | Promise<ValueIn>,
+    options: TableWaitOptions = {},
+  ): Promise<ValueIn> {
+    const { signal } = readOptions(options, waitOptions);
+    readArgument(change, "change", changeRule);
+    this.#assertRunning();
+    const codec = typedCodec(this.#parts, key);
+    const sentWith = this.#reader;
+    const { value, version } = await this.#updates.run<ValueIn, ValueOut>(this.#idOf(key), {
+      log: new KeyLog(this.#keyLogs, codec),
+      change: async (old) => this.#present(await change(old)),
+      signal,
+    });
+    const offset = parseVersion(version)?.offset ?? -1;
+    const count = this.#cluster.metadata.cachedTopic(this.name)?.partitions.length;
+    const applied = this.#withReader((reader) =>
+      reader === sentWith && count !== undefined
+        ? reader.readBack(partitionForKey(codec.key, count), offset)
+        : reader.catchUp(),
+    );
+    await underSignal(applied, signal);
+    return value;
   }
 
   /** Deletes a key by a tombstone, and resolves as `set` does. @throws MillraceError as `set` */
@@ -263,6 +328,11 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
       this.#producer?.close(others),
+      settlesWithin(
+        this.#updates.ended(),
+        this.#runtime.clock,
+        millisecondsOf(others.timeoutMs ?? CLOSE_TIMEOUT_MS, "timeoutMs"),
+      ),
     ]);
   }
 
@@ -276,6 +346,9 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   ): Promise<void> {
     const { signal } = readOptions(options, waitOptions);
     this.#assertRunning();
+    if (this.#keys !== undefined) {
+      this.#idOf(record.key as KeyIn);
+    }
     const { serdes } = this.#types;
     this.#producer ??= new TypedProducer(this.name, serdes, this.#client.producer(), this.#ids);
     const sentWith = this.#reader;
@@ -319,6 +392,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const consumer = new Consumer({
       client: this.#cluster,
       topics: [this.name],
+      keys: this.#keys && [...this.#keys.values()],
       // Every replica of a table must hold the same rows, whenever it reads them.
       onExpired: "deliver",
       from: "earliest",
@@ -428,9 +502,27 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     return row;
   }
 
+  get #parts(): TypedParts<KeyIn, KeyOut, ValueIn | null, ValueOut | null> {
+    return { name: this.name, serdes: this.#types.serdes, ids: this.#ids };
+  }
+
+  #present(value: ValueIn): ValueIn {
+    if (value === null || value === undefined) {
+      throw this.#invalid(`a value cannot be ${String(value)}; delete() removes a key`);
+    }
+    return value;
+  }
+
+  /** @throws MillraceError `INVALID_RECORD` for a key that does not fit, or that the table leaves out */
   #idOf(key: KeyIn): string {
     const record = serialize(this.name, this.#types.serdes, this.#recordOf(key, null));
-    return idOf(record.key as Uint8Array | string);
+    const id = idOf(record.key as Uint8Array | string);
+    if (this.#keys?.has(id) === false) {
+      throw this.#invalid(
+        "the table holds only the keys of its option keys, and this is another one",
+      );
+    }
+    return id;
   }
 
   #recordOf(

@@ -84,6 +84,14 @@ export class SchemaIds {
     return this.#options.lookUps;
   }
 
+  /** Whether a key's bytes begin with the id of its schema. */
+  get prefixesKeys(): boolean {
+    const { idIn, schemas } = this.#options;
+    return schemas.some(
+      ({ defaultPlace, part }) => part === "key" && (idIn ?? defaultPlace) === "prefix",
+    );
+  }
+
   /** False while sends may be waiting for the registry. */
   get areKnown(): boolean {
     return this.#stamps !== undefined && this.#waiters.size === 0;

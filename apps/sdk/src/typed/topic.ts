@@ -37,6 +37,7 @@ import {
   type TypedConsumerOptions,
   watchedOnInvalid,
 } from "./typed-consumer.js";
+import { serializedKeys, type TypedParts } from "./typed-key.js";
 import { TypedProducer } from "./typed-producer.js";
 import { isQueue, TypedQueueConsumer, type TypedQueueOptions } from "./typed-queue.js";
 import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-record.js";
@@ -171,20 +172,27 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     return topic.#serdes;
   }
 
+  /** @internal */
+  static partsOf<KeyIn, KeyOut, ValueIn, ValueOut>(
+    topic: Topic<KeyIn, KeyOut, ValueIn, ValueOut>,
+  ): TypedParts<KeyIn, KeyOut, ValueIn, ValueOut> {
+    return { name: topic.name, serdes: topic.#serdes, ids: topic.#ids };
+  }
+
   /** Creates a topic's consumer on a client. @internal */
   static consumerOn<KeyIn, Key, ValueIn, Value>(
     client: TopicClient,
     topic: Topic<KeyIn, Key, ValueIn, Value>,
     options: TypedConsumerOptions<Duration>,
   ): TypedConsumer<Key, Value> | TypedQueueConsumer<Key, Value> {
-    const { onInvalid: given, partitions, rest } = readTypedConsumerOptions(options);
+    const { keys, onInvalid: given, partitions, rest } = readTypedConsumerOptions(options);
     const onInvalid = watchedOnInvalid(given, topic.#runtime);
     const { name } = topic;
     const place =
       partitions === undefined
         ? { topics: [name] }
         : { partitions: partitions.map((partition) => ({ topic: name, partition })) };
-    const all = { ...rest, ...place };
+    const all = { ...rest, ...place, keys: serializedKeys(Topic.partsOf(topic), keys) };
     const serdes = { ...topic.#serdes, registry: client.schemas };
     return isQueue(all)
       ? new TypedQueueConsumer(serdes, client.consumer(all), onInvalid)

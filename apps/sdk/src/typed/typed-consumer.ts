@@ -49,7 +49,9 @@ export type OnInvalid =
 
 /** As a consumer's, for the one topic, and what becomes of records that do not fit. */
 export interface TypedConsumerOptions<Time = number>
-  extends Omit<ConsumerOptions<Time>, "topics" | "partitions"> {
+  extends Omit<ConsumerOptions<Time>, "keys" | "topics" | "partitions"> {
+  /** Reads only the records with this key, or with one of a list. The topic's `key` codec checks them. */
+  readonly keys?: unknown;
   /** Default: all partitions, also those added later. */
   readonly partitions?: readonly number[] | undefined;
   /** Default `"fail"`. */
@@ -78,17 +80,19 @@ const partitionsOption = optional(listOf(integerFrom(0, 0x7fffffff)));
 export function readTypedConsumerOptions(options: TypedConsumerOptions<Duration>): {
   readonly onInvalid: OnInvalid;
   readonly partitions: readonly number[] | undefined;
+  readonly keys: unknown;
   readonly rest: ConsumerOptions<Duration>;
 } {
   const given: TypedConsumerOptions<Duration> & Pick<ConsumerOptions<Duration>, "topics"> =
     copyOptions(options);
-  const { onInvalid, partitions, ...rest } = given;
+  const { keys, onInvalid, partitions, ...rest } = given;
   if (rest.topics !== undefined) {
     throw refusal("topics: unknown option; a typed topic's consumer reads that topic");
   }
   return {
     onInvalid: onInvalidOption(onInvalid, "onInvalid"),
     partitions: partitionsOption(partitions, "partitions"),
+    keys,
     rest,
   };
 }

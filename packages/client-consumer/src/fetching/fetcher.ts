@@ -96,7 +96,7 @@ export class Fetcher {
     this.#isClosed = true;
     this.#timer?.cancel();
     for (const leader of this.#leaders.values()) {
-      leader.interrupt();
+      leader.close();
     }
   }
 
@@ -166,7 +166,7 @@ export class Fetcher {
     for (const [nodeId, leader] of this.#leaders) {
       if (!led.has(nodeId)) {
         this.#leaders.delete(nodeId);
-        leader.interrupt();
+        leader.close();
       }
     }
   }

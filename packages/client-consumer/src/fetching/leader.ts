@@ -1,8 +1,14 @@
 // The fetches to one leader: one request at a time, from what to ask for to the state of its
 // partitions.
 
-import { AbortSource, type Backoff } from "@millrace/client-core";
-import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
+import { AbortSource, type Answer, type Backoff, type RequestOptions } from "@millrace/client-core";
+import {
+  type ErrorName,
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  type RequestOf,
+} from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import { type ConsumerConfig, isolationLevels } from "../consumer-config.js";
 import { FetchHealth } from "../partitions/contact.js";
@@ -10,6 +16,7 @@ import { type PartitionState, partitionKey } from "../partitions/partition-state
 import { AnswerSize } from "./answer-size.js";
 import { applyFetched, type FetchedPartition } from "./fetch-answer.js";
 import { type FetchPartition, FetchSession, type SessionRequest } from "./fetch-session.js";
+import { KeyedFetch } from "./keyed-fetch.js";
 import type { PrefetchBuffer } from "./prefetch-buffer.js";
 
 /**
@@ -50,6 +57,7 @@ export interface LeaderOptions {
 interface Asked {
   readonly state: PartitionState;
   readonly generation: number;
+  readonly awaitedOffset: Offset;
 }
 
 interface Plan {
@@ -68,6 +76,7 @@ export class Leader {
   readonly #options: LeaderOptions;
   readonly #session = new FetchSession();
   readonly #answerSize: AnswerSize;
+  readonly #keyed: KeyedFetch | undefined;
   /** The request that is under way. */
   #current: { readonly plan: Plan; readonly abort: AbortSource } | undefined;
   /** Positions or pauses have changed since that request left. */
@@ -81,6 +90,8 @@ export class Leader {
     this.#nodeId = nodeId;
     this.#options = options;
     this.#answerSize = new AnswerSize(options.config.maxBytes);
+    const { keys } = options.config;
+    this.#keyed = keys && new KeyedFetch(options.client, nodeId, keys);
   }
 
   /** A request is under way. */
@@ -112,7 +123,7 @@ export class Leader {
       return false;
     }
     if (this.#mayBeOutdated) {
-      return states.some((state) => !this.isAskedFor(state));
+      return states.some((state) => !this.isAskedFor(state) || this.#awaitsOtherOffset(state));
     }
     return (
       maxWaitMs > 0 &&
@@ -120,6 +131,11 @@ export class Leader {
         (state) => !this.isAskedFor(state) && !resting.has(state) && state.restsUntilMs < endsAtMs,
       )
     );
+  }
+
+  #awaitsOtherOffset({ awaitedOffset, key }: PartitionState): boolean {
+    const asked = this.#keyed && this.#current?.plan.asked.get(key);
+    return asked?.awaitedOffset === -1 && awaitedOffset >= 0;
   }
 
   /** Makes the next `fetch` end the long poll, unless that asks for all that is wanted. */
@@ -130,6 +146,14 @@ export class Leader {
   /** Ends the long poll: something else is to be asked for. */
   interrupt(): void {
     this.#current?.abort.abort(new MillraceError("ABORTED", "the positions changed"));
+  }
+
+  /** Ends the last long poll. */
+  close(): void {
+    if (this.isAsked) {
+      this.interrupt();
+      this.#keyed?.close();
+    }
   }
 
   #nowMs(): number {
@@ -156,7 +180,11 @@ export class Leader {
         resting.add(state);
         endsAtMs = Math.min(endsAtMs, state.restsUntilMs);
       } else if (maxBytes > 0 && buffer.hasRoomFor(state, maxPartitionBytes)) {
-        asked.set(state.key, { state, generation: state.generation });
+        asked.set(state.key, {
+          state,
+          generation: state.generation,
+          awaitedOffset: state.awaitedOffset,
+        });
         wanted.set(state.key, fetchPartition(state, maxPartitionBytes));
       } else {
         isCrowded = true;
@@ -184,7 +212,7 @@ export class Leader {
 
   /** Never rejects. */
   async #request(plan: Plan): Promise<void> {
-    const { client, config } = this.#options;
+    const { config } = this.#options;
     const abort = new AbortSource();
     this.#current = { plan, abort };
     this.#mayBeOutdated = false;
@@ -192,9 +220,8 @@ export class Leader {
     const askedAtMs = this.#nowMs();
     this.contact.asked(askedAtMs + plan.maxWaitMs);
     try {
-      const { body, records } = await client.request(
-        { nodeId: this.#nodeId },
-        "fetch",
+      const { body, records } = await this.#send(
+        plan,
         {
           replicaId: -1,
           maxWaitMs: plan.maxWaitMs,
@@ -227,6 +254,18 @@ export class Leader {
       this.#current = undefined;
     }
     this.#options.onIdle();
+  }
+
+  #send(
+    plan: Plan,
+    request: RequestOf<"fetch">,
+    options: RequestOptions,
+  ): Promise<Answer<"fetch">> {
+    if (this.#keyed === undefined) {
+      return this.#options.client.request({ nodeId: this.#nodeId }, "fetch", request, options);
+    }
+    const awaited = Array.from(plan.asked.values(), ({ awaitedOffset }) => awaitedOffset);
+    return this.#keyed.fetch(request, awaited, options);
   }
 
   /** Takes a response in. Returns whether it brought records. */

@@ -18,9 +18,25 @@ export async function confirmedEnds(consumer: Consumer): Promise<EndOffset[]> {
     const unconfirmed = ends.filter(({ isUnconfirmed }) => isUnconfirmed === true);
     if (unconfirmed.length === 0 || !policy.shouldRetry()) {
       policy.judge(unconfirmed);
+      fetchUpTo(consumer, ends);
       return ends;
     }
     subscription.update();
     await client.runtime.clock.sleep(RETRY_MS);
   }
+}
+
+/** Without a record of its keys, a consumer with `keys` would pass the ends only after its long poll. */
+function fetchUpTo(consumer: Consumer, ends: readonly EndOffset[]): void {
+  const core = Consumer.coreOf(consumer);
+  if (core.config.keys === undefined) {
+    return;
+  }
+  for (const { offset, partition, topic } of ends) {
+    const state = core.subscription.find(topic, partition);
+    if (state !== undefined) {
+      state.knownEnd = Math.max(state.knownEnd, offset);
+    }
+  }
+  core.wakeAll();
 }

@@ -7,6 +7,7 @@ export { GRACE_MS, stopReasons } from "../attempts/stop-reasons.js";
 export { Supervisor } from "../attempts/supervisor.js";
 export { Turns } from "../attempts/turns.js";
 export { EventListeners } from "../event-listeners.js";
+export { keyRule } from "../key-option.js";
 export { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";
 export { deadLetter, letterStack } from "../processing/dead-letters.js";
 export { fateOf } from "../processing/fate.js";

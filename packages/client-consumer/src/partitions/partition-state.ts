@@ -60,6 +60,8 @@ export class PartitionState {
   fetchOffset: Offset = -1;
   /** The running loop gets no record at or beyond this offset. -1: its bound is not known yet. */
   stopOffset: Offset = Number.POSITIVE_INFINITY;
+  /** The last end that a table has waited for. */
+  knownEnd: Offset = -1;
   /** The leader epochs fetched since the last seek. */
   readonly epochs = new ReadEpochs();
   /**
@@ -90,6 +92,12 @@ export class PartitionState {
 
   get isPaused(): boolean {
     return this.isPausedByUser || this.heldBy !== undefined || this.isAtStop;
+  }
+
+  /** The offset at which a fetch by keys must return even without a record; -1 for none. */
+  get awaitedOffset(): Offset {
+    const offset = Number.isFinite(this.stopOffset) ? this.stopOffset : this.knownEnd;
+    return offset > this.fetchOffset ? offset : -1;
   }
 
   get isAtStop(): boolean {

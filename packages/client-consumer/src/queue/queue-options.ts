@@ -21,6 +21,7 @@ import {
   startPosition,
 } from "../consumer-config.js";
 import { isPattern } from "../group-options.js";
+import { KEYS_IN_GROUP } from "../key-option.js";
 import { type RunOptions, runOptionHints } from "../processing/run-options.js";
 
 /** Options of a consumer in queue mode. */
@@ -114,6 +115,9 @@ export function readQueueOptions(options: QueueConsumerConstructorOptions<Durati
     throw refusal(
       'client: expected a ClusterClient; or call consumer({ mode: "queue" }) on a Millrace',
     );
+  }
+  if (Object(options).keys !== undefined) {
+    throw refusal(KEYS_IN_GROUP);
   }
   const { config } = readOptionsAndClient(options, queueOptions, queueHints);
   const { from, group: groupId, topics: given = [] } = config;

@@ -354,6 +354,15 @@ export class NodeChannel implements RequestHolder {
   }
 }
 
+/** The features that users know these requests by. */
+const featureNames: Readonly<Record<string, string>> = {
+  findRecord: "record ids",
+  readKey: "reads by key",
+  fetchKeys: "reads by key",
+  appendKeys: "appends to a key",
+  produceExpecting: "appends to a key",
+};
+
 /** Why this node can never take this request. */
 function refusalOf(
   request: PendingRequest,
@@ -364,13 +373,10 @@ function refusalOf(
   const lacksFollower = followedBy !== undefined && !connection.supports({ api: followedBy });
   if (lacksFollower || !connection.supports(request)) {
     const lacking = lacksFollower ? followedBy : api;
-    const feature =
-      lacking === "findRecord"
-        ? "record ids: upgrade all brokers"
-        : `${lacking} as this client speaks it: upgrade all brokers`;
+    const feature = featureNames[lacking] ?? `${lacking} as this client speaks it`;
     return new MillraceError(
       "UNSUPPORTED_VERSION",
-      `${connection.url} does not support ${feature}`,
+      `${connection.url} does not support ${feature}: upgrade all brokers`,
       { details: { api: lacking } },
     );
   }

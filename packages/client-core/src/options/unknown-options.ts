@@ -35,6 +35,9 @@ export function warnerOf(logger: WarnLogger = consoleLogger): Warn {
   };
 }
 
+/** Released programs may pass a near miss of these options, such as `key`, so that stays a warning. */
+const laterNames: ReadonlySet<string> = new Set(["keys"]);
+
 /** The names that an object may have. */
 export interface KnownNames {
   readonly names: readonly string[];
@@ -66,6 +69,10 @@ export function checkUnknown(given: object, known: KnownNames): string[] {
     // Other clients have longer names for some options: `groupId`, `fromBeginning`.
     const isLongerName = hint !== undefined && missing.some((each) => name.startsWith(each));
     const problem = `${path}${printableName(name)}: unknown option`;
+    if (meant !== undefined && laterNames.has(meant)) {
+      warnings.push(`${problem}; did you mean ${meant}?`);
+      continue;
+    }
     if (meant !== undefined || isLongerName) {
       throw refusal(`${problem}; ${hint ?? `did you mean ${meant}?`}`);
     }

@@ -24,6 +24,8 @@ export interface TakenRecord extends RecordInput {
   readonly recordId?: string | undefined;
   /** Present for a delayed record. */
   readonly schedule?: Schedule | undefined;
+  /** On the first record of a transaction's append: the version that its key must have. */
+  readonly expect?: string | undefined;
 }
 
 type Header = NonNullable<ProducerRecord<Duration>["headers"]>[number];

@@ -3,6 +3,7 @@
 
 import { onAbort } from "@millrace/client-core";
 import type { Timer } from "@millrace/runtime";
+import { hasExpectation, WrittenKeys } from "./key-appends.js";
 import {
   bytesOf,
   type CommitServices,
@@ -30,7 +31,11 @@ function sharingKey({ bytes, options, records }: Prepared): string | undefined {
     return undefined;
   }
   const targets = new Set<string>();
-  for (const { recordId, schedule, topic } of records) {
+  for (const { expect, recordId, schedule, topic } of records) {
+    if (expect !== undefined) {
+      // A conflict rolls back all members, so transactions without conditions stay apart.
+      targets.add(`${topic} conditional`);
+    }
     if (schedule !== undefined && recordId !== undefined) {
       // Its verdict comes after the commit, and can wait for the transactions of other clients.
       return undefined;
@@ -134,9 +139,11 @@ class Lane {
   #takeNext(): Member[] {
     const members: Member[] = [];
     let freeBytes = this.#suspension === undefined ? this.#services.window.freeBytes : 0;
+    const keys = new WrittenKeys();
     for (const [member, stopListening] of this.#waiting) {
       freeBytes -= member.bytes;
-      if (freeBytes < 0 && members.length > 0) {
+      const mayShare = !member.records.some(hasExpectation) || keys.admit(member.records);
+      if ((freeBytes < 0 || !mayShare) && members.length > 0) {
         break;
       }
       stopListening();

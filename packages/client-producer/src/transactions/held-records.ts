@@ -3,10 +3,12 @@
 import type { Duration } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
+import { keyLimits } from "@millrace/protocol/internal";
 import { type ClientRuntime, type Clock, createTextEncoder } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import { asReplacement, type TakenRecord, takeRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
+import { prepareAppend } from "./key-appends.js";
 
 /** The maximum buffered bytes of one callback or handler. */
 const BYTES_MAX = 16 * 1024 * 1024;
@@ -47,6 +49,7 @@ export class HeldRecords {
   /** The names of the cancelled records that no delayed record has followed yet. */
   readonly #cancelled = new Set<string>();
   #bytes = 0;
+  #appendCount = 0;
   #isOver = false;
 
   constructor({ clock, logger }: Pick<ClientRuntime, "clock" | "logger">, aroundSend?: AroundSend) {
@@ -74,14 +77,43 @@ export class HeldRecords {
       );
     }
     const nowMs = this.#clock.nowMs();
-    const taken = takeRecord(input, nowMs, this.#warn);
+    this.#add(input, takeRecord(input, nowMs, this.#warn), nowMs);
+  };
+
+  readonly append = (key: unknown, given: unknown, options: unknown): void => {
+    this.#demandOpen("append");
+    const { expect, records } = prepareAppend(key, given, options);
+    if (++this.#appendCount > keyLimits.entriesPerRequest) {
+      throw argumentError(`append: a transaction takes ${keyLimits.entriesPerRequest} appends`);
+    }
+    // All records are checked first, so a callback that catches the error commits none of them.
+    const nowMs = this.#clock.nowMs();
+    const taken = records.map((record, index) =>
+      asBytes(takeRecord(record, nowMs, this.#warn, index)),
+    );
+    this.#demandRoom(
+      taken.reduce((sum, record) => sum + RecordBatchBuilder.estimateBytes(record), 0),
+    );
+    for (const [index, record] of records.entries()) {
+      this.#add(
+        record,
+        { ...(taken[index] as TakenRecord), expect: index === 0 ? expect : undefined },
+        nowMs,
+      );
+    }
+  };
+
+  #add(input: ProducerRecord<Duration>, taken: TakenRecord, nowMs: number): void {
     const followsCancel = taken.schedule !== undefined && this.#cancelled.delete(nameOf(taken));
     const inPlace = (record: TakenRecord): TakenRecord =>
       followsCancel ? asReplacement(record, "follow cancel") : record;
     // The record is checked and has its place in the order, whatever the wrapper does.
     const held = this.#hold(inPlace(taken));
     const wrapping = this.#aroundSend?.(input, async (records) => {
-      const finals = [records].flat().map((each) => takeRecord(each, nowMs, this.#warn));
+      const { expect } = taken;
+      const finals = [records]
+        .flat()
+        .map((each) => ({ ...takeRecord(each, nowMs, this.#warn), expect }));
       this.#wrapped ??= new Map();
       this.#wrapped.set(held, finals.map(inPlace).map(asBytes));
       return {};
@@ -91,7 +123,7 @@ export class HeldRecords {
       wrapping.catch(() => undefined);
       this.#wrapping.push(wrapping);
     }
-  };
+  }
 
   readonly cancel = (name: { readonly topic: string; readonly recordId: string }): void => {
     this.#demandOpen("cancel");
@@ -114,15 +146,20 @@ export class HeldRecords {
 
   #hold(taken: TakenRecord): TakenRecord {
     const record = asBytes(taken);
-    this.#bytes += RecordBatchBuilder.estimateBytes(record);
-    if (this.#bytes > BYTES_MAX) {
+    const bytes = RecordBatchBuilder.estimateBytes(record);
+    this.#demandRoom(bytes);
+    this.#bytes += bytes;
+    this.#records.push(record);
+    return record;
+  }
+
+  #demandRoom(bytes: number): void {
+    if (this.#bytes + bytes > BYTES_MAX) {
       throw new MillraceError("BUFFER_FULL", "a transaction holds 16 MiB of records at most", {
         retriable: false,
         details: { definite: true },
       });
     }
-    this.#records.push(record);
-    return record;
   }
 
   /** Resolves when `records` has what the wrapper has passed on. @throws what the wrapper throws */

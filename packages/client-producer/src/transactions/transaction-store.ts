@@ -18,6 +18,7 @@ import { type Enclosed, Envelopes } from "../intake/envelopes.js";
 import { type Partitioner, StickyPartitioner } from "../intake/partitioner.js";
 import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
+import { expectationsOf } from "./key-appends.js";
 import { type Identity, renewalOf } from "./renewal.js";
 import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-batches.js";
 import { type OnDuplicate, reportDuplicates, type StoredBatch } from "./transaction-duplicates.js";
@@ -152,7 +153,7 @@ export class TransactionStore {
         for (const { topic } of given.filter(isDelayed)) {
           this.#envelopes.doubt(topic);
         }
-        if (isMillraceError(error) && error.code === "RECORD_ID_PENDING" && !options.isShared) {
+        if (isMillraceError(error) && heldByOther.has(error.code) && !options.isShared) {
           await this.#yieldIds(error, conflicts++, options);
         } else if (++forgotten === PRODUCERS_MAX || !isForgotten(error)) {
           throw error;
@@ -275,7 +276,7 @@ export class TransactionStore {
     }
   }
 
-  /** Pauses for a random time, in which another transaction with the same record ids can end. */
+  /** Pauses for a random time, in which another transaction with the same record ids or keys can end. */
   async #yieldIds(error: MillraceError, conflicts: number, options: StoreOptions): Promise<void> {
     const { clock, random } = this.#client.runtime;
     const pauseMs =
@@ -339,11 +340,12 @@ export class TransactionStore {
     let from = 0;
     let endOffset = -1;
     for (const bytes of encodeBatches(batches, { producerEpoch, producerId }, compute)) {
-      const send = () => this.#sendOne(batches, bytes, options);
+      const count = builders[stored.length]?.recordCount ?? 0;
+      const own = records.slice(from, from + count);
+      const send = () => this.#sendOne({ ...batches, records: own }, bytes, options);
       const outcome = await this.#client.retry(send, this.#patience(options));
       options.renew?.();
-      const count = builders[stored.length]?.recordCount ?? 0;
-      stored.push({ ...outcome, records: records.slice(from, from + count) });
+      stored.push({ ...outcome, records: own });
       from += count;
       endOffset = outcome.baseOffset < 0 ? -1 : outcome.baseOffset + count;
     }
@@ -351,7 +353,7 @@ export class TransactionStore {
   }
 
   async #sendOne(
-    { hasRecordIds: deduplicate, partition, topic }: PartitionBatches,
+    { hasRecordIds: deduplicate, partition, records, topic }: PartitionBatches,
     bytes: Uint8Array,
     { isIdleTimeout, renew, signal, timeoutMs }: SendOptions,
   ): Promise<Omit<StoredBatch, "records">> {
@@ -369,25 +371,29 @@ export class TransactionStore {
     if (leaderId < 0) {
       throw new MillraceError("LEADER_NOT_AVAILABLE");
     }
-    const { body } = await this.#client.request(
-      { nodeId: leaderId },
-      "produce",
-      {
-        acks: -1,
-        timeoutMs,
-        deduplicate,
-        knowsDiffers: deduplicate,
-        partitions: [{ topicId, partition, recordsLength: bytes.length }],
-      },
-      {
-        records: [bytes],
-        timeoutMs,
-        isIdleTimeout,
-        onTransfer,
-        signal,
-        followedBy: deduplicate ? "findRecord" : "endTxn",
-      },
-    );
+    const leader = { nodeId: leaderId };
+    const followedBy = deduplicate ? "findRecord" : "endTxn";
+    const how = {
+      records: [bytes],
+      timeoutMs,
+      isIdleTimeout,
+      onTransfer,
+      signal,
+      followedBy,
+    } as const;
+    const expectations = expectationsOf(records);
+    const targets = [{ topicId, partition, recordsLength: bytes.length }];
+    const plain = {
+      acks: -1,
+      timeoutMs,
+      deduplicate,
+      knowsDiffers: deduplicate,
+      partitions: targets,
+    };
+    const conditional = { topicId, partition, timeoutMs, deduplicate, expectations };
+    const { body } = await (expectations.length === 0
+      ? this.#client.request(leader, "produce", plain, how)
+      : this.#client.request(leader, "produceExpecting", conditional, how));
     const [entry] = body.partitions;
     if (entry !== undefined && entry.currentLeader !== null) {
       metadata.learnLeader(topicId, partition, entry.currentLeader);
@@ -404,8 +410,8 @@ export class TransactionStore {
         await metadata.refresh([topic], { signal });
         await metadata.topic(topic, { signal });
       }
-      if (code === "RECORD_ID_PENDING") {
-        // Two transactions may each hold an id that the other waits for, so `store` starts again.
+      if (heldByOther.has(code)) {
+        // Two transactions may each hold an id or a key that the other waits for, so `store` starts again.
         throw new MillraceError(code, reasonOf(error), { retriable: false, details });
       }
       // A leader may learn of a new id a moment later than the client that got it.
@@ -460,6 +466,8 @@ const isForgotten = (error: unknown): boolean =>
   isMillraceError(error) &&
   error.code === "INVALID_PRODUCER_ID_MAPPING" &&
   error.details["definite"] === true;
+
+const heldByOther: ReadonlySet<string> = new Set(["KEY_PENDING", "RECORD_ID_PENDING"]);
 
 /** The group did not take the positions, or the transaction was rolled back before. */
 const refusedCommits: ReadonlySet<string> = new Set([

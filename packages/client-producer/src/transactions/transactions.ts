@@ -26,6 +26,7 @@ import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { CommitQueue } from "./commit-queue.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
+import type { AppendedRecord, AppendTarget, Expectation } from "./key-appends.js";
 import type { TransactionDuplicate } from "./transaction-duplicates.js";
 import { nothingCommitted, type StoreOptions, TransactionStore } from "./transaction-store.js";
 import { Turns } from "./turns.js";
@@ -50,10 +51,24 @@ export interface TransactionScope extends Transaction {
   cancel(record: { readonly topic: string; readonly recordId: string }): void;
 }
 
-/** The scope that `transaction()` passes, which also reports on the committed transaction. */
+/** A scope that also reports on the committed transaction. */
 export interface ReportingTransaction extends TransactionScope {
   /** The records that were dropped for their ids. The list is filled before `transaction()` resolves. */
   readonly duplicates: readonly TransactionDuplicate[];
+}
+
+/** The scope that `transaction()` passes. */
+export interface KeyedTransaction extends ReportingTransaction {
+  /**
+   * Adds records for a key from `client.key`. The transaction fails with `VERSION_CONFLICT` unless the
+   * key has the expected version. The transaction's own records do not count for that version.
+   * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_RECORD`, `BUFFER_FULL`
+   */
+  append<Value, Given extends Value>(
+    key: AppendTarget<Value>,
+    records: AppendedRecord<Given> | readonly AppendedRecord<Given>[],
+    options: Expectation,
+  ): void;
 }
 
 /** Options of `transaction()`. Times are in milliseconds. */
@@ -103,7 +118,7 @@ export class Transactions {
    *   `TRANSACTION_ABORTABLE`: the brokers did that; run it again.
    */
   async run<T>(
-    callback: (transaction: ReportingTransaction) => T | Promise<T>,
+    callback: (transaction: KeyedTransaction) => T | Promise<T>,
     options: TransactionOptions<Duration> = {},
   ): Promise<T> {
     const running = this.#run(callback, options);
@@ -116,7 +131,7 @@ export class Transactions {
   }
 
   async #run<T>(
-    callback: (transaction: ReportingTransaction) => T | Promise<T>,
+    callback: (transaction: KeyedTransaction) => T | Promise<T>,
     options: TransactionOptions<Duration>,
   ): Promise<T> {
     if (typeof callback !== "function") {
@@ -131,7 +146,7 @@ export class Transactions {
     const duplicates: TransactionDuplicate[] = [];
     const onDuplicate = (found: TransactionDuplicate): void => void duplicates.push(found);
     try {
-      const scope = { send: held.send, cancel: held.cancel, duplicates };
+      const scope = { send: held.send, append: held.append, cancel: held.cancel, duplicates };
       const result = await watchCallback(callback(scope), this.#client.runtime, CALLBACK);
       held.end();
       await held.whenWrapped();

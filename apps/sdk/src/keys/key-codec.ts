@@ -1,0 +1,57 @@
+// Converts between the values of a key's calls and stored records, with or without types.
+
+import type { ConsumerRecord } from "@millrace/client-consumer";
+import { keyRule } from "@millrace/client-consumer/internal";
+import { type Duration, readArgument, textOf } from "@millrace/client-core";
+import type { ProducerRecord } from "@millrace/client-producer";
+import type { AbortSignalLike } from "@millrace/runtime";
+import { readTyped } from "../typed/typed-consumer.js";
+import { serializedKey, type TypedParts } from "../typed/typed-key.js";
+import { serialize, type TypedProducerRecord, type TypedRecord } from "../typed/typed-record.js";
+
+export interface KeyCodec<Record> {
+  readonly topic: string;
+  readonly key: Uint8Array;
+  /** Returns the record with its topic, its key and its serialized value. */
+  encode(record: ProducerRecord<Duration>): ProducerRecord<Duration>;
+  /** Absent without types. */
+  readonly decode?: (record: ConsumerRecord) => Promise<Record>;
+  readonly ids: {
+    stamp(record: ProducerRecord<Duration>): ProducerRecord<Duration>;
+    whenKnown<T>(work: () => Promise<T>, signal?: AbortSignalLike): Promise<T>;
+  };
+}
+
+const topicRule = textOf("a topic's name");
+const noSchemas: KeyCodec<unknown>["ids"] = {
+  stamp: (record) => record,
+  whenKnown: (work) => work(),
+};
+
+export function plainCodec(name: unknown, given: unknown): KeyCodec<ConsumerRecord> {
+  const topic = readArgument(name, "topic", topicRule);
+  const key = readArgument(given, "key", keyRule);
+  return { topic, key, ids: noSchemas, encode: (record) => ({ ...record, topic, key }) };
+}
+
+export function typedCodec<KeyIn, KeyOut, ValueIn, ValueOut>(
+  parts: TypedParts<KeyIn, KeyOut, ValueIn, ValueOut>,
+  given: KeyIn,
+): KeyCodec<TypedRecord<KeyOut, ValueOut>> {
+  const { ids, name: topic, serdes } = parts;
+  const key = serializedKey(parts, given);
+  const withKey = { ...serdes, key: { ...serdes.key, serialize: () => key } };
+  return {
+    topic,
+    key,
+    ids,
+    encode: (record) =>
+      serialize(
+        topic,
+        withKey,
+        record as unknown as TypedProducerRecord<unknown, ValueIn, Duration>,
+      ),
+    decode: async (record) =>
+      (await readTyped(record, { serdes, onInvalid: "fail" })) as TypedRecord<KeyOut, ValueOut>,
+  };
+}

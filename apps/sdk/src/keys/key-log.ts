@@ -1,0 +1,167 @@
+// One key of a topic as a log of its own: `client.key("accounts", "acct-17")`.
+
+import type { ConsumerRecord } from "@millrace/client-consumer";
+import { type Duration, readOptions } from "@millrace/client-core";
+import type {
+  AppendedRecord,
+  AppendTarget,
+  Expectation,
+  ProducerRecord,
+} from "@millrace/client-producer";
+import type { KeyCodec } from "./key-codec.js";
+import {
+  appendedList,
+  appendOptions,
+  callOptions,
+  checkAppendId,
+  checkedAfter,
+  checkedExpect,
+  expectInTransaction,
+  type KeyAppended,
+  type KeyAppendOptions,
+  type KeyCallOptions,
+  type KeyHistory,
+  type KeyLatest,
+  type KeyReadOptions,
+  type KeyWatchOptions,
+  readKeyOptions,
+  type Versioned,
+  watchOptions,
+} from "./key-options.js";
+import type { LateKeys } from "./late-keys.js";
+
+/**
+ * The records of one key, on a topic with `key.index`. Its reads and appends are linearizable: each
+ * sees all that had finished before it began. The object holds no state, and needs no `close`.
+ */
+export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
+  implements AppendTarget<Value>
+{
+  /** The topic's name. */
+  readonly topic: string;
+  readonly #keys: LateKeys;
+  readonly #codec: KeyCodec<Record>;
+
+  /** @internal */
+  constructor(keys: LateKeys, codec: KeyCodec<Record>) {
+    this.topic = codec.topic;
+    this.#keys = keys;
+    this.#codec = codec;
+  }
+
+  /**
+   * Reads the key's committed records, and its version. It waits for a transaction that has written the key.
+   * @throws MillraceError `VERSION_LOST` if the history does not have `after`, `HISTORY_TOO_LARGE`,
+   *   `POLICY_VIOLATION` on a topic without `key.index`
+   */
+  async read(options: KeyReadOptions = {}): Promise<KeyHistory<Record>> {
+    const given = readOptions(options, readKeyOptions, {}, this.#keys.warn);
+    const after = checkedAfter(given.after, this.#codec.key);
+    const { reads } = await this.#keys.load();
+    const history = await reads.history(this.#codec, { ...given, after });
+    return { ...history, records: await this.#decodeAll(history.records) };
+  }
+
+  /**
+   * Reads the key's last committed record, and its version.
+   * @throws MillraceError `POLICY_VIOLATION` on a topic without `key.index`
+   */
+  async latest(options: KeyCallOptions = {}): Promise<KeyLatest<Record>> {
+    const given = readOptions(options, callOptions, {}, this.#keys.warn);
+    const { reads } = await this.#keys.load();
+    const { records, version } = await reads.latest(this.#codec, given);
+    const [record] = await this.#decodeAll(records);
+    return { record, version };
+  }
+
+  /**
+   * Stores the records together if the key still has the expected version, and resolves when all
+   * in-sync replicas have them. After a lost response it asks again, and stores nothing twice.
+   * @throws MillraceError `VERSION_CONFLICT` if the key has another version. For any error,
+   *   `isDefinite(error)` is true when nothing was stored.
+   * @example
+   * ```ts
+   * const account = client.key("accounts", "acct-17");
+   * const { version } = await account.read();
+   * await account.append([{ value: "withdrawn 40" }], { expect: version });
+   * ```
+   */
+  async append(
+    records: AppendedRecord<Value> | readonly AppendedRecord<Value>[],
+    options: KeyAppendOptions,
+  ): Promise<KeyAppended> {
+    const codec = this.#codec;
+    const {
+      appendId,
+      expect: given,
+      signal,
+      timeoutMs,
+    } = readOptions(options ?? {}, appendOptions, {}, this.#keys.warn);
+    const expect = checkedExpect(given, codec.key);
+    checkAppendId(appendId);
+    const encoded = appendedList(records).map(codec.encode);
+    const loaded = this.#keys.load();
+    const send = async (): Promise<KeyAppended> => {
+      const stamped = encoded.map((record) => codec.ids.stamp(record));
+      return await (await loaded).appends.append(codec, stamped, {
+        appendId,
+        expect,
+        signal,
+        timeoutMs,
+      });
+    };
+    return await this.#keys.finishBeforeClose(codec.ids.whenKnown(send, signal));
+  }
+
+  /**
+   * Iterates over the key's committed records, and then waits for new ones. The loop continues through
+   * failovers, and ends with its signal or its client.
+   * @throws MillraceError `VERSION_LOST` if records were lost or deleted before the loop got them
+   */
+  watch(options: KeyWatchOptions = {}): AsyncGenerator<Versioned<Record>, void, undefined> {
+    const { after, signal } = readOptions(options, watchOptions, {}, this.#keys.warn);
+    return this.#watch(checkedAfter(after, this.#codec.key), signal);
+  }
+
+  /** @internal A transaction's `append` calls it. */
+  prepareAppend(
+    records: unknown,
+    options: Expectation | undefined,
+  ): { records: ProducerRecord<Duration>[]; expect: string } {
+    const { encode, ids, key } = this.#codec;
+    const expect = expectInTransaction(options, key, this.#keys.warn);
+    return { expect, records: appendedList(records).map((record) => ids.stamp(encode(record))) };
+  }
+
+  async *#watch(
+    after: string,
+    signal: KeyWatchOptions["signal"],
+  ): AsyncGenerator<Versioned<Record>, void, undefined> {
+    const { watches } = await this.#keys.load();
+    for await (const records of watches.follow(this.#codec, after, signal)) {
+      for (const record of records) {
+        if (signal?.aborted === true) {
+          return;
+        }
+        yield this.#decode(record);
+      }
+    }
+  }
+
+  async #decodeAll(records: Versioned<ConsumerRecord>[]): Promise<Versioned<Record>[]> {
+    const decoded: Versioned<Record>[] = [];
+    for (const record of records) {
+      const result = this.#decode(record);
+      decoded.push(result instanceof Promise ? await result : result);
+    }
+    return decoded;
+  }
+
+  #decode(record: Versioned<ConsumerRecord>): Versioned<Record> | Promise<Versioned<Record>> {
+    const withVersion = (typed: Record): Versioned<Record> =>
+      Object.assign(typed as Record & object, { version: record.version });
+    return (
+      this.#codec.decode?.(record).then(withVersion) ?? (record as unknown as Versioned<Record>)
+    );
+  }
+}

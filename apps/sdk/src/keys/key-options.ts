@@ -1,0 +1,195 @@
+// The options and results of a key's calls, and the checks of what users pass.
+
+import {
+  abortSignal,
+  type Duration,
+  integerFrom,
+  optional,
+  readOptions,
+  rule,
+  withDefault,
+} from "@millrace/client-core";
+import { duration, type Warn } from "@millrace/client-core/internal";
+import type { Expectation, ProducerRecord } from "@millrace/client-producer";
+import { MillraceError } from "@millrace/protocol";
+import {
+  expectationProblem,
+  keyLimits,
+  NO_VERSION,
+  recordIdProblem,
+  versionProblem,
+} from "@millrace/protocol/internal";
+import type { AbortSignalLike } from "@millrace/runtime";
+
+/** The options of a key's calls that wait for a broker. */
+export interface KeyCallOptions<Time = Duration> {
+  /** Ends the wait with `ABORTED`. */
+  readonly signal?: AbortSignalLike | undefined;
+  /** How long the client tries, through failovers and open transactions. Default 120,000. */
+  readonly timeoutMs?: Time | undefined;
+}
+
+/** Options of `KeyLog.read`. */
+export interface KeyReadOptions<Time = Duration> extends KeyCallOptions<Time> {
+  /** Reads only the records behind this version. Default: all. */
+  readonly after?: string | undefined;
+  /** The most records. Without it, a history of more than 32 MiB fails with `HISTORY_TOO_LARGE`. */
+  readonly limit?: number | undefined;
+}
+
+/** Options of `KeyLog.append`. */
+export interface KeyAppendOptions<Time = Duration> extends KeyCallOptions<Time>, Expectation {
+  /**
+   * Your own name for the append, up to 256 bytes. While the key has the append with this name,
+   * another one stores nothing, and gets that append's version with `duplicate: true`.
+   */
+  readonly appendId?: string | undefined;
+}
+
+/** Options of `KeyLog.watch`. */
+export interface KeyWatchOptions {
+  /** Begins behind this version. Default: at the key's first record. */
+  readonly after?: string | undefined;
+  /** Ends the loop. */
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+/** A record of a key, with the version that the key had after it. */
+export type Versioned<Record> = Record & { readonly version: string };
+
+/** The result of `KeyLog.read`. */
+export interface KeyHistory<Record> {
+  /** The committed records, oldest first. */
+  readonly records: Versioned<Record>[];
+  /** The version of the last record; without one, that of the key. */
+  readonly version: string;
+  /** Whether the read has ended before the key's last record. Continue with `after: version`. */
+  readonly hasMore: boolean;
+  /** Whether retention, a trim or compaction can have removed records of the range. */
+  readonly mayBeIncomplete: boolean;
+}
+
+/** The result of `KeyLog.latest`. */
+export interface KeyLatest<Record> {
+  /** The key's last record, which may be a tombstone; undefined if the key has none. */
+  readonly record: Versioned<Record> | undefined;
+  /** The key's version: `"none"` without a record. */
+  readonly version: string;
+}
+
+/** The result of `KeyLog.append`. */
+export interface KeyAppended {
+  /** The key's version after the append. */
+  readonly version: string;
+  /** Present with an `appendId`: whether it was stored before, by another call or by an attempt whose response was lost. */
+  readonly duplicate?: boolean;
+}
+
+const TIMEOUT_MS = 120_000;
+/** The fields of a producer's record that an append cannot honour, each with the reason. */
+const refusedFields = {
+  recordId: "name the whole append with the option appendId",
+  delayMs: "a version cannot be checked for a later time; use producer.send",
+  deliverAt: "a version cannot be checked for a later time; use producer.send",
+  ttlMs: "a key's history skips no record; use producer.send",
+} as const;
+
+const text = rule<string>("a string", (value) => typeof value === "string");
+const checkedLater = optional(rule<unknown>("anything", () => true));
+const signal = optional(abortSignal);
+
+export const callOptions = {
+  signal,
+  timeoutMs: withDefault(duration(integerFrom(1, 0x7fffffff)), TIMEOUT_MS),
+};
+export const watchOptions = { signal, after: checkedLater };
+export const readKeyOptions = {
+  ...callOptions,
+  after: checkedLater,
+  limit: optional(integerFrom(1, 0x7fffffff)),
+};
+export const appendOptions = { ...callOptions, expect: checkedLater, appendId: optional(text) };
+
+const invalidArgument = (message: string): MillraceError =>
+  new MillraceError("INVALID_ARGUMENT", message, { fatal: false, details: { definite: true } });
+
+export function checkedAfter(after: unknown, key: Uint8Array): string {
+  if (after === undefined) {
+    return NO_VERSION;
+  }
+  const problem =
+    typeof after === "string"
+      ? versionProblem(after, key)
+      : "expected a version, which is a string";
+  if (problem !== undefined) {
+    throw invalidArgument(`after: ${problem}`);
+  }
+  return after as string;
+}
+
+export function checkedExpect(expect: unknown, key: Uint8Array): string {
+  const problem =
+    typeof expect === "string"
+      ? expectationProblem(expect, key)
+      : 'expected the version from a read, "none" for a key without records, or "any" for no check';
+  if (problem !== undefined) {
+    throw invalidArgument(`expect: ${problem}`);
+  }
+  return expect as string;
+}
+
+/** Returns the expected version among the options of a transaction's append. */
+export function expectInTransaction(
+  options: Expectation | undefined,
+  key: Uint8Array,
+  warn: Warn,
+): string {
+  if (Object(options).appendId !== undefined) {
+    throw invalidArgument(
+      "appendId: only an append outside a transaction takes it; look for your id among the records that you have read",
+    );
+  }
+  return checkedExpect(readOptions(options ?? {}, { expect: checkedLater }, {}, warn).expect, key);
+}
+
+export function checkAppendId(appendId: string | undefined): void {
+  const problem = appendId === undefined ? undefined : recordIdProblem(appendId);
+  if (problem !== undefined) {
+    throw invalidArgument(`appendId: ${problem}`);
+  }
+}
+
+/** Returns one record or several as a list, with only the fields that an append takes. */
+export function appendedList(given: unknown): ProducerRecord<Duration>[] {
+  const list: unknown[] = Array.isArray(given) ? given : [given];
+  if (list.length === 0 || list.length > keyLimits.recordsPerRequest) {
+    throw invalidArgument(
+      `records: expected 1 to ${keyLimits.recordsPerRequest} records, got ${list.length}`,
+    );
+  }
+  return Array.from(list, (item, index) => {
+    if (typeof item !== "object" || item === null || !("value" in item)) {
+      throw invalidArgument(`records[${index}]: expected { value }`);
+    }
+    const record = item as ProducerRecord<Duration>;
+    if ("offset" in record) {
+      // A record that was read brings its content, and not its place.
+      return {
+        value: record.value,
+        headers: record.headers,
+        timestamp: record.timestamp,
+      } as typeof record;
+    }
+    for (const name of ["topic", "key", "partition"] as const) {
+      if (record[name] !== undefined) {
+        throw invalidArgument(`records[${index}].${name}: client.key has set it; leave it out`);
+      }
+    }
+    for (const name of ["recordId", "delayMs", "deliverAt", "ttlMs"] as const) {
+      if (record[name] !== undefined) {
+        throw invalidArgument(`records[${index}].${name}: ${refusedFields[name]}`);
+      }
+    }
+    return record;
+  });
+}

@@ -1,0 +1,40 @@
+// What the keys of one client share. The code that talks to brokers is loaded at its first use.
+
+import type { ClusterClient } from "@millrace/client-core";
+import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import type { PendingWork } from "../pending-work.js";
+import type { SendTracer } from "../send-tracer.js";
+import type { KeyRequests } from "./requests/index.js";
+
+export interface LateKeysOptions {
+  /** @throws MillraceError `CLOSED` */
+  readonly cluster: () => ClusterClient;
+  readonly pending: PendingWork;
+  readonly aroundSend: SendTracer | undefined;
+}
+
+const ignore = (): void => {};
+
+export class LateKeys {
+  readonly warn: Warn;
+  readonly #options: LateKeysOptions;
+  #loaded: Promise<KeyRequests> | undefined;
+
+  constructor(options: LateKeysOptions) {
+    this.#options = options;
+    this.warn = warnerOf(options.cluster().runtime.logger);
+  }
+
+  /** @throws MillraceError `CLOSED` */
+  load(): Promise<KeyRequests> {
+    const cluster = this.#options.cluster();
+    this.#loaded ??= import("./requests/index.js").then(({ createKeyRequests }) => createKeyRequests(cluster, this.#options.aroundSend));
+    return this.#loaded;
+  }
+
+  /** Makes the client's `close` wait for the work. */
+  finishBeforeClose<T>(work: Promise<T>): Promise<T> {
+    this.#options.pending.add(work.then(ignore, ignore));
+    return work;
+  }
+}

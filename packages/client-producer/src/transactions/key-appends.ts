@@ -1,0 +1,67 @@
+// The conditional appends of a transaction. The first record of each carries the expected version to
+// its leader, which checks it before it stores that record's batch.
+
+import type { Duration } from "@millrace/client-core";
+import type { RequestOf } from "@millrace/protocol";
+import { keyLimits, keyName } from "@millrace/protocol/internal";
+import { argumentError } from "../batches/delivery-errors.js";
+import type { TakenRecord } from "../intake/taken-record.js";
+import type { ProducerRecord } from "../producer-record.js";
+
+/** A record for a key's log, which supplies the topic and the key. */
+export interface AppendedRecord<Value> extends Pick<ProducerRecord, "headers" | "timestamp"> {
+  readonly value: Value;
+}
+
+/** The condition of an append. */
+export interface Expectation {
+  /** The version that the key must have: one from a read or an append, `"none"`, or `"any"` for no check. */
+  readonly expect: string;
+}
+
+/** The result of `client.key`, as a transaction takes it. */
+export interface AppendTarget<Value> {
+  append(records: AppendedRecord<Value> | readonly AppendedRecord<Value>[], options: Expectation): Promise<unknown>;
+}
+
+export interface PreparedAppend extends Expectation {
+  readonly records: readonly ProducerRecord<Duration>[];
+}
+
+/** Lets the key check and serialize the records. */
+export function prepareAppend(target: unknown, records: unknown, options: unknown): PreparedAppend {
+  const key: { prepareAppend?(records: unknown, options: unknown): PreparedAppend } = Object(target);
+  if (key.prepareAppend === undefined) {
+    throw argumentError("append: expected the result of client.key(topic, key) as the first argument");
+  }
+  return key.prepareAppend(records, options);
+}
+
+export const hasExpectation = ({ expect }: TakenRecord): boolean => expect !== undefined;
+
+/** A transaction holds its keys as bytes. */
+export const expectationsOf = (records: readonly TakenRecord[]): RequestOf<"produceExpecting">["expectations"] =>
+  records.filter(hasExpectation).map(({ expect, key }) => ({ key: key as Uint8Array, expect: expect as string }));
+
+/**
+ * The keys that the members of a shared transaction write. A leader's check leaves out the
+ * transaction's own records, so a member must not expect a version of another member's key.
+ */
+export class WrittenKeys {
+  readonly #names = new Set<string>();
+  #expectations = 0;
+
+  /** Adds the records of the next member, and returns whether it may share the transaction. */
+  admit(records: readonly TakenRecord[]): boolean {
+    const conditional = records.filter(hasExpectation);
+    const isSeparate = conditional.every((record) => !this.#names.has(nameOf(record)));
+    for (const record of records) {
+      this.#names.add(nameOf(record));
+    }
+    this.#expectations += conditional.length;
+    return isSeparate && this.#expectations <= keyLimits.entriesPerRequest;
+  }
+}
+
+const nameOf = ({ key, topic }: TakenRecord): string =>
+  key === null ? topic : `${topic} ${keyName((key as Uint8Array).subarray(0, keyLimits.keyBytes))}`;
