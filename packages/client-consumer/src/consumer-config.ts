@@ -30,9 +30,10 @@ import {
   type GroupOptions,
   groupOptions,
   isPattern,
+  KEYS_IN_GROUP,
   readGroupConfig,
 } from "./group-options.js";
-import { KEYS_IN_GROUP, keysRule } from "./key-option.js";
+import { keysRule } from "./key-option.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import type { DeadLetterProducer } from "./processing/dead-letters.js";
 import { runOptionHints } from "./processing/run-options.js";

@@ -162,3 +162,6 @@ export function readGroupConfig(
   const isStartChosen = named.has("from");
   return { ...rest, id, instanceId, assignor, pattern: patterns[0] ?? null, isStartChosen };
 }
+
+export const KEYS_IN_GROUP =
+  "keys: a group would commit past the records of other keys; leave out group, or filter in the handler";

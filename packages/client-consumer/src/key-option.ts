@@ -8,7 +8,10 @@ const KEYS_BYTES_MAX = 256 * 1024;
 
 type Key = string | Uint8Array;
 
-const content = rule<Key>("a string or bytes", (value) => typeof value === "string" || isBytes(value));
+const content = rule<Key>(
+  "a string or bytes",
+  (value) => typeof value === "string" || isBytes(value),
+);
 
 /** Returns a copy of the key's bytes. */
 export const keyRule: Rule<Uint8Array> = (value, name) => {
@@ -34,5 +37,3 @@ export const keysRule: Rule<Key | readonly Key[]> = (value, name) => {
   }
   return keys;
 };
-
-export const KEYS_IN_GROUP = "keys: a group would commit past the records of other keys; leave out group, or filter in the handler";

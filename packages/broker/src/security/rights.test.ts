@@ -44,6 +44,7 @@ await loadMirrors();
 const nativeNames = Object.keys(apis) as ApiName[];
 const TOPIC = "orders";
 const GROUP = "billing";
+const KEY = Uint8Array.of(1);
 const timeoutMs = 5_000;
 const names = { topic: TOPIC, group: GROUP, cluster: "", transactionalId: "t" } as const;
 
@@ -83,6 +84,7 @@ type NodeApi =
   | "reportStalls"
   | "probeBroker"
   | "leaderEpochs"
+  | "checkKeys"
   | "describeDisk"
   | "mirrorProgress"
   | "uploadPartitions"
@@ -113,6 +115,48 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     partitions: [wanted(topicId)],
     forgotten: [],
     rack: null,
+  }),
+  readKey: ({ topicId }) => ({ topicId, key: KEY, after: "none", limit: 10, isLatest: false }),
+  appendKeys: ({ topicId }) => ({
+    timeoutMs,
+    appends: [
+      {
+        topicId,
+        key: KEY,
+        expect: "any",
+        recordCount: 1,
+        appendId: "a",
+        isNamed: false,
+        isRepeat: false,
+      },
+    ],
+  }),
+  produceExpecting: ({ topicId }) => ({
+    topicId,
+    partition: 0,
+    timeoutMs,
+    deduplicate: false,
+    expectations: [{ key: KEY, expect: "any" }],
+  }),
+  fetchKeys: ({ topicId }) => ({
+    sessionId: 0,
+    sequence: -1,
+    maxWaitMs: 0,
+    maxBytes: 1_000,
+    isolationLevel: 1,
+    keys: [KEY],
+    reads: [
+      {
+        id: 0,
+        topicId,
+        partition: 0,
+        keyIndex: 0,
+        fetchOffset: 0,
+        lastEpoch: -1,
+        awaitedOffset: -1,
+      },
+    ],
+    forgotten: [],
   }),
   findRecord: ({ topicId }) => ({ topicId, partition: 0, recordId: "a" }),
   searchRecords: ({ topicId }) => ({
@@ -699,7 +743,7 @@ describe("the rights of the native protocol", () => {
         expect((await outsider.request(name, body)).error, name).toBe("ILLEGAL_SASL_STATE");
         await expectRights(running, { name, needs: nativeOperations[name].authorize }, async () => {
           const place = await prepare();
-          const records = name === "produce" ? place.batch : undefined;
+          const records = apis[name].records === "request" ? place.batch : undefined;
           const answer = await alice.request(name, requests[name](place) as never, records);
           const isShown = shownBy[name]?.(answer.body) ?? true;
           return !refusals.includes(answer.error as WireErrorName) && !isRefused(answer) && isShown;
@@ -730,7 +774,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(23);
+      expect(forNodes).toHaveLength(24);
     }));
 });
 
@@ -973,7 +1017,7 @@ describe("a response", () => {
         for (const name of Object.keys(requests) as Guarded[]) {
           const place = await prepare();
           for (const body of [requests[name](place), ...(wideRequests[name] ?? [])]) {
-            const records = name === "produce" ? place.batch : undefined;
+            const records = apis[name].records === "request" ? place.batch : undefined;
             check(name, await native.request(name, body as never, records));
           }
         }

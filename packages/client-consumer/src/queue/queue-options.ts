@@ -20,8 +20,7 @@ import {
   consumerOptions,
   startPosition,
 } from "../consumer-config.js";
-import { isPattern } from "../group-options.js";
-import { KEYS_IN_GROUP } from "../key-option.js";
+import { isPattern, KEYS_IN_GROUP } from "../group-options.js";
 import { type RunOptions, runOptionHints } from "../processing/run-options.js";
 
 /** Options of a consumer in queue mode. */

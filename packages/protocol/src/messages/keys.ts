@@ -147,7 +147,7 @@ export const fetchKeysResponse = map({
   ),
 });
 
-/** The controller asks a leader whether a part of its log has only keys that belong there. */
+/** Asks a leader whether a part of its log has only keys that belong there. */
 export const checkKeysRequest = map({ topicId, partition: count, fromOffset: safeInteger });
 
 export const checkKeysResponse = map({
