@@ -110,7 +110,7 @@ export const common = {
         replacement: source("./apps/broker/src/internal/index.ts"),
       },
       { find: /^millrace\/internal$/, replacement: source("./apps/sdk/src/internal/index.ts") },
-      { find: /^millrace\/(avro|protobuf)$/, replacement: source("./apps/sdk/src/$1.ts") },
+      { find: /^millrace\/(avro|protobuf|reader)$/, replacement: source("./apps/sdk/src/$1.ts") },
       { find: /^millrace$/, replacement: source("./apps/sdk/src/index.ts") },
     ],
   },

@@ -6,49 +6,13 @@
 // because loading their hundreds of files would be most of a start. Browsers' bundlers get the
 // separate files, of which they can drop the unused ones.
 
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire, isBuiltin } from "node:module";
-import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, isAbsolute, resolve } from "node:path";
 import { build } from "rolldown";
-import { licenceOf } from "./licence.js";
+import { manifestOf, writeCommonJs } from "./commonjs.js";
 
-const require = createRequire(resolve("package.json"));
-
-/** The licence text of each dependency that was copied into the output, by name. */
-const licences = new Map();
-
-/**
- * Returns whether an import stays a `require()`. Jest cannot require a dependency that has only ES
- * modules, so the output holds a copy of it. A peer dependency must stay the user's own.
- * @param {string} id
- */
-function isExternal(id) {
-  if (id.startsWith(".") || isAbsolute(id)) {
-    return false;
-  }
-  if (isBuiltin(id) || /^@?millrace(\/|$)/.test(id)) {
-    return true;
-  }
-  const file = require.resolve(id).replaceAll(sep, "/");
-  const [folder, name] = /^.*node_modules[/]((?:@[^/]+[/])?[^/]+)/.exec(file);
-  if (!isModule(file) || name in peerDependencies) {
-    return true;
-  }
-  licences.set(name, licenceOf(folder));
-  return false;
-}
-
-/** @param {string} folder */
-const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
-
-/** @param {string} file */
-function isModule(file) {
-  let folder = dirname(file);
-  while (!existsSync(join(folder, "package.json"))) {
-    folder = dirname(folder);
-  }
-  return file.endsWith(".mjs") || (file.endsWith(".js") && manifestOf(folder).type === "module");
-}
+/** @param {string} id */
+const isOwn = (id) => id.startsWith(".") || isAbsolute(id);
 
 /**
  * @param {unknown} exported
@@ -66,9 +30,16 @@ function entriesOf(exported, ending) {
 /** @param {string[]} names */
 const inputOf = (names) => Object.fromEntries(names.map((name) => [name, `./dist/${name}.js`]));
 
-const { exports, peerDependencies = {}, sideEffects } = manifestOf(".");
+const { exports, millrace, peerDependencies = {}, sideEffects } = manifestOf(".");
 /** These files stay outside the ES bundle, because the order of their imports matters. */
 const separate = Array.isArray(sideEffects) ? sideEffects.map((file) => resolve(file)) : [];
+/** The files of these folders that several entries share become one chunk, instead of dozens. */
+const commonFolders = (millrace?.commonChunk ?? []).map((folder) => resolve("dist", folder));
+const common = {
+  name: "common",
+  minShareCount: 2,
+  test: (/** @type {string} */ id) => commonFolders.includes(dirname(resolve(id))),
+};
 const entries = entriesOf(exports, ".cjs");
 const modules = entriesOf(exports, ".mjs");
 for (const name of readdirSync("dist").filter((file) => /\.chunk\.[cm]js$/.test(file))) {
@@ -78,40 +49,21 @@ if (modules.length > 0) {
   await build({
     input: inputOf(modules),
     platform: "node",
-    external: (id) => separate.includes(id) || (!id.startsWith(".") && !isAbsolute(id)),
+    external: (id) => separate.includes(id) || !isOwn(id),
     // A test replaces a constant in the output, which must therefore stay in one place.
     optimization: { inlineConst: false },
     output: {
       dir: "dist",
       entryFileNames: "[name].mjs",
       chunkFileNames: "[name].chunk.mjs",
+      ...(commonFolders.length > 0 && { codeSplitting: { groups: [common] } }),
       comments: { jsdoc: false },
     },
   });
 }
-await build({
-  input: inputOf(entries),
-  platform: "node",
-  external: isExternal,
-  output: {
-    dir: "dist",
-    format: "cjs",
-    entryFileNames: "[name].cjs",
-    chunkFileNames: "[name].chunk.cjs",
-    // Jest refuses `import()` unless it runs with --experimental-vm-modules.
-    dynamicImportInCjs: false,
-    strict: true,
-    comments: { jsdoc: false },
-  },
-});
+await writeCommonJs({ input: inputOf(entries), dir: "dist", isOwn, peerDependencies });
 for (const entry of entries) {
   // One set of declarations serves both formats, so that their classes are the same types.
   const declarations = `// @ts-ignore\nexport * from "./${basename(entry)}.js";\n`;
   writeFileSync(`dist/${entry}.d.cts`, declarations);
-}
-if (licences.size > 0) {
-  const notices = [...licences]
-    .sort()
-    .map(([name, text]) => `The CommonJS files include ${name}:\n\n${text}`);
-  writeFileSync("dist/commonjs-licenses.txt", notices.join("\n\n"));
 }

@@ -8,7 +8,7 @@ import { minifySync } from "rolldown/utils";
 /** @typedef {{ folder: string, manifest: Record<string, any>, files: Set<string> }} Built */
 
 const CODE = /\.([cm]?js|d\.c?ts)$/;
-const DECLARATIONS = /\.d\.c?ts$/;
+export const DECLARATIONS = /\.d\.c?ts$/;
 /** The outer package has its own README and the same licence, and users cannot import the rest. */
 const DOCUMENTS = /^(README\.md$|LICENSE$|millrace\.cddl$|vectors\/)/;
 /** Any quoted relative path counts, because workers and child processes are started by path. */
@@ -16,7 +16,7 @@ const RELATIVE = /["'`](\.\.?\/[\w./-]+)["'`]/g;
 const IMPORTED = /(?:from |import ?\(?|require\()"((?:@[\w-]+\/)?[\w-]+)(\/[\w./-]+)?"/g;
 
 /** @param {unknown} target of `exports` or `bin` @returns {string[]} its files, for all conditions */
-const targetsOf = (target) =>
+export const targetsOf = (target) =>
   typeof target === "string"
     ? [posix.normalize(target)]
     : Object.values(target ?? {}).flatMap(targetsOf);
@@ -49,6 +49,9 @@ export function reachedFiles(packages, roots) {
       return;
     }
     reached.set(name, seen.add(path));
+    for (const target of targetsOf(manifest.imports)) {
+      visit(name, target);
+    }
     const text = readFileSync(join(folder, path), "utf8");
     for (const [, quoted] of text.matchAll(RELATIVE)) {
       const next = posix.join(posix.dirname(path), quoted);
@@ -112,7 +115,7 @@ export function importByPath(packages, reached, folderOf) {
  * Jest, also gets short names for its variables. Lines and the names in stack traces stay readable.
  * @param {string} file
  */
-function shrinkModule(file) {
+export function shrinkModule(file) {
   const text = readFileSync(file, "utf8");
   const isCommonJs = file.endsWith(".cjs");
   // Licences and notes for bundlers must stay. Bundlers drop unused code only from ES modules.

@@ -8,14 +8,20 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
-  readFileSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { copyReached, importByPath, reachedFiles, withModules } from "./embedded-packages.js";
+import { manifestOf } from "./commonjs.js";
+import {
+  copyReached,
+  DECLARATIONS,
+  importByPath,
+  reachedFiles,
+  withModules,
+} from "./embedded-packages.js";
 import { npmCommand } from "./programs.js";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -35,9 +41,6 @@ export const environment = Object.fromEntries(
       !/^npm_config_(global|location|(local_)?prefix|dry_run|omit|workspaces?|json)$/i.test(name),
   ),
 );
-
-/** @param {string} folder */
-const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
 /** @returns {Map<string, string>} the folder of each publishable package, by name */
 function packageFolders() {
@@ -168,10 +171,10 @@ function stageAllInOne(staging, packages) {
 }
 
 /**
- * Fills a folder with the SDK, and with its own packages inside it.
+ * Fills a folder with the SDK as a bundle, and with the declarations of its own packages.
  * @param {string} staging @param {Packed[]} packages
  */
-function stageSdk(staging, packages) {
+export function stageSdk(staging, packages = packWorkspaces(["--dry-run"])) {
   const built = builtPackages(packages);
   for (const [name, each] of built) {
     built.set(name, withModules(each, ".js"));
@@ -180,7 +183,11 @@ function stageSdk(staging, packages) {
   /** @param {string} name */
   const folderOf = (name) => (name === SDK ? staging : join(staging, "dist/node_modules", name));
   for (const [name, files] of reached) {
-    copyReached(built.get(name), files, folderOf(name));
+    const copied = [...files].filter(
+      (path) => DECLARATIONS.test(path) || path.startsWith("forward/"),
+    );
+    reached.set(name, new Set(copied));
+    copyReached(built.get(name), reached.get(name), folderOf(name));
   }
   importByPath(built, reached, folderOf);
   copyFileSync(join(root, "LICENSE"), join(staging, "LICENSE"));
@@ -191,6 +198,7 @@ function stageSdk(staging, packages) {
   const { scripts: _, devDependencies: __, ...manifest } = built.get(SDK).manifest;
   manifest.dependencies = Object.fromEntries(thirdParty);
   writeFileSync(join(staging, "package.json"), JSON.stringify(manifest, null, 2));
+  execFileSync(process.execPath, [join(root, "scripts/bundle-sdk.mjs"), staging]);
 }
 
 /** @param {string} tarball the path to write @param {(staging: string) => void} fill */

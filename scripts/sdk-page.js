@@ -23,7 +23,7 @@ const introduction = (name) => `# Reference: \`${name}\`
 
 The [SDK](sdk.md), [streams](sdk-streams.md) and the [test broker](sdk-testing.md) each have a page with all their classes, methods, options and functions.
 [Errors](errors.md) lists the error codes.
-Guides describe the entries for [Avro and Protobuf](../guides/schema-registry.md#avro-and-protobuf), [OpenTelemetry](../guides/tracing.md) and [NestJS](../guides/frameworks.md).
+Guides describe the entries for [a page that only reads](../guides/browser.md#a-page-that-only-reads), [Avro and Protobuf](../guides/schema-registry.md#avro-and-protobuf), [OpenTelemetry](../guides/tracing.md) and [NestJS](../guides/frameworks.md).
 `;
 
 /**

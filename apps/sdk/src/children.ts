@@ -1,10 +1,18 @@
 // The objects that a client creates, and closes with itself.
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
+import { loopTimeoutOption } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
 import { readOptions } from "@millrace/client-core";
 import { type CloseOptions, closeOptions } from "@millrace/client-producer";
+import { MillraceError } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
+
+/** @internal */
+export const clientCloseOptions = { ...closeOptions, loopTimeoutMs: loopTimeoutOption };
+
+export const closedError = (): MillraceError =>
+  new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
 
 interface Child {
   close(options: CloseOptions<Duration>): Promise<void>;

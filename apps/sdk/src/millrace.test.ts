@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { Millrace as BrowserMillrace } from "./browser.js";
 import { type ConsumerRecord, Millrace } from "./index.js";
+import { MillraceReader } from "./reader.js";
 
 const directory = mkdtempSync(join(tmpdir(), "millrace-sdk-"));
 let server: RunningServer;
@@ -306,5 +307,37 @@ describe("Millrace", () => {
   it("refuses an address that cannot be one, at once", () => {
     expect(() => new Millrace("http://127.0.0.1:9092")).toThrow("write ws:// instead");
     expect(() => new Millrace([])).toThrow("at least one");
+  });
+});
+
+describe("the light reader", () => {
+  const open = (): MillraceReader =>
+    new MillraceReader({
+      bootstrap: server.url,
+      logger: silentLogger,
+      runtime: createBrowserRuntime({ webSocket: WebSocket as never }),
+    });
+
+  it("reads in a group, and commits when it closes", async () => {
+    await using client = quiet(server.url);
+    await client.admin().createTopic("light");
+    for (const value of ["first", "second"]) {
+      await client.producer({ compression: "lz4" }).send({ topic: "light", value });
+      await using reader = open();
+      const consumer = reader.consumer({ topics: "light", group: "light", from: "earliest" });
+      const records = await read(consumer.records({ until: "end" }), 10);
+      expect(records.map((record) => record.text())).toEqual([value]);
+    }
+  });
+
+  it("refuses a wrong address, a queue, and a consumer after its close", async () => {
+    const refusal = (code: string): Error => expect.objectContaining({ code });
+    expect(() => new MillraceReader(undefined as never)).toThrow(/bootstrap/);
+    const reader = open();
+    expect(() => reader.consumer({ topics: "light", group: "g", mode: "queue" } as never)).toThrow(
+      refusal("INVALID_CONFIG_VALUE"),
+    );
+    await reader.close();
+    expect(() => reader.consumer({ topics: "light" })).toThrow(refusal("CLOSED"));
   });
 });

@@ -1,19 +1,12 @@
 // Closes what a client has created, in the order that lets running handlers finish their work.
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
-import { GRACE_MS, loopTimeoutOption } from "@millrace/client-consumer/internal";
+import { GRACE_MS } from "@millrace/client-consumer/internal";
 import { type ClusterClient, type Duration, readOptions } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
-import { closeOptions } from "@millrace/client-producer";
-import { MillraceError } from "@millrace/protocol";
-import { Children, closeBudget } from "./children.js";
+import { Children, clientCloseOptions, closeBudget, closedError } from "./children.js";
 import type { PendingWork } from "./pending-work.js";
 import { Table } from "./table/table.js";
-
-const clientCloseOptions = { ...closeOptions, loopTimeoutMs: loopTimeoutOption };
-
-const closedError = (): MillraceError =>
-  new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
 
 export class Shutdown {
   /** Consumers close first, because their handlers may still send, and use tables. */

@@ -7,7 +7,6 @@ import { warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError, TopicPartition } from "@millrace/protocol";
 import { contextsOf } from "@millrace/runtime/internal";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
-import type { RecordHandler } from "./attempts/record-handler.js";
 import { stopReasons } from "./attempts/stop-reasons.js";
 import { warnIfStreamed } from "./attempts/stream-warning.js";
 import { Supervisor } from "./attempts/supervisor.js";
@@ -34,8 +33,7 @@ import type { PartitionState } from "./partitions/partition-state.js";
 import { Pauses } from "./partitions/pauses.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import { Subscription } from "./partitions/subscription.js";
-import { Run } from "./processing/run.js";
-import type { RunOptions } from "./processing/run-options.js";
+import type { Run, RunContext } from "./processing/run.js";
 import { Readiness } from "./readiness.js";
 import { BatchReader } from "./reading/batch-reader.js";
 import { Delivery, signalOption } from "./reading/delivery.js";
@@ -160,22 +158,18 @@ export class ConsumerCore {
     };
   }
 
-  async run(handler: RecordHandler, options: RunOptions<Duration>): Promise<void> {
-    const run = new Run(
-      {
-        runtime: this.client.runtime,
-        supervisor: this.#supervisor,
-        delivery: this.delivery,
-        journal: this.group?.positions,
-        config: this.config,
-        expiry: this.expiry,
-        onFailed: (failure) => this.events.tell("failed", failure),
-        onRejected: () => this.group?.membership.readerFailed(),
-        rewind: (state) => this.#rewind(state),
-      },
-      handler,
-      options,
-    );
+  async run(createRun: (context: RunContext) => Run): Promise<void> {
+    const run = createRun({
+      runtime: this.client.runtime,
+      supervisor: this.#supervisor,
+      delivery: this.delivery,
+      journal: this.group?.positions,
+      config: this.config,
+      expiry: this.expiry,
+      onFailed: (failure) => this.events.tell("failed", failure),
+      onRejected: () => this.group?.membership.readerFailed(),
+      rewind: (state) => this.#rewind(state),
+    });
     const done = run.execute();
     if (this.#run !== undefined) {
       // Refused: one at a time.

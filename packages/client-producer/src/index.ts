@@ -4,13 +4,12 @@
  */
 
 export { isDefinite } from "./batches/delivery-errors.js";
+export { type CloseOptions, closeOptions } from "./close-options.js";
 export type { ClusterPort } from "./cluster-port.js";
 export type { Partitioner, PartitionerOption } from "./intake/partitioner.js";
 export type { SentRecords } from "./intake/sent-records.js";
 export { LateTransactions, loadResults } from "./load-transactions.js";
 export {
-  type CloseOptions,
-  closeOptions,
   Producer,
   type SendOptions,
 } from "./producer.js";

@@ -5,16 +5,14 @@ import {
   AbortSource,
   abortSignal,
   type Duration,
-  numberFrom,
   type OptionHints,
   type OptionTable,
   onAbort,
   optional,
   readOptions,
   type TopicMetadata,
-  withDefault,
 } from "@millrace/client-core";
-import { duration, settlesWithin, type Warn, warnerOf } from "@millrace/client-core/internal";
+import { settlesWithin, type Warn, warnerOf } from "@millrace/client-core/internal";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, DiagnosticsChannel } from "@millrace/runtime";
 import { Accumulator } from "./batches/accumulator.js";
@@ -27,6 +25,7 @@ import {
 } from "./batches/delivery-errors.js";
 import { Freezes } from "./batches/freezes.js";
 import type { ProducerBatch } from "./batches/producer-batch.js";
+import { type CloseOptions, closeOptions } from "./close-options.js";
 import type { ClusterPort } from "./cluster-port.js";
 import { BufferSpace } from "./intake/buffer-space.js";
 import { DelayedSends } from "./intake/delayed-sends.js";
@@ -61,15 +60,6 @@ export interface SendOptions {
    * recalled, nor can those of a list: `details.definite` is false, and the record may be stored.
    */
   readonly signal?: AbortSignalLike | undefined;
-}
-
-/** For `close`. */
-export interface CloseOptions<Time = number> {
-  /**
-   * How long `close` waits for unfinished work. Unsent records then fail with `CLOSED`. The default
-   * is 30,000 for a client or a producer, and no limit for a queue's worker.
-   */
-  readonly timeoutMs?: Time | undefined;
 }
 
 /** This part of `bufferBytes` may be held, beside it, as memory for the next batches. */
@@ -420,11 +410,6 @@ export class Producer implements AsyncDisposable {
     batch.releaseBuffers(this.#buffers);
   }
 }
-
-/** @internal */
-export const closeOptions = {
-  timeoutMs: withDefault(duration(numberFrom(0, 0x7fffffff)), 30_000),
-} satisfies OptionTable<CloseOptions<Duration>>;
 
 const sendOptions = { signal: optional(abortSignal) } satisfies OptionTable<SendOptions>;
 

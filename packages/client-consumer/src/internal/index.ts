@@ -8,6 +8,7 @@ export { Supervisor } from "../attempts/supervisor.js";
 export { Turns } from "../attempts/turns.js";
 export { EventListeners } from "../event-listeners.js";
 export { keyRule } from "../key-option.js";
+export { LoopConsumer } from "../loop-consumer.js";
 export { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";
 export { deadLetter, letterStack } from "../processing/dead-letters.js";
 export { fateOf } from "../processing/fate.js";

@@ -1,10 +1,24 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { crc32c as portable } from "../crc32c.js";
-import { type Crc32c, fastestCrc32c } from "./native-crc32c.js";
+import { type Crc32c, deferredCrc32c, fastestCrc32c } from "./native-crc32c.js";
 import { webAssemblyCrc32c } from "./webassembly-crc32c.js";
 
 const long = new Uint8Array(5_000).map((_, at) => at * 7);
+
+it("loads the fastest CRC once, and not for a few records", () => {
+  let loads = 0;
+  const deferred = deferredCrc32c(() => {
+    loads++;
+    return webAssemblyCrc32c;
+  });
+  expect(deferred(long, 5)).toBe(portable(long, 5));
+  expect(loads).toBe(0);
+  for (let seed = 0; seed < 100; seed++) {
+    expect(deferred(long, seed)).toBe(portable(long, seed));
+  }
+  expect(loads).toBe(1);
+});
 
 describe("fastestCrc32c", () => {
   it("agrees with the portable one at every length, alignment and seed, whatever is installed", () => {

@@ -13,6 +13,9 @@ export type Crc32c = (bytes: Uint8Array, seed?: number) => number;
  */
 const NATIVE_FROM_BYTES = 512;
 
+/** The test of the module gives about this much to the portable CRC. */
+const LOAD_AFTER_BYTES = 64 * 1024;
+
 /** Lengths around which implementations switch between loops. */
 const PROBE_BYTES = [0, 1, 7, 8, 9, 255, 512, 1_025, 70_001];
 
@@ -56,4 +59,20 @@ export function fastestCrc32c(module: unknown = load()): Crc32c {
   const crc32c = native as Crc32c;
   return (bytes, seed = 0) =>
     bytes.length < NATIVE_FROM_BYTES ? portable(bytes, seed) : crc32c(bytes, seed);
+}
+
+/** Returns a CRC that loads and tests the fastest one only when enough bytes have come to repay that. */
+export function deferredCrc32c(loadFastest: () => Crc32c = fastestCrc32c): Crc32c {
+  let fastest: Crc32c | undefined;
+  let seenBytes = 0;
+  return (bytes, seed = 0) => {
+    if (fastest === undefined) {
+      seenBytes += bytes.length;
+      if (seenBytes < LOAD_AFTER_BYTES) {
+        return portable(bytes, seed);
+      }
+      fastest = loadFastest();
+    }
+    return fastest(bytes, seed);
+  };
 }

@@ -11,11 +11,12 @@ import { type Codec, unpooled } from "./compression/codec.js";
 import { gzip } from "./compression/gzip.js";
 import { nativeZstd } from "./compression/native-zstd.js";
 import { PortableZstd } from "./compression/portable-zstd.js";
-import { fastestCrc32c } from "./native-crc32c.js";
+import { deferredCrc32c } from "./native-crc32c.js";
 import { plain } from "./plain-bytes.js";
 import { runLimited } from "./run-limited.js";
 
 const derive = promisify(pbkdf2);
+const crc32c = deferredCrc32c();
 
 const none: Codec = {
   compress: async (bytes) => bytes,
@@ -29,7 +30,7 @@ const none: Codec = {
 
 class NodeCompute implements ServerCompute {
   readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
-  readonly crc32c = fastestCrc32c();
+  readonly crc32c = crc32c;
   readonly runLimited = runLimited;
   readonly aes256Gcm = aes256GcmOf({
     createCipheriv: (algorithm, key, nonce) => createCipheriv(algorithm, key, nonce),

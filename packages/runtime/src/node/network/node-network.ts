@@ -6,7 +6,6 @@ import { nodeContexts } from "../node-contexts.js";
 import { assertUsable } from "../tls/tls-dial.js";
 import type { TlsTrust } from "../tls/tls-trust.js";
 import { createDial } from "./dial.js";
-import { listen } from "./listen.js";
 
 /** Memory of lent messages that is kept for the next ones, in both directions. */
 const FREE_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
@@ -21,7 +20,8 @@ export function createNodeNetwork(trust?: TlsTrust): ListeningNetwork {
   return {
     // A socket outlives the request that has opened it, so it must not keep that request's context.
     dial: (...args) => nodeContexts.detached(() => dial(...args)),
-    listen: (options) => listen(options, messages),
+    // A client never loads the server's side.
+    listen: async (options) => (await import("./listen.js")).listen(options, messages),
   };
 }
 

@@ -2,7 +2,6 @@
 // what it signs. One fixed shape each, on the curve P-256. Libraries for it are 20 packages, or
 // know no curves.
 
-import assert from "node:assert";
 import {
   createHash,
   createPrivateKey,
@@ -140,7 +139,9 @@ function ipv6Bytes(host: string): Buffer {
  */
 function subjectOf(certificate: string): Buffer {
   const subject = fieldsOf(new X509Certificate(certificate).raw)[5];
-  assert(subject !== undefined, "a certificate has a subject");
+  if (subject === undefined) {
+    throw new Error("cannot read the certificate, because it has no subject");
+  }
   return subject;
 }
 

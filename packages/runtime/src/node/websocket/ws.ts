@@ -6,7 +6,7 @@ import { removeTemporaryRequire } from "./temporary-require.js";
 
 // This comment keeps the import sorter from moving `ws` up.
 
-import { WebSocket, WebSocketServer } from "ws";
+import { WebSocket, WebSocketServer } from "#ws";
 
 removeTemporaryRequire();
 

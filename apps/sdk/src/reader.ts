@@ -1,0 +1,111 @@
+/**
+ * A light client for a page that only reads. It has no producer, admin client, queue or schema.
+ * @packageDocumentation
+ */
+
+// First of all: the classes below use the symbol that this defines.
+import "./async-dispose.js";
+
+import type { ConsumerOptions, ReaderCloseOptions } from "@millrace/client-consumer";
+import { GRACE_MS, LoopConsumer } from "@millrace/client-consumer/internal";
+import {
+  ClusterClient,
+  clusterClientHabits,
+  clusterClientOptions,
+  copyOptions,
+  type Duration,
+  type OptionTable,
+  optional,
+  readOptions,
+  refusal,
+} from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
+import { createBrowserRuntime } from "@millrace/runtime/browser";
+import { Children, clientCloseOptions, closedError } from "./children.js";
+import type { MillraceOptions } from "./client.js";
+import { loggerOf, loggerRule } from "./logger-option.js";
+
+export type { ConsumerBatch, ConsumerOptions, ConsumerRecord } from "@millrace/client-consumer";
+export { isMillraceError, MillraceError } from "@millrace/protocol";
+export type { LoopConsumer };
+
+/** Options of a reader. */
+export type ReaderOptions<Time = number> = Omit<MillraceOptions<Time>, "tls" | "tracing">;
+
+const readerOptions = {
+  ...clusterClientOptions,
+  logger: optional(loggerRule),
+  runtime: optional(clusterClientOptions.runtime),
+} satisfies OptionTable<ReaderOptions<Duration>>;
+
+/** A client of one cluster that only creates consumers. It uses the platform's own `WebSocket`. */
+export class MillraceReader implements AsyncDisposable {
+  readonly #cluster: ClusterClient;
+  readonly #consumers = new Children();
+  #closed: Promise<void> | undefined;
+
+  /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
+  constructor(options: string | readonly string[] | ReaderOptions<Duration>) {
+    const isAddress = typeof options !== "object" || Array.isArray(options);
+    const warnings: string[] = [];
+    const {
+      logger,
+      runtime = createBrowserRuntime(),
+      ...rest
+    } = readOptions(
+      isAddress ? { bootstrap: options } : options,
+      readerOptions,
+      clusterClientHabits,
+      (message) => warnings.push(message),
+    );
+    this.#cluster = new ClusterClient({
+      ...rest,
+      // The cluster client must see whether the user has set it.
+      requestTimeoutMs: Object(options).requestTimeoutMs,
+      runtime: logger ? { ...runtime, logger: loggerOf(logger, runtime.clock) } : runtime,
+    });
+    for (const warning of warnings) {
+      warnerOf(this.#cluster.runtime.logger)(warning);
+    }
+  }
+
+  /**
+   * Creates a consumer for `for await` loops. It has every method of a `Consumer` except `run`.
+   * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
+   */
+  consumer(options: ConsumerOptions<Duration>): LoopConsumer {
+    if (this.#closed !== undefined) {
+      throw closedError();
+    }
+    if (Object(options).mode !== undefined) {
+      throw refusal('mode: a reader cannot work on a queue; use Millrace from "millrace"');
+    }
+    return this.#consumers.add(
+      new LoopConsumer({ ...copyOptions(options), client: this.#cluster }),
+    );
+  }
+
+  /** Closes the consumers, and then the connections. Calling it again is harmless. */
+  async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
+    const limits = readOptions(
+      options,
+      clientCloseOptions,
+      {},
+      warnerOf(this.#cluster.runtime.logger),
+    );
+    this.#closed ??= this.#close(limits);
+    await this.#closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close({ loopTimeoutMs = GRACE_MS, timeoutMs }: ReaderCloseOptions): Promise<void> {
+    const errors = await this.#consumers.close({ loopTimeoutMs, timeoutMs });
+    await this.#cluster.close();
+    if (errors.length > 0) {
+      throw errors[0];
+    }
+  }
+}
