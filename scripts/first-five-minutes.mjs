@@ -135,10 +135,28 @@ async function useTools(shell, url) {
   await type(shell, "npm install --save-dev jest@30 jest-environment-jsdom@30 esbuild@0 vite@8");
   await type(shell, "npx --no-install jest --runInBand", "7 passed");
 
+  await compileAndBundle(shell, "bundled.mts");
+
+  await type(shell, "npx --no-install vite build");
+  const server = await StaticServer.start(join(shell.folder, "dist"));
+  server.connectTo = url;
+  try {
+    const address = `http://127.0.0.1:${server.port}/?broker=${url}`;
+    await timed("the page, in a browser", () => look(address, "li", 2), "hello,hello from a page");
+  } finally {
+    await server[Symbol.asyncDispose]();
+  }
+}
+
+/**
+ * Checks a program's types, and runs its bundles, in both module formats.
+ * @param {Shell} shell @param {string} program
+ */
+async function compileAndBundle(shell, program) {
   const tsc = `node "${join(root, "node_modules/typescript/bin/tsc")}" --noEmit --strict --skipLibCheck --target es2022`;
-  await shell.run("cp bundled.mts commonjs.cts");
+  await shell.run(`cp ${program} commonjs.cts`);
   await timed("tsc, as an ES module and as CommonJS", () =>
-    shell.run(`${tsc} --module nodenext bundled.mts commonjs.cts`),
+    shell.run(`${tsc} --module nodenext ${program} commonjs.cts`),
   );
 
   for (const [format, ending] of [
@@ -150,19 +168,9 @@ async function useTools(shell, url) {
     const options = `--bundle --platform=node --format=${format} --outfile=${bundle}`;
     await type(
       shell,
-      `npx --no-install esbuild bundled.mts ${options} && node ${bundle}`,
+      `npx --no-install esbuild ${program} ${options} && node ${bundle}`,
       "stored at 0: paid",
     );
-  }
-
-  await type(shell, "npx --no-install vite build");
-  const server = await StaticServer.start(join(shell.folder, "dist"));
-  server.connectTo = url;
-  try {
-    const address = `http://127.0.0.1:${server.port}/?broker=${url}`;
-    await timed("the page, in a browser", () => look(address, "li", 2), "hello,hello from a page");
-  } finally {
-    await server[Symbol.asyncDispose]();
   }
 }
 
@@ -177,6 +185,8 @@ async function useSdkAlone(url) {
     .reduce((sum, { name, parentPath }) => sum + statSync(join(parentPath, name)).size, 0);
   assert(bytes <= SDK_BYTES_MAX, `the SDK alone installs ${bytes} bytes`);
   await type(shell, 'node flights.mjs check "$FLIGHTS"', "200000 flights read");
+  await type(shell, "npm install --save-dev esbuild@0");
+  await compileAndBundle(shell, "sdk-alone.mts");
 }
 
 /** @param {string} name */
