@@ -29,6 +29,7 @@ import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
 import * as history from "./messages/history.js";
 import * as jobs from "./messages/jobs.js";
+import * as keys from "./messages/keys.js";
 import * as mirrorCuts from "./messages/mirror-cuts.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
@@ -99,6 +100,7 @@ function modules(): MessageModule[] {
     topics,
     produce,
     fetch: fetchMessages,
+    keys,
     groups,
     queues,
     "queue-control": queueControl,

@@ -2,6 +2,7 @@
 
 import type { ApiName } from "@millrace/kafka-protocol";
 import * as balancing from "../features/balancing/operations.js";
+import * as keys from "../features/keys/operations.js";
 import * as mirrors from "../features/mirrors/operations.js";
 import * as objectStorage from "../features/object-storage/operations.js";
 import * as shareGroups from "../features/queues/kafka/operations.js";
@@ -18,7 +19,7 @@ import type { KafkaOperation } from "../kafka/translation/handler.js";
 
 /** The handlers of features cannot run from here, because they lack their services. */
 export const nativeOperations: NativeOperations = withCore(
-  Object.assign({}, ...[balancing, mirrors, objectStorage, queues, registry, scheduling]),
+  Object.assign({}, ...[balancing, keys, mirrors, objectStorage, queues, registry, scheduling]),
 );
 
 export const kafkaOperations: { readonly [N in ApiName]: KafkaOperation<N, never> } = Object.assign(
