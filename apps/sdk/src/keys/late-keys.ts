@@ -15,6 +15,14 @@ export interface LateKeysOptions {
 
 const ignore = (): void => {};
 
+let requests: Promise<typeof import("./requests/index.js")> | undefined;
+
+/** A simulation calls it first, because virtual time does not wait for an import. */
+export function loadKeyRequests(): NonNullable<typeof requests> {
+  requests ??= import("./requests/index.js");
+  return requests;
+}
+
 export class LateKeys {
   readonly warn: Warn;
   readonly #options: LateKeysOptions;
@@ -28,7 +36,9 @@ export class LateKeys {
   /** @throws MillraceError `CLOSED` */
   load(): Promise<KeyRequests> {
     const cluster = this.#options.cluster();
-    this.#loaded ??= import("./requests/index.js").then(({ createKeyRequests }) => createKeyRequests(cluster, this.#options.aroundSend));
+    this.#loaded ??= loadKeyRequests().then(({ createKeyRequests }) =>
+      createKeyRequests(cluster, this.#options.aroundSend),
+    );
     return this.#loaded;
   }
 

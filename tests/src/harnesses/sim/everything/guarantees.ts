@@ -9,6 +9,7 @@ export type Guarantee =
   | "Consumers read only committed records"
   | "A group processes every record"
   | "A transaction is whole"
+  | "A key is linearizable"
   | "A queue finishes every job"
   | "A queue keeps its pause and its rate limit"
   | "A healthy worker keeps its job"

@@ -23,8 +23,10 @@ import { Clusters } from "./clusters.js";
 import { demand, demandSoon, type Fork } from "./guarantees.js";
 import type { Plan } from "./plan.js";
 import { Storms } from "./storm.js";
+import { ACCOUNTS, Bank } from "./users/bank.js";
 import { CLAIMS, Claims, ENFORCED } from "./users/claims.js";
 import { Debouncer, REINDEX } from "./users/debouncer.js";
+import { GUESTS, GuestBook } from "./users/guest-book.js";
 import { Mailers } from "./users/mailers.js";
 import { OFFERS, Offers } from "./users/offers.js";
 import { PrintShop, printTopics } from "./users/print-shop.js";
@@ -41,7 +43,7 @@ const tiered = {
   "segment.bytes": "800",
 };
 const compacted = { "cleanup.policy": "compact", "segment.ms": "3000" };
-const userTopics = [CARTS, ITEMS, REINDEX, OFFERS, NUDGES, CLAIMS, ...printTopics];
+const userTopics = [ACCOUNTS, CARTS, ITEMS, REINDEX, OFFERS, NUDGES, CLAIMS, ...printTopics];
 const shopTopics = [
   "orders",
   "debits",
@@ -57,7 +59,7 @@ const shopTopics = [
   "totals",
 ];
 /** The other topics have one partition. */
-const withTwoPartitions = ["orders", "debits"];
+const withTwoPartitions = ["orders", "debits", ACCOUNTS];
 /** An immediate promotion keeps the delayed records that are this much older than its records. */
 const DELAYED_LAG_MS = 10_000;
 
@@ -128,12 +130,14 @@ export class World {
         active.admin.createTopic(name, {
           partitions: withTwoPartitions.includes(name) ? 2 : 1,
           config: {
-            ...(tieredTopics.includes(name) && tiered),
+            ...(tieredTopics.includes(name === ACCOUNTS ? "debits" : name) && tiered),
             ...(name === CLAIMS && !isOld && ENFORCED),
           },
         }),
       ),
-      active.admin.createTopic("settings", { partitions: 1, config: compacted }),
+      ...this.#compactedTopics.map((name) =>
+        active.admin.createTopic(name, { partitions: 1, config: compacted }),
+      ),
     ]);
     this.#startApplications(active);
     await this.clusters.startStandby(standbyNodes);
@@ -161,7 +165,7 @@ export class World {
   async awaitMirror({ withGroups = false }: { withGroups?: boolean } = {}): Promise<void> {
     const { active, standby } = this.clusters;
     const ends = new Map<string, number[]>();
-    for (const topic of [...this.topics, "settings"]) {
+    for (const topic of [...this.topics, ...this.#compactedTopics]) {
       ends.set(topic, await active.endOffsets(topic));
     }
     await this.checker.eventually(async () => {
@@ -224,12 +228,18 @@ export class World {
     await clusters.restoreAny();
   }
 
+  get #compactedTopics(): string[] {
+    return this.plan.hasUsers ? ["settings", GUESTS] : ["settings"];
+  }
+
   #addUsers(context: Context): void {
     this.producers.push(
       new Webhooks(context, "webhooks"),
       new Splitter(context, "splitter"),
       new Debouncer(context, "debouncer"),
       new Offers(context, "offers"),
+      new Bank(context, "bank"),
+      new GuestBook(context, "guest-book"),
       new Reminders(context, "reminders"),
       // Older brokers refuse to enforce a schema.
       ...(this.plan.isOld ? [] : [new Claims(context, "claims")]),
