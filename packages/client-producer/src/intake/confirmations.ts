@@ -23,6 +23,8 @@ interface TargetPartition {
 
 interface Question {
   readonly recordId: string;
+  /** The envelope's offset; -1 if it is unknown. */
+  readonly offset: number;
   resolve(holder: Holder): void;
   reject(error: unknown): void;
 }
@@ -37,11 +39,11 @@ export class Confirmations {
     this.#options = options;
   }
 
-  holderOf(targetPartition: TargetPartition, recordId: string): Promise<Holder> {
+  holderOf(targetPartition: TargetPartition, recordId: string, offset: number): Promise<Holder> {
     return new Promise((resolve, reject) => {
       const name = `${targetPartition.partition} ${targetPartition.topicId}`;
       const queue = this.#queues.get(name) ?? [];
-      queue.push({ recordId, resolve, reject });
+      queue.push({ recordId, offset, resolve, reject });
       if (!this.#queues.has(name)) {
         this.#queues.set(name, queue);
         void this.#drain(name, targetPartition, queue);
@@ -59,9 +61,8 @@ export class Confirmations {
     };
     while (queue.length > 0) {
       const questions = queue.splice(0, LISTED_SCHEDULED_MAX);
-      const recordIds = questions.map(({ recordId }) => recordId);
       try {
-        const holders = await client.retry(() => this.#ask(targetPartition, recordIds), patience);
+        const holders = await client.retry(() => this.#ask(targetPartition, questions), patience);
         for (const [index, { resolve }] of questions.entries()) {
           resolve(holders[index] ?? null);
         }
@@ -76,7 +77,7 @@ export class Confirmations {
 
   async #ask(
     targetPartition: TargetPartition,
-    recordIds: readonly string[],
+    questions: readonly Question[],
   ): Promise<readonly Holder[]> {
     const { client, signal } = this.#options;
     const { partitions } = await client.metadata.topic(SCHEDULED_TOPIC, { signal });
@@ -84,7 +85,11 @@ export class Confirmations {
     if (nodeId < 0) {
       throw new MillraceError("LEADER_NOT_AVAILABLE");
     }
-    const request = { ...targetPartition, recordIds };
+    const request = {
+      ...targetPartition,
+      recordIds: questions.map(({ recordId }) => recordId),
+      offsets: questions.map(({ offset }) => offset),
+    };
     const { body } = await client.request({ nodeId }, "confirmScheduled", request, { signal });
     if (body.isUnchecked === true) {
       this.#onUnchecked();

@@ -189,7 +189,7 @@ export class Envelopes {
       return undefined;
     }
     const targetPartition = { partition: envelope.partition ?? 0, topicId };
-    const holder = await this.#confirmations.holderOf(targetPartition, claim.recordId);
+    const holder = await this.#confirmations.holderOf(targetPartition, claim.recordId, offset);
     const isOwn = holder?.token === tokenOf(envelope.key as Uint8Array);
     if (holder === null || isOwn || (offset >= 0 && holder.offset > offset)) {
       return undefined;

@@ -122,12 +122,17 @@ export const findScheduledResponse = withOptional(
   "topicEnds",
 );
 
-export const confirmScheduledRequest = map({
-  /** The partition of `__millrace_scheduled` that has acknowledged the envelopes. */
-  partition: count,
-  topicId,
-  recordIds: array(envelopeName, LISTED_SCHEDULED_MAX),
-});
+export const confirmScheduledRequest = withOptional(
+  map({
+    /** The partition of `__millrace_scheduled` that has acknowledged the envelopes. */
+    partition: count,
+    topicId,
+    recordIds: array(envelopeName, LISTED_SCHEDULED_MAX),
+    /** The offset of each id's envelope, or -1. With it, a duplicate learns of a holder that has just been replaced or cancelled. */
+    offsets: sparse(array(integer(-1), LISTED_SCHEDULED_MAX), []),
+  }),
+  "offsets",
+);
 
 export const confirmScheduledResponse = withOptional(
   map({

@@ -1,8 +1,9 @@
 // Delayed jobs whose id an earlier job has. The simulation suite job-answers has found these cases.
 
-import { defineQueue, json } from "millrace";
+import { defineQueue, json, Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
+import { SimulatedQueue } from "./simulated-queue.js";
 
 const reports = defineQueue("reports", { result: json() });
 const id = "report";
@@ -65,3 +66,31 @@ it.each([0, 3_600_000])(
       expect(await prod.read("reports")).toHaveLength(accepted);
     }),
 );
+
+it("reports a duplicate of a job that is replaced in the same moment", () =>
+  simulated(async ({ client }) => {
+    const queue = client.queue(reports);
+    await queue.add("May", { ...later, replace: true });
+    await queue.add("other", { ...later, id: "other" });
+    const [june] = await Promise.all([
+      queue.add("June", later),
+      queue.add("July", { ...later, replace: true }),
+    ]);
+    expect(june.duplicate).toBe(true);
+  }));
+
+it("hurries a delayed job that is replaced during the call", () =>
+  SimulatedQueue.run({ nodes: 3 }, async ({ simulation, site }) => {
+    const runtime = simulation.node("shop").runtime();
+    await using client = new Millrace({ runtime, bootstrap: site.host.urls });
+    const queue = client.queue(reports);
+    for (let step = 0; step < 60; step++) {
+      const options = { id: `report-${step}`, delayMs: "10m", replace: true };
+      await queue.add("May", options);
+      const [isHurried] = await Promise.all([
+        simulation.sleep(step / 20).then(() => queue.retryNow(options.id)),
+        simulation.sleep(1).then(() => queue.add("June", options)),
+      ]);
+      expect(isHurried, options.id).toBe(true);
+    }
+  }));

@@ -111,15 +111,20 @@ export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBro
   authorize: { topic: "write", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
   quota: "time",
-  async handle(broker, { partition, recordIds, topicId }, { access }) {
-    const { records } = await broker.schedulers.of(partition);
+  async handle(broker, { offsets, partition, recordIds, topicId }, { access }) {
+    const { labelled, records } = await broker.schedulers.of(partition);
     const { holders: entries, isUnchecked } = await inTime(
       broker,
       records.confirm(topicId, recordIds),
     );
     const isRestricted = access.keyPrefixes(topicId) !== undefined;
     const keys = await records.keysOf(isRestricted ? entries.flatMap((entry) => entry ?? []) : []);
-    const holders = entries.map((entry) => {
+    const holders = entries.map((holder, index) => {
+      const sent = { topicId, recordId: recordIds[index], offset: offsets?.[index] ?? -1 };
+      const entry = labelled.names.duplicates.formerHolder(sent, holder) ?? holder;
+      if (entry !== holder && isRestricted) {
+        return HIDDEN_HOLDER;
+      }
       if (entry === undefined) {
         return null;
       }

@@ -32,6 +32,7 @@ export async function changeJobsOfId(
   const { broker, topic } = reader;
   const tally = { count: 0 };
   let isInDoubt = false;
+  let missedToken: string | undefined;
   demandOwn(broker, topic);
   try {
     for (let looks = 0; looks < LOOKS_MAX; looks++) {
@@ -42,6 +43,11 @@ export async function changeJobsOfId(
       const isMissed =
         delayed !== undefined &&
         !(await changeDelayed(broker, { change, topicId: topic.topicId }, delayed, tally));
+      if (isMissed && change !== jobChanges.remove && delayed.token !== missedToken) {
+        // Another job may have replaced it since the look.
+        missedToken = delayed.token;
+        continue;
+      }
       await changeStored(reader, change, unfinished, tally);
       // A job whose delivery has begun is due already, so only a removal has to follow it.
       const mayHaveMore = isMissed || unfinished.length >= LISTED_JOBS_MAX - 1;
@@ -73,7 +79,7 @@ function demandRights(
   }
 }
 
-/** Removes a delayed job, or makes it due. Resolves to false if its delivery has begun. */
+/** Removes a delayed job, or makes it due. Resolves to false if it is gone, or its delivery has begun. */
 export async function changeDelayed(
   broker: QueueBroker,
   { change, topicId }: { readonly change: number; readonly topicId: TopicId },

@@ -24,6 +24,8 @@ export interface Doubt {
 export interface Loser {
   readonly entry: EntryHead;
   readonly outcome?: "cancelled" | "replaced" | "duplicate" | "differing_duplicate";
+  /** For a duplicate: the entry that has its id. */
+  readonly first?: EntryHead;
 }
 
 export interface Circumstances {
@@ -39,6 +41,7 @@ const rankOf = ({ label }: EntryHead): number => (label?.origin ? 0 : 1);
 
 const duplicateOf = (first: EntryHead, entry: EntryHead): Loser => ({
   entry,
+  first,
   outcome:
     (first.checksum ?? entry.checksum) === entry.checksum ? "duplicate" : "differing_duplicate",
 });

@@ -27,6 +27,7 @@ import {
   type Loser,
   type Verdict,
 } from "./conflicts.js";
+import { DroppedDuplicates } from "./dropped-duplicates.js";
 import { NameIndex } from "./name-index.js";
 import type { ReceiptChecks } from "./receipt-checks.js";
 
@@ -34,6 +35,7 @@ const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
 
 export class Names {
   readonly cancelled: CancelledIds;
+  readonly duplicates = new DroppedDuplicates();
   readonly #context: SchedulerContext;
   readonly #checks: ReceiptChecks;
   /** The delivered records whose receipts the index has not read yet. */
@@ -128,7 +130,10 @@ export class Names {
         tombstoneOf(entry),
       ]),
     );
-    for (const { entry, outcome } of losers) {
+    for (const { entry, first, outcome } of losers) {
+      if (first !== undefined) {
+        this.duplicates.add(entry.offset, first);
+      }
       sectionAt(entry.offset)?.remove(entry.offset);
       if (outcome !== undefined) {
         count(entry.topicId, outcome);
