@@ -1,7 +1,6 @@
 // The table of APIs: key, versions, and the schemas of both directions. Kafka's keys where Kafka has the API.
 
 import { direct } from "./cbor/direct.js";
-import * as keys from "./messages/keys.js";
 import * as acls from "./messages/acls.js";
 import * as backups from "./messages/backups.js";
 import * as balance from "./messages/balance.js";
@@ -14,6 +13,7 @@ import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
 import * as history from "./messages/history.js";
 import * as jobs from "./messages/jobs.js";
+import * as keys from "./messages/keys.js";
 import * as mirrorCuts from "./messages/mirror-cuts.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
@@ -363,9 +363,24 @@ export const apis = {
     mirrorCuts.followScheduleResponse,
   ),
   readKey: forClients(1180, direct(keys.readKeyRequest), direct(keys.readKeyResponse), "response"),
-  appendKeys: forClients(1181, direct(keys.appendKeysRequest), direct(keys.appendKeysResponse), "request"),
-  produceExpecting: forClients(1182, keys.produceExpectingRequest, produceMessages.produceResponse, "request"),
-  fetchKeys: forClients(1183, direct(keys.fetchKeysRequest), direct(keys.fetchKeysResponse), "response"),
+  appendKeys: forClients(
+    1181,
+    direct(keys.appendKeysRequest),
+    direct(keys.appendKeysResponse),
+    "request",
+  ),
+  produceExpecting: forClients(
+    1182,
+    keys.produceExpectingRequest,
+    keys.produceExpectingResponse,
+    "request",
+  ),
+  fetchKeys: forClients(
+    1183,
+    direct(keys.fetchKeysRequest),
+    direct(keys.fetchKeysResponse),
+    "response",
+  ),
   checkKeys: forNodes(1184, keys.checkKeysRequest, keys.checkKeysResponse),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),

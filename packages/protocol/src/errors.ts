@@ -229,10 +229,19 @@ export const wireErrors = {
     1110,
     "The schedule's cron expression, time zone, interval or header is invalid.",
   ),
-  VERSION_CONFLICT: row(1120, "The key has another version, and nothing was stored; read it again."),
-  VERSION_LOST: row(1121, "The key's history no longer has that version; read the key from its start."),
+  VERSION_CONFLICT: row(
+    1120,
+    "The key has another version, and nothing was stored; read it again.",
+  ),
+  VERSION_LOST: row(
+    1121,
+    "The key's history no longer has that version; read the key from its start.",
+  ),
   KEY_PENDING: row(1122, "The key waits for a transaction or for its index; try again.", retriable),
-  APPEND_OUTCOME_UNKNOWN: row(1123, "An earlier attempt of the append may have been stored, and removed since."),
+  APPEND_OUTCOME_UNKNOWN: row(
+    1123,
+    "An earlier attempt of the append may have been stored, and removed since.",
+  ),
 } as const satisfies Record<string, WireErrorRow>;
 
 /** Errors of a client's own, never on the wire. */

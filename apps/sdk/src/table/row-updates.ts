@@ -49,7 +49,9 @@ export class RowUpdates {
     const { clock, random } = this.#runtime;
     for (let conflicts = 0; ; conflicts++) {
       const { record, version: expect } = await log.latest({ signal });
-      const value = await change(record === undefined || record.untyped.value === null ? undefined : (record.value as Out));
+      const value = await change(
+        record === undefined || record.untyped.value === null ? undefined : (record.value as Out),
+      );
       try {
         const { version } = await log.append({ value }, { expect, signal });
         return { value, version };

@@ -2,13 +2,13 @@
 // requests.
 
 import type { ApiName as KafkaApiName } from "@millrace/kafka-protocol";
-import { keys } from "./keys/feature.js";
 import type { ApiName } from "@millrace/protocol";
 import type { CoreApiName } from "../handlers/native-operations.js";
 import type { CoreKafkaApiName } from "../kafka/kafka-operations.js";
 import { balancing } from "./balancing/feature.js";
 import type { Feature } from "./feature.js";
 import { httpApi } from "./http-api/feature.js";
+import { keys } from "./keys/feature.js";
 import { mirrors } from "./mirrors/feature.js";
 import { objectStorage } from "./object-storage/feature.js";
 import { queues } from "./queues/feature.js";

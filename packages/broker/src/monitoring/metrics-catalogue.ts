@@ -169,9 +169,13 @@ export const metricsCatalogue = {
   millrace_balancer_planned_moves: gauge("Moves that the balancer on this node has yet to start."),
   millrace_balancer_moves_total: counter("Moves that the balancer on this node has started."),
   millrace_key_reads_total: counter("Reads of a key's history or of its latest record."),
-  millrace_key_appends_total: counter("Appends to a key, by outcome: stored, repeated or conflict."),
+  millrace_key_appends_total: counter(
+    "Appends to a key, by outcome: stored, repeated or conflict.",
+  ),
   millrace_key_readers: gauge("Live reads by key that wait for records, one for each partition."),
-  millrace_key_scanned_bytes_total: counter("Bytes searched for the option keys in topics without key.index."),
+  millrace_key_scanned_bytes_total: counter(
+    "Bytes searched for the option keys in topics without key.index.",
+  ),
   millrace_mirror_problems: gauge("Lasting problems of a mirror on this node, by cause."),
   millrace_mirror_lag_records: gauge("Offsets that a mirror's partitions on this node lack."),
   millrace_mirror_lag_seconds: gauge(

@@ -246,7 +246,9 @@ export class Appender {
       // Retention counts from the append of such a batch, so old records need no warning.
       store: (batch, stored) => {
         names.isOutdated ||= batch !== request.batch;
-        return this.#obstacle(request) ?? this.#write({ ...request, batch }, stored, names, undefined);
+        return (
+          this.#obstacle(request) ?? this.#write({ ...request, batch }, stored, names, undefined)
+        );
       },
     });
     return outcome instanceof Promise ? outcome.catch(refusalOf) : outcome;
@@ -271,7 +273,7 @@ export class Appender {
       return outcome;
     }
     if (!outcome.isDuplicate) {
-this.#target.names.noteAppended(header, outcome, names);
+      this.#target.names.noteAppended(header, outcome, names);
       this.#services.producers.keep(header.producerId, request.writer);
       traffic.appended(header.recordCount, batch.length, nowMs);
     }

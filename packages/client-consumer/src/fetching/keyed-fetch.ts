@@ -3,7 +3,15 @@
 // the consumer see an ordinary response.
 
 import type { Answer, RequestOptions } from "@millrace/client-core";
-import { errorCode, isMillraceError, type NodeId, type Offset, type RequestOf, type ResponseOf, type WireErrorName } from "@millrace/protocol";
+import {
+  errorCode,
+  isMillraceError,
+  type NodeId,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+  type WireErrorName,
+} from "@millrace/protocol";
 import { joined, placeholderBatches } from "@millrace/protocol/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import type { FetchedPartition } from "./fetch-answer.js";
@@ -32,11 +40,23 @@ export class KeyedFetch {
   }
 
   /** @param awaitedOffsets for each partition of the request */
-  async fetch(request: RequestOf<"fetch">, awaitedOffsets: readonly Offset[], options: RequestOptions): Promise<Answer<"fetch">> {
+  async fetch(
+    request: RequestOf<"fetch">,
+    awaitedOffsets: readonly Offset[],
+    options: RequestOptions,
+  ): Promise<Answer<"fetch">> {
     const { partitions } = request;
-    const reads = partitions.map(({ fetchOffset, lastFetchedEpoch: lastEpoch, partition, topicId }, id) => ({
-      id, topicId, partition, keyIndex: -1, fetchOffset, lastEpoch, awaitedOffset: awaitedOffsets[id] ?? -1,
-    }));
+    const reads = partitions.map(
+      ({ fetchOffset, lastFetchedEpoch: lastEpoch, partition, topicId }, id) => ({
+        id,
+        topicId,
+        partition,
+        keyIndex: -1,
+        fetchOffset,
+        lastEpoch,
+        awaitedOffset: awaitedOffsets[id] ?? -1,
+      }),
+    );
     // The first partitions can fill the response, so each comes first in turn.
     reads.push(...reads.splice(0, this.#requestCount++ % reads.length));
     try {
@@ -46,7 +66,10 @@ export class KeyedFetch {
       if (!isMillraceError(error) || !lastingErrors.has(error.code)) {
         throw error;
       }
-      const failure = { errorCode: errorCode(error.code as WireErrorName), errorMessage: error.reason };
+      const failure = {
+        errorCode: errorCode(error.code as WireErrorName),
+        errorMessage: error.reason,
+      };
       const refused = partitions.map((wanted) => ({ ...nothingFor(wanted), ...failure }));
       return { body: { sessionId: 0, partitions: refused }, records: new Uint8Array(0) };
     }
@@ -61,21 +84,51 @@ export class KeyedFetch {
   }
 
   #request(
-    { isolationLevel, maxBytes, maxWaitMs }: Pick<RequestOf<"fetch">, "isolationLevel" | "maxBytes" | "maxWaitMs">,
+    {
+      isolationLevel,
+      maxBytes,
+      maxWaitMs,
+    }: Pick<RequestOf<"fetch">, "isolationLevel" | "maxBytes" | "maxWaitMs">,
     reads: RequestOf<"fetchKeys">["reads"],
     options: RequestOptions,
   ): Promise<Answer<"fetchKeys">> {
-    const body = { sessionId: this.#sessionId, sequence: -1, maxWaitMs, maxBytes, isolationLevel, keys: this.#keys, reads, forgotten: [] };
+    const body = {
+      sessionId: this.#sessionId,
+      sequence: -1,
+      maxWaitMs,
+      maxBytes,
+      isolationLevel,
+      keys: this.#keys,
+      reads,
+      forgotten: [],
+    };
     return this.#client.request({ nodeId: this.#nodeId }, "fetchKeys", body, options);
   }
 
-  #asFetch(asked: readonly FetchPartition[], reports: readonly Report[], records: Uint8Array): Answer<"fetch"> {
+  #asFetch(
+    asked: readonly FetchPartition[],
+    reports: readonly Report[],
+    records: Uint8Array,
+  ): Answer<"fetch"> {
     const chunks: Uint8Array[] = [];
     let end = 0;
     const partitions = reports.map((report): FetchedPartition => {
-      const { errorCode: code, errorMessage, highWatermark, lastEpoch, logStartOffset, nextOffset } = report;
+      const {
+        errorCode: code,
+        errorMessage,
+        highWatermark,
+        lastEpoch,
+        logStartOffset,
+        nextOffset,
+      } = report;
       const wanted = asked[report.id] as FetchPartition;
-      const fetched = { ...nothingFor(wanted), errorCode: code, errorMessage, highWatermark, logStartOffset };
+      const fetched = {
+        ...nothingFor(wanted),
+        errorCode: code,
+        errorMessage,
+        highWatermark,
+        logStartOffset,
+      };
       end += report.recordsLength;
       if (report.isDiverging) {
         return { ...fetched, divergingEpoch: lastEpoch, divergingEndOffset: nextOffset };
@@ -83,8 +136,16 @@ export class KeyedFetch {
       if (code !== 0 || nextOffset <= wanted.fetchOffset) {
         return fetched;
       }
-      const last = { firstOffset: nextOffset - 1, lastOffset: nextOffset - 1, leaderEpoch: lastEpoch, maxTimestamp: -1 };
-      const own = [records.subarray(end - report.recordsLength, end), ...placeholderBatches(last, this.#client.runtime.compute)];
+      const last = {
+        firstOffset: nextOffset - 1,
+        lastOffset: nextOffset - 1,
+        leaderEpoch: lastEpoch,
+        maxTimestamp: -1,
+      };
+      const own = [
+        records.subarray(end - report.recordsLength, end),
+        ...placeholderBatches(last, this.#client.runtime.compute),
+      ];
       chunks.push(...own);
       return { ...fetched, recordsLength: own.reduce((sum, { length }) => sum + length, 0) };
     });

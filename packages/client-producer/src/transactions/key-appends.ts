@@ -21,7 +21,10 @@ export interface Expectation {
 
 /** The result of `client.key`, as a transaction takes it. */
 export interface AppendTarget<Value> {
-  append(records: AppendedRecord<Value> | readonly AppendedRecord<Value>[], options: Expectation): Promise<unknown>;
+  append(
+    records: AppendedRecord<Value> | readonly AppendedRecord<Value>[],
+    options: Expectation,
+  ): Promise<unknown>;
 }
 
 export interface PreparedAppend extends Expectation {
@@ -30,9 +33,12 @@ export interface PreparedAppend extends Expectation {
 
 /** Lets the key check and serialize the records. */
 export function prepareAppend(target: unknown, records: unknown, options: unknown): PreparedAppend {
-  const key: { prepareAppend?(records: unknown, options: unknown): PreparedAppend } = Object(target);
+  const key: { prepareAppend?(records: unknown, options: unknown): PreparedAppend } =
+    Object(target);
   if (key.prepareAppend === undefined) {
-    throw argumentError("append: expected the result of client.key(topic, key) as the first argument");
+    throw argumentError(
+      "append: expected the result of client.key(topic, key) as the first argument",
+    );
   }
   return key.prepareAppend(records, options);
 }
@@ -40,8 +46,12 @@ export function prepareAppend(target: unknown, records: unknown, options: unknow
 export const hasExpectation = ({ expect }: TakenRecord): boolean => expect !== undefined;
 
 /** A transaction holds its keys as bytes. */
-export const expectationsOf = (records: readonly TakenRecord[]): RequestOf<"produceExpecting">["expectations"] =>
-  records.filter(hasExpectation).map(({ expect, key }) => ({ key: key as Uint8Array, expect: expect as string }));
+export const expectationsOf = (
+  records: readonly TakenRecord[],
+): RequestOf<"produceExpecting">["expectations"] =>
+  records
+    .filter(hasExpectation)
+    .map(({ expect, key }) => ({ key: key as Uint8Array, expect: expect as string }));
 
 /**
  * The keys that the members of a shared transaction write. A leader's check leaves out the

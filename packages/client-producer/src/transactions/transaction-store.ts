@@ -391,9 +391,10 @@ export class TransactionStore {
       partitions: targets,
     };
     const conditional = { topicId, partition, timeoutMs, deduplicate, expectations };
-    const { body } = await (expectations.length === 0
-      ? this.#client.request(leader, "produce", plain, how)
-      : this.#client.request(leader, "produceExpecting", conditional, how));
+    const body =
+      expectations.length === 0
+        ? (await this.#client.request(leader, "produce", plain, how)).body
+        : (await this.#client.request(leader, "produceExpecting", conditional, how)).body.response;
     const [entry] = body.partitions;
     if (entry !== undefined && entry.currentLeader !== null) {
       metadata.learnLeader(topicId, partition, entry.currentLeader);

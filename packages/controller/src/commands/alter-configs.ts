@@ -2,7 +2,6 @@
 // stay. A resource changes completely or not at all.
 
 import { applyRecord } from "../image/apply.js";
-import { keyIndexChanges } from "./key-index.js";
 import type { TopicImage } from "../image/metadata-image.js";
 import { copyImage, type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "../image/metadata-record.js";
@@ -25,6 +24,7 @@ import {
   withMinInsync,
 } from "./config-changes.js";
 import { policyFor } from "./effective-policy.js";
+import { keyIndexChanges } from "./key-index.js";
 import { MIN_INSYNC_KEY } from "./replication-defaults.js";
 import { endTiering } from "./tiering.js";
 

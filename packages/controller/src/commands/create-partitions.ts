@@ -1,7 +1,6 @@
 // Adding partitions to topics. There is no way back: records of a removed partition would be lost.
 
 import { type MetadataImage, topicConfig } from "../image/metadata-image.js";
-import { keyIndexProblem } from "./key-index.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { readOnlyReason } from "../mirrors/mirror-entries.js";
 import { needsOf } from "../partitions/capabilities.js";
@@ -21,6 +20,7 @@ import {
   partitionRecords,
   servingProblem,
 } from "./create-topics.js";
+import { keyIndexProblem } from "./key-index.js";
 import { notePartitionsAdded } from "./record-ids.js";
 import { limitedTopics } from "./share-groups.js";
 
@@ -82,7 +82,7 @@ export function createPartitions(
           )
         : (partitionCountProblem(totalCount, partitionCount - partitions.length, context.policy) ??
           limitProblem(name) ??
-keyIndexProblem(image, name) ??
+          keyIndexProblem(image, name) ??
           replicasProblem(image, { added, replicas, factor }) ??
           servingProblem(image, { replicas, replicationFactor }, needs));
     if (problem !== undefined) {

@@ -1,11 +1,11 @@
 // Deleting topics, by name or by id. Internal topics stay.
 
 import type { MetadataImage, TopicImage } from "../image/metadata-image.js";
-import { forgetKeyCheck } from "./key-index.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { pinnedPartitions, unpinRecords } from "../partitions/pins.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "./command.js";
 import { forgetIndexedTopic } from "./indexed-topics.js";
+import { forgetKeyCheck } from "./key-index.js";
 import { forgetPartitionsAdded } from "./record-ids.js";
 
 export interface DeleteTopicsRequest {

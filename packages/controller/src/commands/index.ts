@@ -1,7 +1,6 @@
 // The table of commands: their names, requests and responses.
 
 import { allocateProducerIds } from "./allocate-producer-ids.js";
-import { endKeyCheck } from "./key-index.js";
 import { alterAcls } from "./alter-acls.js";
 import { alterClientQuotas } from "./alter-client-quotas.js";
 import { alterConfigs } from "./alter-configs.js";
@@ -33,6 +32,7 @@ import {
   enableSchedules,
 } from "./enable-features.js";
 import { indexTopic } from "./indexed-topics.js";
+import { endKeyCheck } from "./key-index.js";
 import { alterQueue } from "./queue-objects.js";
 import { alterPartitionReassignments, growInternalTopics } from "./reassign-partitions.js";
 import { enableRecordIds } from "./record-ids.js";

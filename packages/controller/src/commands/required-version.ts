@@ -3,7 +3,6 @@
 // data directory instead.
 
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { KEY_INDEX_KEY } from "./key-index.js";
 import { clusterSettings } from "../image/cluster-settings.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -21,6 +20,7 @@ import {
 } from "../image/metadata-version.js";
 import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { Requirement } from "../image/stored-table.js";
+import { KEY_INDEX_KEY } from "./key-index.js";
 import { DEDUPLICATION_KEY } from "./record-ids.js";
 import { tableOf } from "./stored-tables.js";
 import { TIERING_KEY } from "./tiering.js";

@@ -2,7 +2,6 @@
 // because it could not tell which `metadata.version` the row needs.
 
 import { backupCopies, backupRoundsTable } from "../backups/backup-entries.js";
-import { keyCheckProblems, keyChecks } from "./key-index.js";
 import { restoreParts, restores } from "../backups/restore-entries.js";
 import { clusterSettings } from "../image/cluster-settings.js";
 import {
@@ -28,6 +27,7 @@ import { quotas } from "../security/quotas.js";
 import { tokenTables } from "../security/tokens.js";
 import { users } from "../security/users.js";
 import { indexedTopics } from "./indexed-topics.js";
+import { keyCheckProblems, keyChecks } from "./key-index.js";
 import { queueObjects } from "./queue-objects.js";
 import { partitionsAdded } from "./record-ids.js";
 

@@ -33,6 +33,7 @@ export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export type { StartMovesRequest } from "../commands/balancing.js";
 export { commands } from "../commands/index.js";
 export { isIndexedTopic } from "../commands/indexed-topics.js";
+export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "../commands/key-index.js";
 export { changedQueue, type QueueChange, queueObjects } from "../commands/queue-objects.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
@@ -153,4 +154,3 @@ export {
   withTopics,
 } from "../restore-metadata.js";
 export { aclPrincipals } from "../security/acls.js";
-export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "../commands/key-index.js";

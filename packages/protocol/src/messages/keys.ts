@@ -12,6 +12,7 @@ import {
   safeInteger,
   topicId,
 } from "./fields.js";
+import { produceResponse } from "./produce.js";
 
 const key = bytes(keyLimits.keyBytes);
 const version = text(64);
@@ -93,6 +94,8 @@ export const produceExpectingRequest = map({
   /** The frame's batch, which belongs to a transaction, is stored only if each key has this version apart from that transaction's own records. */
   expectations: array(tuple({ key, expect: version }), keyLimits.entriesPerRequest),
 });
+
+export const produceExpectingResponse = map({ response: produceResponse });
 
 export const fetchKeysRequest = map({
   /** Chosen by the client, for this connection. A request ends the wait of the session's previous one. 0: no session. */

@@ -7,10 +7,10 @@ import { walkRecordHeaders } from "./decode.js";
 import type { BatchHeader } from "./header.js";
 import type { EncodedHeaders } from "./record-id-reader.js";
 import {
-  collectNames,
   collectKeyNames,
-  type NameHeaders,
+  collectNames,
   isBehindNameKey,
+  type NameHeaders,
   type RecordNameCollector,
   readNameHeaders,
 } from "./record-names.js";

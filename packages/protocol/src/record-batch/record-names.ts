@@ -1,9 +1,9 @@
 // The names under which a broker's index finds a record (ADR 47).
 
 import { createTextEncoder } from "@millrace/runtime";
-import { APPEND_ID_HEADER } from "../key-version.js";
 import { JOB_TOKEN_HEADER } from "../job-id.js";
 import { joined } from "../joined.js";
+import { APPEND_ID_HEADER } from "../key-version.js";
 import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../record-id.js";
 import { type EncodedHeaders, isBehind, readIdMark, skipField } from "./record-id-reader.js";
 import type { RecordWalker } from "./record-walker.js";
@@ -48,7 +48,8 @@ const COLON = 0x3a;
 export const requestName = (id: Uint8Array, digest: string): Uint8Array =>
   joined([id, encoder.encode(digest)]);
 
-export const appendName = (key: Uint8Array, appendId: Uint8Array): Uint8Array => joined([key, appendId]);
+export const appendName = (key: Uint8Array, appendId: Uint8Array): Uint8Array =>
+  joined([key, appendId]);
 
 /** Whether the key before the reader's position is that of a header with a name. */
 export const isBehindNameKey = (reader: VarintReader, keyLength: number): boolean =>

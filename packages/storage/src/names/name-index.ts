@@ -3,7 +3,6 @@
 // offset is ever missing, because a query is answered only for a range that the index covers.
 
 import { type BatchHeader, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
-import { ENTRY_BYTES } from "./run-format.js";
 import type { Log } from "../log/log.js";
 import { type LogDependent, logName } from "../state/log-state.js";
 import { FIELDS, HASH, OFFSET, SECOND, secondOf } from "./entries.js";
@@ -14,6 +13,7 @@ import { IndexStore } from "./index-store.js";
 import type { NameTable } from "./name-table.js";
 import type { Matches, NameAge, NameQuery, NameSource } from "./name-types.js";
 import { RunDamage } from "./run-file.js";
+import { ENTRY_BYTES } from "./run-format.js";
 
 /** A resting table for less of the log than this is not worth a file. */
 const STORED_LOG_BYTES_MIN = 256 * 1024;

@@ -12,7 +12,14 @@ export interface KeyRequests {
   readonly watches: KeyWatches;
 }
 
-export function createKeyRequests(cluster: ClusterClient, aroundSend: SendTracer | undefined): KeyRequests {
+export function createKeyRequests(
+  cluster: ClusterClient,
+  aroundSend: SendTracer | undefined,
+): KeyRequests {
   const reads = new KeyReads(cluster);
-  return { reads, appends: new KeyAppends(cluster, aroundSend), watches: new KeyWatches(cluster, reads) };
+  return {
+    reads,
+    appends: new KeyAppends(cluster, aroundSend),
+    watches: new KeyWatches(cluster, reads),
+  };
 }

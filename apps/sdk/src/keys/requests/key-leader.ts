@@ -1,8 +1,21 @@
 // Repeats a request at the leader of a key's partition until it has a lasting answer.
 
-import { AbortSource, abortedError, type ClusterClient, onAbort, type RetryOptions, throwIfAborted } from "@millrace/client-core";
+import {
+  AbortSource,
+  abortedError,
+  type ClusterClient,
+  onAbort,
+  type RetryOptions,
+  throwIfAborted,
+} from "@millrace/client-core";
+import {
+  isMillraceError,
+  MillraceError,
+  type NodeId,
+  partitionForKey,
+  type TopicId,
+} from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { isMillraceError, MillraceError, type NodeId, partitionForKey, type TopicId } from "@millrace/protocol";
 
 /** Requests that wait for a transaction must not use up the credits that its commit needs. */
 export const KEYS_CHANNEL = "keys";
@@ -60,7 +73,12 @@ export async function withDeadline<T>(
   const source = new AbortSource();
   const stopListening = onAbort(signal, () => signal && source.abort(abortedError(signal)));
   const timer = runtime.clock.setTimer(timeoutMs, () =>
-    source.abort(new MillraceError("REQUEST_TIMED_OUT", `no result within ${timeoutMs} ms, because the key's leader is unavailable, or waits for a transaction or its index`)),
+    source.abort(
+      new MillraceError(
+        "REQUEST_TIMED_OUT",
+        `no result within ${timeoutMs} ms, because the key's leader is unavailable, or waits for a transaction or its index`,
+      ),
+    ),
   );
   try {
     return await call(source.signal);

@@ -1,7 +1,14 @@
 // Decodes the records in a response about one key, and gives each its version.
 
 import { ConsumerRecord } from "@millrace/client-consumer";
-import { batchHeaders, isBatchCrcValid, MillraceError, RECORD_BATCH_HEADER_BYTES, type RecordHeader, RecordWalker } from "@millrace/protocol";
+import {
+  batchHeaders,
+  isBatchCrcValid,
+  MillraceError,
+  RECORD_BATCH_HEADER_BYTES,
+  type RecordHeader,
+  RecordWalker,
+} from "@millrace/protocol";
 import { APPEND_ID_HEADER, versionOfRecord } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 
@@ -29,14 +36,21 @@ export class KeyRecord extends ConsumerRecord {
 }
 
 /** @throws MillraceError `CORRUPT_RECORD` */
-export function decodeKeyRecords(batches: Uint8Array, source: RecordSource, compute: Compute): KeyRecord[] {
+export function decodeKeyRecords(
+  batches: Uint8Array,
+  source: RecordSource,
+  compute: Compute,
+): KeyRecord[] {
   const records: KeyRecord[] = [];
   for (const { header, position } of batchHeaders(batches)) {
     if (!isBatchCrcValid(batches, position, compute)) {
       const message = `${source.topic}-${source.partition}@${header.baseOffset}: the CRC of the record batch does not match`;
       throw new MillraceError("CORRUPT_RECORD", message);
     }
-    const payload = batches.subarray(position + RECORD_BATCH_HEADER_BYTES, position + header.sizeBytes);
+    const payload = batches.subarray(
+      position + RECORD_BATCH_HEADER_BYTES,
+      position + header.sizeBytes,
+    );
     for (const walker = new RecordWalker(header, payload); walker.next(); ) {
       records.push(new KeyRecord(source, walker));
     }

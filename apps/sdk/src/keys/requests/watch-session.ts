@@ -16,7 +16,8 @@ const ID_END = 2 ** 31;
 
 type Wanted = RequestOf<"fetchKeys">["reads"][number];
 
-export interface WatchPosition extends Pick<Wanted, "fetchOffset" | "lastEpoch" | "partition" | "topicId"> {
+export interface WatchPosition
+  extends Pick<Wanted, "fetchOffset" | "lastEpoch" | "partition" | "topicId"> {
   readonly key: Uint8Array;
 }
 
@@ -50,7 +51,9 @@ export class WatchSession {
   async next(position: WatchPosition, signal: AbortSignalLike | undefined): Promise<WatchReport> {
     this.#lastId = (this.#lastId + 1) % ID_END;
     const id = this.#lastId;
-    const reported = new Promise<WatchReport>((resolve, reject) => this.#waiters.set(id, { resolve, reject }));
+    const reported = new Promise<WatchReport>((resolve, reject) =>
+      this.#waiters.set(id, { resolve, reject }),
+    );
     this.#unsent.set(id, position);
     this.#plan();
     try {
@@ -88,7 +91,12 @@ export class WatchSession {
     const options = { timeoutMs: WAIT_MS + cluster.requestTimeoutMs, isIdleTimeout: true };
     state.requestsInFlight += 1;
     try {
-      const { body, records } = await cluster.request({ nodeId: this.#nodeId }, "fetchKeys", this.#takeChanges(), options);
+      const { body, records } = await cluster.request(
+        { nodeId: this.#nodeId },
+        "fetchKeys",
+        this.#takeChanges(),
+        options,
+      );
       let end = 0;
       for (const report of body.reads) {
         end += report.recordsLength;
@@ -117,7 +125,15 @@ export class WatchSession {
         break;
       }
       this.#unsent.delete(id);
-      reads.push({ id, topicId, partition, keyIndex: keys.length, fetchOffset, lastEpoch, awaitedOffset: -1 });
+      reads.push({
+        id,
+        topicId,
+        partition,
+        keyIndex: keys.length,
+        fetchOffset,
+        lastEpoch,
+        awaitedOffset: -1,
+      });
       keys.push(key);
     }
     return {

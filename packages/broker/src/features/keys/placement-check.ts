@@ -4,7 +4,14 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { keyCheckProblems, keyChecks } from "@millrace/controller/internal";
-import { MillraceError, type Offset, partitionForKey, type RecordBatch, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import {
+  MillraceError,
+  type Offset,
+  partitionForKey,
+  type RecordBatch,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { PLACEMENT_REMEDY } from "../../partitions/names/key-placement.js";
 import { LedLog, SCAN_BYTES } from "./log/led-log.js";
@@ -17,7 +24,10 @@ const RETRY_MS = 100;
 export type CheckServices = Needs<"controller" | "nodeId" | "nodes" | "partitions" | "runtime">;
 
 /** Checks the next part of a log that this broker leads. */
-export async function checkPart(broker: CheckServices, request: RequestOf<"checkKeys">): Promise<ResponseOf<"checkKeys">> {
+export async function checkPart(
+  broker: CheckServices,
+  request: RequestOf<"checkKeys">,
+): Promise<ResponseOf<"checkKeys">> {
   const partition = broker.partitions.led(request.topicId, request.partition);
   const placement = partition.names.keyPlacement;
   if (placement === undefined) {
@@ -26,7 +36,10 @@ export async function checkPart(broker: CheckServices, request: RequestOf<"check
   const log = new LedLog(partition, broker.runtime);
   const misplacedIn = (batch: RecordBatch): Offset | undefined =>
     [...batch].find(
-      ({ key, offset }) => key !== null && offset >= partition.logStartOffset && partitionForKey(key, placement.partitionCount) !== placement.partition,
+      ({ key, offset }) =>
+        key !== null &&
+        offset >= partition.logStartOffset &&
+        partitionForKey(key, placement.partitionCount) !== placement.partition,
     )?.offset;
   const to = partition.log.logEndOffset;
   let from = Math.max(request.fromOffset, partition.logStartOffset);
@@ -72,7 +85,11 @@ export class PlacementChecks {
     const { controller, runtime } = this.#broker;
     const topicId = controller.image.topicsByName.get(topic)?.topicId ?? "";
     const untilMs = runtime.clock.monotonicMs() + RESULT_WAIT_MS;
-    while (keyChecks.has(controller.image, topicId) && runtime.clock.monotonicMs() < untilMs && !this.#isClosed) {
+    while (
+      keyChecks.has(controller.image, topicId) &&
+      runtime.clock.monotonicMs() < untilMs &&
+      !this.#isClosed
+    ) {
       await runtime.clock.sleep(RETRY_MS);
     }
     return keyCheckProblems.get(controller.image, topicId);
@@ -96,7 +113,11 @@ export class PlacementChecks {
     const work = { operation: "checking the keys for key.index", subject };
     let next = { topicId, partition: 0, fromOffset: 0 };
     let problem: string | null = null;
-    for (let topic = this.#ownTopic(topicId, checkId); topic; topic = this.#ownTopic(topicId, checkId)) {
+    for (
+      let topic = this.#ownTopic(topicId, checkId);
+      topic;
+      topic = this.#ownTopic(topicId, checkId)
+    ) {
       const { partition } = next;
       const leader = topic.partitions[partition]?.leader;
       try {
@@ -105,10 +126,16 @@ export class PlacementChecks {
           await runtime.clock.sleep(RETRY_MS);
           continue;
         }
-        runtime.stalls?.retrying(work, `it has reached offset ${next.fromOffset} of partition ${partition}`);
+        runtime.stalls?.retrying(
+          work,
+          `it has reached offset ${next.fromOffset} of partition ${partition}`,
+        );
         const { body } = await nodes.request(leader, "checkKeys", next, { channel: "record-ids" });
         problem = body.problem;
-        next = body.nextOffset < 0 ? { topicId, partition: partition + 1, fromOffset: 0 } : { topicId, partition, fromOffset: body.nextOffset };
+        next =
+          body.nextOffset < 0
+            ? { topicId, partition: partition + 1, fromOffset: 0 }
+            : { topicId, partition, fromOffset: body.nextOffset };
       } catch (error) {
         runtime.stalls?.retrying(work, error);
         await runtime.clock.sleep(RETRY_MS);

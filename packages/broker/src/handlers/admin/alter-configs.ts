@@ -1,9 +1,9 @@
 // Changing configurations; what may be changed is the controller's decision.
 
-import type { Needs } from "../../broker-services.js";
+import type { AlteredResource } from "@millrace/controller";
 import { KEY_INDEX_KEY } from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/protocol";
-import type { AlteredResource } from "@millrace/controller";
+import type { Needs } from "../../broker-services.js";
 import { settingsText } from "../../requests/audit-texts.js";
 import { clusterResource, topicResource } from "../../requests/authorization.js";
 import type { Resource } from "../../security/access.js";

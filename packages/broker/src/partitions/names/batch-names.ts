@@ -1,8 +1,8 @@
 // Collects the names of a produced batch while it is validated, so that the index need not read it.
 
 import { nameKinds, type RecordNameCollector } from "@millrace/protocol/internal";
-import { demandPlacement, type KeyPlacement } from "./key-placement.js";
 import { type NameHash, PendingNames } from "@millrace/storage/internal";
+import { demandPlacement, type KeyPlacement } from "./key-placement.js";
 
 interface HashedIds {
   lastHashAt(index: number): number | undefined;

@@ -1,10 +1,10 @@
 // A broker's name indexes, and the mark that makes all replicas of a topic keep one.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { VersionBudget } from "./key-heads.js";
 import { isIndexedTopic } from "@millrace/controller/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { NameIndexes } from "@millrace/storage/internal";
+import { VersionBudget } from "./key-heads.js";
 
 /** A controller of an earlier release refuses the mark until it is upgraded. */
 const MARK_RETRY_MS = 30_000;

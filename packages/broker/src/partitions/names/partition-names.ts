@@ -5,14 +5,14 @@
 // A look-up of other records indexes them on demand.
 
 import type { BatchHeader, Offset } from "@millrace/protocol";
-import { KeyHeads } from "./key-heads.js";
-import type { KeyPlacement } from "./key-placement.js";
 import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
 import type { Appended } from "@millrace/storage";
 import { deduplicationSlackMs, type NameIndex } from "@millrace/storage/internal";
 import type { WholeLog } from "../whole-log.js";
 import type { BatchNames } from "./batch-names.js";
 import type { BrokerNames } from "./broker-names.js";
+import { KeyHeads } from "./key-heads.js";
+import type { KeyPlacement } from "./key-placement.js";
 
 /** A follower indexes once a second, and whenever it has stored this many offsets. */
 const FOLLOW_OFFSETS = 1024;
@@ -151,8 +151,8 @@ export class PartitionNames {
     });
     return this.#broker.indexes.open(local, {
       get scheme() {
- return local.config.hasKeyIndex ? keyedRecordNames : recordNames;
-},
+        return local.config.hasKeyIndex ? keyedRecordNames : recordNames;
+      },
       startOffset: () => wholeLog.startOffset,
       committedOffset: () => this.#partition.highWatermark,
       recentSinceMs: () => this.#recentSinceMs(),

@@ -1,8 +1,24 @@
 // Serves a request with several appends. Each succeeds or fails by itself.
 
 import { textBytes } from "@millrace/client-core";
-import { type DecodedRecord, decodeRecords, isMillraceError, MillraceError, RECORD_BATCH_HEADER_BYTES, type RecordInput, type RequestOf, type ResponseOf, type TopicId, validateProducedBatch } from "@millrace/protocol";
-import { APPEND_ID_HEADER, expectationProblem, keyLimits, pasteable } from "@millrace/protocol/internal";
+import {
+  type DecodedRecord,
+  decodeRecords,
+  isMillraceError,
+  MillraceError,
+  RECORD_BATCH_HEADER_BYTES,
+  type RecordInput,
+  type RequestOf,
+  type ResponseOf,
+  type TopicId,
+  validateProducedBatch,
+} from "@millrace/protocol";
+import {
+  APPEND_ID_HEADER,
+  expectationProblem,
+  keyLimits,
+  pasteable,
+} from "@millrace/protocol/internal";
 import type { Log, LogConfig } from "@millrace/storage";
 import type { Answer } from "../../../handlers/base/handler.js";
 import type { Services as ProduceServices } from "../../../handlers/records/produce.js";
@@ -23,7 +39,11 @@ export type AppendServices = ProduceServices & TargetServices & { readonly keyFi
 type Entry = RequestOf<"appendKeys">["appends"][number];
 type Result = ResponseOf<"appendKeys">["results"][number];
 
-export async function appendAll(broker: AppendServices, { appends, timeoutMs }: RequestOf<"appendKeys">, call: Call): Promise<Answer<"appendKeys">> {
+export async function appendAll(
+  broker: AppendServices,
+  { appends, timeoutMs }: RequestOf<"appendKeys">,
+  call: Call,
+): Promise<Answer<"appendKeys">> {
   const sent = recordsOf(broker, appends, call.records);
   const isAlone = appends.length === 1;
   const asker = {
@@ -39,7 +59,7 @@ export async function appendAll(broker: AppendServices, { appends, timeoutMs }: 
     try {
       demandExpectation(call.access, topicId, entry);
       const found = targetOf(broker, topicId, key);
-const target = found instanceof Promise ? await found : found;
+      const target = found instanceof Promise ? await found : found;
       const appendId = textBytes(entry.appendId);
       const records = storedForm(given, key, appendId);
       const append = { key, expect, appendId, isNamed, isRepeat, records };
@@ -66,14 +86,23 @@ const target = found instanceof Promise ? await found : found;
 }
 
 /** A conflict tells something about a key, so the rights are checked before the version. */
-export function demandExpectation(access: Access, topicId: TopicId, { expect, key }: Pick<Entry, "expect" | "key">): void {
+export function demandExpectation(
+  access: Access,
+  topicId: TopicId,
+  { expect, key }: Pick<Entry, "expect" | "key">,
+): void {
   const forbidden = access.topicProblem(topicId);
   if (forbidden !== undefined) {
     throw forbidden;
   }
-  const isAllowed = access.keyPrefixes(topicId)?.some((prefix) => sameBytes(prefix, key.subarray(0, prefix.length)));
+  const isAllowed = access
+    .keyPrefixes(topicId)
+    ?.some((prefix) => sameBytes(prefix, key.subarray(0, prefix.length)));
   if (isAllowed === false) {
-    throw new MillraceError("TOPIC_AUTHORIZATION_FAILED", "the key lacks a prefix that this token allows");
+    throw new MillraceError(
+      "TOPIC_AUTHORIZATION_FAILED",
+      "the key lacks a prefix that this token allows",
+    );
   }
   const problem = expectationProblem(expect, key);
   if (problem !== undefined) {
@@ -81,21 +110,36 @@ export function demandExpectation(access: Access, topicId: TopicId, { expect, ke
   }
 }
 
-function recordsOf({ runtime: { compute } }: AppendServices, appends: readonly Entry[], batch: Uint8Array): DecodedRecord[] {
+function recordsOf(
+  { runtime: { compute } }: AppendServices,
+  appends: readonly Entry[],
+  batch: Uint8Array,
+): DecodedRecord[] {
   const count = appends.reduce((sum, { recordCount }) => sum + recordCount, 0);
   if (count > keyLimits.recordsPerRequest) {
     const message = `the appends have ${count} records, and a request takes ${keyLimits.recordsPerRequest}`;
     throw new MillraceError("INVALID_REQUEST", message);
   }
   const header = validateProducedBatch(batch, 0, { compute, maxMessageBytes: batch.length });
-  if (header.codec !== "none" || header.recordCount !== count || header.sizeBytes !== batch.length) {
-    throw new MillraceError("INVALID_REQUEST", `the appends need one uncompressed batch with ${count} records`);
+  if (
+    header.codec !== "none" ||
+    header.recordCount !== count ||
+    header.sizeBytes !== batch.length
+  ) {
+    throw new MillraceError(
+      "INVALID_REQUEST",
+      `the appends need one uncompressed batch with ${count} records`,
+    );
   }
   return [...decodeRecords(header, batch.subarray(RECORD_BATCH_HEADER_BYTES))];
 }
 
 /** Gives the records their key, and the last one the id. An id that they have from a read is removed. */
-function storedForm(given: readonly DecodedRecord[], key: Uint8Array, appendId: Uint8Array): RecordInput[] {
+function storedForm(
+  given: readonly DecodedRecord[],
+  key: Uint8Array,
+  appendId: Uint8Array,
+): RecordInput[] {
   if (appendId.length === 0) {
     throw new MillraceError("INVALID_REQUEST", "an append needs an id");
   }

@@ -2,7 +2,15 @@
 // topic refuses that batch, each is stored alone, so that only the faulty one fails.
 
 import { errorFromItem } from "@millrace/client-core";
-import { errorName, RECORD_BATCH_HEADER_BYTES, RecordBatchBuilder, type RecordInput, RecordWalker, type ResponseOf, readBatchHeader } from "@millrace/protocol";
+import {
+  errorName,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordBatchBuilder,
+  type RecordInput,
+  RecordWalker,
+  type ResponseOf,
+  readBatchHeader,
+} from "@millrace/protocol";
 import { versionOfRecord } from "@millrace/protocol/internal";
 import { appendBatches, type Services } from "../../../handlers/records/produce.js";
 import type { Observation } from "../../../partitions/names/key-heads.js";
@@ -65,7 +73,10 @@ export class AppendWriter {
     const { partition } = append.target.log;
     const list = this.#waiting.get(partition) ?? [];
     this.#waiting.set(partition, list);
-    const sizeBytes = append.records.reduce((sum, record) => sum + RecordBatchBuilder.estimateBytes(record), 0);
+    const sizeBytes = append.records.reduce(
+      (sum, record) => sum + RecordBatchBuilder.estimateBytes(record),
+      0,
+    );
     return new Promise((resolve, reject) => list.push({ append, sizeBytes, resolve, reject }));
   }
 
@@ -118,7 +129,10 @@ export class AppendWriter {
   }
 
   #batchOf(members: readonly Waiting[]): Uint8Array {
-    const initialBytes = members.reduce((sum, { sizeBytes }) => sum + sizeBytes, RECORD_BATCH_HEADER_BYTES);
+    const initialBytes = members.reduce(
+      (sum, { sizeBytes }) => sum + sizeBytes,
+      RECORD_BATCH_HEADER_BYTES,
+    );
     const builder = new RecordBatchBuilder({ initialBytes });
     for (const { append } of members) {
       for (const record of append.records) {

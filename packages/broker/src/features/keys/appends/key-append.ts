@@ -7,7 +7,13 @@
 //   3. A conflict comes from a confirmed leader, and only after the search for the id.
 
 import { MillraceError, type RecordInput } from "@millrace/protocol";
-import { ANY_VERSION, appendName, nameKinds, parseVersion, versionOfRecord } from "@millrace/protocol/internal";
+import {
+  ANY_VERSION,
+  appendName,
+  nameKinds,
+  parseVersion,
+  versionOfRecord,
+} from "@millrace/protocol/internal";
 import { hasGaps, KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
@@ -41,7 +47,11 @@ export interface AppendResult extends StoredAppend {
 }
 
 /** @throws MillraceError `VERSION_CONFLICT`, `KEY_PENDING`, `APPEND_OUTCOME_UNKNOWN`, and a producer's errors */
-export async function appendToKey(means: AppendMeans, target: KeyTarget, append: SentAppend): Promise<AppendResult> {
+export async function appendToKey(
+  means: AppendMeans,
+  target: KeyTarget,
+  append: SentAppend,
+): Promise<AppendResult> {
   const { appendId, expect, isNamed, key, records } = append;
   const { names } = target.log.partition;
   const keyHash = names.hashOf(key, nameKinds.key);
@@ -59,7 +69,8 @@ export async function appendToKey(means: AppendMeans, target: KeyTarget, append:
       if (typeof next === "object") {
         return next;
       }
-      const stored = next === "store" && (await means.writer.store({ target, records, keyHash, observation }));
+      const stored =
+        next === "store" && (await means.writer.store({ target, records, keyHash, observation }));
       if (stored) {
         // The one change is its own batch. Compaction removes a tombstone, and so changes the version.
         if (!isAny && observation.changes === 1 && records.at(-1)?.value !== null) {
@@ -84,7 +95,10 @@ async function decide(
     return "check again";
   }
   const { highWatermark, topic } = log.partition;
-  const first = await new KeySearch(log, new KeySet([key]), asker.patienceMs).appended(key, appendId);
+  const first = await new KeySearch(log, new KeySet([key]), asker.patienceMs).appended(
+    key,
+    appendId,
+  );
   if (first !== undefined && first.offset < highWatermark) {
     return { version: versionOfRecord(first, origin), warning: null, isDuplicate: true };
   }
@@ -95,7 +109,8 @@ async function decide(
   if (verdict === "mismatch") {
     await confirmLeader(broker, log);
   }
-  const isInDoubt = verdict === "mismatch" ? isRepeat || isNamed : isRepeat && expect === ANY_VERSION;
+  const isInDoubt =
+    verdict === "mismatch" ? isRepeat || isNamed : isRepeat && expect === ANY_VERSION;
   if (isInDoubt && (await mayBeRemoved(log, append))) {
     const message = `an earlier attempt of this append may have been stored, because topic ${topic} has removed recent records. Read the key to see its state, and give the topic a longer min.compaction.lag.ms or retention`;
     throw new MillraceError("APPEND_OUTCOME_UNKNOWN", message);
@@ -107,7 +122,10 @@ async function decide(
 }
 
 /** Whether the log lacks records at offsets where an earlier attempt could have been stored. */
-async function mayBeRemoved(log: LedLog, { expect, isRepeat, records }: SentAppend): Promise<boolean> {
+async function mayBeRemoved(
+  log: LedLog,
+  { expect, isRepeat, records }: SentAppend,
+): Promise<boolean> {
   const { compactedTo, partition, runtime } = log;
   const earliest = (parseVersion(expect)?.offset ?? -1) + 1;
   if (isRepeat && earliest > 0 && earliest < partition.logStartOffset) {

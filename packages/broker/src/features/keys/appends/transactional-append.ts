@@ -10,6 +10,7 @@ import {
   isMillraceError,
   MillraceError,
   type RequestOf,
+  type ResponseOf,
   readBatchHeader,
 } from "@millrace/protocol";
 import { ANY_VERSION, nameKinds } from "@millrace/protocol/internal";
@@ -34,22 +35,21 @@ export async function appendInTransaction(
   request: Request,
   call: Call,
 ): Promise<Answer<"produceExpecting">> {
-  try {
-    return await checkAndAppend(broker, request, call);
-  } catch (error) {
+  const produced = await checkAndAppend(broker, request, call).catch((error: unknown) => {
     if (!isMillraceError(error)) {
       throw error;
     }
     const { error: name, message } = wireErrorOf(error);
-    return { body: { partitions: [refuse({ ...request, recordsLength: 0 }, name, message)] } };
-  }
+    return refuse({ ...request, recordsLength: 0 }, name, message);
+  });
+  return { body: { response: { partitions: [produced] } } };
 }
 
 async function checkAndAppend(
   broker: AppendServices,
   request: Request,
   call: Call,
-): Promise<Answer<"produceExpecting">> {
+): Promise<ResponseOf<"produce">["partitions"][number]> {
   const { deduplicate, partition, timeoutMs, topicId } = request;
   const target = await targetOfAll(broker, request, call);
   const header = readBatchHeader(call.records);
@@ -91,10 +91,10 @@ async function checkAndAppend(
       if (produced?.errorCode === 0) {
         broker.keyFigures.appends[areMet ? "stored" : "repeated"] += expectations.length;
         const errorMessage = produced.errorMessage ?? retentionWarning(log);
-        return { body: { partitions: [{ ...produced, errorMessage }] } };
+        return { ...produced, errorMessage };
       }
       if (produced !== undefined && produced.errorCode !== errorCode("KEY_PENDING")) {
-        return { body: { partitions: [produced] } };
+        return produced;
       }
     } finally {
       for (const observation of observations) {

@@ -2,7 +2,12 @@
 // of the key shows no change. A mismatch is final, because it rests on a committed record.
 
 import { type BatchHeader, MillraceError, type Offset } from "@millrace/protocol";
-import { ANY_VERSION, NO_VERSION, parseVersion, versionOfRecord } from "@millrace/protocol/internal";
+import {
+  ANY_VERSION,
+  NO_VERSION,
+  parseVersion,
+  versionOfRecord,
+} from "@millrace/protocol/internal";
 import { type BatchFacts, KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";
@@ -27,7 +32,11 @@ export interface Asker {
 export type Verdict = "match" | "mismatch" | "changed";
 
 /** Answers synchronously for a cached version. */
-export function checkVersion(target: KeyTarget, expectation: Expectation, asker: Asker): Verdict | Promise<Verdict> {
+export function checkVersion(
+  target: KeyTarget,
+  expectation: Expectation,
+  asker: Asker,
+): Verdict | Promise<Verdict> {
   const { log } = target;
   const { expect, hash } = expectation;
   const { logStartOffset, names } = log.partition;
@@ -39,11 +48,17 @@ export function checkVersion(target: KeyTarget, expectation: Expectation, asker:
   return isKnown ? "match" : compare(target, expectation, asker, log.partition.log.logEndOffset);
 }
 
-async function compare(target: KeyTarget, expectation: Expectation, asker: Asker, before: Offset): Promise<Verdict> {
+async function compare(
+  target: KeyTarget,
+  expectation: Expectation,
+  asker: Asker,
+  before: Offset,
+): Promise<Verdict> {
   const { log, origin } = target;
   const { expect, key } = expectation;
   const { highWatermark } = log.partition;
-  const isOwn = ({ header }: BatchFacts): boolean => header.producerId === asker.producerId && log.isOpen(header);
+  const isOwn = ({ header }: BatchFacts): boolean =>
+    header.producerId === asker.producerId && log.isOpen(header);
   const head = await new KeySearch(log, new KeySet([key]), asker.patienceMs).last(before, isOwn);
   if (head !== undefined && (log.isOpen(head.batch.header) || log.isAborted(head.batch))) {
     await log.whenEnded(head.batch.header, asker.patienceFor(head.batch.header));
@@ -64,6 +79,10 @@ async function compare(target: KeyTarget, expectation: Expectation, asker: Asker
 }
 
 export function conflictError(topic: string, expect: string): MillraceError {
-  const problem = expect === NO_VERSION ? "already has records" : `no longer has the version ${expect}`;
-  return new MillraceError("VERSION_CONFLICT", `the key in topic ${topic} ${problem}; read it again`);
+  const problem =
+    expect === NO_VERSION ? "already has records" : `no longer has the version ${expect}`;
+  return new MillraceError(
+    "VERSION_CONFLICT",
+    `the key in topic ${topic} ${problem}; read it again`,
+  );
 }

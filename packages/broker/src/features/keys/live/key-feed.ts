@@ -71,7 +71,10 @@ export class KeyFeed {
       return undefined;
     }
     const batches = this.#recent;
-    const first = firstIndexWhere(batches.length, (at) => (batches[at] as RecentBatch).endOffset > from);
+    const first = firstIndexWhere(
+      batches.length,
+      (at) => (batches[at] as RecentBatch).endOffset > from,
+    );
     const found: KeyRecords[] = [];
     for (let at = first; at < batches.length; at++) {
       const records = recordsIn(batches[at] as RecentBatch, keys)?.from(from);
@@ -137,7 +140,11 @@ export class KeyFeed {
   }
 
   async #read(): Promise<void> {
-    const range = { from: this.endOffset, to: this.log.partition.highWatermark, maxBytes: SCAN_BYTES };
+    const range = {
+      from: this.endOffset,
+      to: this.log.partition.highWatermark,
+      maxBytes: SCAN_BYTES,
+    };
     try {
       await this.log.scan(range, (facts, batch) => this.#open(facts, batch));
       this.#isReading = false;
@@ -158,7 +165,11 @@ export class KeyFeed {
     if (batch !== undefined) {
       const byKey = groupByKey(facts, batch);
       const sizeBytes = batch.payload.length + (1 + facts.header.recordCount) * OBJECT_BYTES;
-      this.#dropWhile(() => this.#memory.bytes + sizeBytes > RECENT_BYTES_MAX || this.#recent.length >= RECENT_BATCHES_MAX);
+      this.#dropWhile(
+        () =>
+          this.#memory.bytes + sizeBytes > RECENT_BYTES_MAX ||
+          this.#recent.length >= RECENT_BATCHES_MAX,
+      );
       this.#recent.push({ endOffset, byKey, sizeBytes });
       this.#memory.bytes += sizeBytes;
       for (const name of byKey.keys()) {
@@ -170,7 +181,9 @@ export class KeyFeed {
 
   #checkConditions(): void {
     for (const [reader, condition] of this.#conditions) {
-      if (typeof condition === "number" ? condition <= this.endOffset : !this.log.isOpen(condition)) {
+      if (
+        typeof condition === "number" ? condition <= this.endOffset : !this.log.isOpen(condition)
+      ) {
         this.#wake([reader]);
       }
     }
@@ -205,5 +218,8 @@ function recordsIn({ byKey }: RecentBatch, { byName }: KeySet): KeyRecords | und
     return first;
   }
   const records = groups.flatMap((group) => group.records);
-  return new KeyRecords(first.batch, records.sort((one, other) => one.offset - other.offset));
+  return new KeyRecords(
+    first.batch,
+    records.sort((one, other) => one.offset - other.offset),
+  );
 }

@@ -48,7 +48,11 @@ export class KeySessions {
       end();
       throw error;
     }
-    const maxBytes = Math.min(request.maxBytes, config["fetch.max.bytes"], quotas.maxAnswerBytes(caller));
+    const maxBytes = Math.min(
+      request.maxBytes,
+      config["fetch.max.bytes"],
+      quotas.maxAnswerBytes(caller),
+    );
     call.releaseRequest(0);
     const isKept = sequence >= 0 && sessionId !== 0;
     const answer = session.poll(call, Math.max(1, maxBytes), !isKept);

@@ -1,7 +1,14 @@
 // One reader's position in one partition. It searches up to its feed's end, and waits there until the
 // feed has a record for it. A read ends with its report, and the client then adds the next one.
 
-import { type BatchHeader, isMillraceError, MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import {
+  type BatchHeader,
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
 import type { Needs } from "../../../broker-services.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { divergence } from "../../../replication/follower-step.js";
@@ -97,7 +104,11 @@ export class LiveRead implements FeedReader {
         return true;
       }
       this.#blockedBy = undefined;
-      while (this.#position < feed.endOffset && this.#blockedBy === undefined && !this.#isFull(reports)) {
+      while (
+        this.#position < feed.endOffset &&
+        this.#blockedBy === undefined &&
+        !this.#isFull(reports)
+      ) {
         const step = feed.recent(this.keys, this.#position) ?? (await this.#search(feed));
         this.#take(step, feed, reports);
       }
@@ -136,7 +147,12 @@ export class LiveRead implements FeedReader {
       this.#position = fetchOffset;
       const end = divergence(partition.wholeLog, { fetchOffset, lastFetchedEpoch: lastEpoch });
       if (end !== undefined) {
-        reads.push({ ...this.#progress(partition), isDiverging: true, nextOffset: end.endOffset, lastEpoch: end.epoch });
+        reads.push({
+          ...this.#progress(partition),
+          isDiverging: true,
+          nextOffset: end.endOffset,
+          lastEpoch: end.epoch,
+        });
         return undefined;
       }
     }
@@ -146,7 +162,10 @@ export class LiveRead implements FeedReader {
   }
 
   async #search({ endOffset, log }: KeyFeed): Promise<SearchStep> {
-    const step = await new KeySearch(log, this.keys, INDEX_PATIENCE_MS).step(this.#position, endOffset);
+    const step = await new KeySearch(log, this.keys, INDEX_PATIENCE_MS).step(
+      this.#position,
+      endOffset,
+    );
     await log.nextTurn();
     log.assertCurrent();
     // The index passes over records that retention has deleted meanwhile.

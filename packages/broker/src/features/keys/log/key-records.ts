@@ -1,7 +1,19 @@
 // The records that one stored batch has for some keys. They are copies, so they outlive the read.
 
-import { type BatchHeader, type Offset, type RecordBatch, RecordWalker, readRecordHeaders } from "@millrace/protocol";
-import { APPEND_ID_HEADER, cutBatch, keyLimits, keyName, type VersionedRecord } from "@millrace/protocol/internal";
+import {
+  type BatchHeader,
+  type Offset,
+  type RecordBatch,
+  RecordWalker,
+  readRecordHeaders,
+} from "@millrace/protocol";
+import {
+  APPEND_ID_HEADER,
+  cutBatch,
+  keyLimits,
+  keyName,
+  type VersionedRecord,
+} from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 import type { AbortedBatches } from "../../../partitions/whole-log.js";
 
@@ -41,7 +53,11 @@ export class KeyRecords {
   encode(compute: Compute): Uint8Array {
     if (this.#encoded === undefined) {
       const parts = this.records.map(({ bytes, end, start }) => bytes.subarray(start, end));
-      this.#encoded = cutBatch(this.batch.headerBytes, { parts, recordCount: parts.length }, compute);
+      this.#encoded = cutBatch(
+        this.batch.headerBytes,
+        { parts, recordCount: parts.length },
+        compute,
+      );
     }
     return this.#encoded;
   }
@@ -89,7 +105,10 @@ export class KeySet {
 }
 
 /** Returns all records of a batch by their `keyName`, as views of one copy. */
-export function groupByKey(facts: BatchFacts, { header, payload }: RecordBatch): Map<string, KeyRecords> {
+export function groupByKey(
+  facts: BatchFacts,
+  { header, payload }: RecordBatch,
+): Map<string, KeyRecords> {
   const groups = new Map<string, KeyRecords>();
   const copy = new Uint8Array(payload);
   for (const walker = new RecordWalker(header, copy); walker.next(); ) {
@@ -103,14 +122,21 @@ export function groupByKey(facts: BatchFacts, { header, payload }: RecordBatch):
   return groups;
 }
 
-export function appendIdOf({ bytes, end, headersStart: start, offset }: PlacedRecord): Uint8Array | undefined {
+export function appendIdOf({
+  bytes,
+  end,
+  headersStart: start,
+  offset,
+}: PlacedRecord): Uint8Array | undefined {
   const headers = readRecordHeaders({ bytes, start, end, offset });
   return headers.findLast(({ key }) => key === APPEND_ID_HEADER)?.value ?? undefined;
 }
 
 /** Returns undefined for a key that nobody can ask for. */
 const nameOfKey = ({ bytes, keyLength, keyStart }: RecordWalker): string | undefined =>
-  keyLength < 0 || keyLength > keyLimits.keyBytes ? undefined : keyName(bytes.subarray(keyStart, keyStart + keyLength));
+  keyLength < 0 || keyLength > keyLimits.keyBytes
+    ? undefined
+    : keyName(bytes.subarray(keyStart, keyStart + keyLength));
 
 /** @param shift the place in the payload at which `bytes` begin */
 const placed = (record: RecordWalker, bytes: Uint8Array, shift: number): PlacedRecord => ({
@@ -125,4 +151,5 @@ const placed = (record: RecordWalker, bytes: Uint8Array, shift: number): PlacedR
 });
 
 /** Whether one of the batch's offsets has no record, as after compaction. */
-export const hasGaps = ({ header }: BatchFacts): boolean => header.recordCount <= header.lastOffsetDelta;
+export const hasGaps = ({ header }: BatchFacts): boolean =>
+  header.recordCount <= header.lastOffsetDelta;

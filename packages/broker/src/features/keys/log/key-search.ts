@@ -5,7 +5,13 @@ import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol"
 import { appendName, nameKinds } from "@millrace/protocol/internal";
 import { sameBytes } from "../../../util/same-bytes.js";
 import { within } from "../../../util/within.js";
-import { appendIdOf, type BatchFacts, KeyRecords, type KeySet, type PlacedRecord } from "./key-records.js";
+import {
+  appendIdOf,
+  type BatchFacts,
+  KeyRecords,
+  type KeySet,
+  type PlacedRecord,
+} from "./key-records.js";
 import { type LedLog, PATIENCE_MS, SCAN_BYTES } from "./led-log.js";
 
 /** One step asks the index for this many offsets of each key. */
@@ -43,11 +49,16 @@ export class KeySearch {
 
   /** Searches a bounded part of the range, from its start. @param to the end of a batch */
   step(from: Offset, to: Offset): Promise<SearchStep> {
-    return this.#log.partition.log.config.hasKeyIndex ? this.#lookUp(from, to) : this.#scan(from, to);
+    return this.#log.partition.log.config.hasKeyIndex
+      ? this.#lookUp(from, to)
+      : this.#scan(from, to);
   }
 
   /** Resolves to the last record of the only key below `before`. It passes over aborted records. */
-  async last(before: Offset, isSkipped?: (batch: BatchFacts) => boolean): Promise<Head | undefined> {
+  async last(
+    before: Offset,
+    isSkipped?: (batch: BatchFacts) => boolean,
+  ): Promise<Head | undefined> {
     const { partition } = this.#log;
     const [hash = 0] = this.#hashes;
     for (let end = before; ; ) {
@@ -56,7 +67,9 @@ export class KeySearch {
         return undefined;
       }
       const { batch, records } = await this.at(offset);
-      const record = records.findLast((each) => each.offset < end && each.offset >= partition.logStartOffset);
+      const record = records.findLast(
+        (each) => each.offset < end && each.offset >= partition.logStartOffset,
+      );
       if (record !== undefined && !this.#log.isAborted(batch) && isSkipped?.(batch) !== true) {
         return { batch, record };
       }
@@ -70,7 +83,9 @@ export class KeySearch {
     const hashes = [names.hashOf(appendName(key, appendId), nameKinds.append)];
     for (let from = 0; ; ) {
       const query = { from, sinceMs: 0, limit: 1 };
-      const matches = names.index.mayHave(hashes, query) ? await this.#patiently(names.index.find(hashes, query)) : undefined;
+      const matches = names.index.mayHave(hashes, query)
+        ? await this.#patiently(names.index.find(hashes, query))
+        : undefined;
       const offset = matches?.get(0)?.[0];
       if (offset === undefined) {
         return undefined;
@@ -102,11 +117,16 @@ export class KeySearch {
 
   async #lookUp(from: Offset, to: Offset): Promise<SearchStep> {
     const query = { from, sinceMs: 0, limit: PAGE_OFFSETS };
-    const matches = await this.#patiently(this.#log.partition.names.index.find(this.#hashes, query));
+    const matches = await this.#patiently(
+      this.#log.partition.names.index.find(this.#hashes, query),
+    );
     const lists = [...matches.values()];
     // Behind a full page, that key's offsets are unknown.
     const end = Math.min(to, ...lists.map((list) => (list[PAGE_OFFSETS - 1] ?? to) + 1));
-    let offsets = lists.flat().filter((offset) => offset < end).sort((one, other) => one - other);
+    let offsets = lists
+      .flat()
+      .filter((offset) => offset < end)
+      .sort((one, other) => one - other);
     const found: KeyRecords[] = [];
     let readTo = from;
     let batchOffsets = Number.POSITIVE_INFINITY;
@@ -155,6 +175,8 @@ const hasRecords = ({ records }: KeyRecords): boolean => records.length > 0;
 /** Returns the first offsets, as long as they lie further apart than those of the last batch did. */
 function inSeparateBatches(offsets: readonly Offset[], batchOffsets: number): Offset[] {
   const first = offsets.slice(0, READS_AT_ONCE);
-  const near = first.findIndex((offset, at) => at > 0 && offset - (first[at - 1] as Offset) <= batchOffsets);
+  const near = first.findIndex(
+    (offset, at) => at > 0 && offset - (first[at - 1] as Offset) <= batchOffsets,
+  );
   return near < 0 ? first : first.slice(0, near);
 }

@@ -9,7 +9,9 @@ import { historyOf } from "../../../history/topic-history.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { LedLog } from "./led-log.js";
 
-export type TargetServices = Needs<"clusterId" | "controller" | "freshMetadata" | "leaderCheck" | "partitions" | "runtime">;
+export type TargetServices = Needs<
+  "clusterId" | "controller" | "freshMetadata" | "leaderCheck" | "partitions" | "runtime"
+>;
 
 /** The counts behind the metrics. */
 export class KeyFigures {
@@ -31,12 +33,18 @@ const origins = new WeakMap<Partition, { readonly topicId: TopicId; readonly ori
  * Returns a promise only if the topic seems to lack the index, which may just have been turned on.
  * @throws MillraceError (also as a rejection) with a code which proves that nothing was stored
  */
-export function targetOf(broker: TargetServices, topicId: TopicId, key: Uint8Array): KeyTarget | Promise<KeyTarget> {
+export function targetOf(
+  broker: TargetServices,
+  topicId: TopicId,
+  key: Uint8Array,
+): KeyTarget | Promise<KeyTarget> {
   try {
     return presentTarget(broker, topicId, key);
   } catch (error) {
     if (isMillraceError(error) && error.code === "POLICY_VIOLATION") {
-      return Promise.resolve(broker.freshMetadata.whenCurrent()).then(() => presentTarget(broker, topicId, key));
+      return Promise.resolve(broker.freshMetadata.whenCurrent()).then(() =>
+        presentTarget(broker, topicId, key),
+      );
     }
     throw error;
   }
@@ -47,7 +55,9 @@ function presentTarget(broker: TargetServices, topicId: TopicId, key: Uint8Array
   const partitionCount = image.topicsById.get(topicId)?.partitions.length ?? 1;
   const lookup = broker.partitions.find(topicId, partitionForKey(key, partitionCount));
   if (!lookup.ok) {
-    throw new MillraceError(lookup.error === "NOT_LEADER_OR_FOLLOWER" ? "LEADER_NOT_AVAILABLE" : lookup.error);
+    throw new MillraceError(
+      lookup.error === "NOT_LEADER_OR_FOLLOWER" ? "LEADER_NOT_AVAILABLE" : lookup.error,
+    );
   }
   const { partition } = lookup;
   if (partition.log.config.hasKeyIndex !== true) {
@@ -65,7 +75,10 @@ function presentTarget(broker: TargetServices, topicId: TopicId, key: Uint8Array
 
 /** A copy or a restored topic has the origin of the first topic in its history. */
 function originOf({ clusterId, controller }: TargetServices, partition: Partition): string {
-  const [topicId = partition.topicId] = historyOf({ clusterId, image: controller.image }, partition.topicId).topicIds;
+  const [topicId = partition.topicId] = historyOf(
+    { clusterId, image: controller.image },
+    partition.topicId,
+  ).topicIds;
   let known = origins.get(partition);
   if (known?.topicId !== topicId) {
     known = { topicId, origin: shortId(topicId) };

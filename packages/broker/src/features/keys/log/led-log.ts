@@ -1,7 +1,16 @@
 // A partition's log during one leader epoch, as the requests by key see it. A read or a wait fails
 // with a retriable error when the epoch ends, so no result mixes two logs.
 
-import { type BatchHeader, batchHeaders, isMillraceError, MillraceError, type Offset, RECORD_BATCH_HEADER_BYTES, type RecordBatch, readBatch } from "@millrace/protocol";
+import {
+  type BatchHeader,
+  batchHeaders,
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  RECORD_BATCH_HEADER_BYTES,
+  type RecordBatch,
+  readBatch,
+} from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { isCompacted } from "@millrace/storage";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
@@ -72,7 +81,10 @@ export class LedLog {
   isAborted({ aborted, header }: BatchFacts): boolean {
     const { baseOffset, isTransactional, producerId } = header;
     const { transactions } = this.partition.log.producers;
-    return isTransactional && [...aborted, transactions.aborted].some((list) => list?.has(producerId, baseOffset));
+    return (
+      isTransactional &&
+      [...aborted, transactions.aborted].some((list) => list?.has(producerId, baseOffset))
+    );
   }
 
   /** Visits the batches of one read, at least one, and resolves to the offset behind the last. */
@@ -92,7 +104,9 @@ export class LedLog {
           const hasRecords = header.recordCount > 0 && !header.isControl;
           const unpacking = hasRecords ? readBatch(chunk, position, options) : undefined;
           const batch = unpacking instanceof Promise ? await unpacking : unpacking;
-          const headerBytes = new Uint8Array(chunk.subarray(position, position + RECORD_BATCH_HEADER_BYTES));
+          const headerBytes = new Uint8Array(
+            chunk.subarray(position, position + RECORD_BATCH_HEADER_BYTES),
+          );
           this.assertCurrent();
           visit({ header, headerBytes, aborted }, batch);
           unpackedBytes += batch?.payload.length ?? 0;
@@ -114,7 +128,8 @@ export class LedLog {
   /** Waits until the offset's record is committed, or taken back by a full disk. */
   whenSettled(offset: Offset): Promise<void> {
     const { partition } = this;
-    const isSettled = (): boolean => offset < partition.highWatermark || offset >= partition.log.logEndOffset;
+    const isSettled = (): boolean =>
+      offset < partition.highWatermark || offset >= partition.log.logEndOffset;
     return this.#until(isSettled, "the replicas of the key's last record", PATIENCE_MS);
   }
 
@@ -144,7 +159,12 @@ export class LedLog {
   async #read({ from: offset, maxBytes }: ScanRange): Promise<WholeSlice> {
     const { log, wholeLog } = this.partition;
     try {
-      const slice = await wholeLog.read({ offset, maxBytes, endOffset: log.logEndOffset, minOneBatch: true });
+      const slice = await wholeLog.read({
+        offset,
+        maxBytes,
+        endOffset: log.logEndOffset,
+        minOneBatch: true,
+      });
       if (slice.sizeBytes > 0) {
         return slice;
       }

@@ -2,7 +2,6 @@
 // admission of their own topics. Their delivery then needs no permission.
 
 import { textBytes } from "@millrace/client-core";
-import { demandPlacement } from "../../../partitions/names/key-placement.js";
 import {
   type DecodedRecord,
   MillraceError,
@@ -22,6 +21,7 @@ import {
   SCHEDULED_TOPIC,
 } from "@millrace/protocol/internal";
 import { Admission } from "../../../partitions/admission.js";
+import { demandPlacement } from "../../../partitions/names/key-placement.js";
 import type { Access } from "../../../security/access.js";
 import { ownHeaders } from "../delivery/delivered-form.js";
 import { enableLabels } from "../log/enable-labels.js";
