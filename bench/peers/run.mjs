@@ -41,6 +41,7 @@ const comparisons = new Map([
   ["consume-produce", "a service that copies a topic, beside Kafka's Java client"],
   ["streams", "a windowed count, exactly once, beside Kafka Streams"],
   ["queues", "a job queue beside BullMQ"],
+  ["keys", "keys as logs, beside PostgreSQL and NATS JetStream"],
   ["mirrors", "a mirror beside MirrorMaker 2"],
   ["first-record", "the time from `vitest run` to the first record, beside Kafka"],
   ["codecs", "Millrace's codecs beside native ones"],

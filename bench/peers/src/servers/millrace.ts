@@ -19,7 +19,15 @@ export async function startMillrace(request: ServerRequest): Promise<RunningServ
   const secret = { MILLRACE_CLUSTER_SECRET: randomBytes(32).toString("base64") };
   const servers = ports.map((port, index) => {
     const data = join(directory, `broker-${index}`);
-    const flags = ["--port", String(port), "--data-dir", data, "--log-level", "warn"];
+    const flags = [
+      "--port",
+      String(port),
+      "--data-dir",
+      data,
+      "--log-level",
+      "warn",
+      ...(request.flags ?? []),
+    ];
     const cluster = brokers === 1 ? [] : ["--join", urls.join(",")];
     return ServerProcess.spawn([request.node ?? process.execPath, main, ...flags, ...cluster], {
       logFile,

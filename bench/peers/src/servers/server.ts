@@ -14,6 +14,8 @@ export type ServerKind = "millrace" | "kafka" | "nats" | "redis";
 export interface ServerRequest {
   readonly kind: ServerKind;
   readonly durability: string;
+  /** Further flags of Millrace's brokers. */
+  readonly flags?: readonly string[];
   /** Default 1. Millrace, Kafka and NATS take more: a cluster, whose topics have a replica on three of them. */
   readonly brokers?: number;
   /** The built checkout whose broker runs. Default: this one. Only Millrace has it. */

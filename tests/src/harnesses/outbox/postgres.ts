@@ -25,7 +25,13 @@ function pathOf(program: string): string {
  * Starts the server, and points the `PG*` variables of this process and its children to it.
  * With `replicationPort` it also serves logical replication on that port of loopback.
  */
-export function startPostgres({ replicationPort }: { replicationPort?: number } = {}): Postgres {
+export function startPostgres({
+  replicationPort,
+  settings = {},
+}: {
+  replicationPort?: number;
+  settings?: Readonly<Record<string, string>>;
+} = {}): Postgres {
   const directory = mkdtempSync(join(tmpdir(), "millrace-postgres-"));
   const user = process.getuid?.() === 0 ? UNPRIVILEGED : undefined;
   if (user !== undefined) {
@@ -42,7 +48,14 @@ export function startPostgres({ replicationPort }: { replicationPort?: number } 
     process.env["PGPORT"] = String(replicationPort);
   }
   const network = replicationPort === undefined ? "-h ''" : "-h 127.0.0.1 -c wal_level=logical";
-  run("pg_ctl", "start", "--log=server.log", "-o", `${network} -k '${directory}'`);
+  const flags = Object.entries(settings).map(([name, value]) => `-c ${name}=${value}`);
+  run(
+    "pg_ctl",
+    "start",
+    "--log=server.log",
+    "-o",
+    `${network} ${flags.join(" ")} -k '${directory}'`,
+  );
   return {
     query: (sql) => run("psql", "-XAt", "-c", sql).split("\n").slice(0, -1),
     [Symbol.dispose]() {
