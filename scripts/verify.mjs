@@ -28,6 +28,7 @@ const harnesses = new Map([
   ["memory", ["containers/memory.js", "loads a broker that has a memory limit"]],
   ["balance", ["balance/main.js", "grows, shrinks and repairs a loaded cluster"]],
   ["chaos", ["chaos/main.js", "injects random faults into a real cluster"]],
+  ["linearizable", ["linearizable/main.js", "lets Porcupine judge the calls of keys under faults"]],
   ["soak", ["soak/main.js", "looks for leaks under a long load"]],
   ["fuzz", ["fuzz/main.js", "sends mutated requests to a broker"]],
   ["tour", ["../../../scripts/platforms/tour.mjs", "uses what depends on the operating system"]],
