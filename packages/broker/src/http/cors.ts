@@ -8,7 +8,7 @@ export const sharedWith = (origin: string, response: HttpResponse): HttpResponse
   headers: {
     ...response.headers,
     "access-control-allow-origin": origin,
-    "access-control-expose-headers": "retry-after",
+    "access-control-expose-headers": "etag, retry-after",
     vary: "origin",
   },
 });

@@ -71,11 +71,12 @@ export class RouteTable {
       return await this.#unmatched(http, path, broker);
     }
     const route = match.target;
+    const { _: _rest, ...named } = match.params;
     let parsed: Map<string, string> | undefined;
     const request = {
       http,
       site,
-      params: decodeParams(match.params),
+      params: decodeParams(route.hasRawRest === true ? named : match.params),
       // A malformed query must not fail a route that ignores it, such as a health probe.
       get query() {
         parsed ??= parseQuery(query);

@@ -38,6 +38,8 @@ interface RoutePattern {
   readonly method: "GET" | "POST" | "PUT" | "DELETE";
   /** A path with `:name` for one segment, and `**` for the rest. */
   readonly path: string;
+  /** The route decodes the rest itself, which may therefore stand for any bytes. */
+  readonly hasRawRest?: boolean;
 }
 
 /** A route that needs no login. It has no access to the broker's services. */

@@ -40,7 +40,8 @@ export async function call(
   const response = await fetch(`${originOf(server)}/v1/topics/${path}`, { ...init, method });
   const { headers, status } = response;
   const text = await response.text();
-  const pattern = path.includes("/links") ? "/v1/topics/{topic}/links" : "/v1/topics/{topic}";
+  const [, below = ""] = /^[^/?]*(\/links|\/keys)/.exec(path) ?? [];
+  const pattern = `/v1/topics/{topic}${below === "/keys" ? "/keys/{key}" : below}`;
   const { responses } = paths[pattern][method.toLowerCase()];
   const schema = responses[status]?.content[headers.get("content-type") ?? ""]?.schema;
   const body = JSON.parse(text);

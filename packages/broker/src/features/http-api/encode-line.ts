@@ -94,11 +94,15 @@ export function* encodeLine(
   partition: number,
   record: RecordAt,
   encoding: Encoding,
+  version?: string,
 ): Generator<string> {
   const { bytes, end, offset, timestamp, valueLength, valueStart } = record;
   const field = (start: number, length: number): Uint8Array | null =>
     length < 0 ? null : bytes.subarray(start, start + length);
   yield `{"partition":${partition},"offset":${offset},"timestamp":${timestamp},`;
+  if (version !== undefined) {
+    yield `"version":"${version}",`;
+  }
   yield* member("key", field(record.keyStart, record.keyLength), "text");
   yield ",";
   yield* member("value", field(valueStart, valueLength), encoding);

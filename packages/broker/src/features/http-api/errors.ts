@@ -12,6 +12,8 @@ const statuses: Partial<Record<ErrorName, number>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 404,
   UNKNOWN_TOPIC_ID: 404,
   OFFSET_OUT_OF_RANGE: 410,
+  VERSION_LOST: 410,
+  VERSION_CONFLICT: 412,
   MESSAGE_TOO_LARGE: 413,
   RECORD_LIST_TOO_LARGE: 413,
   CORRUPT_MESSAGE: 500,
@@ -19,7 +21,7 @@ const statuses: Partial<Record<ErrorName, number>> = {
   TOO_MANY_RECORD_IDS: 503,
 };
 
-const MAY_BE_STORED = 504;
+export const MAY_BE_STORED = 504;
 
 /** Returns the fields that name a stale cursor's replacement. */
 export const cursorOf = (error: MillraceError): { readonly cursor?: string } =>

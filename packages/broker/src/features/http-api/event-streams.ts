@@ -9,7 +9,9 @@ import { type SharedReads, WAIT_MS } from "./shared-reads.js";
 import { type Step, type TopicReader, take } from "./topic-reader.js";
 
 /** A silent stream gets a comment within 15 seconds, so that proxies keep it open. */
-const SILENCE_MS = 15_000 - WAIT_MS;
+export const SILENCE_MS: number = 15_000 - WAIT_MS;
+
+type Events = (isWanted: () => boolean) => AsyncGenerator<string>;
 
 export class EventStreams {
   readonly #clock: Clock;
@@ -39,31 +41,19 @@ export class EventStreams {
   async open(reader: TopicReader): Promise<HttpResponse> {
     const first = await reader.step();
     // This id lets a reader that started at `now` resume there before its first record.
-    return { ...eventStream(idOf(first)), stream: this.#events(reader, [first]) };
+    return this.respond(idOf(first), this.#events.bind(this, reader, [first]));
   }
 
-  /** @param opening holds the first step, which must not stay in memory after it is written */
-  async *#events(reader: TopicReader, opening: Step[]): AsyncGenerator<string> {
+  /** Returns a counted stream. Its events must end soon after `isWanted` returns false. */
+  respond(start: string, events: Events): HttpResponse {
+    return { ...eventStream(start), stream: this.#counted(events) };
+  }
+
+  async *#counted(events: Events): AsyncGenerator<string> {
     this.#count++;
     const generation = this.#generation;
-    let writtenAtMs = this.#clock.monotonicMs();
-    let hasStart = opening[0]?.cursor !== undefined;
     try {
-      while (reader.isOpen && generation === this.#generation) {
-        const step = opening.pop() ?? (await reader.step());
-        if (!hasStart && step.cursor !== undefined) {
-          hasStart = true;
-          yield idOf(step);
-        }
-        yield* this.#write(step);
-        if (step.sizeBytes > 0) {
-          writtenAtMs = this.#clock.monotonicMs();
-        } else if (this.#clock.monotonicMs() - writtenAtMs >= SILENCE_MS) {
-          yield `: ${step.problem?.code ?? "waiting"}\n${idOf(step)}`;
-          writtenAtMs = this.#clock.monotonicMs();
-        }
-        await reader.pause(step, WAIT_MS);
-      }
+      yield* events(() => generation === this.#generation);
     } catch (error) {
       if (!isMillraceError(error)) {
         throw error;
@@ -72,6 +62,31 @@ export class EventStreams {
       yield `event: error\ndata: ${JSON.stringify({ ...problemOf(error), ...cursorOf(error) })}\n\n`;
     } finally {
       this.#count--;
+    }
+  }
+
+  /** @param opening holds the first step, which must not stay in memory after it is written */
+  async *#events(
+    reader: TopicReader,
+    opening: Step[],
+    isWanted: () => boolean,
+  ): AsyncGenerator<string> {
+    let writtenAtMs = this.#clock.monotonicMs();
+    let hasStart = opening[0]?.cursor !== undefined;
+    while (reader.isOpen && isWanted()) {
+      const step = opening.pop() ?? (await reader.step());
+      if (!hasStart && step.cursor !== undefined) {
+        hasStart = true;
+        yield idOf(step);
+      }
+      yield* this.#write(step);
+      if (step.sizeBytes > 0) {
+        writtenAtMs = this.#clock.monotonicMs();
+      } else if (this.#clock.monotonicMs() - writtenAtMs >= SILENCE_MS) {
+        yield `: ${step.problem?.code ?? "waiting"}\n${idOf(step)}`;
+        writtenAtMs = this.#clock.monotonicMs();
+      }
+      await reader.pause(step, WAIT_MS);
     }
   }
 

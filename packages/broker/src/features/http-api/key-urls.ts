@@ -3,6 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import { quoteInput } from "@millrace/client-core/internal";
+import { keyLimits } from "@millrace/protocol/internal";
 import { queryPairs, splitAt } from "../../http/query.js";
 import type { RouteRequest } from "../../http/route.js";
 import { fromBase64Url, toBase64Url } from "../../util/base64url.js";
@@ -17,6 +18,29 @@ function decodeBase64(text: string): Uint8Array {
   const key = fromBase64Url(text);
   if (key === undefined) {
     throw invalid(`the key ${quoteInput(text)} is not base64url: use letters, digits, - and _`);
+  }
+  return key;
+}
+
+function percentDecode(text: string): Uint8Array {
+  if (/%(?![0-9a-f]{2})/i.test(text)) {
+    throw invalid(`the key ${quoteInput(text)} is not percent-encoded: write a literal % as %25`);
+  }
+  // HTTP servers read each byte of a path as one character.
+  return Uint8Array.from(text.match(/%..|./gs) ?? [], (part) =>
+    part.length === 1 ? part.charCodeAt(0) : Number.parseInt(part.slice(1), 16),
+  );
+}
+
+/** Returns the key that follows `/v1/topics/TOPIC/keys/`, with all of its slashes. */
+export function keyInPath(request: RouteRequest): Uint8Array {
+  const [, text = ""] = /^(?:\/+[^/?]+){4}\/([^?]*)/.exec(request.http.path) ?? [];
+  if (text === "" && !isBase64(request)) {
+    throw invalid("the path has no key behind /keys/; the empty key needs keyEncoding=base64url");
+  }
+  const key = isBase64(request) ? decodeBase64(text.replace(/%3d/gi, "=")) : percentDecode(text);
+  if (key.length > keyLimits.keyBytes) {
+    throw invalid(`the key has ${key.length} bytes, and the limit is ${keyLimits.keyBytes}`);
   }
   return key;
 }

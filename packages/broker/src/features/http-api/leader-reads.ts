@@ -29,7 +29,7 @@ export interface Fetched {
 }
 
 /** The time that another node may take beyond the wait that it was asked for. */
-const TRAVEL_MS = 3_000;
+export const TRAVEL_MS = 3_000;
 const AT_ONCE = { channel: "clients", timeoutMs: TRAVEL_MS } as const;
 
 /**

@@ -110,6 +110,39 @@ function schemas(): Json {
       },
       ["records", "cursor", "upToDate"],
     ),
+    KeyRecord: object({ ...record, version: string }, [
+      "partition",
+      "offset",
+      "timestamp",
+      "version",
+      "headers",
+    ]),
+    KeyPage: object(
+      {
+        records: list(ref("KeyRecord")),
+        version: {
+          ...string,
+          description: "The version of the last record; without one, that of the key.",
+        },
+        hasMore: {
+          type: "boolean",
+          description: "Continue with the version as the parameter after.",
+        },
+        mayBeIncomplete: {
+          type: "boolean",
+          description: "Retention, a trim or compaction can have removed records.",
+        },
+      },
+      ["records", "version", "hasMore", "mayBeIncomplete"],
+    ),
+    Appended: object(
+      {
+        version: { ...string, description: "The key's version after this append." },
+        duplicate: { type: "boolean", description: "An earlier attempt has stored the records." },
+        warning: string,
+      },
+      ["version"],
+    ),
     Sent: object(
       {
         records: list(outcome),
@@ -144,6 +177,25 @@ function schemas(): Json {
   };
 }
 
+const contentParameters = [
+  query("headers", string, "HTTP headers to store as record headers, separated by commas."),
+  query(
+    "encoding",
+    { enum: ["text", "json", "schema"] },
+    "With json, a line's string value keeps its quotes. With schema, the topic's latest schema validates and encodes the JSON.",
+  ),
+  query("message", string, "The Protobuf message for encoding=schema. Default: the first."),
+];
+
+const readParameters = [
+  query("live", { enum: liveModes }, "Waits up to 25 seconds for records, or streams them."),
+  query(
+    "encoding",
+    { enum: encodings },
+    "The form of values. Bytes that do not fit it come as valueBase64.",
+  ),
+];
+
 const send = (): Json => ({
   operationId: "send",
   summary: "Sends one record, or many as NDJSON, with acks=all.",
@@ -154,13 +206,7 @@ const send = (): Json => ({
       { ...count, maximum: 0x7fffffff },
       "The partition of each record that names none.",
     ),
-    query("headers", string, "HTTP headers to store as record headers, separated by commas."),
-    query(
-      "encoding",
-      { enum: ["text", "json", "schema"] },
-      "With json, a line's string value keeps its quotes. With schema, the topic's latest schema validates and encodes the JSON.",
-    ),
-    query("message", string, "The Protobuf message for encoding=schema. Default: the first."),
+    ...contentParameters,
     query(
       "recordId",
       string,
@@ -205,12 +251,7 @@ const read = (): Json => ({
       string,
       `At most ${PARTITIONS_MAX} partitions, separated by commas. Default: all.`,
     ),
-    query("live", { enum: liveModes }, "Waits up to 25 seconds for records, or streams them."),
-    query(
-      "encoding",
-      { enum: encodings },
-      "The form of values. Bytes that do not fit it come as valueBase64.",
-    ),
+    ...readParameters,
     query(
       "limit",
       { type: "integer", minimum: 1, maximum: LIMIT_MAX, default: LIMIT_DEFAULT },
@@ -235,6 +276,77 @@ const read = (): Json => ({
     ...failures({
       410: "The records at the cursor were removed or lost, or the topic was created again.",
       500: "The stored batch at the cursor is damaged.",
+    }),
+  },
+});
+
+const requestHeader = (name: string, description: string): Json => ({
+  name,
+  in: "header",
+  schema: string,
+  description,
+});
+
+const etag = { ETag: { schema: string, description: "The field version, in quotes." } };
+const keyRefusal =
+  "The caller lacks the permission, the web page's origin is not allowed, or the topic has no key.index.";
+
+const readKey = (): Json => ({
+  operationId: "readKey",
+  summary: "Reads the committed records of one key as a page, a long poll or server-sent events.",
+  parameters: [
+    query("after", { ...string, default: "none" }, "The version behind which the read begins."),
+    query("latest", { type: "boolean" }, "Begins with the key's last record."),
+    query(
+      "limit",
+      { type: "integer", minimum: 1, maximum: LIMIT_MAX },
+      "The most records of a page. Without it, a history that exceeds one page is an error.",
+    ),
+    ...readParameters,
+    requestHeader("Last-Event-ID", "A version that replaces after and latest."),
+    requestHeader("If-None-Match", "The ETag of an earlier response."),
+  ],
+  security: read()["security"],
+  responses: {
+    200: {
+      description:
+        "A page. With live=sse, each message's data is a KeyRecord and its id is its version. The event incomplete stands for mayBeIncomplete.",
+      headers: etag,
+      content: { "application/json": { schema: ref("KeyPage") }, "text/event-stream": {} },
+    },
+    304: { description: "The key still has the version in If-None-Match.", headers: etag },
+    ...failures({
+      403: keyRefusal,
+      410: "The key's history has lost the version, or the topic was created again.",
+      500: "A stored batch is damaged.",
+    }),
+  },
+});
+
+const appendKey = (): Json => ({
+  operationId: "appendKey",
+  summary: "Appends one record, or many as NDJSON, if the key has the expected version.",
+  parameters: [
+    ...contentParameters,
+    requestHeader("If-Match", 'The expected ETag, "none" for a new key, or "any" for no check.'),
+    requestHeader("If-None-Match", 'The value * stands for If-Match: "none".'),
+    requestHeader(
+      "Idempotency-Key",
+      "The name of this append. A repeat with the same content gets the first version.",
+    ),
+  ],
+  requestBody: send()["requestBody"],
+  responses: {
+    200: {
+      ...response("All records are stored on all in-sync replicas.", "Appended"),
+      headers: etag,
+    },
+    ...failures({
+      403: keyRefusal,
+      412: "The key has another version. Nothing was stored.",
+      413: "The records exceed the topic's max.message.bytes. Nothing was stored.",
+      428: "The request has no If-Match. Nothing was stored.",
+      504: "All records may be stored, or none. Repeat with the same Idempotency-Key.",
     }),
   },
 });
@@ -269,12 +381,18 @@ export function openApi(): Json {
       schema: { ...string, pattern: "^[a-zA-Z0-9._-]{1,249}$" },
     },
   ];
+  const key = { name: "key", in: "path", required: true, schema: { ...string, minLength: 1 } };
   return {
     openapi: "3.1.0",
     info: { title: "Millrace HTTP API", version: "1" },
     security: [{}, { basic: [] }, { bearer: [] }],
     paths: {
       "/v1/topics/{topic}": { parameters, post: send(), get: read() },
+      "/v1/topics/{topic}/keys/{key}": {
+        parameters: [...parameters, key, keyEncoding],
+        post: appendKey(),
+        get: readKey(),
+      },
       "/v1/topics/{topic}/links": { parameters, post: createLink() },
     },
     components: {

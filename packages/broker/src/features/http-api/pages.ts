@@ -8,9 +8,9 @@ import type { EncodedRecord } from "./shared-reads.js";
 import { type Step, type TopicReader, take } from "./topic-reader.js";
 
 /** Proxies commonly cut a connection that is silent for 30 seconds. */
-const LONG_POLL_MS = 25_000;
+export const LONG_POLL_MS = 25_000;
 /** The time that a page waits for a partition's new leader. */
-const FAILOVER_MS = 3_000;
+export const FAILOVER_MS = 3_000;
 
 /** @throws MillraceError also a retriable one, if a failure leaves the page empty */
 export async function page(

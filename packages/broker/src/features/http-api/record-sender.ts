@@ -18,8 +18,8 @@ import type { Call } from "../../requests/operation.js";
 import type { JsonEncoding } from "../registry/shared.js";
 import { invalid } from "./parameters.js";
 import { RequestIds } from "./request-ids.js";
-import { encodedRecords } from "./schema-encoding.js";
-import type { SendRequest, SentRecord } from "./send-request.js";
+import { recordsOf } from "./schema-encoding.js";
+import type { SendRequest } from "./send-request.js";
 import type { HttpApiBroker } from "./services.js";
 import { assertPartition, byLeader, noLeader } from "./topic.js";
 
@@ -45,10 +45,10 @@ interface Batch {
 }
 
 /** The time that a leader waits for its replicas. */
-const ACKS_TIMEOUT_MS = 15_000;
+export const ACKS_TIMEOUT_MS = 15_000;
 /** The time during which a batch that is surely not stored is sent again. */
-const RETRY_FOR_MS = 3_000;
-const RETRY_MS = 50;
+export const RETRY_FOR_MS = 3_000;
+export const RETRY_MS = 50;
 const KEY_DOES_NOT_FIT =
   "the Idempotency-Key has no effect, because the records fit max.message.bytes only without it";
 
@@ -75,7 +75,7 @@ export class RecordSender {
     const batches = new Map<number, Batch>();
     const places: { readonly batch: Batch; readonly offsetDelta: number }[] = [];
     let totalBytes = 0;
-    for await (const record of this.#recordsOf(request, call)) {
+    for await (const record of recordsOf(this.#encoding, request, call)) {
       const { addedBytes, headers, placement } = ids.identify(record);
       const partition = choose({ partition: record.partition, key: record.key ?? placement });
       const batch = batches.get(partition) ?? {
@@ -103,7 +103,7 @@ export class RecordSender {
       await steps.next();
     }
     if (places.length === 0) {
-      throw invalid('the body has no record: send one JSON object per line, such as {"value":"a"}');
+      throw noRecords();
     }
     const fits = await this.#compressToFit(topic, batches.values());
     if (!fits && request.idempotencyKey !== undefined) {
@@ -143,16 +143,6 @@ export class RecordSender {
       }
     }
     return true;
-  }
-
-  #recordsOf(
-    request: SendRequest,
-    { access, caller }: Call,
-  ): Iterable<SentRecord> | AsyncIterable<SentRecord> {
-    const mayRead = (subject: string): boolean => access.may("read", "subject", subject);
-    return request.encoding === "schema"
-      ? encodedRecords(this.#encoding, request, { caller, mayRead })
-      : request.records(request.encoding === "json" ? ["value"] : []);
   }
 
   /** A request's records without a key go to one partition, so that they keep their order. */
@@ -248,6 +238,9 @@ const outcomeOf = (produced: Produced): Stored | MillraceError =>
         warning: produced.errorMessage,
       }
     : new MillraceError(errorName(produced.errorCode), produced.errorMessage ?? undefined);
+
+export const noRecords = (): MillraceError =>
+  invalid('the body has no record: send one JSON object per line, such as {"value":"a"}');
 
 const noOutcome = (): MillraceError => new MillraceError("PROTOCOL_VIOLATION");
 

@@ -89,7 +89,7 @@ function withId(
 }
 
 /** The digest covers all lines, because a sender that repeats only some of them renumbers them. */
-function digestOf(request: SendRequest, compute: ServerRuntime["compute"]): string {
+export function digestOf(request: SendRequest, compute: ServerRuntime["compute"]): string {
   const { content, encoding, hasLines, message = null } = request;
   const { headers, key, partition = -1, value } = content;
   const parts = [key, partition, value, headers.map((header) => [header.key, header.value])];

@@ -1,6 +1,6 @@
 // The options that the routes under /v1 share.
 
-import { MAX_MESSAGE_BYTES_DEFAULT } from "@millrace/protocol";
+import { MAX_MESSAGE_BYTES_DEFAULT, MillraceError } from "@millrace/protocol";
 import type { RouteRequest } from "../../http/route.js";
 import { type Authorization, topicResource } from "../../requests/authorization.js";
 import { apiErrorResponse } from "./errors.js";
@@ -32,4 +32,15 @@ export function maxBodyBytes({ partitions }: HttpApiBroker, request: RouteReques
   return Number(
     partitions.configEntries(topicOf(request))["max.message.bytes"] ?? MAX_MESSAGE_BYTES_DEFAULT,
   );
+}
+
+/** Counts a long poll as a connection. @throws MillraceError `BROKER_OVERLOADED` */
+export function admitted<Read extends { readonly live: string | undefined }>(
+  { http }: RouteRequest,
+  read: Read,
+): Read {
+  if (read.live === "long-poll" && http.countAsConnection?.() === false) {
+    throw new MillraceError("BROKER_OVERLOADED", "the broker has connections.max connections");
+  }
+  return read;
 }

@@ -1,31 +1,22 @@
 // The routes under /v1. Each is an operation of the request pipeline.
 
-import { MillraceError } from "@millrace/protocol";
 import { json } from "../../http/responses.js";
 import { operationRoute, type Route } from "../../http/route.js";
-import type { JsonEncoding } from "../registry/shared.js";
 import { sendResponse } from "./errors.js";
-import type { EventStreams } from "./event-streams.js";
+import { keyRoutes, type RouteParts } from "./keys/key-routes.js";
 import { linkRoute, loginByLink } from "./links.js";
 import { openApi } from "./openapi.js";
 import { page } from "./pages.js";
 import { decodeRead, type ReadRequest } from "./read-request.js";
 import { RecordSender } from "./record-sender.js";
-import { common, maxBodyBytes, onTopic, TOPIC_PATH } from "./route-options.js";
+import { admitted, common, maxBodyBytes, onTopic, TOPIC_PATH } from "./route-options.js";
 import { decodeSend, type SendRequest } from "./send-request.js";
 import type { HttpApiBroker } from "./services.js";
-import type { SharedReads } from "./shared-reads.js";
 import { TopicReader } from "./topic-reader.js";
-
-interface Parts {
-  readonly encoding: JsonEncoding;
-  readonly shared: SharedReads;
-  readonly streams: EventStreams;
-}
 
 export function httpApiRoutes(
   broker: HttpApiBroker,
-  { encoding, shared, streams }: Parts,
+  { encoding, shared, streams }: RouteParts,
 ): Route[] {
   const sender = new RecordSender(broker, encoding);
   return [
@@ -51,16 +42,7 @@ export function httpApiRoutes(
       name: "http.read",
       refusesPublicHosts: true,
       loginFromUrl: (request) => loginByLink(broker, request),
-      decode(request) {
-        const read = decodeRead(request);
-        if (read.live === "long-poll" && request.http.countAsConnection?.() === false) {
-          throw new MillraceError(
-            "BROKER_OVERLOADED",
-            "the broker has connections.max connections",
-          );
-        }
-        return read;
-      },
+      decode: (request) => admitted(request, decodeRead(request)),
       operation: {
         authorize: onTopic("read"),
         audit: "none",
@@ -76,6 +58,7 @@ export function httpApiRoutes(
       encode: (response) => response,
     }),
     linkRoute(broker),
+    ...keyRoutes(broker, { encoding, shared, streams }),
     {
       method: "GET",
       path: "/v1/openapi.json",

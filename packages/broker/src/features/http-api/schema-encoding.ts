@@ -3,6 +3,7 @@
 import type { DecodedRecord } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Caller } from "../../requests/caller.js";
+import type { Call } from "../../requests/operation.js";
 import type { JsonEncoder, JsonEncoding } from "../registry/shared.js";
 import type { SendRequest, SentRecord } from "./send-request.js";
 
@@ -12,10 +13,27 @@ const SLICE_RECORDS = 100;
 const SLICE_BYTES = 64 * 1024;
 
 /**
+ * Returns the records of a POST, in its encoding.
+ * @param encodesKeys false if the URL has the key's bytes
+ */
+export function recordsOf(
+  encoding: JsonEncoding,
+  request: SendRequest,
+  { access, caller }: Call,
+  encodesKeys = true,
+): Iterable<SentRecord> | AsyncIterable<SentRecord> {
+  const mayRead = (subject: string): boolean =>
+    encodesKeys && access.may("read", "subject", subject);
+  return request.encoding === "schema"
+    ? encodedRecords(encoding, request, { caller, mayRead })
+    : request.records(request.encoding === "json" ? ["value"] : []);
+}
+
+/**
  * Yields the encoded records.
  * @throws MillraceError `INVALID_RECORD`, or as `JsonEncoding.load`
  */
-export async function* encodedRecords(
+async function* encodedRecords(
   encoding: JsonEncoding,
   { message, records, topic }: SendRequest,
   { caller, mayRead }: { readonly caller: Caller; mayRead(subject: string): boolean },

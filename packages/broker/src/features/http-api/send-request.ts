@@ -37,8 +37,16 @@ const NDJSON = /^application\/(x-ndjson|ndjson|jsonl|x-jsonlines)\s*(;|$)/i;
 const SECRET_HEADERS = ["authorization", "proxy-authorization", "cookie"];
 const decoder = createTextDecoder({ fatal: true });
 
-export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Array): SendRequest {
-  refuseUnknown(query, ["key", "partition", "headers", "encoding", "message", "recordId"]);
+export function decodeSend(request: RouteRequest, body: Uint8Array): SendRequest {
+  refuseUnknown(request.query, ["key", "partition", "headers", "encoding", "message", "recordId"]);
+  return decodeContent(request, body);
+}
+
+/** As `decodeSend`, for a route that has checked the names of its parameters. */
+export function decodeContent(
+  { http, params, query }: RouteRequest,
+  body: Uint8Array,
+): SendRequest {
   const { "content-encoding": compression = "identity", "content-type": type = "" } = http.headers;
   if (compression.toLowerCase() !== "identity" && !isGzip(http)) {
     throw invalid(

@@ -113,6 +113,11 @@ export class SharedReads {
     };
   }
 
+  /** Whether a reader that cannot shrink its reads may keep one of this size for its client. */
+  mayHold(bytes: number): boolean {
+    return bytes <= SMALL_READ_BYTES || this.#heldBytes <= 4 * HELD_BYTES_MAX;
+  }
+
   /** Returns what each position has now. A failure is the `error` of its partitions. */
   read(place: LeaderPositions, options: ReadOptions): Promise<PartitionRead[]> {
     const key = `${options.encoding} ${options.maxRecords} ${keyOf(place)}`;

@@ -68,8 +68,15 @@ export function* take(
   }
 }
 
-const isPassing = ({ code, retriable }: MillraceError): boolean =>
+export const isPassing = ({ code, retriable }: MillraceError): boolean =>
   retriable && code !== "OFFSET_OUT_OF_RANGE" && code !== "CORRUPT_MESSAGE";
+
+/** @throws MillraceError `SASL_AUTHENTICATION_FAILED` once a reader's login has ended */
+export function assertLoggedIn({ logins }: HttpApiBroker, { credentials: { user } }: Caller): void {
+  if (user !== undefined && !logins.isCurrent(user)) {
+    throw new MillraceError("SASL_AUTHENTICATION_FAILED", "the login has expired or was revoked");
+  }
+}
 
 export class TopicReader {
   readonly #broker: HttpApiBroker;
@@ -165,10 +172,7 @@ export class TopicReader {
   async #attempt({ access }: Call): Promise<Step> {
     const topic = await topicNamed(this.#broker, this.#request.topic);
     access.demand([{ type: "topic", name: topic.name }, { topicId: topic.topicId }]);
-    const { user } = this.#caller.credentials;
-    if (user !== undefined && !this.#broker.logins.isCurrent(user)) {
-      throw new MillraceError("SASL_AUTHENTICATION_FAILED", "the login has expired or was revoked");
-    }
+    assertLoggedIn(this.#broker, this.#caller);
     try {
       this.#cursor ??= await this.#firstCursor(topic);
       this.#cursor = await this.#fit(topic, this.#cursor);

@@ -1,0 +1,25 @@
+// Finds the broker that serves a key.
+
+import type { TopicImage } from "@millrace/controller";
+import { supports } from "@millrace/controller/internal";
+import { MillraceError, type NodeId, partitionForKey } from "@millrace/protocol";
+import type { HttpApiBroker } from "../services.js";
+import { noLeader } from "../topic.js";
+
+/** @throws MillraceError `LEADER_NOT_AVAILABLE`, `POLICY_VIOLATION` */
+export function leaderOfKey(
+  { controller }: HttpApiBroker,
+  { name, partitions }: TopicImage,
+  key: Uint8Array,
+): { readonly leader: NodeId; readonly partition: number } {
+  const partition = partitionForKey(key, partitions.length);
+  const leader = controller.image.brokers.get(partitions[partition]?.leader ?? -1);
+  if (leader === undefined) {
+    throw noLeader(name, partition);
+  }
+  if (!supports(leader, "keys")) {
+    const message = `the key's broker ${leader.nodeId} runs an older release: upgrade all brokers`;
+    throw new MillraceError("POLICY_VIOLATION", message);
+  }
+  return { leader: leader.nodeId, partition };
+}
