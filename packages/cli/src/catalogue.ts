@@ -16,6 +16,7 @@ import { deadEntries } from "./commands/dead/entries.js";
 import { devEntries } from "./commands/dev/entries.js";
 import { doctorEntries } from "./commands/doctor/entries.js";
 import { groupsEntries } from "./commands/groups/entries.js";
+import { keysEntries } from "./commands/keys/entries.js";
 import { logEntries } from "./commands/log/entries.js";
 import { mirrorsEntries } from "./commands/mirrors/entries.js";
 import { partitionsEntries } from "./commands/partitions/entries.js";
@@ -44,6 +45,7 @@ export const groups: Readonly<Record<string, string>> = {
   schedules: "repeat records by cron or at an interval",
   dead: "inspect and replay dead letters",
   schemas: "register, check and inspect schemas",
+  keys: "read the history and the version of one key",
   cluster: "inspect, start, upgrade and recover a cluster",
   brokers: "list, drain and remove brokers",
   partitions: "move replicas, and elect leaders",
@@ -75,6 +77,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   ...schemasEntries,
   ...produceEntries,
   ...consumeEntries,
+  ...keysEntries,
   ...clusterEntries,
   ...brokersEntries,
   ...partitionsEntries,

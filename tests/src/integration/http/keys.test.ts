@@ -119,7 +119,7 @@ describe("a key over HTTP", () => {
     await call(server, "t/keys/k", many);
     const { version } = (await call(server, "t/keys/k", many)).body;
     expect((await call(server, "t/keys/k")).body.code).toBe("HISTORY_TOO_LARGE");
-    await admin.deleteRecords([{ topic: "t", partition: 0, beforeOffset: 5_001 }]);
+    await admin.deleteRecords("t", [{ partition: 0, beforeOffset: 5_001 }]);
     const { body } = await call(server, "t/keys/k");
     expect([body.records.length, body.mayBeIncomplete]).toEqual([5_001, true]);
     const types = [];
@@ -211,6 +211,7 @@ describe("a key over HTTP", () => {
       await Promise.race(appends);
       await Promise.all([leader.kill(), ...appends]);
       await leader.restart();
+      await cluster.inSync("t");
     }
     await expect
       .poll(() => users.map(({ seen }) => seen), { timeout: 30_000 })

@@ -1,5 +1,6 @@
 // `millrace consume TOPIC`: prints records as they arrive, or keeps them in files.
 
+import type { ClusterClient } from "@millrace/client-core";
 import { formatMoment } from "@millrace/client-core/internal";
 import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
@@ -23,6 +24,7 @@ import { createRecordFiles, type RecordFiles } from "./record-files.js";
 import { createPrinter } from "./record-printer.js";
 
 interface ConsumeOptions extends ClientOptions, ReadOptions {
+  readonly key?: readonly string[];
   readonly format?: string;
   readonly out?: string;
   readonly outPer: "partition" | "record";
@@ -55,6 +57,19 @@ async function openFiles(
   const jsonExtension = perRecord ? ".json" : ".jsonl";
   const extension = isJson ? jsonExtension : perRecord && name === undefined ? ".bin" : ".txt";
   return createRecordFiles({ directory, format, extension, perRecord });
+}
+
+async function storedKeys(
+  { signal }: CommandContext,
+  client: ClusterClient,
+  topic: string,
+  options: ConsumeOptions,
+): Promise<Uint8Array[] | undefined> {
+  if (options.key === undefined) {
+    return undefined;
+  }
+  const { createKeyEncoder } = await import("../produce/record-encoding.js");
+  return options.key.map(await createKeyEncoder(client, { topic, signal }, options));
 }
 
 async function consume(
@@ -100,6 +115,7 @@ async function consume(
       await (options.queue ? readQueue : readRecords)(context, client, {
         topic,
         options: { ...options, raw, replays },
+        keys: await storedKeys(context, client, topic, options),
         sink,
         waiting,
         onBatch,
@@ -141,6 +157,15 @@ export const consumeCommand: Definition = (command) =>
         .implies({ from: "earliest" })
         .conflicts(["skipCorrupt", "replays", "acceptUnconfirmedEnd"]),
     )
+    .addOption(
+      new Option(
+        "--key <key>",
+        "only the records of this key (repeatable); implies --from earliest",
+      )
+        .argParser((key, earlier: string[] = []) => [...earlier, key])
+        .implies({ from: "earliest" })
+        .conflicts(["group", "queue"]),
+    )
     .option("-p, --partition <list>", "only these partitions: 0 or 0,2,5-7", parsePartitions)
     .addOption(
       new Option("--isolation <level>", "uncommitted: also records of open transactions")
@@ -174,6 +199,7 @@ export const consumeCommand: Definition = (command) =>
       "millrace consume orders --from earliest --until-end",
       "millrace consume orders --from 10m --partition 0,2",
       "millrace consume orders --group billing --from earliest",
+      "millrace consume accounts --key acct-17",
       "millrace consume emails --queue --group mailers",
       "millrace consume orders --from last:10 --format '%p@%o %k=%v\\n'",
       "millrace consume orders --from earliest --until-end --out ./orders --json",

@@ -27,6 +27,8 @@ export interface ReadOptions {
 export interface ReadRequest {
   readonly topic: string;
   readonly options: ReadOptions;
+  /** The stored bytes of the only keys to read. */
+  readonly keys?: readonly Uint8Array[] | undefined;
   readonly sink: RecordSink;
   readonly waiting: Waiting;
   readonly onBatch: () => void;
@@ -135,6 +137,7 @@ export async function readRecords(
   await using consumer = new Consumer({
     client,
     ...what,
+    ...(request.keys && { keys: request.keys }),
     from,
     isolation,
     onCorrupt,

@@ -32,6 +32,14 @@ import { produceError, storedText } from "./failure.js";
 import { addFormatOptions, checkInputOptions, type InputOptions, readInput } from "./input.js";
 import type { InputRecord, Note } from "./input-line.js";
 import { produceInteractively } from "./interactive.js";
+import {
+  addKeyOptions,
+  allWithKey,
+  appendAll,
+  checkKeyOptions,
+  type KeyOptions,
+  withKey,
+} from "./key-append.js";
 import { lineToRecord } from "./line-record.js";
 import { LineSender } from "./line-sender.js";
 import { streamLogLines } from "./log-stream.js";
@@ -50,6 +58,7 @@ interface ProduceOptions
   extends ClientOptions,
     EncodingOptions,
     TimeOptions,
+    KeyOptions,
     Omit<InputOptions, "topic"> {
   readonly acks: Acks;
   readonly compression: CompressionCodec;
@@ -66,6 +75,7 @@ type Source = (
   producer: Producer,
   topic: TopicMetadata,
   encoder: RecordEncoder | undefined,
+  client: ClusterClient,
 ) => Promise<Omit<ProduceResult, "seconds" | "topic"> | undefined>;
 
 /** With --json, standard error has lines of JSON only. */
@@ -149,29 +159,36 @@ function chooseSource(
     return (producer) => streamLogLines(context, { producer, record, intervalMs, max });
   }
   const isLines = (options.inputFormat ?? "lines") === "lines";
-  const { recordId } = options;
+  const { expect, key, recordId } = options;
   const isTyped = file === undefined && terminal.isInteractive && !options.json && isLines;
-  if (isTyped && recordId === undefined) {
+  if (isTyped && recordId === undefined && expect === undefined) {
     return async (producer, _, encoder) => {
       await produceInteractively(context, producer, async (line) => {
         await encoder?.confirm();
-        return encoder?.encode(toRecord(line)) ?? toRecord(line);
+        const typed = withKey(toRecord(line), key);
+        return encoder?.encode(typed) ?? typed;
       });
       return undefined;
     };
   }
   const note = noteOf(context, options);
-  return async (producer, metadata, encoder) => {
-    const sender = new LineSender(producer, metadata);
+  return async (producer, metadata, encoder, client) => {
     const input = file?.createReadStream() ?? terminal.streams.stdin;
     const read = readInput(
       untilAborted(input, signal),
       { ...record, shapes: encoder?.shapes },
       note,
     );
-    const plain = recordId === undefined ? read : withRecordIds(read, recordId);
+    const keyed = key === undefined ? read : allWithKey(read, key);
+    const plain = recordId === undefined ? keyed : withRecordIds(keyed, recordId);
     const records =
       encoder === undefined ? plain : encodeAll(plain, encoder, { note, skipsBlank: isLines });
+    if (expect !== undefined) {
+      const target = { client, maxBytes: metadata.maxMessageBytes };
+      await appendAll(context, target, records, { ...options, expect });
+      return undefined;
+    }
+    const sender = new LineSender(producer, metadata);
     await sendAll(context, sender, { records, max: options.max, note });
     return sender;
   };
@@ -187,6 +204,7 @@ async function produce(
     throw usageError("--stream makes up its lines; it takes no --file and no --input-format.");
   }
   checkInputOptions({ ...options, topic });
+  checkKeyOptions(options);
   if (options.headers?.some(({ key }) => key === RECORD_ID_HEADER)) {
     throw usageError(`--headers cannot set ${RECORD_ID_HEADER}.`, "Use --record-id.");
   }
@@ -236,7 +254,7 @@ async function produceFrom(
   const stop = (): void => void producer.close({ timeoutMs: STOP_TIMEOUT_MS });
   context.signal.addEventListener("abort", stop, { once: true });
   const startedMs = performance.now();
-  const result = await source(producer, metadata, encoder);
+  const result = await source(producer, metadata, encoder, client);
   if (result !== undefined) {
     const seconds = (performance.now() - startedMs) / 1000;
     // Named one by one: a sender's are getters, which do not spread.
@@ -294,6 +312,7 @@ export const produceCommand: Definition = (command) =>
         .default(1_000, "1s"),
     )
     .with(addLineOptions)
+    .with(addKeyOptions)
     .with(addTimeOptions)
     .with(addFormatOptions)
     .with(addEncodingOptions)
@@ -304,6 +323,7 @@ export const produceCommand: Definition = (command) =>
       "millrace produce orders --file orders.csv -i csv --key-column id",
       "millrace consume orders --json | millrace produce copy -i records",
       "millrace produce orders --file orders.jsonl --record-id 'order-{value.id}'",
+      "echo 'opened' | millrace produce accounts --key acct-17 --expect none",
       "echo 'remind me' | millrace produce emails --delay 2h",
       "millrace produce greetings      # type lines; exit ends",
       "millrace produce greetings --stream --interval 1s",

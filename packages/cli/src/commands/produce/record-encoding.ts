@@ -151,12 +151,13 @@ export async function createEncoder(
   client: ClusterClient,
   { topic, signal }: { readonly topic: string; readonly signal: AbortSignal },
   options: EncodingOptions,
+  parts: readonly RecordPart[] = ["key", "value"],
 ): Promise<RecordEncoder | undefined> {
   const registry = new SchemaRegistry(client);
   const encoders: Encode[] = [];
   const versions: SchemaVersion[] = [];
   const shapes: RecordEncoder["shapes"] = {};
-  for (const part of ["key", "value"] as const) {
+  for (const part of parts) {
     const subject = `${topic}-${part}`;
     const version = await latestVersion(registry, subject, {
       signal,
@@ -187,6 +188,19 @@ export async function createEncoder(
     );
   }
   return undefined;
+}
+
+/** Returns the function that gives the bytes under which `produce` stores a key. */
+export async function createKeyEncoder(
+  client: ClusterClient,
+  target: { readonly topic: string; readonly signal: AbortSignal },
+  { raw }: Pick<EncodingOptions, "raw">,
+): Promise<(text: string) => Uint8Array> {
+  const encoder = raw ? undefined : await createEncoder(client, target, {}, ["key"]);
+  return (text) => {
+    const key = Buffer.from(text);
+    return encoder?.encode({ topic: target.topic, key, value: null, headers: [] }).key ?? key;
+  };
 }
 
 /** A blank line holds no JSON, so it is skipped if values have a schema. */
