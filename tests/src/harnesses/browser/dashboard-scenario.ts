@@ -9,6 +9,7 @@ import type { Browser, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
 import { controlJobs } from "./dashboard-job-control.js";
+import { inspectKeys } from "./dashboard-keys.js";
 import { watchMirror } from "./dashboard-mirrors.js";
 import { operate } from "./dashboard-operations.js";
 import { inspectQueue } from "./dashboard-queues.js";
@@ -82,6 +83,8 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
       "schemas are compared; an Avro record is found, sent and shown as a dead letter",
       true,
     );
+    await inspectKeys(page, client, { base, look });
+    report.check("a key's history has pages, follows appends, and reports a trim", true);
     await watchMirror(page, client, { directory: `${dataDirectory}-source`, look });
     report.check("a mirror is listed with its outage, and its topic offers no Send", true);
     await operate(page, client, { base, look, report });

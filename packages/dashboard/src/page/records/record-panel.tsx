@@ -10,6 +10,7 @@ import { PartView } from "../schemas/part-view.js";
 import { Button, CopyButton } from "../ui/bits.js";
 import { BytesPreview } from "./bytes-preview.js";
 import { asCommand } from "./copies.js";
+import { linkToKey } from "./key-link.js";
 
 export const placeOf = ({ offset, partition }: ConsumerRecord): string => `${partition}:${offset}`;
 
@@ -69,6 +70,11 @@ export function RecordPanel({
       <div class="body">
         <PartView record={record} part="value" />
         <PartView record={record} part="key" />
+        {record.key && (
+          <p>
+            <a href={linkToKey(record.topic, record.key)}>History of this key</a>
+          </p>
+        )}
         <section class="value">
           <header>
             <h3>Headers</h3>

@@ -20,7 +20,7 @@ import { type Records, useRecords } from "./use-records.js";
 const sizeOf = ({ key, value }: ConsumerRecord): number =>
   (key?.length ?? 0) + (value?.length ?? 0);
 
-const columns: readonly Column<ConsumerRecord>[] = [
+export const columns: readonly Column<ConsumerRecord>[] = [
   { title: "Time", class: "time", cell: ({ timestamp }) => <time>{time(timestamp)}</time> },
   { title: "Part.", isNumber: true, class: "partition", cell: ({ partition }) => partition },
   { title: "Offset", isNumber: true, class: "offset", cell: ({ offset }) => count(offset) },

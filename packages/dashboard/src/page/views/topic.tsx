@@ -24,6 +24,7 @@ import { Tabs } from "../ui/navigation.js";
 import { boundOf, useTopicStats } from "./record-count.js";
 
 const ConfigTable = later(async () => (await import("./config-table.js")).ConfigTable);
+const KeyHistory = later(async () => (await import("../records/key-history.js")).KeyHistoryView);
 const PartitionsTable = later(async () => (await import("./partitions-table.js")).PartitionsTable);
 const PlannedRemoval = later(async () => (await import("./removal.js")).PlannedRemoval);
 const Undelivered = later(async () => (await import("./undelivered.js")).Undelivered);
@@ -31,6 +32,7 @@ const TopicGroups = later(async () => (await import("./topic-groups.js")).TopicG
 
 const tabs = [
   ["Records", undefined],
+  ["History", "key"],
   ["Partitions", "partitions"],
   ["Groups", "groups"],
   ["Configuration", "config"],
@@ -108,6 +110,8 @@ function Tab({
   readonly onChange: () => void;
 }): JSX.Element {
   switch (tab) {
+    case "key":
+      return <KeyHistory topic={topic.name} />;
     case "partitions":
       return <PartitionsTable topic={topic} onChange={onChange} />;
     case "groups":

@@ -1,0 +1,154 @@
+// The history of one key, page by page from the topic's index. The last page follows new records.
+
+import { type ConsumerRecord, isMillraceError, type KeyHistory, type Versioned } from "millrace";
+import { keyOn } from "millrace/internal";
+import type { JSX } from "preact";
+import { cluster } from "../data/cluster.js";
+import { plural } from "../data/format.js";
+import { usePolling } from "../data/polling.js";
+import { go, link, route, setQuery } from "../data/router.js";
+import { loadSchemas } from "../schemas/decoded-records.js";
+import { Button, CopyButton, Empty, Pending, Problem } from "../ui/bits.js";
+import { Table } from "../ui/table.js";
+import { keyIn } from "./key-link.js";
+import { linkTo, placeOf, RecordPanel } from "./record-panel.js";
+import { columns } from "./records.js";
+import { LateInput } from "./toolbar.js";
+import { PAGE } from "./use-records.js";
+
+const POLL_MS = 2_000;
+const timeoutMs = 10_000;
+
+interface Page extends KeyHistory<ConsumerRecord> {
+  /** The key's last record, if it is on a later page. */
+  readonly newest: Versioned<ConsumerRecord> | undefined;
+}
+
+async function readPage(
+  topic: string,
+  key: string | Uint8Array,
+  after: string | undefined,
+): Promise<Page> {
+  const log = keyOn(cluster(), topic, key);
+  const page = await log.read({ after, limit: PAGE, timeoutMs });
+  await loadSchemas(page.records);
+  return { ...page, newest: page.hasMore ? (await log.latest({ timeoutMs })).record : undefined };
+}
+
+export function KeyHistoryView({ topic }: { readonly topic: string }): JSX.Element {
+  const { query } = route.value;
+  const key = keyIn(query);
+  return (
+    <>
+      <search class="toolbar">
+        <LateInput
+          class="search"
+          label="Key, exactly"
+          placeholder={query.get("hex") ?? "Key"}
+          value={query.get("key") ?? ""}
+          onChange={(text) => setQuery({ key: text, hex: "", after: "", at: "" })}
+        />
+      </search>
+      {key === undefined ? (
+        <Empty title="Name a key">
+          <p>
+            Its records appear here, oldest first. For a key that is not text, open one of its
+            records and choose “History of this key”.
+          </p>
+        </Empty>
+      ) : (
+        <History topic={topic} recordKey={key} />
+      )}
+    </>
+  );
+}
+
+function History({
+  topic,
+  recordKey,
+}: {
+  readonly topic: string;
+  readonly recordKey: string | Uint8Array;
+}): JSX.Element {
+  const { query } = route.value;
+  const after = query.get("after") ?? undefined;
+  const { data, error } = usePolling(
+    () => readPage(topic, recordKey, after),
+    POLL_MS,
+    JSON.stringify([topic, recordKey, after]),
+  );
+  if (isMillraceError(error) && error.code === "POLICY_VIOLATION") {
+    return (
+      <Empty title="This topic has no index of its keys">
+        <Problem error={error} />
+        <p>
+          <a href={link(["topics", topic], { key: query.get("key") ?? "" })}>
+            Search its records instead
+          </a>
+        </p>
+      </Empty>
+    );
+  }
+  if (data === undefined) {
+    return <Pending error={error} />;
+  }
+  const at = query.get("at") ?? "";
+  const open = data.records.find((record) => placeOf(record) === at);
+  return (
+    <>
+      <Problem error={error} />
+      {data.mayBeIncomplete ? (
+        <p class="quiet">Retention, a trim or compaction can have removed records of this key.</p>
+      ) : null}
+      <div class={`records ${open === undefined ? "" : "with-panel"}`}>
+        {data.records.length > 0 ? (
+          <Table<ConsumerRecord>
+            class="record-table"
+            label="History of the key"
+            columns={columns}
+            rows={data.records}
+            keyOf={placeOf}
+            selected={at}
+            onOpen={(record) => setQuery({ at: placeOf(record) })}
+          />
+        ) : (
+          <Empty title={`This key has no ${after === undefined ? "" : "later "}records`} />
+        )}
+        {open && (
+          <RecordPanel record={open} onClose={() => setQuery({ at: "" })} onSendAgain={undefined} />
+        )}
+      </div>
+      <Foot page={data} />
+    </>
+  );
+}
+
+function Foot({ page }: { readonly page: Page }): JSX.Element {
+  const { path, query } = route.value;
+  const turnTo = (after: string): void =>
+    go(link(path, { ...Object.fromEntries(query), after, at: "" }));
+  const { version } = page.newest ?? page;
+  return (
+    <footer class="foot">
+      <p role="status">
+        {plural(page.records.length, "record")} shown, oldest first. The key has the version{" "}
+        <code>{version}</code>
+      </p>
+      <CopyButton label="Copy the key's version" text={() => version}>
+        Version
+      </CopyButton>
+      <span class="fill" />
+      {query.has("after") ? (
+        <Button look="link" onClick={() => turnTo("")}>
+          Oldest records
+        </Button>
+      ) : null}
+      {page.hasMore ? (
+        <Button look="link" onClick={() => turnTo(page.version)}>
+          Later records
+        </Button>
+      ) : null}
+      {page.newest && <a href={linkTo(page.newest)}>Newest record</a>}
+    </footer>
+  );
+}
