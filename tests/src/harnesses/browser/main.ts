@@ -7,6 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { accountsScenario } from "./accounts-scenario.js";
 import { bundlePage, bundleProblems, bundleSdk, bundleSize } from "./bundle.js";
 import { launchChromium } from "./chromium.js";
 import { dashboardScenario } from "./dashboard-scenario.js";
@@ -53,6 +54,7 @@ async function main(): Promise<boolean> {
     await groupScenario({ browser, report, bundle: page, dataDirectory: groups });
     await queueScenario({ browser, report, bundle: page });
     await exampleScenario({ browser, report, bundle: example });
+    await accountsScenario({ browser, report, directory: join(folder, "accounts") });
     await dashboardScenario({ browser, report, dataDirectory: join(folder, "dashboard") });
     await httpScenario({ browser, report, dataDirectory: join(folder, "http") });
     await loginScenario({ browser, report, dataDirectory: join(folder, "login") });
