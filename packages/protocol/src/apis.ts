@@ -381,6 +381,7 @@ export const apis = {
     direct(keys.fetchKeysResponse),
     "response",
   ),
+  forwardAppend: forNodes(1191, keys.forwardAppendRequest, keys.forwardAppendResponse, "request"),
   checkKeys: forNodes(1184, keys.checkKeysRequest, keys.checkKeysResponse),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),

@@ -7,6 +7,13 @@ export function splitAt(text: string, separator: string): [before: string, after
   return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at + 1)];
 }
 
+/** Returns the values of a pattern's `:name` segments, without that of its rest. */
+export const namedIn = (
+  pattern: string,
+  params: Readonly<Record<string, string>>,
+): Record<string, string> =>
+  Object.fromEntries(Object.entries(params).filter(([name]) => pattern.includes(`/:${name}`)));
+
 export const decodeParams = (params: Readonly<Record<string, string>>): Record<string, string> =>
   Object.fromEntries(Object.entries(params).map(([name, value]) => [name, percentDecode(value)]));
 

@@ -7,7 +7,7 @@ import type { BrokerServices } from "../broker-services.js";
 import { createCaller } from "../requests/caller.js";
 import { preflight, sharedWith } from "./cors.js";
 import { logIn, loginRequired } from "./login.js";
-import { decodeParams, parseQuery, splitAt } from "./query.js";
+import { decodeParams, namedIn, parseQuery, splitAt } from "./query.js";
 import { RequestBodies } from "./request-bodies.js";
 import { errorResponse, eventStream, failure } from "./responses.js";
 import type { OperationRoute, Route, RouteRequest, Site } from "./route.js";
@@ -71,12 +71,13 @@ export class RouteTable {
       return await this.#unmatched(http, path, broker);
     }
     const route = match.target;
-    const { _: _rest, ...named } = match.params;
     let parsed: Map<string, string> | undefined;
     const request = {
       http,
       site,
-      params: decodeParams(route.hasRawRest === true ? named : match.params),
+      params: decodeParams(
+        route.hasRawRest === true ? namedIn(route.path, match.params) : match.params,
+      ),
       // A malformed query must not fail a route that ignores it, such as a health probe.
       get query() {
         parsed ??= parseQuery(query);

@@ -1,6 +1,7 @@
 // Walks every operation of both protocols, and the native ones also without a connection: without a
 // login, without permissions, with the declared permissions, and with each of them denied.
 
+import { LINK_MECHANISM, LinkLogin } from "@millrace/client-core/internal";
 import {
   type ApiName as KafkaApiName,
   apis as kafkaApis,
@@ -13,14 +14,19 @@ import {
   decodeCbor,
   encodeCbor,
   errorCode,
+  RecordBatchBuilder,
   type RequestOf,
   type WireErrorName,
 } from "@millrace/protocol";
 import { StallMonitor } from "@millrace/runtime/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { loadMirrors } from "../features/mirrors/feature.js";
+import type { Route } from "../http/route.js";
+import { RouteTable } from "../http/route-table.js";
+import { Router } from "../http/router.js";
 import type { ConnectionOptions } from "../network/base-connection.js";
 import { ClientConnection } from "../network/connection.js";
+import { BrokerListener } from "../network/listener.js";
 import { createCaller } from "../requests/caller.js";
 import { execute } from "../requests/execute.js";
 import { createCall } from "../requests/operation.js";
@@ -34,7 +40,7 @@ import {
   World,
   wanted,
 } from "../testing/simulated-broker.js";
-import { createUsers, logIn, logInByKafka } from "../testing/users.js";
+import { createUsers, logIn, logInByKafka, verifierOf } from "../testing/users.js";
 import { WireClient } from "../testing/wire-client.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import type { Operations, ResourceType } from "./access.js";
@@ -77,6 +83,7 @@ type Guarded = Exclude<ApiName, "hello" | "authenticate" | NodeApi>;
 type NodeApi =
   | "envelope"
   | "forwardProduce"
+  | "forwardAppend"
   | "raft"
   | "brokerHeartbeat"
   | "fetchSnapshot"
@@ -774,7 +781,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(24);
+      expect(forNodes).toHaveLength(25);
     }));
 });
 
@@ -1045,4 +1052,219 @@ describe("a response", () => {
         ]),
       );
     }));
+});
+
+describe("a login for one key", () => {
+  /** The key, value and header of the other user's records have this text. */
+  const SECRET = "confidential";
+  const OWN_VALUE = "my own value";
+  const OTHER_KEY = `~${SECRET}`;
+  const TOKEN_SECRET = "0".repeat(48);
+  const bytesOf = (text: string) => new TextEncoder().encode(text);
+  const ownKey = new TextDecoder().decode(KEY);
+  const named = (resourceType: string, operation: string, keyPrefix: string | null = null) => ({
+    resourceType,
+    operation,
+    keyPrefix,
+    patternType: "literal",
+    name: "*",
+  });
+  const readKeys = named("topic", "readKeys", ownKey);
+
+  const textOf = (value: unknown): string => {
+    if (value instanceof Uint8Array) {
+      return new TextDecoder("latin1").decode(value);
+    }
+    return typeof value === "object" && value !== null
+      ? Object.entries(value).flat().map(textOf).join()
+      : String(value);
+  };
+
+  /** Stores both users' records in one batch, and a schedule of the other user. */
+  async function fill(world: World, admin: WireClient): Promise<Place> {
+    const topicId = await createTopic(admin, TOPIC, { config: { "key.index": "true" } });
+    const { clock, compute } = world.clientRuntime;
+    const other = { key: bytesOf(OTHER_KEY), value: bytesOf(SECRET) };
+    const headers = [{ key: SECRET, value: other.value }];
+    const build = (...records: object[]): Uint8Array => {
+      const builder = new RecordBatchBuilder();
+      for (const record of records) {
+        builder.append({ key: KEY, value: OWN_VALUE, timestamp: clock.nowMs(), ...record });
+      }
+      return builder.build({ compute });
+    };
+    const place = { topicId, batch: build({ ...other, headers }, {}, other) };
+    await admin.request("produce", requests.produce(place), place.batch);
+    await admin.request("prepareSchedule", requests.prepareSchedule(place));
+    await admin.request("upsertSchedule", {
+      ...requests.upsertSchedule(place),
+      ...other,
+      id: SECRET,
+    });
+    return { topicId, batch: build({}) };
+  }
+
+  /** The example request, and its forms that name the other key or ask for more. */
+  function variantsOf(name: Guarded, place: Place): object[] {
+    const body: object = requests[name](place);
+    const other = bytesOf(OTHER_KEY);
+    const partitions = Array.from({ length: "partition" in body ? 16 : 0 }, (_, partition) => ({
+      partition,
+    }));
+    const ofAllKeys = "reads" in body && {
+      reads: body.reads.map((read) => ({ ...read, keyIndex: -1 })),
+    };
+    return [
+      {},
+      ...partitions,
+      ...("key" in body ? [{ key: other }, { key: other, isLatest: true }] : []),
+      ...("keys" in body
+        ? [[], [other], [KEY, other]].map((keys) => ({ keys, ...ofAllKeys }))
+        : []),
+    ].map((change) => ({ ...body, ...change }));
+  }
+
+  interface Visit {
+    readonly world: World;
+    readonly place: Place;
+    readonly tokenId: string;
+    readonly link: string | undefined;
+  }
+
+  async function* nativeResponses({ link, place, tokenId, world }: Visit) {
+    const client = await WireClient.open(world.clientRuntime.network, BROKER_URL);
+    await (link === undefined
+      ? logIn(world, client, tokenId, TOKEN_SECRET)
+      : new LinkLogin(link, world.clientRuntime.compute).run(
+          async (mechanism, authBytes) =>
+            (await client.request("authenticate", { mechanism, authBytes })).body,
+          { mechanisms: [LINK_MECHANISM], security: undefined, isPrivate: true },
+        ));
+    for (const name of nativeNames.filter((each) => apis[each].caller === "node")) {
+      yield [name, await client.exchange(name, 9, [encodeCbor([apis[name].key, 0, 9, {}])])];
+    }
+    for (const name of nativeNames.filter((each) => apis[each].caller === "client")) {
+      const records = apis[name].records === "request" ? place.batch : undefined;
+      for (const body of variantsOf(name as Guarded, place)) {
+        yield [name, await client.request(name, body as never, records)];
+      }
+    }
+  }
+
+  async function* kafkaResponses({ link, place, tokenId, world }: Visit) {
+    const client = await KafkaClient.open(world.clientRuntime.network);
+    if (link !== undefined) {
+      const { errorCode: code } = await client.request("saslHandshake", {
+        mechanism: LINK_MECHANISM,
+      });
+      expect(code).toBe(errorCode("UNSUPPORTED_SASL_MECHANISM"));
+      return;
+    }
+    await logInByKafka(world, client, tokenId, TOKEN_SECRET);
+    for (const name of Object.keys(kafkaApis) as KafkaGuarded[]) {
+      if (kafkaOperations[name].authorize.callers !== "anyone") {
+        yield [`Kafka's ${name}`, await client.request(name, kafkaRequests[name](place) as never)];
+      }
+    }
+  }
+
+  async function* httpResponses({ link, tokenId }: Visit) {
+    const targets = vi
+      .mocked(Router.prototype)
+      .add.mock.calls.map(([, , target]) => target as Route);
+    const routes = [...new Set(targets.filter((target) => "access" in target))];
+    const [[{ guards: broker, health, metrics }]] = vi.mocked(BrokerListener.prototype).serve.mock
+      .calls;
+    const site = { health, metrics, page: undefined, url: BROKER_URL, otherUrls: [] };
+    const table = new RouteTable(routes);
+    const headers = link ? {} : { authorization: `Bearer ${tokenId}_${TOKEN_SECRET}` };
+    const queries = ["", "live=sse", "live=long-poll", "latest=true"].map((query) =>
+      link ? `${query}&link=${link}` : query,
+    );
+    const rests = [ownKey, OTHER_KEY].map(encodeURIComponent);
+    for (const { method, path: pattern } of routes) {
+      const paths = new Set(
+        rests.map((rest) => pattern.replace(/:\w+/g, TOPIC).replace("**", rest)),
+      );
+      for (const path of [...paths].flatMap((each) => queries.map((query) => `${each}?${query}`))) {
+        const { stream, ...response } = await table.serve(
+          { method, path, headers, remoteAddress: "127.0.0.1" },
+          { site, broker },
+        );
+        const chunks = stream?.[Symbol.asyncIterator]();
+        yield [`${method} ${pattern}`, [response, await chunks?.next()]];
+        await chunks?.return?.();
+      }
+    }
+  }
+
+  /** Returns the operations whose responses have the other user's bytes, and those with the own. */
+  async function walk(rights: object[] | null, usesLink = false) {
+    vi.spyOn(Router.prototype, "add");
+    vi.spyOn(BrokerListener.prototype, "serve");
+    onTestFinished(() => void vi.restoreAllMocks());
+    const texts: [name: string, text: string][] = [];
+    await run(async ({ running, world }) => {
+      const { compute, network } = world.clientRuntime;
+      const admin = await WireClient.open(network, BROKER_URL);
+      await logIn(world, admin, "admin");
+      const place = await fill(world, admin);
+      const tokenId = "mrt_1111111111111111";
+      const verifier = await verifierOf(compute, TOKEN_SECRET);
+      const lifetimeMs = 86_400_000;
+      await running.controller.submit("createToken", {
+        tokenId,
+        owner: "admin",
+        lifetimeMs,
+        verifier,
+        rights,
+      });
+      await logIn(world, admin, tokenId, TOKEN_SECRET);
+      const { body } = await admin.request("createLink", { topic: TOPIC, keys: [KEY], lifetimeMs });
+      const visit = { world, place, tokenId, link: usesLink ? body.link : undefined };
+      for (const responses of [httpResponses, kafkaResponses, nativeResponses]) {
+        for await (const [name, response] of responses(visit)) {
+          texts.push([name, textOf(response)]);
+        }
+      }
+    });
+    const having = (part: string) =>
+      [...new Set(texts.filter(([, text]) => text.includes(part)).map(([name]) => name))].sort();
+    return { others: having(SECRET), own: having(OWN_VALUE) };
+  }
+
+  const byKey = ["GET /v1/topics/:topic/keys/**", "fetchKeys", "readKey"];
+  const moreRights = [
+    named("topic", "writeKeys", ownKey),
+    named("group", "all"),
+    { ...named("cluster", "describe"), name: "" },
+  ];
+
+  it.each([
+    ["an administrator's link", null, true],
+    ["a token with readKeys", [readKeys], false],
+    [
+      "a token that may also write its keys, use groups and see the cluster",
+      [readKeys, ...moreRights],
+      false,
+    ],
+  ])(
+    "gets no byte of another from any operation of the three protocols: %s",
+    async (_, rights, usesLink) => {
+      expect(await walk(rights, usesLink)).toEqual({ others: [], own: byKey });
+    },
+  );
+
+  it("is tested by requests that do show the other key to a reader of the topic", async () => {
+    const { others } = await walk([named("topic", "read")]);
+    expect(others).toEqual(
+      expect.arrayContaining([
+        ...byKey,
+        "GET /v1/topics/:topic",
+        "fetch",
+        "Kafka's fetch",
+        "listSchedules",
+      ]),
+    );
+  });
 });

@@ -64,9 +64,10 @@ export async function logInByKafka(
   world: World,
   client: KafkaClient,
   username: string,
+  password = PASSWORD,
 ): Promise<void> {
   await client.request("saslHandshake", { mechanism: MECHANISM });
-  await new ScramLogin({ username, password: PASSWORD }, world.clientRuntime).run(
+  await new ScramLogin({ username, password }, world.clientRuntime).run(
     async (_, authBytes) => {
       const answer = await client.request("saslAuthenticate", { authBytes });
       if (answer.errorCode !== 0) {

@@ -12,6 +12,7 @@ import {
   safeInteger,
   topicId,
 } from "./fields.js";
+import { forwardedUser } from "./nodes.js";
 import { produceResponse } from "./produce.js";
 
 const key = bytes(keyLimits.keyBytes);
@@ -83,6 +84,14 @@ export const appendKeysResponse = map({
     }),
   ),
 });
+
+export const forwardAppendRequest = map({
+  /** The user whose permissions apply; null for an anonymous client. */
+  user: nullable(forwardedUser),
+  request: appendKeysRequest,
+});
+
+export const forwardAppendResponse = map({ response: appendKeysResponse });
 
 export const produceExpectingRequest = map({
   topicId,

@@ -2,7 +2,15 @@
 
 import type { TokenRight } from "millrace";
 import { describe, expect, it } from "vitest";
-import { alice, clientOf, outcome, startWithAlice, useScene } from "./scene.js";
+import {
+  alice,
+  clientOf,
+  enforceAcls,
+  outcome,
+  PASSWORD,
+  startWithAlice,
+  useScene,
+} from "./scene.js";
 
 useScene();
 
@@ -60,6 +68,57 @@ describe("a link that names keys", () => {
     expect(await logIn(link)).toBe("served");
     await admin.tokens.revoke(created.tokenId);
     expect(await logIn(link)).toBe("SASL_AUTHENTICATION_FAILED");
+  });
+
+  it("reads its keys as a log, a consumer and a table, and is renewed while it reads", async () => {
+    const { admin, owner, pageWith, tokens } = await startSite();
+    await admin.createTopic("inbox", {
+      partitions: 3,
+      config: { "key.index": "true", "cleanup.policy": "compact" },
+    });
+    const keys = ["u1", "everybody"];
+    const send = (value: string) =>
+      owner.producer().send(["u10", ...keys].map((key) => ({ topic: "inbox", key, value })));
+    await send("1");
+    const ends: number[] = [];
+    const page = pageWith(async () => {
+      const { expiresAtMs, link } = await tokens.createLink({
+        topic: "inbox",
+        keys,
+        lifetimeMs: ends.length === 0 ? "4s" : "1h",
+      });
+      ends.push(expiresAtMs);
+      return link;
+    });
+    const watch = page.key("inbox", "u1").watch();
+    expect((await watch.next()).value?.text()).toBe("1");
+    const table = page.table("inbox", { keys });
+    await table.ready();
+    expect(Object.fromEntries(table)).toEqual({ u1: 1, everybody: 1 });
+    expect(await outcome(page.key("inbox", "u10").read())).toBe("TOPIC_AUTHORIZATION_FAILED");
+    const greedy = page.consumer({ topics: "inbox", keys: ["u1", "u10"], from: "latest" });
+    expect(await outcome(greedy[Symbol.asyncIterator]().next())).toBe("TOPIC_AUTHORIZATION_FAILED");
+    await expect
+      .poll(() => ends.length === 2 && Date.now() > ends[0], { timeout: 20_000 })
+      .toBe(true);
+    await send("2");
+    expect((await watch.next()).value?.text()).toBe("2");
+    await expect.poll(() => Object.fromEntries(table)).toEqual({ u1: 2, everybody: 2 });
+  });
+
+  it("reads only while its token's owner may read the topic", async () => {
+    const { admin, owner, pageWith } = await startSite();
+    await admin.createTopic("inbox", { config: { "key.index": "true" } });
+    await admin.users.create("shop", PASSWORD);
+    await enforceAcls(owner);
+    const rule = { ...onOrders, name: "inbox", principal: "shop", operation: "read" } as const;
+    await admin.acls.add([{ ...rule, effect: "allow" }]);
+    const shop = pageWith((await admin.tokens.create({ owner: "shop" })).token);
+    const { link } = await shop.admin().tokens.createLink({ topic: "inbox", keys: "u1" });
+    const key = pageWith(link).key("inbox", "u1");
+    expect(await outcome(key.read())).toBe("served");
+    await admin.acls.add([{ ...rule, effect: "deny" }]);
+    expect(await outcome(key.read())).toBe("TOPIC_AUTHORIZATION_FAILED");
   });
 
   it("is made only by a token that may read its keys", async () => {

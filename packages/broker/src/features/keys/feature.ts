@@ -6,7 +6,6 @@ import { KeySessions } from "./live/key-sessions.js";
 import { KeyFigures } from "./log/key-target.js";
 import * as operations from "./operations.js";
 import { PlacementChecks } from "./placement-check.js";
-import type { KeysShares } from "./shared.js";
 
 const MAINTAIN_MS = 1_000;
 
@@ -24,7 +23,6 @@ export function keys(broker: FeatureContext): RunningFeature<keyof typeof operat
   return {
     operations: bound,
     kafkaOperations: {},
-    shares: { keys: bound } satisfies KeysShares,
     extensions: { keyCheckProblem: (topic) => checks.problemOf(topic) },
     timers: [{ name: "keys", intervalMs: MAINTAIN_MS, run: maintain }],
     metrics(text) {

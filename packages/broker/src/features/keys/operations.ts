@@ -2,6 +2,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { versionProblem } from "@millrace/protocol/internal";
+import { type ForwardServices, forwarded } from "../../handlers/base/forwarded.js";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { type AppendServices, appendAll } from "./appends/append-request.js";
 import { appendInTransaction } from "./appends/transactional-append.js";
@@ -10,7 +11,9 @@ import type { KeySessions } from "./live/key-sessions.js";
 import { confirmLeader, targetOf } from "./log/key-target.js";
 import { type CheckServices, checkPart } from "./placement-check.js";
 
-type Services = AppendServices & CheckServices & { readonly keySessions: KeySessions };
+type Services = AppendServices &
+  ForwardServices &
+  CheckServices & { readonly keySessions: KeySessions };
 
 export const readKey: NativeOperation<"readKey", Services> = {
   authorize: { topic: "read" },
@@ -39,6 +42,11 @@ export const appendKeys: NativeOperation<"appendKeys", Services> = {
   quota: "produce",
   handle: appendAll,
 };
+
+export const forwardAppend: NativeOperation<"forwardAppend", Services> = forwarded<
+  "appendKeys",
+  Services
+>("appendKeys", appendKeys);
 
 export const produceExpecting: NativeOperation<"produceExpecting", Services> = {
   authorize: { topic: "write" },

@@ -4,10 +4,9 @@
 import { errorCode, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import type { Needs } from "../../broker-services.js";
-import { createCaller } from "../../requests/caller.js";
-import { execute } from "../../requests/execute.js";
-import { type Call, createCall } from "../../requests/operation.js";
+import type { Call } from "../../requests/operation.js";
 import { forwardedUserOf } from "../../security/login.js";
+import { forwarded } from "../base/forwarded.js";
 import type { Answer, NativeOperation } from "../base/handler.js";
 import { appendBatches, produce } from "./produce.js";
 
@@ -71,39 +70,16 @@ export async function produceAt(
   if (leader === broker.nodeId) {
     return (await produceHere(broker, request, { ...call, records })).body.partitions;
   }
-  const forwarded = { user: forwardedUserOf(call.caller.credentials.user), request };
+  const forLeader = { user: forwardedUserOf(call.caller.credentials.user), request };
   const options = { channel: "clients", records, timeoutMs: timeoutMs + TRAVEL_MS } as const;
-  const { body } = await broker.nodes.request(leader, "forwardProduce", forwarded, options);
+  const { body } = await broker.nodes.request(leader, "forwardProduce", forLeader, options);
   return body.response.partitions;
 }
 
-export const forwardProduce: NativeOperation<"forwardProduce", Services> = {
-  authorize: { callers: "nodes" },
-  audit: "none",
-  // The node that forwards has applied the client's quota.
-  quota: "exempt",
-  handle(broker, { request, user }, { caller, records }) {
-    const client = createCaller(broker, {
-      user:
-        user === null
-          ? undefined
-          : { ...user, loginName: user.name, stored: "", expiresAtMs: Number.POSITIVE_INFINITY },
-      remoteAddress: caller.remoteAddress,
-    });
-    return execute(
-      broker,
-      { ...produce, quota: "exempt", handle: produceHere },
-      {
-        name: "produce",
-        request,
-        // The log keeps the bytes, and the connection reuses its own.
-        call: createCall(broker, client, records.slice()),
-        encode: ({ body }) => ({ body: { response: body } }),
-        sizeOf: () => 0,
-      },
-    );
-  },
-};
+export const forwardProduce: NativeOperation<"forwardProduce", Services> = forwarded<
+  "produce",
+  Services
+>("produce", { ...produce, handle: produceHere });
 
 /**
  * A client without a producer id must know whether it may repeat a batch, and
