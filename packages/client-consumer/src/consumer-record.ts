@@ -54,6 +54,11 @@ export class ConsumerRecord {
     this.#end = at.end;
   }
 
+  /** @internal Returns the size of key and value, without creating their views. */
+  static contentBytesOf(record: ConsumerRecord): number {
+    return Math.max(0, record.#keyLength) + Math.max(0, record.#valueLength);
+  }
+
   /** The key, as a view that keeps the whole response in memory. `copy()` records that you keep. */
   get key(): Uint8Array | null {
     return fieldOf(this.#bytes, this.#keyStart, this.#keyLength);

@@ -8,15 +8,19 @@ const nothing = (): void => {};
 
 /** The side that aborts; the counterpart of `AbortController`. */
 export class AbortSource {
-  readonly #listeners = new Set<() => void>();
+  /** An empty set is dropped, because a long-lived one would fill V8's old generation (ADR 23). */
+  #listeners: Set<() => void> | undefined;
   readonly #signal = {
     aborted: false,
     reason: undefined as unknown,
     addEventListener: (_type: "abort", listener: () => void): void => {
+      this.#listeners ??= new Set();
       this.#listeners.add(listener);
     },
     removeEventListener: (_type: "abort", listener: () => void): void => {
-      this.#listeners.delete(listener);
+      if (this.#listeners?.delete(listener) === true && this.#listeners.size === 0) {
+        this.#listeners = undefined;
+      }
     },
   };
 
@@ -26,7 +30,7 @@ export class AbortSource {
 
   /** How many listen; for tests that look for leaks. */
   get listenerCount(): number {
-    return this.#listeners.size;
+    return this.#listeners?.size ?? 0;
   }
 
   /** Only the first call counts. */
@@ -36,8 +40,8 @@ export class AbortSource {
     }
     this.#signal.aborted = true;
     this.#signal.reason = reason;
-    const listeners = [...this.#listeners];
-    this.#listeners.clear();
+    const listeners = this.#listeners ?? [];
+    this.#listeners = undefined;
     for (const listener of listeners) {
       listener();
     }

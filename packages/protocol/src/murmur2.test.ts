@@ -1,5 +1,6 @@
+import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { murmur2, partitionForKey } from "./murmur2.js";
+import { murmur2, partitionForKey, partitionForText } from "./murmur2.js";
 import { fromHex, readVectors } from "./test-support/fixtures.js";
 
 interface Vector {
@@ -20,4 +21,16 @@ describe("murmur2", () => {
   it("puts every key on partition 0 of 1", () => {
     expect(vectors.every(({ key }) => partitionForKey(fromHex(key), 1) === 0)).toBe(true);
   });
+});
+
+it("gives a text the partition of its UTF-8, whatever text came before", () => {
+  const anyUnit = fc.nat(0xffff).map((unit) => String.fromCharCode(unit));
+  const texts = fc.oneof(fc.string(), fc.string({ unit: anyUnit, maxLength: 700, size: "max" }));
+  fc.assert(
+    fc.property(texts, (text) => {
+      expect(partitionForText(text, 1_000_003)).toBe(
+        partitionForKey(new TextEncoder().encode(text), 1_000_003),
+      );
+    }),
+  );
 });

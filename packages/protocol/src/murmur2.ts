@@ -1,12 +1,17 @@
 // Kafka's partitioner for keyed records: the 32-bit MurmurHash2 variant of `Utils.murmur2`, seed
 // 0x9747b28c. The same key lands on the same partition whichever Kafka or Millrace client sends it.
 
+import { writeUtf8 } from "./utf8.js";
+
 const SEED = 0x9747b28c;
 const M = 0x5bd1e995;
 
 /** The hash as a signed 32-bit number, as Java's `Utils.murmur2(byte[])` returns it. */
 export function murmur2(bytes: Uint8Array): number {
-  const length = bytes.length;
+  return hashOfFirst(bytes, bytes.length);
+}
+
+function hashOfFirst(bytes: Uint8Array, length: number): number {
   const wordsEnd = length & ~3;
   let hash = SEED ^ length;
   for (let at = 0; at < wordsEnd; at += 4) {
@@ -33,4 +38,14 @@ export function murmur2(bytes: Uint8Array): number {
 /** The partition of a keyed record: Kafka's `toPositive(murmur2(key)) % partitionCount`. */
 export function partitionForKey(key: Uint8Array, partitionCount: number): number {
   return (murmur2(key) & 0x7fffffff) % partitionCount;
+}
+
+/** Fresh memory for a key's bytes would cost several times as much as its hash. */
+const scratch = new Uint8Array(1024);
+
+/** As `partitionForKey`, for the UTF-8 of a text. */
+export function partitionForText(key: string, partitionCount: number): number {
+  const bytesMax = 3 * key.length;
+  const bytes = bytesMax <= scratch.length ? scratch : new Uint8Array(bytesMax);
+  return (hashOfFirst(bytes, writeUtf8(bytes, 0, key)) & 0x7fffffff) % partitionCount;
 }

@@ -2,6 +2,7 @@
 // batch of a full partition stays open, so that it is checked and decompressed only once, and the
 // run reads other partitions meanwhile.
 
+import { YoungMap } from "@millrace/runtime/internal";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "../reading/batch-reader.js";
@@ -25,7 +26,7 @@ interface Cursor extends OpenBatch {
 
 export class RunIntake {
   readonly #options: RunIntakeOptions;
-  readonly #cursors = new Map<PartitionState, Cursor>();
+  readonly #cursors = new YoungMap<PartitionState, Cursor>();
 
   constructor(options: RunIntakeOptions) {
     this.#options = options;
@@ -47,10 +48,16 @@ export class RunIntake {
   /** Begins a batch. Its partition gets no other batch until all its records are taken in. */
   open(open: OpenBatch): void {
     this.#forgetObsolete();
-    const { batch, generation, state } = open;
+    const { batch, generation, sizeBytes, state } = open;
     if (state.generation === generation) {
       state.hasOpenBatch = true;
-      this.#cursors.set(state, { ...open, records: batch.withExpired() });
+      this.#cursors.set(state, {
+        batch,
+        generation,
+        sizeBytes,
+        state,
+        records: batch.withExpired(),
+      });
       this.fill(state);
     }
   }

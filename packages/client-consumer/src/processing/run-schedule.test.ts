@@ -2,7 +2,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { encodeOffsetProgress } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
-import type { ConsumerRecord } from "../consumer-record.js";
+import { ConsumerRecord } from "../consumer-record.js";
 import { PartitionState } from "../partitions/partition-state.js";
 import { progressOf } from "./run-progress.js";
 import { RunSchedule } from "./run-schedule.js";
@@ -14,12 +14,19 @@ const partition = (number: number): PartitionState => {
 };
 
 const record = (offset: number, key: string): ConsumerRecord =>
-  ({
-    offset,
-    key: null,
-    value: null,
-    keyText: () => key,
-  }) as unknown as ConsumerRecord;
+  new ConsumerRecord(
+    { topic: "orders", partition: 0 },
+    {
+      offset,
+      timestamp: 0,
+      bytes: new TextEncoder().encode(key),
+      keyStart: 0,
+      keyLength: key.length,
+      valueStart: key.length,
+      valueLength: -1,
+      end: key.length,
+    },
+  );
 
 /** Takes in records, every second one of key `a`, which fails; the others are done at once. Returns how many were taken. */
 function work(schedule: RunSchedule, state: PartitionState, count: number): number {

@@ -9,7 +9,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import { YoungMap, YoungSet } from "@millrace/runtime/internal";
-import type { ConsumerRecord } from "../consumer-record.js";
+import { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { ReadyLanes } from "./ready-lanes.js";
 import { hasRoom, type RunRoomOptions } from "./run-capacity.js";
@@ -121,7 +121,7 @@ export class RunSchedule {
 
   /** Takes in the next record of its partition, which was tried `attempts` times before. */
   add(state: PartitionState, record: ConsumerRecord, attempts = 0): void {
-    const bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0);
+    const bytes = ConsumerRecord.contentBytesOf(record);
     // First: it may empty lanes, and drops those.
     const progress = this.#progressOf(state);
     const lane = this.#laneOf(state, record);

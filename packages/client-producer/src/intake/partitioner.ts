@@ -2,7 +2,8 @@
 // lands on the same partition whichever client sends it. A record id stands in for a missing key.
 
 import { MillraceError, partitionForKey } from "@millrace/protocol";
-import { createTextEncoder, type Random } from "@millrace/runtime";
+import { partitionForText } from "@millrace/protocol/internal";
+import type { Random } from "@millrace/runtime";
 import type { ProducerRecord } from "../producer-record.js";
 
 /**
@@ -23,10 +24,10 @@ export type PartitionerOption =
   | ((record: ProducerRecord, partitionCount: number) => number)
   | Partitioner;
 
-const encoder = createTextEncoder();
-
 function byKey(key: Uint8Array | string, partitionCount: number): number {
-  return partitionForKey(typeof key === "string" ? encoder.encode(key) : key, partitionCount);
+  return typeof key === "string"
+    ? partitionForText(key, partitionCount)
+    : partitionForKey(key, partitionCount);
 }
 
 /**

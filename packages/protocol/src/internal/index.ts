@@ -95,6 +95,7 @@ export {
   LINK_LIFETIME_MS_MAX,
   tokenRight,
 } from "../messages/tokens.js";
+export { partitionForText } from "../murmur2.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchMaxTimestamp, patchProducerId } from "../record-batch/patch.js";

@@ -7,6 +7,9 @@ const VARLONG_BYTES_MAX = 10;
 
 /** Bytes that `writeVarint(value)` takes; `value` is a safe integer. */
 export function varintSize(value: number): number {
+  if (value >= 0 && value < 0x2000) {
+    return value < 0x40 ? 1 : 2;
+  }
   let rest = value >= 0 ? value * 2 : -value * 2 - 1;
   let size = 1;
   while (rest >= 0x80) {
