@@ -330,6 +330,19 @@ describe("the light reader", () => {
     }
   });
 
+  it("reads and follows one key", async () => {
+    await using client = quiet(server.url);
+    await using reader = open();
+    await client.admin().createTopic("inboxes", { config: { "key.index": "true" } });
+    const producer = client.producer();
+    await producer.send(["ada", "bob"].map((key) => ({ topic: "inboxes", key, value: key })));
+    const inbox = reader.key("inboxes", "ada");
+    const { records, version } = await inbox.read();
+    await producer.send({ topic: "inboxes", key: "ada", value: "news" });
+    const later = await read(inbox.watch({ after: version }), 1);
+    expect([...records, ...later].map((record) => record.text())).toEqual(["ada", "news"]);
+  });
+
   it("refuses a wrong address, a queue, and a consumer after its close", async () => {
     const refusal = (code: string): Error => expect.objectContaining({ code });
     expect(() => new MillraceReader(undefined as never)).toThrow(/bootstrap/);
@@ -340,4 +353,27 @@ describe("the light reader", () => {
     await reader.close();
     expect(() => reader.consumer({ topics: "light" })).toThrow(refusal("CLOSED"));
   });
+});
+
+it.each([
+  ["plain", {}, /concurrency: 100/],
+  ["ordered", { concurrency: 8 }, /handlers are free/],
+  ["keyed", { concurrency: 8, orderBy: "key" }, /^none$/],
+] as const)("advises a %s run with a backlog", async (name, options, advice) => {
+  await using client = quiet(server.url);
+  const topic = `advice-${name}`;
+  await client.admin().createTopic(topic);
+  await client
+    .producer()
+    .send(Array.from({ length: 700 }, (_, at) => ({ topic, key: `${at}`, value: "" })));
+  const consumer = client.consumer({ topics: topic, from: "earliest" });
+  const seen: string[] = [];
+  await consumer.run(async () => {
+    await new Promise(setImmediate);
+    if (seen.push(consumer.health().advice ?? "none") === 700) {
+      void consumer.close();
+    }
+  }, options);
+  expect(seen[100]).toBe("none");
+  expect(seen[600]).toMatch(advice);
 });

@@ -23,7 +23,11 @@ import { warnerOf } from "@millrace/client-core/internal";
 import { createBrowserRuntime } from "@millrace/runtime/browser";
 import { Children, clientCloseOptions, closedError } from "./children.js";
 import type { MillraceOptions } from "./client.js";
+import { plainCodec } from "./keys/key-codec.js";
+import { KeyLog } from "./keys/key-log.js";
+import { LateKeys } from "./keys/late-keys.js";
 import { loggerOf, loggerRule } from "./logger-option.js";
+import { PendingWork } from "./pending-work.js";
 
 export type { ConsumerBatch, ConsumerOptions, ConsumerRecord } from "@millrace/client-consumer";
 export { isMillraceError, MillraceError } from "@millrace/protocol";
@@ -38,10 +42,11 @@ const readerOptions = {
   runtime: optional(clusterClientOptions.runtime),
 } satisfies OptionTable<ReaderOptions<Duration>>;
 
-/** A client of one cluster that only creates consumers. It uses the platform's own `WebSocket`. */
+/** A client of one cluster that only reads. It uses the platform's own `WebSocket`. */
 export class MillraceReader implements AsyncDisposable {
   readonly #cluster: ClusterClient;
   readonly #consumers = new Children();
+  readonly #keys: LateKeys;
   #closed: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
@@ -64,6 +69,11 @@ export class MillraceReader implements AsyncDisposable {
       requestTimeoutMs: Object(options).requestTimeoutMs,
       runtime: logger ? { ...runtime, logger: loggerOf(logger, runtime.clock) } : runtime,
     });
+    this.#keys = new LateKeys({
+      cluster: () => this.#demandOpen(),
+      pending: new PendingWork(runtime.clock),
+      aroundSend: undefined,
+    });
     for (const warning of warnings) {
       warnerOf(this.#cluster.runtime.logger)(warning);
     }
@@ -74,15 +84,23 @@ export class MillraceReader implements AsyncDisposable {
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
   consumer(options: ConsumerOptions<Duration>): LoopConsumer {
-    if (this.#closed !== undefined) {
-      throw closedError();
-    }
     if (Object(options).mode !== undefined) {
       throw refusal('mode: a reader cannot work on a queue; use Millrace from "millrace"');
     }
     return this.#consumers.add(
-      new LoopConsumer({ ...copyOptions(options), client: this.#cluster }),
+      new LoopConsumer({ ...copyOptions(options), client: this.#demandOpen() }),
     );
+  }
+
+  /**
+   * Returns the log of one key, to read or follow it. The topic needs `key.index`.
+   * @throws MillraceError `INVALID_ARGUMENT`
+   */
+  key(
+    topic: string,
+    key: string | Uint8Array,
+  ): Pick<KeyLog, "topic" | "read" | "latest" | "watch"> {
+    return new KeyLog(this.#keys, plainCodec(topic, key));
   }
 
   /** Closes the consumers, and then the connections. Calling it again is harmless. */
@@ -99,6 +117,13 @@ export class MillraceReader implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #demandOpen(): ClusterClient {
+    if (this.#closed !== undefined) {
+      throw closedError();
+    }
+    return this.#cluster;
   }
 
   async #close({ loopTimeoutMs = GRACE_MS, timeoutMs }: ReaderCloseOptions): Promise<void> {

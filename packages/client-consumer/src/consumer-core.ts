@@ -200,6 +200,7 @@ export class ConsumerCore {
     return summarize(
       partitions.map((each) => ({ ...each, ...this.readiness.end })),
       this.#supervisor.overdue.count,
+      this.#run?.run.advice.text,
     );
   }
 

@@ -5,9 +5,6 @@ import { keyRule } from "@millrace/client-consumer/internal";
 import { type Duration, readArgument, textOf } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { readTyped } from "../typed/typed-consumer.js";
-import { serializedKey, type TypedParts } from "../typed/typed-key.js";
-import { serialize, type TypedProducerRecord, type TypedRecord } from "../typed/typed-record.js";
 
 export interface KeyCodec<Record> {
   readonly topic: string;
@@ -32,26 +29,4 @@ export function plainCodec(name: unknown, given: unknown): KeyCodec<ConsumerReco
   const topic = readArgument(name, "topic", topicRule);
   const key = readArgument(given, "key", keyRule);
   return { topic, key, ids: noSchemas, encode: (record) => ({ ...record, topic, key }) };
-}
-
-export function typedCodec<KeyIn, KeyOut, ValueIn, ValueOut>(
-  parts: TypedParts<KeyIn, KeyOut, ValueIn, ValueOut>,
-  given: KeyIn,
-): KeyCodec<TypedRecord<KeyOut, ValueOut>> {
-  const { ids, name: topic, serdes } = parts;
-  const key = serializedKey(parts, given);
-  const withKey = { ...serdes, key: { ...serdes.key, serialize: () => key } };
-  return {
-    topic,
-    key,
-    ids,
-    encode: (record) =>
-      serialize(
-        topic,
-        withKey,
-        record as unknown as TypedProducerRecord<unknown, ValueIn, Duration>,
-      ),
-    decode: async (record) =>
-      (await readTyped(record, { serdes, onInvalid: "fail" })) as TypedRecord<KeyOut, ValueOut>,
-  };
 }

@@ -18,6 +18,8 @@ export interface ConsumerHealth {
   readonly busyMs: number;
   /** The number of handlers that still run after their `timeoutMs`; absent if none does. */
   readonly overdueHandlers?: number;
+  /** For people: the options of `run` that would work off a lasting backlog faster; absent if none would. */
+  readonly advice?: string;
   readonly partitions: readonly PartitionHealth[];
 }
 
@@ -94,12 +96,14 @@ export function stalled({ error, forMs }: FetchProblem): StalledPartition {
 export function summarize(
   partitions: readonly PartitionHealth[],
   overdueHandlers = 0,
+  advice?: string,
 ): ConsumerHealth {
   const times = partitions.map((entry) => (entry.state === "stalled" ? entry.stalledMs : 0));
   return {
     stalledMs: most(times),
     busyMs: most(partitions.map(({ busyMs = 0 }) => busyMs)),
     ...(overdueHandlers > 0 && { overdueHandlers }),
+    ...(advice !== undefined && { advice }),
     partitions,
   };
 }

@@ -29,6 +29,7 @@ import { deadLetterHeaders, noOutlet } from "./dead-letters.js";
 import { FailureLog } from "./failure-log.js";
 import { fateOf, isUnfit, type RetryPolicy, retryPolicy } from "./fate.js";
 import type { GroupJournal } from "./group-journal.js";
+import { RunAdvice } from "./run-advice.js";
 import { RunIntake } from "./run-intake.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "./run-options.js";
 import { markOf, progressOf } from "./run-progress.js";
@@ -67,6 +68,7 @@ const namedTopics = ({ partitions, topics }: ConsumerConfig): readonly string[] 
 ];
 
 export class Run implements LoopOwner {
+  readonly advice: RunAdvice;
   readonly #context: RunContext;
   readonly #calls: HandlerCalls;
   readonly #pacer: Pacer;
@@ -112,6 +114,7 @@ export class Run implements LoopOwner {
       maxPendingRecords: concurrency * READ_AHEAD_PER_HANDLER,
       maxPendingBytes: context.config.maxPartitionBytes ?? PENDING_BYTES,
     });
+    this.advice = new RunAdvice(this.#schedule, this.#config);
     this.#intake = new RunIntake({
       schedule: this.#schedule,
       journal: context.journal,
@@ -327,6 +330,7 @@ export class Run implements LoopOwner {
   #afterTask(task: RunTask): void {
     this.#context.delivery.checkLeavers();
     this.#intake.fill(task.partitionState);
+    this.advice.count();
     this.#pacer.replace(task);
     this.#afterStarts();
   }

@@ -12,6 +12,8 @@ export interface ProducerHealth {
   readonly stalledMs: number;
   /** Where attempts fail. They are repeated until `deliveryTimeoutMs` is over. */
   readonly partitions: readonly StalledDelivery[];
+  /** For people: how to send faster. It is present while hundreds of records are awaited one by one. */
+  readonly advice?: string;
 }
 
 /** Records of one partition that wait, and why the last try to send them failed. */

@@ -18,6 +18,7 @@ import type { ProducerConfig } from "../producer-config.js";
 import type { MetricsRecorder } from "../producer-metrics.js";
 import { DeliveryHealth, type ProducerHealth } from "./delivery-health.js";
 import { type BatchOutcome, ProduceRequester } from "./produce-requester.js";
+import { SerialSends } from "./serial-sends.js";
 
 /** After requests of this size, sockets and timers get a turn. */
 const TURN_BYTES = 512 * 1024;
@@ -54,6 +55,7 @@ export class Sender {
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   readonly #health = new DeliveryHealth();
+  readonly #serialSends = new SerialSends();
   /** Why records do not get through: the cause when their time is over. undefined: they do. */
   #lastError: unknown;
 
@@ -90,7 +92,9 @@ export class Sender {
   health(awaitedTopics: Iterable<string>): ProducerHealth {
     const { accumulator, client } = this.#options;
     const waiting = new Set([...accumulator.activeTopics(), ...awaitedTopics]);
-    return this.#health.read(waiting, client.runtime.clock.monotonicMs());
+    const nowMs = client.runtime.clock.monotonicMs();
+    const advice = this.#serialSends.advice(nowMs);
+    return { ...this.#health.read(waiting, nowMs), ...(advice !== undefined && { advice }) };
   }
 
   /** Records wait for the metadata of a topic. The retry loop of the lookup logs the cause. */
@@ -218,6 +222,7 @@ export class Sender {
     const nowMs = client.runtime.clock.monotonicMs();
     for (const outcome of outcomes) {
       if (outcome.acknowledgement !== undefined) {
+        this.#serialSends.acknowledged(outcome.batch, nowMs);
         accumulator.acknowledged(outcome.batch, outcome.acknowledgement);
         this.#lastError = undefined;
         this.#health.delivered(outcome.batch.topic, outcome.batch.partition);
