@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { Millrace, type ProducerRecord } from "millrace";
 import { ScratchBroker } from "./scratch-broker.js";
-import { printRatios } from "./turns.js";
+import { callsPerSecond, printRatios } from "./turns.js";
 
 type Call = (records: readonly ProducerRecord[]) => Promise<unknown>;
 
@@ -25,19 +25,8 @@ const { values: options } = parseArgs({
   },
 });
 
-async function callsPerSecond(call: Call, callers: number): Promise<number> {
-  const startMs = performance.now();
-  const endMs = startMs + 1_000 * Number(options.seconds);
-  let calls = 0;
-  const repeat = async (): Promise<void> => {
-    while (performance.now() < endMs) {
-      calls += 1;
-      await call([`from-${calls}`, `to-${calls}`].map((key) => ({ topic, key, value })));
-    }
-  };
-  await Promise.all(Array.from({ length: callers }, repeat));
-  return (1_000 * calls) / (performance.now() - startMs);
-}
+const recordsOf = (number: number): ProducerRecord[] =>
+  [`from-${number}`, `to-${number}`].map((key) => ({ topic, key, value }));
 
 async function clientOf(checkout: string, url: string): Promise<Millrace> {
   const { href } = pathToFileURL(resolve(checkout, "apps/sdk/dist/index.js"));
@@ -65,7 +54,11 @@ if (other !== undefined) {
 for (const callers of options.callers.split(",").map(Number)) {
   const sides = [...ways].map(([name, call]) => ({
     name,
-    measure: () => callsPerSecond(call, callers),
+    measure: () =>
+      callsPerSecond((number) => call(recordsOf(number)), {
+        callers,
+        seconds: Number(options.seconds),
+      }),
   }));
   await printRatios(`calls a second, ${callers} at a time`, sides, Number(options.rounds));
 }

@@ -2,8 +2,8 @@
 // ignores, and named with the command that installs it where it is not. Every step is bounded in time.
 
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { cacheDirectory, findProgram, here } from "./places.js";
 
 export const KAFKA_VERSION = "4.3.1";
@@ -11,6 +11,8 @@ export const KAFKA_VERSION = "4.3.1";
 const LOG4J_VERSION = "2.25.4";
 /** Newer ones need a newer Go than most machines have. */
 const NATS_SERVER_VERSION = "v2.14.8";
+/** It must fit the release of Confluent's client in package.json. */
+const LIBRDKAFKA_VERSION = "2.14";
 /** The NATS server may have to be compiled. */
 const FETCH_TIMEOUT_MS = 900_000;
 
@@ -137,6 +139,53 @@ export function fetchNats(say: Say): void {
       `nats-server could not be built (apt-get install nats-server would do too):\n${lastLines(built.output)}`,
     );
   }
+}
+
+/** Returns the folder with librdkafka's headers and libraries. */
+function fetchLibrdkafka(say: Say): string {
+  const prefix = join(cacheDirectory, `librdkafka-${LIBRDKAFKA_VERSION}`);
+  if (!existsSync(join(prefix, "include", "librdkafka"))) {
+    say(`fetching librdkafka ${LIBRDKAFKA_VERSION} from conda-forge`);
+    const wanted = `librdkafka=${LIBRDKAFKA_VERSION}`;
+    const fetched = run(["micromamba", "create", "-y", "-p", prefix, "-c", "conda-forge", wanted]);
+    if (!fetched.ok) {
+      throw new MissingPrerequisite(
+        `micromamba is needed to fetch librdkafka:\n${lastLines(fetched.output)}`,
+      );
+    }
+  }
+  return prefix;
+}
+
+/** Compiles the addon of Confluent's client for this Node.js. */
+export function buildConfluent(say: Say): void {
+  const prefix = fetchLibrdkafka(say);
+  const cwd = join(here, "node_modules", "@confluentinc", "kafka-javascript");
+  const addon = "confluent-kafka-javascript.node";
+  // The client also looks here, so each release of Node.js keeps its own build.
+  const folder = join(cwd, "compiled", process.versions.node, process.platform, process.arch);
+  if (existsSync(join(folder, addon))) {
+    return;
+  }
+  say("building Confluent's client (a minute or two)");
+  const env = {
+    BUILD_LIBRDKAFKA: "0",
+    CXXFLAGS: `-I${join(prefix, "include", "librdkafka")}`,
+    LDFLAGS: `-L${join(prefix, "lib")} -Wl,-rpath,${join(prefix, "lib")}`,
+    npm_config_nodedir: dirname(dirname(process.execPath)),
+  };
+  const built = run(["npm", "exec", "-c", "node-gyp rebuild"], {
+    cwd,
+    env,
+  });
+  if (!built.ok) {
+    throw new MissingPrerequisite(
+      `Confluent's client could not be built (apt-get install g++ make python3):\n${lastLines(built.output, 40)}`,
+    );
+  }
+  mkdirSync(folder, { recursive: true });
+  renameSync(join(cwd, "build", "Release", addon), join(folder, addon));
+  rmSync(join(cwd, "build"), { recursive: true });
 }
 
 const newestNodeDirectory = join(cacheDirectory, "newest-node");

@@ -7,30 +7,16 @@
 import { spawnSync } from "node:child_process";
 import { diskMegabytesPerSecond } from "./disk.js";
 import { fetchKafka, fetchNats, fetchNewestNode, newestNode } from "./fetch.js";
+import { optionsOrExit, say } from "./flags.js";
 import { Medians } from "./medians.js";
 import type { Contender } from "./sustained/contenders.js";
-import { type Options, parseOptions, usage } from "./sustained/options.js";
+import { parseOptions, usage } from "./sustained/options.js";
 import { ratesAtLimit } from "./sustained/rate-at-limit.js";
 import { Subject } from "./sustained/subject.js";
 
 const BARE_DISK_SECONDS = 3;
 
-const say = (message: string): void => void process.stderr.write(`${message}\n`);
-
-function optionsOrExit(): Options {
-  if (process.argv.includes("--help")) {
-    console.log(usage);
-    process.exit(0);
-  }
-  try {
-    return parseOptions(process.argv.slice(2));
-  } catch (error) {
-    say(`${(error as Error).message}\n\n${usage}`);
-    process.exit(64);
-  }
-}
-
-const options = optionsOrExit();
+const options = optionsOrExit(parseOptions, usage);
 const medians = new Medians();
 // Each server and each load listens for the exit, and turns keep many of them running.
 process.setMaxListeners(0);
@@ -47,7 +33,7 @@ async function takeTurns(
   rate: number,
 ): Promise<void> {
   const load = `×${brokers}, ${rate === 0 ? "saturated" : `${rate}/s`}`;
-  const compared = rate === 0 ? ["records/s"] : ["p50 ms", "p99 ms"];
+  const compared = rate === 0 ? ["records/s", "client's CPU µs/record"] : ["p50 ms", "p99 ms"];
   let first: Record<string, number> | undefined;
   for (const subject of subjects) {
     const figures = await subject.measure(rate);

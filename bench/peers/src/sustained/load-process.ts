@@ -3,23 +3,23 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import type { LoadTask, Outcome, Stretch } from "./load.js";
+import type { Outcome, Stretch } from "./load.js";
 
 /** The time that a stretch may take beyond its own, for the start and the consumer's backlog. */
 const SPARE_SECONDS = 120;
 const ERRORS_LENGTH_MAX = 4_000;
 
-export interface LoadProcess {
+export interface LoadProcess<Input = Stretch> {
   readonly pid: number;
   /** @throws Error with the process' standard error */
-  run(stretch: Stretch): Promise<Outcome>;
+  run(stretch: Input): Promise<Outcome>;
   stop(): Promise<void>;
 }
 
-export function startLoad(
+export function startLoad<Input extends { readonly seconds: number } = Stretch>(
   [program, ...parameters]: readonly [string, ...string[]],
-  task: LoadTask,
-): LoadProcess {
+  task: object,
+): LoadProcess<Input> {
   const child = spawn(program, [...parameters, JSON.stringify(task)]);
   const closed = once(child, "close");
   const kill = (): void => void child.kill("SIGKILL");

@@ -2,8 +2,9 @@
 
 import { existsSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { checkAgainst, wholeNumber } from "../flags.js";
 import { type Contender, compared, contenders } from "./contenders.js";
 
 const names = contenders.map(({ name }) => name);
@@ -69,9 +70,7 @@ export function parseOptions(parameters: readonly string[]): Options {
     },
   });
   const { against, "data-dir": dataDirectory, "rate-at": rateAt, json, lz4, quick, short } = values;
-  if (against !== undefined && !existsSync(join(against, "apps", "broker", "dist", "main.cjs"))) {
-    throw new Error(`--against: ${against} is not a built checkout`);
-  }
+  checkAgainst(against);
   if (!existsSync(dataDirectory)) {
     throw new Error(`--data-dir: ${dataDirectory} does not exist`);
   }
@@ -90,13 +89,6 @@ export function parseOptions(parameters: readonly string[]): Options {
     dataDirectory,
     json,
   };
-}
-
-function wholeNumber(flag: string, text: string, least: number): number {
-  if (!/^\d+$/.test(text) || Number(text) < least) {
-    throw new Error(`${flag}: expected a whole number of at least ${least}, got "${text}"`);
-  }
-  return Number(text);
 }
 
 function choose(wanted: string, against: string | undefined): Contender[] {

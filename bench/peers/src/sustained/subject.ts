@@ -12,7 +12,7 @@ import { startFloor } from "../servers/floor.js";
 import type { RunningServer } from "../servers/server.js";
 import { startServer } from "../servers/start.js";
 import type { Contender } from "./contenders.js";
-import type { Stretch } from "./load.js";
+import type { LoadTask, Stretch } from "./load.js";
 import { type LoadProcess, startLoad } from "./load-process.js";
 import type { Options } from "./options.js";
 import { isWarm, WINDOW_SECONDS } from "./warm-up.js";
@@ -68,7 +68,7 @@ export class Subject {
         replicas: brokers,
         root,
         topicConfig: server.topicConfig,
-      },
+      } satisfies LoadTask,
     );
     return new Subject({ contender, options, directory, server, load });
   }
@@ -141,6 +141,7 @@ export class Subject {
       "client's CPU µs/record": ((cpu.client - before.client) * 1e6) / records,
       ...(Number.isFinite(diskBytes) && { "disk bytes/byte": diskBytes / replicatedBytes }),
       "peak MB": Math.round(Math.max(...pids.map((pid) => peakBytes([pid]))) / 1e6),
+      "client's peak MB": Math.round(peakBytes([load.pid]) / 1e6),
     };
   }
 

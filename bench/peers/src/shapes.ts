@@ -1,0 +1,121 @@
+// npm run bench:peers -- --shapes --newest-node [--help]
+//
+// The shapes of a Node application, beside Kafka with its Node clients and beside NATS JetStream: the records a
+// second that reach a group's handler. All servers keep running, and the clients take turns.
+
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { buildConfluent, fetchKafka, fetchNats } from "./fetch.js";
+import { optionsOrExit, say } from "./flags.js";
+import { Medians } from "./medians.js";
+import { builtDirectory } from "./places.js";
+import type { RunningServer } from "./servers/server.js";
+import { startServer } from "./servers/start.js";
+import type { Shape, Stretch, Task } from "./shapes/load.js";
+import { type Contender, parseOptions, usage } from "./shapes/options.js";
+import { type LoadProcess, startLoad } from "./sustained/load-process.js";
+
+/** The values of `linger.ms` that Confluent's client tries in each shape. It keeps the best. */
+const LINGERS_MS = [5, 1, 0];
+/** Many small requests make a server compile its code soonest. */
+const WARM_UP: Shape = { clients: 4, callersPerClient: 4, recordsPerCall: 1 };
+
+interface Subject extends Contender {
+  readonly load: LoadProcess<Stretch>;
+}
+
+const options = optionsOrExit(parseOptions, usage);
+const medians = new Medians();
+const scratch = mkdtempSync(join(tmpdir(), "millrace-shapes-"));
+process.setMaxListeners(0);
+process.on("exit", () => rmSync(scratch, { recursive: true, force: true, maxRetries: 3 }));
+
+async function rateOf({ load }: Subject, stretch: Stretch): Promise<number> {
+  // What another server has left unsynced must not reach the disk during this turn.
+  spawnSync("sync");
+  const { records, seconds } = await load.run(stretch);
+  return Math.round(records / seconds);
+}
+
+/** Runs the shape once with each setting, which also warms it up. Returns the fastest stretch. */
+async function bestStretch(subject: Subject, shape: Shape): Promise<Stretch> {
+  const { seconds } = options;
+  let best: { rate: number; lingerMs?: number | undefined } = { rate: -1 };
+  for (const lingerMs of subject.client === "confluent" ? LINGERS_MS : [undefined]) {
+    const rate = await rateOf(subject, { ...shape, seconds, lingerMs });
+    say(`  trial of ${subject.name}: ${JSON.stringify({ lingerMs, rate })}`);
+    best = rate > best.rate ? { rate, lingerMs } : best;
+  }
+  return { ...shape, seconds, lingerMs: best.lingerMs };
+}
+
+async function takeTurns(title: string, subjects: readonly Subject[], shape: Shape): Promise<void> {
+  say(title);
+  const stretches = new Map<Subject, Stretch>();
+  for (const subject of subjects) {
+    stretches.set(subject, await bestStretch(subject, shape));
+  }
+  for (let turn = 0; turn < options.turns; turn++) {
+    let first: number | undefined;
+    for (const [subject, stretch] of stretches) {
+      const rate = await rateOf(subject, stretch);
+      first ??= rate;
+      say(`  ${subject.name}: ${rate}`);
+      medians.add(`${title}, ${subject.name}`, {
+        "records/s": rate,
+        [`${subjects[0]?.name} ÷ this`]: first / rate,
+      });
+    }
+  }
+}
+
+async function measure(brokers: number): Promise<void> {
+  const servers = new Map<string, RunningServer>();
+  const subjects: Subject[] = [];
+  try {
+    for (const contender of options.contenders) {
+      const { client, name, root, server: kind } = contender;
+      const directory = mkdtempSync(join(scratch, name));
+      const request = {
+        kind,
+        durability: "default",
+        brokers,
+        directory,
+        root,
+        logFile: `${directory}.log`,
+      };
+      // Kafka's clients share one cluster, so it gets the warm-up of each.
+      const server = servers.get(kind + root) ?? (await startServer(request));
+      servers.set(kind + root, server);
+      const task: Task = { address: server.address, root, topic: name, replicas: brokers };
+      const program = join(builtDirectory, "shapes", "clients", `${client}.js`);
+      const load = startLoad<Stretch>([process.execPath, program], task);
+      subjects.push({ ...contender, load });
+      say(`warming up ${name} ×${brokers}`);
+      await load.run({ ...WARM_UP, seconds: options.warmUpSeconds });
+    }
+    for (const [name, shape] of options.shapes) {
+      await takeTurns(`×${brokers} ${name}`, subjects, shape);
+    }
+  } finally {
+    await Promise.all(subjects.map(({ load }) => load.stop()));
+    await Promise.all([...servers.values()].map((server) => server.stop()));
+  }
+}
+
+for (const [needed, fetch] of Object.entries({
+  kafka: fetchKafka,
+  nats: fetchNats,
+  confluent: buildConfluent,
+})) {
+  if (options.contenders.some(({ client, server }) => needed === client || needed === server)) {
+    fetch(say);
+  }
+}
+say(`Millrace and all clients run on Node ${process.version}`);
+for (const brokers of options.brokers) {
+  await measure(brokers);
+}
+medians.print(options);

@@ -1,0 +1,116 @@
+// One application in a process: callers that each await one send after the other, and a group member
+// that parses every record. Each line of input is a `Stretch`, and gets a line of `Outcome`.
+
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Outcome } from "../sustained/load.js";
+
+export const PARTITIONS = 12;
+/** The callers wait while this many records have not reached the handler. */
+export const WINDOW = 100_000;
+const KEYS = 10_000;
+/** This text makes a record's JSON 200 bytes long. */
+const NOTE = "x".repeat(173);
+const FIRST_ID = 1_000_000_000;
+/** The count begins once the records flow. */
+const LEAD_IN_MS = 300;
+
+export interface Task {
+  readonly address: string;
+  /** The checkout whose SDK makes Millrace's load. */
+  readonly root: string;
+  readonly topic: string;
+  readonly replicas: number;
+}
+
+export interface Shape {
+  readonly clients: number;
+  readonly callersPerClient: number;
+  readonly recordsPerCall: number;
+}
+
+export interface Stretch extends Shape {
+  readonly seconds: number;
+  /** Only Confluent's client takes it. */
+  readonly lingerMs?: number | undefined;
+}
+
+export interface Message {
+  readonly key: string;
+  readonly value: string;
+}
+
+/** A producer with connections of its own. */
+export interface Sender {
+  send(messages: Message[]): Promise<unknown>;
+  close(): Promise<unknown>;
+}
+
+/** Creates the topic, and starts its consumer. Returns the function that connects a producer. */
+export type Connect = (
+  task: Task,
+  onValue: (json: string) => void,
+) => Promise<(stretch: Stretch) => Promise<Sender>>;
+
+/** A failed send ends the process, and a lost record makes the stretch time out. */
+export async function serveShapes(connect: Connect): Promise<void> {
+  let [sent, handled] = [0, 0];
+  const createSender = await connect(JSON.parse(process.argv[2] ?? "") as Task, (json) => {
+    handled += (JSON.parse(json) as { id: number }).id >= FIRST_ID ? 1 : 0;
+  });
+
+  function nextMessages(count: number): Message[] {
+    const messages: Message[] = [];
+    for (; messages.length < count; sent++) {
+      const value = JSON.stringify({ id: FIRST_ID + sent, note: NOTE });
+      messages.push({ key: `customer-${sent % KEYS}`, value });
+    }
+    return messages;
+  }
+
+  async function drain(): Promise<void> {
+    while (handled < sent) {
+      await sleep(5);
+    }
+  }
+
+  async function measure(senders: readonly Sender[], stretch: Stretch): Promise<Outcome> {
+    let isOver = false;
+    const repeat = async (sender: Sender): Promise<void> => {
+      while (!isOver) {
+        await (sent - handled < WINDOW
+          ? sender.send(nextMessages(stretch.recordsPerCall))
+          : sleep(5));
+      }
+    };
+    const callers = senders.flatMap((sender) =>
+      Array.from({ length: stretch.callersPerClient }, () => repeat(sender)),
+    );
+    await sleep(LEAD_IN_MS);
+    const [before, startedMs] = [handled, performance.now()];
+    await sleep(stretch.seconds * 1000);
+    const outcome = { records: handled - before, seconds: (performance.now() - startedMs) / 1000 };
+    isOver = true;
+    await Promise.all(callers);
+    await drain();
+    return outcome;
+  }
+
+  let senders: Sender[] = [];
+  let lingerMs: number | undefined;
+  for await (const line of createInterface(process.stdin)) {
+    const stretch = JSON.parse(line) as Stretch;
+    if (senders.length !== stretch.clients || lingerMs !== stretch.lingerMs) {
+      await Promise.all(senders.map((sender) => sender.close()));
+      senders = await Promise.all(
+        Array.from({ length: stretch.clients }, () => createSender(stretch)),
+      );
+      lingerMs = stretch.lingerMs;
+      // Connecting, and joining the group, are not measured.
+      await Promise.all(senders.map((sender) => sender.send(nextMessages(PARTITIONS))));
+      await drain();
+    }
+    console.log(JSON.stringify(await measure(senders, stretch)));
+  }
+  process.exit(0);
+}
