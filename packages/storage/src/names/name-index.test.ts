@@ -234,3 +234,36 @@ it("writes the bytes of version 1", () =>
       `"cca50e284182dfeb8be72f884a43aa350d8cadcccc7f1972d11fc05d42d02f02"`,
     );
   }));
+
+it("finds a name's last record in a log that is not indexed yet", () =>
+  onNode(async (node) => {
+    const named = await NamedLog.open(node.runtime());
+    await named.append(["a", "b", "a", ...numbered(20)]);
+    const last = (name, before) => named.index.findLast(named.hashOf(name), before);
+    expect([await last("a", 99), await last("b", 1), await last("c", 99)]).toEqual([
+      2,
+      undefined,
+      undefined,
+    ]);
+  }));
+
+it("shrinks when compaction has removed most of its records", () =>
+  onNode(async (node) => {
+    const config = { "cleanup.policy": "compact", "segment.bytes": "100000" };
+    const named = await NamedLog.open(node.runtime(), 1_000_000, config);
+    const indexBytes = () =>
+      filesOf(node).reduce((sum, path) => sum + node.disk.peek(path).length, 0);
+    for (let batch = 0; batch < 80; batch++) {
+      await named.append(new Array(1_000).fill("busy"));
+    }
+    await named.settle();
+    const before = indexBytes();
+    for (let batch = 0; batch < 8; batch++) {
+      await named.append(new Array(1_000).fill("late"));
+    }
+    await named.manager.cleaner.clean({ nowMs: 5_000 });
+    await named.settle();
+    await named.settle();
+    await named.check(["busy"]);
+    expect(indexBytes()).toBeLessThan(before / 5);
+  }));

@@ -103,5 +103,13 @@ export class NamedLog {
     expect(denied.flatMap((name) => map.get(name))).toEqual([]);
     const expected = names.map((name) => map.get(name)?.slice(0, query.limit));
     expect(await this.find(names, query)).toEqual(expected);
+    for (const [name, offsets] of [...map].slice(-10)) {
+      // Each step back finds the name's previous record.
+      let before = this.log.logEndOffset;
+      for (const offset of offsets.slice(-600).reverse()) {
+        expect(await this.index.findLast(this.hashOf(name), before)).toBe(offset);
+        before = offset;
+      }
+    }
   }
 }
