@@ -41,7 +41,16 @@ export type VersionedRecord = Pick<
 
 const VERSION = /^([0-9a-z]{1,10})\.([0-9a-z]{1,7})\.([0-9a-z]{1,7})\.[0-9a-z]{1,7}$/;
 
-const wordText = (word: number): string => (word >>> 0).toString(36);
+const DIGITS = "0123456789abcdefghijklmnopqrstuvwxyz";
+
+/** Equals `toString(36)` of the unsigned word, which is slow beyond 2^31. */
+function wordText(word: number): string {
+  let text = "";
+  for (let rest = word >>> 0; rest > 0; rest = Math.floor(rest / DIGITS.length)) {
+    text = DIGITS.charAt(rest % DIGITS.length) + text;
+  }
+  return text || "0";
+}
 
 /** @param origin the topic's, as the broker names it */
 export function versionOfRecord(record: VersionedRecord, origin: string): string {

@@ -52,9 +52,13 @@ export interface FileHandle {
   readonly path: string;
   /**
    * Reads up to `target.length` bytes at `position`. Returns how many were read: fewer only at the
-   * end of the file, 0 at or beyond it.
+   * end of the file, 0 at or beyond it. `mayBlock`: the whole process may wait for a small read.
    */
-  read(target: Uint8Array, position: number): Promise<number>;
+  read(
+    target: Uint8Array,
+    position: number,
+    options?: { readonly mayBlock: boolean },
+  ): Promise<number>;
   /**
    * Writes the chunks back to back at `position`. Returns how many bytes were written, which may be
    * FEWER than given without an error when the disk fills up: the caller must compare. The chunks

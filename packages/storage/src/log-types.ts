@@ -73,6 +73,8 @@ export interface ReadOptions {
    * Default `"batches"`.
    */
   readonly view?: "batches" | "records" | "committed" | undefined;
+  /** @internal The reader wants one batch at a random place, and will not continue behind it. */
+  readonly isLookUp?: boolean | undefined;
 }
 
 /** Whole batches, back to back. The chunks are shared: never change them. */

@@ -28,5 +28,10 @@ const noSchemas: KeyCodec<unknown>["ids"] = {
 export function plainCodec(name: unknown, given: unknown): KeyCodec<ConsumerRecord> {
   const topic = readArgument(name, "topic", topicRule);
   const key = readArgument(given, "key", keyRule);
-  return { topic, key, ids: noSchemas, encode: (record) => ({ ...record, topic, key }) };
+  return {
+    topic,
+    key,
+    ids: noSchemas,
+    encode: (record) => Object.assign({}, record, { topic, key }),
+  };
 }

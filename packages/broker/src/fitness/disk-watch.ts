@@ -157,9 +157,14 @@ export class DiskWatch {
   #watchFile(file: FileHandle): FileHandle {
     return {
       path: file.path,
-      read: (target, position) => {
+      read: (target, position, options) => {
         const range = { position, length: target.length };
-        return this.#measure(file.read(target, position), this.#reads, undefined, range);
+        const startMs = this.#time.nowMs();
+        const read = file.read(target, position, options);
+        if (options?.mayBlock === true) {
+          this.#time.countBlocked();
+        }
+        return this.#measure(read, this.#reads, startMs, range);
       },
       write: (chunks, position) => {
         const givenBytes = sizeOf(chunks);

@@ -96,8 +96,12 @@ export class WriteBehindFile implements FileHandle {
     return this.catchUp()?.then(work) ?? work();
   }
 
-  read(target: Uint8Array, position: number): Promise<number> {
-    return this.#caughtUp(() => this.#file.read(target, position));
+  read(
+    target: Uint8Array,
+    position: number,
+    options?: { readonly mayBlock: boolean },
+  ): Promise<number> {
+    return this.#caughtUp(() => this.#file.read(target, position, options));
   }
 
   write(chunks: readonly Uint8Array[], position: number): Promise<number> {

@@ -90,7 +90,9 @@ export class RunFile {
     let length: number;
     try {
       this.#handle ??= this.#open();
-      length = await (await this.#handle).read(target, first * PAGE_BYTES);
+      length = await (await this.#handle).read(target, first * PAGE_BYTES, {
+        mayBlock: target.length === PAGE_BYTES,
+      });
     } catch (error) {
       throw asDamage(this.path, error);
     }

@@ -167,10 +167,18 @@ export class LogReader {
     try {
       await this.#damage.mapped(segment);
       const run = this.#runAt(segment, options.offset);
-      const start = await this.#startOf(segment, options.offset, run);
+      const start = await this.#startOf(segment, options, run);
       const slice = await readSegment({
-        ...options,
-        ...start,
+        // Spreading two objects costs more than a read from the page cache.
+        offset: options.offset,
+        maxBytes: options.maxBytes,
+        endOffset: options.endOffset,
+        minOneBatch: options.minOneBatch,
+        isLookUp: options.isLookUp,
+        from: start.from,
+        fromOffset: start.fromOffset,
+        fromLastOffset: start.fromLastOffset,
+        slackBytes: start.slackBytes,
         endPosition: run?.to,
         segment,
         epochs: log.epochs,
@@ -184,7 +192,8 @@ export class LogReader {
       ) {
         throw new MillraceError("PARTITION_QUARANTINED", log.damage);
       }
-      if ((slice.sizeBytes > 0 || start.fromOffset === options.offset) && !isDisturbed()) {
+      const isPlaced = slice.sizeBytes > 0 || start.fromOffset === options.offset;
+      if (isPlaced && !options.isLookUp && !isDisturbed()) {
         const { nextBatchBytes: batchBytes, nextPosition: position, nextOffset } = slice;
         const truncations = log.truncations.count;
         this.#remember(nextOffset, { segment, position, batchBytes, truncations });
@@ -213,8 +222,12 @@ export class LogReader {
     return run;
   }
 
-  async #startOf(segment: Segment, offset: number, run: UndamagedRun | undefined): Promise<Start> {
-    const cursor = this.#cursorAt(offset);
+  async #startOf(
+    segment: Segment,
+    { isLookUp, offset }: ReadOptions,
+    run: UndamagedRun | undefined,
+  ): Promise<Start> {
+    const cursor = isLookUp ? undefined : this.#cursorAt(offset);
     if (cursor?.segment === segment) {
       this.#cursors.delete(offset);
       return { from: cursor.position, fromOffset: offset, slackBytes: 0 };
@@ -223,7 +236,12 @@ export class LogReader {
     const indexes = await segment.indexes(indexIntervalBytes);
     this.#touch(segment);
     const entry = indexes.offsets.lookup(offset);
-    const slackBytes = Math.min(indexIntervalBytes, segmentBytes);
+    // A look-up gets its whole batch with the first read.
+    const end = isLookUp ? indexes.offsets.positionBehind(offset) : undefined;
+    const slackBytes = Math.min(
+      end === undefined ? indexIntervalBytes : end - (entry?.position ?? 0),
+      segmentBytes,
+    );
     if (run !== undefined && run.from > (entry?.position ?? 0)) {
       return { from: run.from, fromOffset: run.baseOffset, slackBytes: CHUNK_BYTES };
     }

@@ -34,6 +34,8 @@ export interface SegmentReadOptions {
   /** Exclusive. */
   readonly endOffset: number;
   readonly minOneBatch: boolean;
+  /** The read may happen in the event loop. */
+  readonly isLookUp?: boolean | undefined;
   /** Where the batch with `offset` begins, or one before it. */
   readonly from: number;
   /** Base offset of the batch at `from`; undefined when only its place is known. */
@@ -65,8 +67,11 @@ export async function readSegment(options: SegmentReadOptions): Promise<SegmentS
   const endPosition = options.endPosition ?? segment.sizeBytes;
   while (position < endPosition) {
     const length = Math.min(lengthWanted, endPosition - position);
-    const buffer = await readInto(options.buffers.take(length), segment, position);
-    const found = collectFrom(buffer, { ...options, position, expectedOffset });
+    const buffer = await readInto(options.buffers.take(length), options, position);
+    const found = collectFrom(
+      buffer,
+      Object.assign({ bytes: buffer.bytes, position, expectedOffset }, options),
+    );
     if (found.slice !== undefined) {
       return found.slice;
     }
@@ -85,12 +90,12 @@ export async function readSegment(options: SegmentReadOptions): Promise<SegmentS
 /** Fills the whole buffer; it is released when that fails. */
 async function readInto(
   buffer: PooledBuffer,
-  segment: Segment,
+  { isLookUp = false, segment }: SegmentReadOptions,
   position: number,
 ): Promise<PooledBuffer> {
   try {
     const file = await segment.file();
-    if ((await file.read(buffer.bytes, position)) < buffer.bytes.length) {
+    if ((await file.read(buffer.bytes, position, { mayBlock: isLookUp })) < buffer.bytes.length) {
       throw new SegmentDamage(segment.path, position, "the file is shorter than it was");
     }
     return buffer;
@@ -101,13 +106,13 @@ async function readInto(
 }
 
 /** The buffer goes with the slice, when there is one with records; else it is released. */
-function collectFrom(buffer: PooledBuffer, options: Omit<CollectOptions, "bytes">): Collected {
+function collectFrom(buffer: PooledBuffer, options: CollectOptions): Collected {
   let isKept = false;
   try {
-    const found = collect({ ...options, bytes: buffer.bytes });
+    const found = collect(options);
     isKept = (found.slice?.sizeBytes ?? 0) > 0;
     return isKept && found.slice !== undefined
-      ? { ...found, slice: { ...found.slice, release: buffer.release } }
+      ? { ...found, slice: Object.assign(found.slice, { release: buffer.release }) }
       : found;
   } finally {
     if (!isKept) {

@@ -64,6 +64,12 @@ export abstract class IndexEntries<Entry> {
 
   /** Returns the last entry that matches. All matching entries must come before the others. */
   protected findLast(matches: (entry: Entry) => boolean): Entry | undefined {
+    const count = this.countMatches(matches);
+    return count === 0 ? undefined : this.at(count - 1);
+  }
+
+  /** All matching entries must come before the others. */
+  protected countMatches(matches: (entry: Entry) => boolean): number {
     let low = 0;
     let high = this.#count;
     while (low < high) {
@@ -74,7 +80,7 @@ export abstract class IndexEntries<Entry> {
         high = middle;
       }
     }
-    return low === 0 ? undefined : this.at(low - 1);
+    return low;
   }
 
   /** Drops entries from the end while they match. */

@@ -38,6 +38,12 @@ export class OffsetIndex extends IndexEntries<IndexedBatch> {
     return this.findLast((batch) => batch.lastOffset <= offset);
   }
 
+  /** Returns a position at which the offset's batch has ended; undefined near the index's end. */
+  positionBehind(offset: number): number | undefined {
+    const entry = this.countMatches((batch) => batch.lastOffset < offset) + 1;
+    return entry < this.entryCount ? this.at(entry).position : undefined;
+  }
+
   /** Drops all entries of batches at or beyond `position`. */
   truncateToPosition(position: number): void {
     this.dropWhile((batch) => batch.position >= position);

@@ -91,7 +91,7 @@ export class KeyReads {
       }
       const source = { topic, partition, origin: body.origin };
       const records = decodeKeyRecords(bytes, source, cluster.runtime.compute);
-      return { ...body, topicId, records, sizeBytes: bytes.length };
+      return Object.assign(body, { topicId, records, sizeBytes: bytes.length });
     });
   }
 }

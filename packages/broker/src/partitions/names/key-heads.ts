@@ -8,13 +8,16 @@ import type { PendingNames } from "@millrace/storage/internal";
 /** All partitions together cache this many versions in one generation, and keep two generations. */
 const GENERATION_VERSIONS = 100_000;
 
+/** A `Map` is much quicker with small integers. Two names with one slot only cause another check. */
+const slotOf = (hash: number): number => hash >> 2;
+
 export class Observation {
   /** The appended batches with the name since the observation began. A reset makes it infinite. */
   changes = 0;
-  readonly hash: number;
+  readonly slot: number;
 
   constructor(hash: number) {
-    this.hash = hash;
+    this.slot = slotOf(hash);
   }
 }
 
@@ -49,28 +52,31 @@ export class KeyHeads {
 
   observe(hash: number): Observation {
     const observation = new Observation(hash);
-    this.#observations.set(hash, (this.#observations.get(hash) ?? new Set()).add(observation));
+    const { slot } = observation;
+    this.#observations.set(slot, (this.#observations.get(slot) ?? new Set()).add(observation));
     return observation;
   }
 
   end(observation: Observation): void {
-    const others = this.#observations.get(observation.hash);
+    const others = this.#observations.get(observation.slot);
     if (others?.delete(observation) === true && others.size === 0) {
-      this.#observations.delete(observation.hash);
+      this.#observations.delete(observation.slot);
     }
   }
 
-  /** Returns the version of the last record with this key's hash, if it is cached. */
+  /** Returns the cached version in the key's slot. If that is another key's, the version shows it. */
   versionOf(hash: number): string | undefined {
-    return this.#young.get(hash) ?? this.#old.get(hash) ?? undefined;
+    const slot = slotOf(hash);
+    return this.#young.get(slot) ?? this.#old.get(slot) ?? undefined;
   }
 
   /** @param version that of a committed record, behind which the log has none with this hash */
   cache(hash: number, version: string): void {
-    if (!this.#young.has(hash)) {
+    const slot = slotOf(hash);
+    if (!this.#young.has(slot)) {
       this.#budget.spend(this);
     }
-    this.#young.set(hash, version);
+    this.#young.set(slot, version);
   }
 
   noteAppended(names: PendingNames): void {
@@ -79,12 +85,12 @@ export class KeyHeads {
     }
     const observed = new Set<Set<Observation>>();
     for (let place = 0; place < names.count; place++) {
-      const hash = names.hashAt(place);
-      this.#old.delete(hash);
-      if (this.#young.has(hash)) {
-        this.#young.set(hash, null);
+      const slot = slotOf(names.hashAt(place));
+      this.#old.delete(slot);
+      if (this.#young.has(slot)) {
+        this.#young.set(slot, null);
       }
-      const observations = this.#observations.get(hash);
+      const observations = this.#observations.get(slot);
       if (observations !== undefined) {
         observed.add(observations);
       }

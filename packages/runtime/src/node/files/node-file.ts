@@ -5,6 +5,7 @@
 import * as fs from "node:fs";
 import { FileError, type FileHandle } from "../../file-system.js";
 import { toFileError } from "../file-errors.js";
+import { InlineReads } from "./inline-reads.js";
 
 type Callback<Value> = (error: Error | null, value: Value) => void;
 
@@ -15,6 +16,9 @@ const totalBytes = (chunks: readonly Uint8Array[]): number => {
   }
   return total;
 };
+
+/** All files share one event loop. */
+const inlineReads = new InlineReads(() => performance.now());
 
 export class NodeFile implements FileHandle {
   readonly path: string;
@@ -28,8 +32,12 @@ export class NodeFile implements FileHandle {
     this.#descriptor = descriptor;
   }
 
-  async read(target: Uint8Array, position: number): Promise<number> {
-    let count = 0;
+  async read(
+    target: Uint8Array,
+    position: number,
+    options?: { readonly mayBlock: boolean },
+  ): Promise<number> {
+    let count = options?.mayBlock === true ? this.#readInline(target, position) : 0;
     // The kernel may return less than asked before the end (a signal, a network file system).
     while (count < target.length) {
       const start = count;
@@ -45,6 +53,17 @@ export class NodeFile implements FileHandle {
       this.#assertOpen("read");
     }
     return count;
+  }
+
+  /** Returns 0 if it leaves the read to the thread pool. */
+  #readInline(target: Uint8Array, position: number): number {
+    this.#assertOpen("read");
+    const read = (): number => fs.readSync(this.#descriptor, target, 0, target.length, position);
+    try {
+      return inlineReads.attempt(target.length, read) ?? 0;
+    } catch (error) {
+      throw toFileError(error, "read", this.path);
+    }
   }
 
   write(chunks: readonly Uint8Array[], position: number): Promise<number> {

@@ -156,7 +156,7 @@ export class LedLog {
     }
   }
 
-  async #read({ from: offset, maxBytes }: ScanRange): Promise<WholeSlice> {
+  async #read({ from: offset, maxBytes, to }: ScanRange): Promise<WholeSlice> {
     const { log, wholeLog } = this.partition;
     try {
       const slice = await wholeLog.read({
@@ -164,6 +164,7 @@ export class LedLog {
         maxBytes,
         endOffset: log.logEndOffset,
         minOneBatch: true,
+        isLookUp: to === offset + 1,
       });
       if (slice.sizeBytes > 0) {
         return slice;
