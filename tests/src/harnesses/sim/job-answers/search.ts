@@ -3,7 +3,7 @@
 
 import type { Jobs } from "./model.js";
 
-const ORDERS_MAX = 100_000;
+const ORDERS_MAX = 1_000_000;
 
 export interface Period {
   readonly fromMs: number;
