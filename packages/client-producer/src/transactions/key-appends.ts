@@ -21,6 +21,7 @@ export interface Expectation {
 
 /** The result of `client.key`, as a transaction takes it. */
 export interface AppendTarget<Value> {
+  /** The key's own append, from which a transaction takes the type of its values. */
   append(
     records: AppendedRecord<Value> | readonly AppendedRecord<Value>[],
     options: Expectation,

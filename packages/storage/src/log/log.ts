@@ -213,6 +213,11 @@ export class Log {
     return config.flush === "os" && marks.synced < marks.written;
   }
 
+  /** @internal The first offset of the active segment. Compaction looks only at earlier records. */
+  get activeSegmentOffset(): number {
+    return this.#parts.segments.active.baseOffset;
+  }
+
   /** Everything below was covered by a cleaning pass. */
   get cleanedTo(): number {
     return this.#parts.compaction.cleanedTo;

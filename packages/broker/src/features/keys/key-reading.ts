@@ -2,62 +2,107 @@
 // A transaction can be committed before its marker arrives, so the read waits for each open one that
 // had written the key when it began. Other transactions do not delay it.
 
-import { MillraceError, type Offset, type ResponseOf } from "@millrace/protocol";
+import {
+  MillraceError,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
 import { NO_VERSION, parseVersion, versionOfRecord } from "@millrace/protocol/internal";
 import type { Answer } from "../../handlers/base/handler.js";
+import { assertOpen, type Caller } from "../../requests/caller.js";
 import { type BatchFacts, hasGaps, KeyRecords, KeySet } from "./log/key-records.js";
 import { KeySearch } from "./log/key-search.js";
 import type { KeyTarget } from "./log/key-target.js";
 import { type LedLog, type OpenTransactions, PATIENCE_MS } from "./log/led-log.js";
+import { Slots } from "./log/slots.js";
 
 const PAGE_BYTES = 1024 * 1024;
+/** A caller fills this many pages of one topic at once, and only while it takes its responses. */
+const PAGES_AT_ONCE = 8;
+
+const slotsByCaller = new WeakMap<Caller, Slots<TopicId>>();
 
 type Outcome = Pick<ResponseOf<"readKey">, "hasMore" | "nextOffset">;
 
-export class KeyReading {
+/** An answer, or the batch for whose transaction the read must wait. */
+type Attempt = Answer<"readKey"> | BatchFacts;
+
+/** @throws MillraceError `VERSION_LOST`, `KEY_PENDING` */
+export async function readCommitted(
+  target: KeyTarget,
+  request: RequestOf<"readKey">,
+  caller: Caller,
+): Promise<Answer<"readKey">> {
+  const { log } = target;
+  const { after, isLatest, key, limit, topicId } = request;
+  if (log.partition.leader?.isCaughtUp === false) {
+    const message = "the new leader does not know yet how far the earlier one was";
+    throw new MillraceError("KEY_PENDING", message);
+  }
+  const firstEnd = log.partition.highWatermark;
+  const slots = slotsByCaller.get(caller) ?? new Slots(PAGES_AT_ONCE);
+  slotsByCaller.set(caller, slots);
+  for (;;) {
+    const attempt = await slots.run(topicId, async () => {
+      await caller.inTurn(() => assertOpen(caller));
+      const reading = new KeyReading(target, key, firstEnd);
+      const result = await (isLatest ? reading.latest() : reading.page(after, limit));
+      return reading.mayBeOvertaken ? undefined : result;
+    });
+    if (attempt !== undefined && "body" in attempt) {
+      return attempt;
+    }
+    await (attempt === undefined ? log.nextTurn() : log.whenEnded(attempt.header, PATIENCE_MS));
+  }
+}
+
+/** One attempt of a read. */
+class KeyReading {
   readonly #log: LedLog;
   readonly #origin: string;
   readonly #search: KeySearch;
+  /** The high watermark when the request began. Later transactions do not delay it. */
   readonly #firstEnd: Offset;
   /** The high watermark and the open transactions of one moment, so a transaction appears whole. */
-  #view: { readonly end: Offset; readonly open: OpenTransactions };
+  readonly #view: { readonly end: Offset; readonly open: OpenTransactions };
   readonly #found: KeyRecords[] = [];
   #count = 0;
   #bytes = 0;
 
-  constructor({ log, origin }: KeyTarget, key: Uint8Array) {
-    if (log.partition.leader?.isCaughtUp === false) {
-      const message = "the new leader does not know yet how far the earlier one was";
-      throw new MillraceError("KEY_PENDING", message);
-    }
+  constructor({ log, origin }: KeyTarget, key: Uint8Array, firstEnd: Offset) {
     this.#log = log;
     this.#origin = origin;
     this.#search = new KeySearch(log, new KeySet([key]));
-    this.#firstEnd = log.partition.highWatermark;
-    this.#view = { end: this.#firstEnd, open: new Map(log.openTransactions) };
+    this.#firstEnd = firstEnd;
+    this.#view = { end: log.partition.highWatermark, open: new Map(log.openTransactions) };
   }
 
-  async latest(): Promise<Answer<"readKey">> {
+  /** Whether compaction can have replaced the key's last record by one that lies beyond the view. */
+  get mayBeOvertaken(): boolean {
+    const { compactedTo, partition } = this.#log;
+    return (
+      this.#view.end <
+      Math.min(compactedTo, partition.highWatermark, partition.log.activeSegmentOffset)
+    );
+  }
+
+  async latest(): Promise<Attempt> {
     const isLater = (batch: BatchFacts): boolean =>
       this.#isOpen(batch) && batch.header.baseOffset >= this.#firstEnd;
-    for (;;) {
-      const head = await this.#search.last(this.#view.end, isLater);
-      if (head === undefined) {
-        const nextOffset = this.#firstEnd;
-        return this.#answer({ hasMore: false, nextOffset }, { from: 0, version: NO_VERSION });
-      }
-      const { batch, record } = head;
-      if (!this.#isOpen(batch)) {
-        this.#found.push(new KeyRecords(batch, [record]));
-        const nextOffset = Math.max(this.#firstEnd, record.offset + 1);
-        return this.#answer({ hasMore: false, nextOffset }, { from: 0, version: NO_VERSION });
-      }
-      await this.#awaitEnd(batch);
+    const head = await this.#search.last(this.#view.end, isLater);
+    if (head !== undefined && this.#isOpen(head.batch)) {
+      return head.batch;
     }
+    if (head !== undefined) {
+      this.#found.push(new KeyRecords(head.batch, [head.record]));
+    }
+    const nextOffset = Math.max(this.#firstEnd, (head?.record.offset ?? -1) + 1);
+    return this.#answer({ hasMore: false, nextOffset }, { from: 0, version: NO_VERSION });
   }
 
-  /** @throws MillraceError `VERSION_LOST` */
-  async page(after: string, limit: number): Promise<Answer<"readKey">> {
+  async page(after: string, limit: number): Promise<Attempt> {
     const start = await this.#startAfter(after);
     for (let next = start.from; ; ) {
       next = Math.max(next, this.#log.partition.logStartOffset);
@@ -65,23 +110,23 @@ export class KeyReading {
         return this.#answer({ hasMore: false, nextOffset: next }, start);
       }
       const { found, nextOffset } = await this.#search.step(next, this.#view.end);
-      const outcome = await this.#takeAll(found, limit);
+      const outcome = this.#takeAll(found, limit);
       if (outcome !== undefined) {
-        return this.#answer(outcome, start);
+        return "header" in outcome ? outcome : this.#answer(outcome, start);
       }
       next = nextOffset;
     }
   }
 
-  /** Resolves to an outcome if the page ends among these batches. */
-  async #takeAll(found: readonly KeyRecords[], limit: number): Promise<Outcome | undefined> {
+  /** Returns undefined if the page continues behind these batches. */
+  #takeAll(found: readonly KeyRecords[], limit: number): Outcome | BatchFacts | undefined {
     for (const all of found) {
       const { batch, records } = all;
       if (this.#isOpen(batch) && batch.header.baseOffset >= this.#firstEnd) {
         return { hasMore: false, nextOffset: batch.header.baseOffset };
       }
       if (this.#isOpen(batch)) {
-        await this.#awaitEnd(batch);
+        return batch;
       }
       if (this.#log.isAborted(batch)) {
         continue;
@@ -132,12 +177,6 @@ export class KeyReading {
 
   #isOpen({ header }: BatchFacts): boolean {
     return this.#log.isOpen(header, this.#view.open);
-  }
-
-  async #awaitEnd({ header }: BatchFacts): Promise<void> {
-    const log = this.#log;
-    await log.whenEnded(header, PATIENCE_MS);
-    this.#view = { end: log.partition.highWatermark, open: new Map(log.openTransactions) };
   }
 
   #answer(

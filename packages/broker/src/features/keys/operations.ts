@@ -6,7 +6,7 @@ import { type ForwardServices, forwarded } from "../../handlers/base/forwarded.j
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { type AppendServices, appendAll } from "./appends/append-request.js";
 import { appendInTransaction } from "./appends/transactional-append.js";
-import { KeyReading } from "./key-reading.js";
+import { readCommitted } from "./key-reading.js";
 import type { KeySessions } from "./live/key-sessions.js";
 import { confirmLeader, targetOf } from "./log/key-target.js";
 import { type CheckServices, checkPart } from "./placement-check.js";
@@ -19,7 +19,8 @@ export const readKey: NativeOperation<"readKey", Services> = {
   authorize: { topic: "read" },
   audit: "none",
   quota: "fetch",
-  async handle(broker, { after, isLatest, key, limit, topicId }, { access }) {
+  async handle(broker, request, { access, caller }) {
+    const { after, key, topicId } = request;
     const forbidden = access.keyProblem(topicId, key);
     if (forbidden !== undefined) {
       throw forbidden;
@@ -31,8 +32,7 @@ export const readKey: NativeOperation<"readKey", Services> = {
     const target = await targetOf(broker, topicId, key);
     await confirmLeader(broker, target.log);
     broker.keyFigures.reads += 1;
-    const reading = new KeyReading(target, key);
-    return await (isLatest ? reading.latest() : reading.page(after, limit));
+    return await readCommitted(target, request, caller);
   },
 };
 

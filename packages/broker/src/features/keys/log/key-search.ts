@@ -3,6 +3,7 @@
 
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
 import { appendName, nameKinds } from "@millrace/protocol/internal";
+import type { Partition } from "../../../partitions/partition.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import { within } from "../../../util/within.js";
 import {
@@ -13,6 +14,7 @@ import {
   type PlacedRecord,
 } from "./key-records.js";
 import { type LedLog, PATIENCE_MS, SCAN_BYTES } from "./led-log.js";
+import { Slots } from "./slots.js";
 
 /** One step asks the index for this many offsets of each key. */
 const PAGE_OFFSETS = 256;
@@ -20,6 +22,12 @@ const PAGE_OFFSETS = 256;
 const READS_AT_ONCE = 4;
 /** A step ends when it has read this much of the log. */
 const STEP_BYTES = 1024 * 1024;
+
+/** One request can look up a thousand keys, and each look-up holds a whole batch. */
+const BATCHES_AT_ONCE = 16;
+
+/** Reads from the object store have slots of their own, so that an outage delays no other. */
+const slotsByPartition = new WeakMap<Partition, Slots<"local" | "remote">>();
 
 export interface SearchStep {
   /** In the order of the log, and none without records. Their transactions may be open or aborted. */
@@ -104,9 +112,14 @@ export class KeySearch {
   /** Resolves to the keys' records in the batch that has the offset. */
   async at(offset: Offset): Promise<KeyRecords> {
     let found: KeyRecords | undefined;
-    await this.#log.scan({ from: offset, to: offset + 1, maxBytes: 1 }, (facts, batch) => {
-      found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch));
-    });
+    const { partition } = this.#log;
+    const slots = slotsByPartition.get(partition) ?? new Slots(BATCHES_AT_ONCE);
+    slotsByPartition.set(partition, slots);
+    await slots.run(partition.wholeLog.isRemote(offset) ? "remote" : "local", () =>
+      this.#log.scan({ from: offset, to: offset + 1, maxBytes: 1 }, (facts, batch) => {
+        found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch));
+      }),
+    );
     return found as KeyRecords;
   }
 

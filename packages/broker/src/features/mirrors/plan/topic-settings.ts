@@ -2,7 +2,7 @@
 // sides, but a default does not.
 
 import { topicConfig } from "@millrace/controller";
-import { allBrokersSupport, DEDUPLICATION_KEY } from "@millrace/controller/internal";
+import { allBrokersSupport, DEDUPLICATION_KEY, KEY_INDEX_KEY } from "@millrace/controller/internal";
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { remoteStorageUrl } from "../../../config/remote-storage-url.js";
 import type { MirrorBroker } from "../services.js";
@@ -34,7 +34,9 @@ export function configChanges(broker: MirrorBroker, source: SourceTopic): [strin
     .filter(([key]) => followsTiering || !tieringKeys.includes(key))
     .flatMap(([key, effective]): [string, string][] => {
       const unset = own.has(key) ? undefined : keepingAll[key];
-      const value = canonicalTopicConfigValue(key, source.config[key] ?? unset ?? effective);
+      // A source that does not know the key index may put a key into any partition.
+      const fallback = key === KEY_INDEX_KEY ? "false" : (unset ?? effective);
+      const value = canonicalTopicConfigValue(key, source.config[key] ?? fallback);
       const isEqual = unset === undefined && value === canonicalTopicConfigValue(key, effective);
       return isEqual ? [] : [[key, value]];
     });
