@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { silentLogger } from "@millrace/runtime";
 import { Streams } from "@millrace/streams";
-import type { Millrace } from "millrace";
+import { defineQueue, json, Millrace } from "millrace";
 import { avro } from "millrace/avro";
 import { tiered, tieredReadBytes, verifyBackup } from "../feature-load/object-store.js";
 import { eventually, PATIENCE_MS, readCounts } from "../feature-load/reading.js";
@@ -147,6 +148,59 @@ async function mirror(
   };
 }
 
+/** Each visit has a new key, which a page with a short life follows. */
+async function keys({ admin, client }: Context): Promise<Visitor> {
+  await admin.createTopic("carts", { partitions: 3, config: { ...bounded, "key.index": true } });
+  await admin.createTopic("tallies", {
+    config: { "cleanup.policy": "compact", "key.index": true },
+  });
+  const tallies = client.table<number>("tallies", { keys: "carts" });
+  return {
+    restMs: 1_000,
+    async visit({ number, url }) {
+      await using page = new Millrace({ bootstrap: url.href, logger: silentLogger });
+      const key = `cart-${number}`;
+      const loops = [page, client].map((reader) => reader.key("carts", key).watch());
+      const watched = Promise.all(loops.map((loop) => loop.next()));
+      const cart = client.key("carts", key);
+      const { version } = await cart.append({ value: "opened" }, { expect: "none" });
+      await client.transaction((tx) => tx.append(cart, { value: "paid" }, { expect: version }));
+      assert.deepEqual(
+        (await watched).map(({ value }) => value?.version),
+        [version, version],
+      );
+      await Promise.all(loops.map((loop) => loop.return()));
+      assert.equal((await cart.read()).records.length, 2);
+      assert.equal(await tallies.update("carts", (count = 0) => count + 1), number + 1);
+    },
+  };
+}
+
+async function results({ admin, client }: Context): Promise<Visitor> {
+  const squares = client.queue(
+    defineQueue("squares", { keepMs: "2m", data: json<number>(), result: json<number>() }),
+  );
+  let failure: unknown;
+  squares
+    .work((job) => job.data ** 2)
+    .catch((error: unknown) => {
+      failure = error;
+    });
+  await squares.result((await squares.add(0)).jobId);
+  for (const { name } of (await admin.listTopics()).filter((topic) =>
+    topic.name.startsWith("squares"),
+  )) {
+    await admin.alterConfig({ topic: name }, { set: bounded });
+  }
+  return {
+    restMs: 500,
+    async visit({ number }) {
+      assert.ifError(failure);
+      assert.equal(await squares.result((await squares.add(number)).jobId), number ** 2);
+    },
+  };
+}
+
 function clusterSettings({ admin }: Context): Visitor {
   return {
     restMs: 5_000,
@@ -193,6 +247,8 @@ export async function startFeatures(options: FeatureOptions): Promise<Record<str
     "schemas registered and deleted": await schemas(context),
     "HTTP posts and event streams": await httpApi(context),
     "a stream application and a table": await streamAndTable(context),
+    "keys and their pages": await keys(context),
+    "jobs with results": await results(context),
     "a mirror": await mirror(context, source),
     "cluster settings": clusterSettings(context),
     "backups and tiered reads": objectStore(context, store),

@@ -1,109 +1,161 @@
 // What is looked at while the soak runs, and what of it may not grow.
 
 import { lstatSync, readdirSync } from "node:fs";
-import { Session } from "node:inspector/promises";
 import { join } from "node:path";
 import type { HeapCodeStatistics } from "node:v8";
 import type { ClusterProcesses } from "../../support/process/cluster-processes.js";
 import { Inspector } from "../../support/process/inspector.js";
 import { groupId } from "./load.js";
+import type { Bound } from "./verdict.js";
 
 /**
- * How much a figure may grow in any case, in its unit: so much says nothing. Undefined: its growth alone means no harm. The heap's is one
- * of those, since the cache of the newest batches holds either few large buffers or many small objects. What both take is bounded.
+ * The heap and the buffers after a collection, without compiled code. Only their sum is steady, because
+ * the cache of the newest batches holds either few large buffers or many small objects.
  */
+export const LIVE_MEMORY: Bound = { perHour: 5, leak: 10 };
+
 export const figures = {
-  "heap and buffers (MB)": 8,
-  "heap (MB)": undefined,
-  "compiled code in the heap (MB)": undefined,
-  "resident memory (MB)": 32,
-  "open files": 10,
-  "disk (MB)": 64,
+  "live memory (MB)": LIVE_MEMORY,
+  /** V8 optimises a rarely used function only after many calls, so this grows for hours. */
+  "compiled code (MB)": { ceiling: 48 },
+  /** glibc's `malloc` keeps the memory of a burst for later use. */
+  "resident memory (MB)": { perHour: 40 },
+  "open files": { noise: 10 },
+  "loop delay p99.9 (ms)": { ceiling: 250 },
+  "loop busy (%)": { ceiling: 90 },
+  "disk (MB)": { noise: 64 },
   /** It grows until it fills a segment of 32 MiB, whose size no setting changes. */
-  "metadata log (MB)": 34,
-  "object store (MB)": 64,
-  "group lag (records)": 50_000,
-  "clients' heap and buffers (MB)": 8,
-  "loop delay p99.9 (ms)": undefined,
-  "loop busy (%)": undefined,
-} as const satisfies Readonly<Record<string, number | undefined>>;
+  "metadata log (MB)": { noise: 34 },
+  "object store (MB)": { noise: 64 },
+  "group lag (records)": { noise: 50_000 },
+} as const satisfies Readonly<Record<string, Bound>>;
 
 export type FigureName = keyof typeof figures;
-export type Readings = Partial<Record<FigureName, number>>;
+
+export interface Reading {
+  /** A broker, the clients or the cluster. */
+  readonly of: string;
+  readonly figure: FigureName;
+  readonly value: number;
+}
 
 const MEGABYTE = 1_000_000;
 const METADATA_LOG = "__cluster_metadata-0";
 /** How often the loop's delay is measured. Node counts this interval as part of the delay. */
 const RESOLUTION_MS = 10;
 
+const readingsOf = (of: string, values: Partial<Record<FigureName, number>>): Reading[] =>
+  Object.entries(values).map(([figure, value]) => ({ of, figure: figure as FigureName, value }));
+
+const metricIn = (text: string, name: string): number =>
+  Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? Number.NaN);
+
+function memoryOf(
+  { external, heapUsed }: NodeJS.MemoryUsage,
+  code: HeapCodeStatistics,
+): Partial<Record<FigureName, number>> {
+  const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
+  return {
+    "live memory (MB)": (heapUsed + external - codeBytes) / MEGABYTE,
+    "compiled code (MB)": codeBytes / MEGABYTE,
+  };
+}
+
 export class Gauges {
   readonly #urls: readonly string[];
   readonly #directory: string;
   readonly #store: string;
-  readonly #inspector: Inspector;
-  readonly #self = new Session();
+  readonly #inspectors: readonly Inspector[];
 
-  /** All brokers have the same work, so the figures of a process are those of the first. */
   constructor(cluster: ClusterProcesses, directory: string, store: string) {
     this.#urls = cluster.urls;
     this.#directory = directory;
     this.#store = store;
-    this.#inspector = new Inspector(cluster.broker(0).log);
-    this.#self.connect();
+    this.#inspectors = cluster.urls.map((_, index) => new Inspector(cluster.broker(index).log));
   }
 
-  /** Throws when the broker does not tell one of the figures. */
+  /** Throws when a broker does not tell one of the figures. */
   async start(): Promise<void> {
-    for (const [name, value] of Object.entries(await this.read())) {
+    for (const { figure, value } of await this.read()) {
       if (Number.isNaN(value)) {
-        throw new Error(`the broker's metrics do not tell "${name}"`);
+        throw new Error(`the broker's metrics do not tell "${figure}"`);
       }
     }
-    await this.#inspector.evaluate(
-      `globalThis.delay = process.getBuiltinModule("node:perf_hooks").monitorEventLoopDelay({ resolution: ${RESOLUTION_MS} }); delay.enable()`,
-    );
+    for (const inspector of this.#inspectors) {
+      await inspector.evaluate(
+        `globalThis.delay = process.getBuiltinModule("node:perf_hooks").monitorEventLoopDelay({ resolution: ${RESOLUTION_MS} }); delay.enable()`,
+      );
+    }
   }
 
-  /** What costs the broker next to nothing. */
-  async read(): Promise<Readings> {
-    // Only the group's coordinator reports its lag.
-    const text = (await Promise.all(this.#urls.map((url) => getText(url, "/metrics")))).join("\n");
-    const metric = (name: string): number =>
-      Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? Number.NaN);
-    return {
-      "resident memory (MB)": metric("process_resident_memory_bytes") / MEGABYTE,
-      "open files": metric("process_open_fds"),
+  /** Makes the last broker keep this many more megabytes each hour. */
+  async plantLeak(megabytesPerHour: number): Promise<void> {
+    const bytesPerSecond = Math.round((megabytesPerHour * MEGABYTE) / 3_600);
+    await this.#inspectors
+      .at(-1)
+      ?.evaluate(
+        `globalThis.leak = []; void setInterval(() => leak.push(new ArrayBuffer(${bytesPerSecond})), 1000)`,
+      );
+  }
+
+  /** Reads the figures that cost the brokers next to nothing. */
+  async read(): Promise<Reading[]> {
+    const texts = await Promise.all(this.#urls.map((url) => getText(url, "/metrics")));
+    const ofBrokers = texts.flatMap((text, index) =>
+      readingsOf(`broker ${index + 1}`, {
+        "resident memory (MB)": metricIn(text, "process_resident_memory_bytes") / MEGABYTE,
+        "open files": metricIn(text, "process_open_fds"),
+        "loop busy (%)": metricIn(text, "millrace_event_loop_utilization_ratio") * 100,
+      }),
+    );
+    const ofCluster = readingsOf("cluster", {
       "disk (MB)": bytesIn(this.#directory, METADATA_LOG) / MEGABYTE,
       "metadata log (MB)": bytesIn(join(this.#directory, "broker-1", METADATA_LOG)) / MEGABYTE,
       "object store (MB)": bytesIn(this.#store) / MEGABYTE,
-      "group lag (records)": metric(
+      // Only the group's coordinator reports its lag.
+      "group lag (records)": metricIn(
+        texts.join("\n"),
         `millrace_group_lag_records{group="${groupId}",topic="events"}`,
       ),
-      "loop busy (%)": metric("millrace_event_loop_utilization_ratio") * 100,
-    };
+    });
+    return [...ofBrokers, ...ofCluster];
   }
 
-  /** What stops the broker for a moment. The delay since the last time leaves that out. */
-  async readAfterCollection(): Promise<Readings> {
-    const delayNs = await this.#inspector.evaluate<number>(
-      "(() => { const ns = delay.percentile(99.9); delay.disable(); delay.reset(); return ns; })()",
-    );
-    const { external, heapUsed } = await this.#inspector.memoryAfterCollection();
-    const code = await this.#inspector.evaluate<HeapCodeStatistics>(
-      'process.getBuiltinModule("node:v8").getHeapCodeStatistics()',
-    );
-    const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
-    await this.#inspector.evaluate("delay.enable()");
-    await this.#self.post("HeapProfiler.collectGarbage");
-    const own = process.memoryUsage();
-    return {
-      "heap and buffers (MB)": (heapUsed + external) / MEGABYTE,
-      "heap (MB)": heapUsed / MEGABYTE,
-      "compiled code in the heap (MB)": codeBytes / MEGABYTE,
-      "loop delay p99.9 (ms)": Math.max(0, delayNs / 1e6 - RESOLUTION_MS),
-      "clients' heap and buffers (MB)": (own.heapUsed + own.external) / MEGABYTE,
-    };
+  /** Stops each process for a collection. The delay of a broker's loop leaves that pause out. */
+  async readAfterCollection(): Promise<Reading[]> {
+    const readings: Reading[] = [];
+    for (const [index, inspector] of this.#inspectors.entries()) {
+      const delayNs = await inspector.evaluate<number>(
+        "(() => { const ns = delay.percentile(99.9); delay.disable(); delay.reset(); return ns; })()",
+      );
+      const { code, memory } = await inspector.evaluate<ReturnType<typeof collect>>(
+        `(${collect})()`,
+      );
+      await inspector.evaluate("delay.enable()");
+      const delayMs = Math.max(0, delayNs / 1e6 - RESOLUTION_MS);
+      readings.push(
+        ...readingsOf(`broker ${index + 1}`, {
+          ...memoryOf(memory, code),
+          "loop delay p99.9 (ms)": delayMs,
+        }),
+      );
+    }
+    const { code, memory } = collect();
+    return [...readings, ...readingsOf("clients", memoryOf(memory, code))];
   }
+}
+
+/**
+ * Collects garbage and reads the memory in one step, so that no new garbage blurs the reading. Its text
+ * also runs in the brokers. The second collection waits until the first has freed its buffers.
+ */
+function collect(): { memory: NodeJS.MemoryUsage; code: HeapCodeStatistics } {
+  const v8 = process.getBuiltinModule("node:v8");
+  v8.setFlagsFromString("--expose-gc");
+  globalThis.gc ??= process.getBuiltinModule("node:vm").runInNewContext("gc");
+  globalThis.gc?.();
+  globalThis.gc?.();
+  return { memory: process.memoryUsage(), code: v8.getHeapCodeStatistics() };
 }
 
 /** On a connection of its own: the broker may have closed one that was idle, without the client knowing. */

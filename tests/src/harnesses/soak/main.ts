@@ -4,8 +4,8 @@
 // are deleted all the time. Meanwhile clients, topics, transactions and group members come and go,
 // and every feature has a light client.
 //
-// The exit code is 1 if the broker's memory, open files, disk use or object store grow, if the group
-// falls behind, if a visit fails, or if the producers cannot hold the rate.
+// The exit code is 1 if a figure of a broker, of the clients or of the cluster passes its bound,
+// if a visit fails, or if the producers cannot hold the rate.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
@@ -17,9 +17,10 @@ import { ClusterProcesses } from "../../support/process/cluster-processes.js";
 import { withInspector } from "../../support/process/inspector.js";
 import { createStore } from "../feature-load/object-store.js";
 import { startFeatures } from "./features.js";
-import { type FigureName, figures, Gauges, type Readings } from "./figures.js";
+import { figures, Gauges, type Reading } from "./figures.js";
 import { accounts, events, Load } from "./load.js";
-import { grows, type Point, trendOf } from "./trend.js";
+import { type Point, trendOf } from "./trend.js";
+import { verdictOn } from "./verdict.js";
 import { Visitors } from "./visitors.js";
 
 const about =
@@ -28,6 +29,10 @@ const values = commandOptions("soak", about, {
   minutes: { kind: "amount", default: 60, help: "how long it lasts" },
   brokers: { kind: "count", default: 1, help: "with 3, each partition has three replicas" },
   rate: { kind: "count", help: "records per second; by default half of what the machine can do" },
+  leak: {
+    kind: "count",
+    help: "plants a leak of this many MB an hour in a broker, so the soak must fail",
+  },
   json: { kind: "flag", help: "prints the result as JSON" },
 });
 
@@ -57,38 +62,46 @@ const runMs = values.minutes * MINUTE_MS;
 /** Of a shorter run nobody could say whether something grows. */
 const isJudged = runMs >= COLLECTIONS_MIN * COLLECTION_MS;
 
-/** Looks at the broker until the time is over. Resolves to what was seen after the warm-up. */
-async function watch(
-  broker: BrokerProcess,
-  gauges: Gauges,
-): Promise<ReadonlyMap<FigureName, readonly Point[]>> {
-  const seen = new Map((Object.keys(figures) as FigureName[]).map((name) => [name, [] as Point[]]));
+interface Series extends Omit<Reading, "value"> {
+  readonly points: Point[];
+}
+
+/** Looks at the processes until the time is over. Resolves to what was seen after the warm-up. */
+async function watch(brokers: readonly BrokerProcess[], gauges: Gauges): Promise<Series[]> {
+  const seen = new Map<string, Series>();
   const startedAtMs = performance.now();
   const collectionMs = Math.min(COLLECTION_MS, runMs / COLLECTIONS_MIN);
   let collectAtMs = collectionMs;
   for (let atMs = 0; atMs < runMs; ) {
     await sleep(Math.min(SAMPLE_MS, collectionMs));
     atMs = performance.now() - startedAtMs;
-    if (!broker.isRunning) {
-      throw new Error(`the broker died:\n${broker.log.slice(-4_000)}`);
+    const dead = brokers.find(({ isRunning }) => !isRunning);
+    if (dead !== undefined) {
+      throw new Error(`a broker died:\n${dead.log.slice(-4_000)}`);
     }
-    const isCollecting = atMs >= collectAtMs;
-    const readings: Readings = {
-      ...(await gauges.read()),
-      ...(isCollecting ? await gauges.readAfterCollection() : {}),
-    };
-    if (isCollecting) {
+    const readings = await gauges.read();
+    if (atMs >= collectAtMs) {
       collectAtMs += collectionMs;
-      const all = Object.entries(readings).map(([name, value]) => `${name} ${round(value)}`);
-      say(`${(atMs / MINUTE_MS).toFixed(1)} min: ${all.join("; ")}`);
+      readings.push(...(await gauges.readAfterCollection()));
+      say(`${(atMs / MINUTE_MS).toFixed(1)} min: ${lineOf(readings)}`);
     }
-    if (atMs >= runMs * WARMUP_SHARE) {
-      for (const [name, value] of Object.entries(readings)) {
-        seen.get(name as FigureName)?.push({ atMs, value });
-      }
+    for (const { figure, of, value } of atMs >= runMs * WARMUP_SHARE ? readings : []) {
+      const series = seen.get(`${figure} ${of}`) ?? { figure, of, points: [] };
+      series.points.push({ atMs, value });
+      seen.set(`${figure} ${of}`, series);
     }
   }
-  return seen;
+  return Object.keys(figures).flatMap((name) =>
+    [...seen.values()].filter(({ figure }) => figure === name),
+  );
+}
+
+function lineOf(readings: readonly Reading[]): string {
+  const valuesOf = (name: string): string[] =>
+    readings.flatMap(({ figure, value }) => (figure === name ? value.toFixed(1) : []));
+  return Object.keys(figures)
+    .map((name) => `${name} ${valuesOf(name).join(" ")}`)
+    .join("; ");
 }
 
 const directory = scratchFolder("soak");
@@ -130,23 +143,31 @@ try {
   load.goOnAt(rate);
   say(`the soak runs at ${Math.round(rate)} records/s`);
   await gauges.start();
+  if (values.leak !== undefined) {
+    await gauges.plantLeak(values.leak);
+  }
   const [before, startedAtMs] = [load.sent, performance.now()];
-  const seen = await watch(broker, gauges);
+  const seen = await watch(
+    cluster.urls.map((_, index) => cluster.broker(index)),
+    gauges,
+  );
   const recordsPerSecond = ((load.sent - before) / (performance.now() - startedAtMs)) * 1_000;
   await visitors.stop();
   await load.stop();
 
-  const table = [...seen].map(([name, points]) => {
+  const table = seen.map(({ figure, of, points }) => {
     const { end, middle, perHour, start } = trendOf(points);
-    const noise = figures[name];
+    const { bound, problem = "ok", smallestLeak } = verdictOn(points, figures[figure]);
     return {
-      figure: name,
+      figure,
+      of,
       start: round(start),
       middle: round(middle),
       end: round(end),
       "per hour": round(perHour),
-      verdict:
-        noise === undefined || !isJudged ? "" : grows(points, noise) ? "GROWS" : "does not grow",
+      bound,
+      ...(smallestLeak !== undefined && { "smallest leak seen": round(smallestLeak) }),
+      verdict: isJudged ? problem : "",
     };
   });
   const visits = Object.fromEntries(visitors.tallies);
@@ -158,7 +179,7 @@ try {
   }
   const isSound =
     isRateHeld &&
-    table.every(({ verdict }) => verdict !== "GROWS") &&
+    (!isJudged || table.every(({ verdict }) => verdict === "ok")) &&
     [...visitors.tallies.values()].every(({ failed }) => failed === 0);
   const verdict = isJudged
     ? "nothing grows"
