@@ -44,6 +44,7 @@ const comparisons = new Map([
   ["streams", "a windowed count, exactly once, beside Kafka Streams"],
   ["queues", "a job queue beside BullMQ"],
   ["keys", "keys as logs, beside PostgreSQL and NATS JetStream"],
+  ["fan-out", "1,000 live readers of one topic, beside NATS JetStream"],
   ["mirrors", "a mirror beside MirrorMaker 2"],
   ["first-record", "the time from `vitest run` to the first record, beside Kafka"],
   ["codecs", "Millrace's codecs beside native ones"],
