@@ -12,6 +12,7 @@ import type { LocalCuts } from "./cuts/local-cuts.js";
 import type { Extensions } from "./extensions.js";
 import type { FetchSessions } from "./fetching/fetch-session.js";
 import type { ParkedFetches } from "./fetching/parked-fetches.js";
+import type { Pushes } from "./fetching/pushes.js";
 import type { NewestSession, ReplicaSession } from "./fetching/replica-session.js";
 import type { LeaderCheck } from "./fitness/leader-check.js";
 import type { OwnFitness } from "./fitness/own-fitness.js";
@@ -61,6 +62,7 @@ export interface BrokerServices {
   readonly replicaSessions: WeakMap<object, ReplicaSession>;
   readonly newestReplicaSession: NewestSession;
   readonly parkedFetches: ParkedFetches;
+  readonly pushes: Pushes;
   readonly producerIds: ProducerIds;
   readonly groups: GroupCoordinators;
   /** The hosts of all replicated state machines. */

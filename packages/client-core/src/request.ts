@@ -25,6 +25,8 @@ export interface RequestOptions {
   readonly isIdleTimeout?: boolean | undefined;
   /** @internal Called a few times a second while the request waits for a transfer that advances. */
   readonly onTransfer?: (() => void) | undefined;
+  /** @internal Takes the pushes of a fetch with `takesPushes`. */
+  readonly onPush?: ((push: Answer<"fetch">) => void) | undefined;
   readonly signal?: AbortSignalLike | undefined;
   /**
    * Each channel to a node is a connection of its own, so that a long poll on one never holds up

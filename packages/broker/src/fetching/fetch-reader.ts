@@ -281,8 +281,8 @@ export class FetchReader<Slice extends LogSlice> {
   }
 }
 
-function found(
-  entry: FetchPartition,
+export function found(
+  entry: Pick<FetchPartition, "partition" | "topicId">,
   partition: Partition,
   slice: LogSlice | undefined,
 ): FetchedPartition {

@@ -7,6 +7,7 @@
 import type { Clock } from "@millrace/runtime";
 import { YoungSet } from "@millrace/runtime/internal";
 import type { Isolation, Partition } from "../partitions/partition.js";
+import type { FetchSession } from "./fetch-session.js";
 
 export interface WatchedPartition {
   readonly partition: Partition;
@@ -121,4 +122,22 @@ function watchAll({ isolation, watched, minBytes }: ParkOptions, end: () => void
       }
     });
   });
+}
+
+/** Lets a fetch's connection and its session's next fetch end its wait. Returns the unsubscribe function. */
+export function endsWith(
+  { waits }: { readonly waits: YoungSet<() => void> },
+  session: FetchSession | undefined,
+  end: () => void,
+): () => void {
+  waits.add(end);
+  if (session !== undefined) {
+    session.supersede = end;
+  }
+  return () => {
+    waits.delete(end);
+    if (session?.supersede === end) {
+      session.supersede = undefined;
+    }
+  };
 }

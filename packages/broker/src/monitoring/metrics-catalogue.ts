@@ -17,6 +17,9 @@ export const metricsCatalogue = {
     "Background operations that keep failing; /health names their causes.",
   ),
   millrace_connections: gauge("Open connections of clients."),
+  millrace_pushed_fetches: gauge(
+    "Fetches whose partitions have so many readers that the broker pushes the records.",
+  ),
   millrace_http_event_streams: gauge("Open event streams of the HTTP API."),
   millrace_connections_opened_total: counter("Connections that were accepted."),
   millrace_connections_refused_total: counter(

@@ -30,6 +30,7 @@ import { Receipts } from "./receipts.js";
  * than they hold.
  */
 const SMALL_REQUEST_BYTES = 16 * 1024;
+const PUSH_BACKLOG_BYTES = 16 * 1024;
 /** RFC 6455, section 7.4.1. */
 const CLOSE_PROTOCOL_ERROR = 1002;
 const CLOSE_POLICY_VIOLATION = 1008;
@@ -97,6 +98,14 @@ export class ClientConnection extends BaseConnection {
       turns.count(this.options.broker.runtime.clock.monotonicMs() - atMs);
     }
     this.outstanding.adjustReading();
+  }
+
+  push(chunks: readonly Uint8Array[]): boolean {
+    const hasRoom = this.socket.bufferedBytes <= PUSH_BACKLOG_BYTES;
+    if (hasRoom) {
+      this.output.send(chunks);
+    }
+    return hasRoom;
   }
 
   onPartial(): void {
@@ -258,6 +267,7 @@ export class ClientConnection extends BaseConnection {
     let held: Promise<unknown> | undefined;
     const call: Omit<ConnectionCall, "access"> = {
       caller: this,
+      correlationId,
       startedAtMs: received.atMs,
       records,
       releaseRecords: received.releaseRequest,

@@ -27,6 +27,7 @@ export function clientsPart(
       text.add("millrace_connections", listener.connectionCount);
       text.add("millrace_request_queue_bytes", connections.queuedBytes);
       text.add("millrace_response_queue_bytes", responses.usedBytes);
+      text.add("millrace_pushed_fetches", broker.pushes.size);
       addTraffic(text, broker);
       addRequests(text, figures);
     },

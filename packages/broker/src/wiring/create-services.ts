@@ -9,6 +9,7 @@ import { LocalCuts } from "../cuts/local-cuts.js";
 import type { Extensions } from "../extensions.js";
 import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "../fetching/fetch-session.js";
 import { ParkedFetches } from "../fetching/parked-fetches.js";
+import { Pushes } from "../fetching/pushes.js";
 import { DiskTrial } from "../fitness/disk-trial.js";
 import { LeaderCheck } from "../fitness/leader-check.js";
 import { OwnFitness } from "../fitness/own-fitness.js";
@@ -170,6 +171,7 @@ export function createServices(
     replicaSessions: new WeakMap(),
     newestReplicaSession: { number: 0 },
     parkedFetches: new ParkedFetches(runtime.clock),
+    pushes: new Pushes({ controller, runtime }),
     producerIds: new ProducerIds(controller),
     groups,
     shards,

@@ -9,6 +9,7 @@ import {
   type Offset,
   type RequestOf,
 } from "@millrace/protocol";
+import { PUSH_SILENCE_MS } from "@millrace/protocol/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import { type ConsumerConfig, isolationLevels } from "../consumer-config.js";
 import { FetchHealth } from "../partitions/contact.js";
@@ -29,6 +30,8 @@ const LARGE_ANSWER_BYTES = 64 * 1024;
  * long poll.
  */
 const CROWDED_POLL_MS = 25;
+/** A shorter poll must end on time, and a broker that pushes would hold it for longer. */
+const PUSHES_FROM_WAIT_MS = 500;
 
 /** The request was interrupted, or its session is gone: the leader is not in trouble. */
 const asksAgainAtOnce: ReadonlySet<ErrorName> = new Set([
@@ -47,7 +50,7 @@ export interface LeaderOptions {
   onPartitionError(state: PartitionState, error: MillraceError): void;
   /** The request failed: perhaps another node leads now. */
   onStaleMetadata(): void;
-  /** The last request has ended. */
+  /** The last request has ended, or has brought a push. */
   onIdle(): void;
   /** Call `fetch` again at this time of the monotonic clock. */
   wakeAt(atMs: number): void;
@@ -65,7 +68,8 @@ interface Plan {
   readonly request: SessionRequest;
   readonly maxBytes: number;
   readonly maxWaitMs: number;
-  readonly endsAtMs: number;
+  /** Infinite after a push. */
+  endsAtMs: number;
   /** The partitions that were left out after a failure. The poll ends with the first rest. */
   readonly resting: ReadonlySet<PartitionState>;
 }
@@ -219,6 +223,7 @@ export class Leader {
     this.#isArriving = false;
     const askedAtMs = this.#nowMs();
     this.contact.asked(askedAtMs + plan.maxWaitMs);
+    const takesPushes = this.#takesPushes(plan) || undefined;
     try {
       const { body, records } = await this.#send(
         plan,
@@ -229,6 +234,7 @@ export class Leader {
           maxBytes: plan.maxBytes,
           isolationLevel: isolationLevels[config.isolation],
           rack: null,
+          takesPushes,
           ...plan.request,
         },
         {
@@ -239,6 +245,7 @@ export class Leader {
             this.#isArriving = true;
             this.contact.asked(this.#nowMs());
           },
+          onPush: takesPushes && ((push) => this.#takePush(plan, push)),
           signal: abort.signal,
         },
       );
@@ -252,6 +259,31 @@ export class Leader {
       this.#failed(error);
     } finally {
       this.#current = undefined;
+    }
+    this.#options.onIdle();
+  }
+
+  /** The members of a group share their partitions out, so they form no crowd. */
+  #takesPushes({ maxWaitMs, resting }: Plan): boolean {
+    const { group, isIdleTimeout, keys } = this.#options.config;
+    const mayLast = isIdleTimeout && maxWaitMs >= PUSHES_FROM_WAIT_MS && resting.size === 0;
+    return mayLast && group === undefined && keys === undefined;
+  }
+
+  /** The pushes of a request stay within its byte limits together, so the buffer has room. */
+  #takePush(plan: Plan, { body, records }: Answer<"fetch">): void {
+    plan.endsAtMs = Number.POSITIVE_INFINITY;
+    this.#isArriving = false;
+    this.contact.succeeded();
+    this.contact.asked(this.#nowMs() + PUSH_SILENCE_MS);
+    if (this.#apply(plan, body.partitions, records)) {
+      this.#options.onRecords();
+    }
+    for (const { state } of plan.asked.values()) {
+      if (state.isUnreadable) {
+        // The next push would continue behind the damage.
+        this.interrupt();
+      }
     }
     this.#options.onIdle();
   }

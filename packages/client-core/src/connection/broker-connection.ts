@@ -252,7 +252,7 @@ export class BrokerConnection implements RequestHolder {
    * short timeout proves nothing, and must not fail the other calls; a node chooses its own.
    */
   givenUp(request: PendingRequest, cause: "timeout" | "abort"): void {
-    if (cause !== "timeout" || this.#lastMessageAtMs > request.sentAtMs) {
+    if (cause !== "timeout" || this.#lastMessageAtMs > request.awaitedSinceMs) {
       return;
     }
     if (request.hasExpiredInFreeze && this.#settings.isNode !== true) {
@@ -405,6 +405,13 @@ export class BrokerConnection implements RequestHolder {
 
   #onAnswer(message: Uint8Array, release: (() => void) | undefined): void {
     const frame = decodeResponseFrame(message);
+    const pushed =
+      frame.correlationId < 0 ? this.#inFlight.get(-1 - frame.correlationId) : undefined;
+    if (pushed?.takesPushes === true) {
+      const body = frame.body.as(apis.fetch.response, "push");
+      pushed.push({ body, records: frame.records }, this.#lastMessageAtMs);
+      return;
+    }
     const request = this.#inFlight.take(frame.correlationId);
     if (request === undefined) {
       this.#violation(`a response to request ${frame.correlationId}, which is not in flight`);

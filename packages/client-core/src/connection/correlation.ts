@@ -36,6 +36,10 @@ export class InFlightTable<Entry> {
     return true;
   }
 
+  get(correlationId: number): Entry | undefined {
+    return this.#entries.get(correlationId);
+  }
+
   /** Removes and returns the entry of a response; `undefined` for an unsolicited one. */
   take(correlationId: number): Entry | undefined {
     const entry = this.#entries.get(correlationId);

@@ -24,7 +24,15 @@ export interface RequestContext {
 export function openRequest<Name extends ApiName>(
   api: Name,
   body: RequestOf<Name>,
-  { channel = "default", followedBy, onTransfer, onWaiting, records, signal }: RequestOptions,
+  {
+    channel = "default",
+    followedBy,
+    onPush,
+    onTransfer,
+    onWaiting,
+    records,
+    signal,
+  }: RequestOptions,
   { clock, closing, correlationIds, isIdleTimeout, onSettled, send, timeoutMs }: RequestContext,
 ): Promise<Answer<Name>> {
   return new Promise((resolve, reject) => {
@@ -40,6 +48,7 @@ export function openRequest<Name extends ApiName>(
       timeoutMs,
       isIdleTimeout,
       onTransfer,
+      onPush,
       signal,
       onWaiting,
       followedBy,

@@ -9,9 +9,11 @@ import {
   MillraceError,
   type RequestOf,
 } from "@millrace/protocol";
+import { PUSH_SILENCE_MS } from "@millrace/protocol/internal";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import { abortedError, onAbort } from "../abort.js";
 import { FROZEN_FROM_MS, IdleTimer } from "../idle-timeout.js";
+import type { Answer, RequestOptions } from "../request.js";
 import type { Costed } from "./credits.js";
 
 /** A response before its body got a type. */
@@ -38,6 +40,7 @@ export interface PendingRequestOptions {
   readonly isIdleTimeout?: boolean | undefined;
   /** Called a few times a second while a slow transfer advances. */
   readonly onTransfer?: (() => void) | undefined;
+  readonly onPush?: RequestOptions["onPush"];
   readonly signal?: AbortSignalLike | undefined;
   /** Called when the request must wait for a connection. `recall` withdraws it, unless it has left. */
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
@@ -63,6 +66,7 @@ export class PendingRequest implements Costed {
   readonly #options: PendingRequestOptions;
   readonly #timer: Timer;
   readonly #stopListening: (() => void) | undefined;
+  #pushedAtMs: number | undefined;
   #sentAtMs = Number.NEGATIVE_INFINITY;
   /**
    * In the highest version, which nearly every node speaks; undefined once it was sent, or never
@@ -109,6 +113,9 @@ export class PendingRequest implements Costed {
 
   /** From here on silence is strange: the broker may hold the response to a long poll back. */
   get dueAtMs(): number {
+    if (this.#pushedAtMs !== undefined) {
+      return this.#pushedAtMs + PUSH_SILENCE_MS;
+    }
     const { body } = this.#options;
     return this.#sentAtMs + ("maxWaitMs" in body ? body.maxWaitMs : 0);
   }
@@ -126,6 +133,25 @@ export class PendingRequest implements Costed {
         this.#timer.restart();
       }
       this.#options.onTransfer?.();
+    }
+  }
+
+  get takesPushes(): boolean {
+    return this.#options.onPush !== undefined;
+  }
+
+  /** The time from which the node owes a message: that of the request, or of its last push. */
+  get awaitedSinceMs(): number {
+    return this.#pushedAtMs ?? this.#sentAtMs;
+  }
+
+  push(push: Answer<"fetch">, atMs: number): void {
+    this.#pushedAtMs = atMs;
+    if (!this.isSettled) {
+      if (this.#timer instanceof IdleTimer) {
+        this.#timer.restart();
+      }
+      this.#options.onPush?.(push);
     }
   }
 

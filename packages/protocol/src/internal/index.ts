@@ -96,6 +96,7 @@ export {
   tokenRight,
 } from "../messages/tokens.js";
 export { partitionForText } from "../murmur2.js";
+export { encodePushHead, encodePushTail, PUSH_SILENCE_MS } from "../push.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchMaxTimestamp, patchProducerId } from "../record-batch/patch.js";

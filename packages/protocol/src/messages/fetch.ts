@@ -24,42 +24,47 @@ import {
   topicIdPartition,
 } from "./fields.js";
 
-export const fetchRequest = map({
-  /** -1: a consumer; else the node id of a follower. */
-  replicaId: optional(int32, -1),
-  maxWaitMs: milliseconds,
-  minBytes: count,
-  /** At least one whole batch comes, however large. */
-  maxBytes: count,
-  /**
-   * 0: all records, up to the high watermark; 1: committed ones, up to the last stable offset;
-   * 2: as 0, with the transaction markers, for mirrors.
-   */
-  isolationLevel: optional(integer(0, 2), 0),
-  /** 0: none; a new session is asked for with `sessionEpoch` 0, none with -1. */
-  sessionId: optional(count, 0),
-  sessionEpoch: optional(integer(-1, 0x7fffffff), -1),
-  /** Without a session: all; within one: those that are new or changed. Each partition at most once. */
-  partitions: array(
-    tuple({
-      topicId,
-      partition: count,
-      fetchOffset: safeInteger,
-      maxBytes: count,
-      /** The leader epoch the reader knows; -1: unchecked (KIP-320). */
-      currentLeaderEpoch: optional(int32, -1),
-      /** Followers: epoch of the last record they have; -1: unchecked. */
-      lastFetchedEpoch: optional(int32, -1),
-      /** Followers: everything below is fsynced there; -1 for consumers. */
-      flushedOffset: optional(safeInteger, -1),
-      /** Followers: their log start; -1 for consumers. */
-      logStartOffset: optional(safeInteger, -1),
-    }),
-  ),
-  /** Partitions to leave out of the session from now on. */
-  forgotten: optional(array(topicIdPartition), []),
-  rack: optional(nullable(text()), null),
-});
+export const fetchRequest = withOptional(
+  map({
+    /** -1: a consumer; else the node id of a follower. */
+    replicaId: optional(int32, -1),
+    maxWaitMs: milliseconds,
+    minBytes: count,
+    /** At least one whole batch comes, however large. */
+    maxBytes: count,
+    /**
+     * 0: all records, up to the high watermark; 1: committed ones, up to the last stable offset;
+     * 2: as 0, with the transaction markers, for mirrors.
+     */
+    isolationLevel: optional(integer(0, 2), 0),
+    /** 0: none; a new session is asked for with `sessionEpoch` 0, none with -1. */
+    sessionId: optional(count, 0),
+    sessionEpoch: optional(integer(-1, 0x7fffffff), -1),
+    /** Without a session: all; within one: those that are new or changed. Each partition at most once. */
+    partitions: array(
+      tuple({
+        topicId,
+        partition: count,
+        fetchOffset: safeInteger,
+        maxBytes: count,
+        /** The leader epoch the reader knows; -1: unchecked (KIP-320). */
+        currentLeaderEpoch: optional(int32, -1),
+        /** Followers: epoch of the last record they have; -1: unchecked. */
+        lastFetchedEpoch: optional(int32, -1),
+        /** Followers: everything below is fsynced there; -1 for consumers. */
+        flushedOffset: optional(safeInteger, -1),
+        /** Followers: their log start; -1 for consumers. */
+        logStartOffset: optional(safeInteger, -1),
+      }),
+    ),
+    /** Partitions to leave out of the session from now on. */
+    forgotten: optional(array(topicIdPartition), []),
+    rack: optional(nullable(text()), null),
+    /** The broker may send records in pushes before its response, and hold the fetch for longer. */
+    takesPushes: sparse<boolean | undefined>(boolean, undefined),
+  }),
+  "takesPushes",
+);
 
 export const fetchResponse = map({
   sessionId: count,

@@ -15,7 +15,10 @@ const prelude = `; Millrace's wire protocol in CDDL (RFC 8610).
 ; fields marked "?" may be absent, and a changed meaning takes a new API version. A receiver takes a missing field that
 ; may be null for null, and wants a byte string or nothing right behind a message's body: later elements follow that.
 
-message = request / response
+message = request / response / push
+
+; An interim response to a fetch with takesPushes. It begins with -1 minus the correlation id.
+push = [-2147483648..-1, 0, fetch-response, records, * any]
 
 request = [
   api-key,

@@ -35,6 +35,11 @@ export interface CallConnection extends Caller {
   readonly keepsSessions?: boolean;
   /** Records the client's `hello`. The connection then accepts other requests and larger frames. */
   introduce(client: Introduction): void;
+  /**
+   * Sends a push, which must not change afterwards. Returns false instead if the client has not
+   * taken its earlier messages. Only the native protocol has pushes.
+   */
+  push?(chunks: readonly Uint8Array[]): boolean;
   /** The time since the client last reported that a response is still arriving. */
   readonly receiptAgeMs?: number;
 }
@@ -47,7 +52,7 @@ export interface Introduction {
   readonly wantsPieces?: boolean | undefined;
 }
 
-export type ConnectionCall = Call<CallConnection>;
+export type ConnectionCall = Call<CallConnection> & { readonly correlationId?: number };
 
 export interface Answer<N extends ApiName> {
   readonly body: ResponseOf<N>;

@@ -13,7 +13,8 @@ import {
   resolveTarget,
 } from "../../fetching/fetch-reader.js";
 import type { FetchPartition, FetchSession } from "../../fetching/fetch-session.js";
-import type { WatchedPartition } from "../../fetching/parked-fetches.js";
+import { endsWith, type WatchedPartition } from "../../fetching/parked-fetches.js";
+import { pushWhileCrowded } from "../../fetching/pushed-fetch.js";
 import { chunksOf } from "../../fetching/slice-chunks.js";
 import type { Isolation } from "../../partitions/partition.js";
 import type { Steps } from "../../requests/caller.js";
@@ -33,6 +34,7 @@ export type FetchServices = Needs<
   | "nodeId"
   | "parkedFetches"
   | "partitions"
+  | "pushes"
   | "quotas"
   | "replicaSessions"
   | "responses"
@@ -87,10 +89,17 @@ export const fetch: ConnectionOperation<"fetch", FetchServices> = {
       };
     };
     const poll = { isolation, minBytes, maxBytes, maxWaitMs, wanted, session, read: readVisible };
-    const pass = longPoll(broker, poll, call);
+    const pushing = request.takesPushes ? pushWhileCrowded(broker, poll, call) : undefined;
+    // After a push the request's offsets are outdated, so only the next fetch reads again.
+    const pass =
+      pushing?.then((hasPushed) =>
+        hasPushed ? nothingRead : longPoll(broker, { ...poll, maxWaitMs: 0 }, call),
+      ) ?? longPoll(broker, poll, call);
     return pass instanceof Promise ? pass.then(answer) : answer(pass);
   },
 };
+
+const nothingRead: ReadPass = { answers: [], slices: new Map() };
 
 const readVisible: ReadPartition<LogSlice> = (partition, range) => partition.read(range);
 
@@ -207,18 +216,6 @@ function waitForData(broker: FetchServices, call: Call, wait: Wait): Promise<voi
     isolation,
     minBytes,
     maxWaitMs,
-    onCancel: (end) => {
-      const { waits } = call.caller;
-      waits.add(end);
-      if (session !== undefined) {
-        session.supersede = end;
-      }
-      return () => {
-        waits.delete(end);
-        if (session?.supersede === end) {
-          session.supersede = undefined;
-        }
-      };
-    },
+    onCancel: (end) => endsWith(call.caller, session, end),
   });
 }
