@@ -112,6 +112,13 @@ it("answers every admin call after the controller is killed", async () => {
     "users.setPassword": () => admin.users.setPassword("ann", "a long second password"),
     "users.list": () => admin.users.list(),
     "tokens.create": () => asAnn().tokens.create(),
+    "tokens.createLink": async () => {
+      const { token } = await asAnn().tokens.create();
+      return cluster
+        .client({ auth: { token } })
+        .admin()
+        .tokens.createLink({ topic: "t", keys: "k" });
+    },
     "tokens.list": () => admin.tokens.list(),
     "tokens.revoke": async () => admin.tokens.revoke((await asAnn().tokens.create()).tokenId),
     "acls.add": () => admin.acls.add([rule]),

@@ -72,7 +72,10 @@ describe("a key over HTTP", () => {
       ["%00%ff", Uint8Array.of(0, 255)],
       ["Li4?keyEncoding=base64url", ".."],
       ["?keyEncoding=base64url", ""],
-      ["%78".repeat(4_096), "x".repeat(4_096)],
+      [
+        `${Buffer.alloc(4_096, 255).toString("base64url")}?keyEncoding=base64url`,
+        Buffer.alloc(4_096, 255),
+      ],
     ] as const) {
       const { body } = await call(server, `t/keys/${path}`, ifMatch("none", path));
       expect(body).toEqual({ version: (await client.key("t", key).latest()).version });

@@ -125,7 +125,7 @@ describe("a crowd of readers", () => {
     withCrowd({}, async ({ expectAllSent, readers: [reader], send, simulation }) => {
       await send(2);
       await expectAllSent();
-      await reader.consumer.seek({ topic: "news", partition: 0, to: { offset: 0 } });
+      await reader.consumer.seek("news", 0, { offset: 0 });
       await simulation.sleep(300);
       expect(reader.seen).toEqual([
         ["v0", "v1", "v0", "v1"],

@@ -61,6 +61,42 @@ const failures = (descriptions: Readonly<Record<number, string>>): Json =>
     }).map(([status, description]) => [status, response(description, "Error")]),
   );
 
+const keySchemas = (record: Json): Json => ({
+  KeyRecord: object({ ...record, version: string }, [
+    "partition",
+    "offset",
+    "timestamp",
+    "version",
+    "headers",
+  ]),
+  KeyPage: object(
+    {
+      records: list(ref("KeyRecord")),
+      version: {
+        ...string,
+        description: "The version of the last record; without one, that of the key.",
+      },
+      hasMore: {
+        type: "boolean",
+        description: "Continue with the version as the parameter after.",
+      },
+      mayBeIncomplete: {
+        type: "boolean",
+        description: "Retention, a trim or compaction can have removed records.",
+      },
+    },
+    ["records", "version", "hasMore", "mayBeIncomplete"],
+  ),
+  Appended: object(
+    {
+      version: { ...string, description: "The key's version after this append." },
+      duplicate: { type: "boolean", description: "An earlier attempt has stored the records." },
+      warning: string,
+    },
+    ["version"],
+  ),
+});
+
 function schemas(): Json {
   const problem = { code: string, message: string, retriable: { type: "boolean" } };
   const outcome = object(
@@ -110,39 +146,7 @@ function schemas(): Json {
       },
       ["records", "cursor", "upToDate"],
     ),
-    KeyRecord: object({ ...record, version: string }, [
-      "partition",
-      "offset",
-      "timestamp",
-      "version",
-      "headers",
-    ]),
-    KeyPage: object(
-      {
-        records: list(ref("KeyRecord")),
-        version: {
-          ...string,
-          description: "The version of the last record; without one, that of the key.",
-        },
-        hasMore: {
-          type: "boolean",
-          description: "Continue with the version as the parameter after.",
-        },
-        mayBeIncomplete: {
-          type: "boolean",
-          description: "Retention, a trim or compaction can have removed records.",
-        },
-      },
-      ["records", "version", "hasMore", "mayBeIncomplete"],
-    ),
-    Appended: object(
-      {
-        version: { ...string, description: "The key's version after this append." },
-        duplicate: { type: "boolean", description: "An earlier attempt has stored the records." },
-        warning: string,
-      },
-      ["version"],
-    ),
+    ...keySchemas(record),
     Sent: object(
       {
         records: list(outcome),

@@ -14,7 +14,6 @@ import {
 } from "../../fetching/fetch-reader.js";
 import type { FetchPartition, FetchSession } from "../../fetching/fetch-session.js";
 import { endsWith, type WatchedPartition } from "../../fetching/parked-fetches.js";
-import { pushWhileCrowded } from "../../fetching/pushed-fetch.js";
 import { chunksOf } from "../../fetching/slice-chunks.js";
 import type { Isolation } from "../../partitions/partition.js";
 import type { Steps } from "../../requests/caller.js";
@@ -23,6 +22,7 @@ import type { Answer, ConnectionOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { fetchAsReplica } from "../cluster/followers.js";
 import { fetchMetadata, isMetadataFetch } from "../cluster/nodes.js";
+import { pushWhileCrowded } from "./pushed-fetch.js";
 
 export type FetchServices = Needs<
   | "brokerWatch"

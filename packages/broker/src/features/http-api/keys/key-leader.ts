@@ -13,7 +13,8 @@ export function leaderOfKey(
   key: Uint8Array,
 ): { readonly leader: NodeId; readonly partition: number } {
   const partition = partitionForKey(key, partitions.length);
-  const leader = controller.image.brokers.get(partitions[partition]?.leader ?? -1);
+  const state = partitions[partition];
+  const leader = state && controller.image.brokers.get(state.leader);
   if (leader === undefined) {
     throw noLeader(name, partition);
   }

@@ -2,15 +2,14 @@
 // it, and the ordinary fetch that follows deals with the cause.
 
 import { encodePushHead, PUSH_SILENCE_MS } from "@millrace/protocol/internal";
-import type { Needs } from "../broker-services.js";
-import type { Isolation } from "../partitions/partition.js";
-import type { Caller } from "../requests/caller.js";
-import type { Call } from "../requests/operation.js";
-import { resolveTarget } from "./fetch-reader.js";
-import type { FetchPartition, FetchSession } from "./fetch-session.js";
-import { endsWith } from "./parked-fetches.js";
-import { type Place, PUSH_BYTES_MAX, PushPosition } from "./push-position.js";
-import { CROWD, type PushReader, type Round } from "./pushes.js";
+import type { Needs } from "../../broker-services.js";
+import { resolveTarget } from "../../fetching/fetch-reader.js";
+import type { FetchPartition, FetchSession } from "../../fetching/fetch-session.js";
+import { endsWith } from "../../fetching/parked-fetches.js";
+import { type Place, PUSH_BYTES_MAX, PushPosition } from "../../fetching/push-position.js";
+import { CROWD, type PushReader, type Round } from "../../fetching/pushes.js";
+import type { Isolation } from "../../partitions/partition.js";
+import type { ConnectionCall } from "../base/handler.js";
 
 /** A fetch is held for one to two times this long, so that a crowd does not ask all at once. */
 const HOLD_MS = 15_000;
@@ -30,10 +29,6 @@ type Services = Needs<
   | "sessions"
 >;
 
-type PushCall = Call<
-  Caller & { readonly number: number; push?(chunks: readonly Uint8Array[]): boolean }
-> & { readonly correlationId?: number };
-
 interface Poll {
   readonly isolation: Isolation;
   readonly minBytes: number;
@@ -47,7 +42,7 @@ interface Poll {
 export function pushWhileCrowded(
   broker: Services,
   poll: Poll,
-  call: PushCall,
+  call: ConnectionCall,
 ): Promise<boolean> | undefined {
   const position = isCandidate(broker, poll, call)
     ? positionInCrowd(broker, poll, call)
@@ -58,7 +53,11 @@ export function pushWhileCrowded(
 const creditOf = ({ maxBytes, wanted }: Poll): number =>
   Math.min(maxBytes, ...wanted.map((entry) => entry.maxBytes));
 
-const isCandidate = ({ quotas, sessions }: Services, poll: Poll, { caller }: PushCall): boolean =>
+const isCandidate = (
+  { quotas, sessions }: Services,
+  poll: Poll,
+  { caller }: ConnectionCall,
+): boolean =>
   sessions.size >= CROWD &&
   // The first response of a session names all of its partitions.
   poll.session?.epoch !== 1 &&
@@ -72,7 +71,7 @@ const isCandidate = ({ quotas, sessions }: Services, poll: Poll, { caller }: Pus
 function positionInCrowd(
   broker: Services,
   { isolation, wanted }: Poll,
-  { access, caller }: PushCall,
+  { access, caller }: ConnectionCall,
 ): PushPosition | undefined {
   const places: Place[] = [];
   const sorted = wanted.toSorted(
@@ -95,7 +94,7 @@ function positionInCrowd(
 class PushedFetch implements PushReader {
   dueAtMs: number;
   readonly #broker: Services;
-  readonly #call: PushCall;
+  readonly #call: ConnectionCall;
   readonly #head: Uint8Array;
   /** A renewed login may have other permissions. */
   readonly #user: object | undefined;
@@ -107,7 +106,7 @@ class PushedFetch implements PushReader {
   /** Undefined unless the fetch is held. */
   #end: (() => void) | undefined;
 
-  constructor(broker: Services, poll: Poll, call: PushCall, position: PushPosition) {
+  constructor(broker: Services, poll: Poll, call: ConnectionCall, position: PushPosition) {
     this.#broker = broker;
     this.#call = call;
     this.#head = encodePushHead(call.correlationId ?? 0);
