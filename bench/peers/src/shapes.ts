@@ -11,19 +11,24 @@ import { buildConfluent, fetchKafka, fetchNats } from "./fetch.js";
 import { optionsOrExit, say } from "./flags.js";
 import { Medians } from "./medians.js";
 import { builtDirectory } from "./places.js";
+import { peakBytes } from "./proc.js";
 import type { RunningServer } from "./servers/server.js";
 import { startServer } from "./servers/start.js";
-import type { Shape, Stretch, Task } from "./shapes/load.js";
+import type { Outcome, Shape, Stretch, Task } from "./shapes/load.js";
 import { type Contender, parseOptions, usage } from "./shapes/options.js";
 import { type LoadProcess, startLoad } from "./sustained/load-process.js";
 
-/** The values of `linger.ms` that Confluent's client tries in each shape. It keeps the best. */
-const LINGERS_MS = [5, 1, 0];
+/** Confluent's client tries these in each shape, and keeps the best. With few requests in flight, it batches more. */
+const CONFLUENT_SETTINGS = [
+  { "linger.ms": 5, "max.in.flight": 5 },
+  { "linger.ms": 1, "max.in.flight": 1 },
+  { "linger.ms": 0, "max.in.flight": 5 },
+];
 /** Many small requests make a server compile its code soonest. */
 const WARM_UP: Shape = { clients: 4, callersPerClient: 4, recordsPerCall: 1 };
 
 interface Subject extends Contender {
-  readonly load: LoadProcess<Stretch>;
+  readonly load: LoadProcess<Stretch, Outcome>;
 }
 
 const options = optionsOrExit(parseOptions, usage);
@@ -32,23 +37,22 @@ const scratch = mkdtempSync(join(tmpdir(), "millrace-shapes-"));
 process.setMaxListeners(0);
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true, maxRetries: 3 }));
 
-async function rateOf({ load }: Subject, stretch: Stretch): Promise<number> {
+function runStretch({ load }: Subject, stretch: Stretch): Promise<Outcome> {
   // What another server has left unsynced must not reach the disk during this turn.
   spawnSync("sync");
-  const { records, seconds } = await load.run(stretch);
-  return Math.round(records / seconds);
+  return load.run(stretch);
 }
 
 /** Runs the shape once with each setting, which also warms it up. Returns the fastest stretch. */
 async function bestStretch(subject: Subject, shape: Shape): Promise<Stretch> {
   const { seconds } = options;
-  let best: { rate: number; lingerMs?: number | undefined } = { rate: -1 };
-  for (const lingerMs of subject.client === "confluent" ? LINGERS_MS : [undefined]) {
-    const rate = await rateOf(subject, { ...shape, seconds, lingerMs });
-    say(`  trial of ${subject.name}: ${JSON.stringify({ lingerMs, rate })}`);
-    best = rate > best.rate ? { rate, lingerMs } : best;
+  let best: { rate: number; settings?: Stretch["settings"] } = { rate: -1 };
+  for (const settings of subject.client === "confluent" ? CONFLUENT_SETTINGS : [undefined]) {
+    const { rate } = await runStretch(subject, { ...shape, seconds, settings });
+    say(`  trial of ${subject.name}: ${JSON.stringify({ settings, rate })}`);
+    best = rate > best.rate ? { rate, settings } : best;
   }
-  return { ...shape, seconds, lingerMs: best.lingerMs };
+  return { ...shape, seconds, settings: best.settings };
 }
 
 async function takeTurns(title: string, subjects: readonly Subject[], shape: Shape): Promise<void> {
@@ -58,14 +62,17 @@ async function takeTurns(title: string, subjects: readonly Subject[], shape: Sha
     stretches.set(subject, await bestStretch(subject, shape));
   }
   for (let turn = 0; turn < options.turns; turn++) {
-    let first: number | undefined;
+    let first: Outcome | undefined;
     for (const [subject, stretch] of stretches) {
-      const rate = await rateOf(subject, stretch);
-      first ??= rate;
+      const { cpuMicroseconds, rate } = await runStretch(subject, stretch);
+      first ??= { cpuMicroseconds, rate };
       say(`  ${subject.name}: ${rate}`);
       medians.add(`${title}, ${subject.name}`, {
         "records/s": rate,
-        [`${subjects[0]?.name} ÷ this`]: first / rate,
+        [`${subjects[0]?.name} ÷ this`]: first.rate / rate,
+        "client's CPU µs/record": cpuMicroseconds,
+        [`CPU of ${subjects[0]?.name} ÷ this`]: first.cpuMicroseconds / cpuMicroseconds,
+        "client's peak MB": Math.round(peakBytes([subject.load.pid]) / 1e6),
       });
     }
   }
@@ -91,7 +98,7 @@ async function measure(brokers: number): Promise<void> {
       servers.set(kind + root, server);
       const task: Task = { address: server.address, root, topic: name, replicas: brokers };
       const program = join(builtDirectory, "shapes", "clients", `${client}.js`);
-      const load = startLoad<Stretch>([process.execPath, program], task);
+      const load = startLoad<Stretch, Outcome>([process.execPath, program], task);
       subjects.push({ ...contender, load });
       say(`warming up ${name} ×${brokers}`);
       await load.run({ ...WARM_UP, seconds: options.warmUpSeconds });

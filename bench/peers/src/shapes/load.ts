@@ -3,7 +3,7 @@
 
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Outcome } from "../sustained/load.js";
+import { isDeepStrictEqual } from "node:util";
 
 export const PARTITIONS = 12;
 /** The callers wait while this many records have not reached the handler. */
@@ -31,8 +31,15 @@ export interface Shape {
 
 export interface Stretch extends Shape {
   readonly seconds: number;
-  /** Only Confluent's client takes it. */
-  readonly lingerMs?: number | undefined;
+  /** Settings of the producer. Only Confluent's client takes them. */
+  readonly settings?: Readonly<Record<string, number>> | undefined;
+}
+
+export interface Outcome {
+  /** The records a second that have reached the handler. */
+  readonly rate: number;
+  /** This process' CPU time for each of them. */
+  readonly cpuMicroseconds: number;
 }
 
 export interface Message {
@@ -87,9 +94,14 @@ export async function serveShapes(connect: Connect): Promise<void> {
       Array.from({ length: stretch.callersPerClient }, () => repeat(sender)),
     );
     await sleep(LEAD_IN_MS);
-    const [before, startedMs] = [handled, performance.now()];
+    const [before, startedMs, cpuBefore] = [handled, performance.now(), process.cpuUsage()];
     await sleep(stretch.seconds * 1000);
-    const outcome = { records: handled - before, seconds: (performance.now() - startedMs) / 1000 };
+    const { system, user } = process.cpuUsage(cpuBefore);
+    const records = handled - before;
+    const outcome = {
+      rate: Math.round((1000 * records) / (performance.now() - startedMs)),
+      cpuMicroseconds: (system + user) / records,
+    };
     isOver = true;
     await Promise.all(callers);
     await drain();
@@ -97,15 +109,15 @@ export async function serveShapes(connect: Connect): Promise<void> {
   }
 
   let senders: Sender[] = [];
-  let lingerMs: number | undefined;
+  let settings: Stretch["settings"];
   for await (const line of createInterface(process.stdin)) {
     const stretch = JSON.parse(line) as Stretch;
-    if (senders.length !== stretch.clients || lingerMs !== stretch.lingerMs) {
+    if (senders.length !== stretch.clients || !isDeepStrictEqual(settings, stretch.settings)) {
       await Promise.all(senders.map((sender) => sender.close()));
       senders = await Promise.all(
         Array.from({ length: stretch.clients }, () => createSender(stretch)),
       );
-      lingerMs = stretch.lingerMs;
+      settings = stretch.settings;
       // Connecting, and joining the group, are not measured.
       await Promise.all(senders.map((sender) => sender.send(nextMessages(PARTITIONS))));
       await drain();

@@ -24,9 +24,9 @@ const servers = new Map<string, ServerKind>([
 ]);
 
 const shapes = new Map<string, Shape>([
-  ["200-callers", { clients: 1, callersPerClient: 200, recordsPerCall: 1 }],
   ["100-clients", { clients: 100, callersPerClient: 1, recordsPerCall: 1 }],
   ["one-caller", { clients: 1, callersPerClient: 1, recordsPerCall: 1 }],
+  ["200-callers", { clients: 1, callersPerClient: 200, recordsPerCall: 1 }],
   ["batches", { clients: 1, callersPerClient: 5, recordsPerCall: 1_000 }],
 ]);
 

@@ -9,17 +9,17 @@ import type { Outcome, Stretch } from "./load.js";
 const SPARE_SECONDS = 120;
 const ERRORS_LENGTH_MAX = 4_000;
 
-export interface LoadProcess<Input = Stretch> {
+export interface LoadProcess<Input = Stretch, Output = Outcome> {
   readonly pid: number;
   /** @throws Error with the process' standard error */
-  run(stretch: Input): Promise<Outcome>;
+  run(stretch: Input): Promise<Output>;
   stop(): Promise<void>;
 }
 
-export function startLoad<Input extends { readonly seconds: number } = Stretch>(
+export function startLoad<Input extends { readonly seconds: number } = Stretch, Output = Outcome>(
   [program, ...parameters]: readonly [string, ...string[]],
   task: object,
-): LoadProcess<Input> {
+): LoadProcess<Input, Output> {
   const child = spawn(program, [...parameters, JSON.stringify(task)]);
   const closed = once(child, "close");
   const kill = (): void => void child.kill("SIGKILL");
@@ -41,7 +41,7 @@ export function startLoad<Input extends { readonly seconds: number } = Stretch>(
       if (done === true) {
         throw new Error(`the load has ended, or was too slow\n${errors.trim()}`);
       }
-      return JSON.parse(value) as Outcome;
+      return JSON.parse(value) as Output;
     },
     async stop() {
       process.off("exit", kill);

@@ -82,9 +82,6 @@ export class Accumulator {
   isUrgent = false;
   readonly #options: AccumulatorOptions;
   readonly #queues = new Map<string, (PartitionQueue | undefined)[]>();
-  /** The entry of `#queues` that was used last. Most records follow one of the same topic. */
-  #lastTopic: string | undefined;
-  #lastQueues: (PartitionQueue | undefined)[] = [];
   /** Queues that hold batches. */
   readonly #active = new YoungSet<PartitionQueue>();
   /** Queues with a batch that waits for its turn, in the order of service. */
@@ -383,12 +380,11 @@ export class Accumulator {
   }
 
   #queue(topic: string, partition: number): PartitionQueue {
-    if (topic !== this.#lastTopic) {
-      this.#lastTopic = topic;
-      this.#lastQueues = this.#queues.get(topic) ?? [];
-      this.#queues.set(topic, this.#lastQueues);
+    let queues = this.#queues.get(topic);
+    if (queues === undefined) {
+      queues = [];
+      this.#queues.set(topic, queues);
     }
-    const queues = this.#lastQueues;
     let queue = queues[partition];
     if (queue === undefined) {
       queue = new PartitionQueue(topic, partition, this.#options.isIdempotent);

@@ -27,8 +27,8 @@ await serveShapes(async (task, onValue) => {
       }
     },
   });
-  return async ({ lingerMs = 0 }) => {
-    const producer = kafka.producer({ acks: -1, "linger.ms": lingerMs });
+  return async ({ settings }) => {
+    const producer = kafka.producer({ acks: -1, ...settings });
     await producer.connect();
     return {
       send: (messages) => producer.send({ topic, messages }),
