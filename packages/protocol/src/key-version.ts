@@ -39,7 +39,7 @@ export type VersionedRecord = Pick<
   "bytes" | "end" | "keyLength" | "keyStart" | "offset" | "timestamp"
 >;
 
-const VERSION = /^([0-9a-z]{1,10})\.([0-9a-z]{1,7})\.([0-9a-z]{1,7})\.[0-9a-z]{1,7}$/;
+const VERSION = /^(0|[1-9a-z][0-9a-z]{0,9})\.([0-9a-z]{1,7})\.([0-9a-z]{1,7})\.[0-9a-z]{1,7}$/;
 
 const DIGITS = "0123456789abcdefghijklmnopqrstuvwxyz";
 

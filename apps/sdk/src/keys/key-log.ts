@@ -1,7 +1,7 @@
 // One key of a topic as a log of its own: `client.key("accounts", "acct-17")`.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import { type Duration, readOptions } from "@millrace/client-core";
+import { AbortSource, type Duration, linkSignals, readOptions } from "@millrace/client-core";
 import type {
   AppendedRecord,
   AppendTarget,
@@ -69,14 +69,19 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
   async latest(options: KeyCallOptions = {}): Promise<KeyLatest<Record>> {
     const given = readOptions(options, callOptions, {}, this.#keys.warn);
     const { reads } = await this.#keys.load();
-    const { records, version } = await reads.latest(this.#codec, given);
+    const { mayBeDeleted, records, version } = await reads.latest(this.#codec, given);
     const [record] = await this.#decodeAll(records);
-    return { record, version };
+    return {
+      record,
+      version,
+      ...(record === undefined && mayBeDeleted && { mayBeIncomplete: true }),
+    };
   }
 
   /**
    * Stores the records together if the key still has the expected version, and resolves when all
    * in-sync replicas have them. After a lost response it asks again, and stores nothing twice.
+   * Do not change a value's bytes until the call has settled.
    * @throws MillraceError `VERSION_CONFLICT` if the key has another version. For any error,
    *   `isDefinite(error)` is true when nothing was stored.
    * @example
@@ -120,7 +125,15 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
    */
   watch(options: KeyWatchOptions = {}): AsyncGenerator<Versioned<Record>, void, undefined> {
     const { after, signal } = readOptions(options, watchOptions, {}, this.#keys.warn);
-    return this.#watch(checkedAfter(after, this.#codec.key), signal);
+    const ended = new AbortSource();
+    const loop = this.#watch(checkedAfter(after, this.#codec.key), [signal, ended.signal]);
+    const end = loop.return.bind(loop);
+    // A generator would wait for its next record before it returns.
+    loop.return = (value) => {
+      ended.abort("the loop has ended");
+      return end(value);
+    };
+    return loop;
   }
 
   /** @internal A transaction's `append` calls it. */
@@ -135,16 +148,21 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
 
   async *#watch(
     after: string,
-    signal: KeyWatchOptions["signal"],
+    signals: KeyWatchOptions["signal"][],
   ): AsyncGenerator<Versioned<Record>, void, undefined> {
     const { watches } = await this.#keys.load();
-    for await (const records of watches.follow(this.#codec, after, signal)) {
-      for (const record of records) {
-        if (signal?.aborted === true) {
-          return;
+    const { signal, unlink } = linkSignals(signals);
+    try {
+      for await (const records of watches.follow(this.#codec, after, signal)) {
+        for (const record of records) {
+          if (signal.aborted) {
+            return;
+          }
+          yield this.#decode(record);
         }
-        yield this.#decode(record);
       }
+    } finally {
+      unlink();
     }
   }
 

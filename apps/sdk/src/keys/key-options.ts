@@ -75,6 +75,8 @@ export interface KeyLatest<Record> {
   readonly record: Versioned<Record> | undefined;
   /** The key's version: `"none"` without a record. */
   readonly version: string;
+  /** True if the key has no record, and retention or a trim can have deleted one. */
+  readonly mayBeIncomplete?: boolean;
 }
 
 /** The result of `KeyLog.append`. */

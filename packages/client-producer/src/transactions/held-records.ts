@@ -3,12 +3,12 @@
 import type { Duration } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
-import { keyLimits } from "@millrace/protocol/internal";
+import { ANY_VERSION, keyLimits } from "@millrace/protocol/internal";
 import { type ClientRuntime, type Clock, createTextEncoder } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import { asReplacement, type TakenRecord, takeRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
-import { prepareAppend } from "./key-appends.js";
+import { prepareAppend, WrittenKeys } from "./key-appends.js";
 
 /** The maximum buffered bytes of one callback or handler. */
 const BYTES_MAX = 16 * 1024 * 1024;
@@ -50,6 +50,8 @@ export class HeldRecords {
   readonly #cancelled = new Set<string>();
   #bytes = 0;
   #appendCount = 0;
+  /** The keys of the first `count` records. Only appends need them. */
+  #written: { readonly keys: WrittenKeys; count: number } | undefined;
   #isOver = false;
 
   constructor({ clock, logger }: Pick<ClientRuntime, "clock" | "logger">, aroundSend?: AroundSend) {
@@ -94,6 +96,11 @@ export class HeldRecords {
     this.#demandRoom(
       taken.reduce((sum, record) => sum + RecordBatchBuilder.estimateBytes(record), 0),
     );
+    if (expect !== ANY_VERSION && this.#hasWritten(taken[0] as TakenRecord)) {
+      throw argumentError(
+        'append: this transaction has already written the key, so the expected version is outdated; pass all its records in one append, or expect "any" in the later one',
+      );
+    }
     for (const [index, record] of records.entries()) {
       this.#add(
         record,
@@ -135,6 +142,13 @@ export class HeldRecords {
     this.#hold({ ...taken, schedule: { isDelay: true, timeMs: 0, effect: "cancel" } });
     this.#cancelled.add(nameOf(taken));
   };
+
+  #hasWritten(record: TakenRecord): boolean {
+    this.#written ??= { keys: new WrittenKeys(), count: 0 };
+    this.#written.keys.admit(this.#records.slice(this.#written.count));
+    this.#written.count = this.#records.length;
+    return this.#written.keys.has(record);
+  }
 
   #demandOpen(method: string): void {
     if (this.#isOver) {

@@ -55,18 +55,23 @@ export const expectationsOf = (
     .map(({ expect, key }) => ({ key: key as Uint8Array, expect: expect as string }));
 
 /**
- * The keys that the members of a shared transaction write. A leader's check leaves out the
- * transaction's own records, so a member must not expect a version of another member's key.
+ * The keys that a transaction writes. A leader's check leaves out the transaction's own records, so
+ * no later append, of any caller that shares the transaction, may expect a version of these keys.
  */
 export class WrittenKeys {
   readonly #names = new Set<string>();
   #expectations = 0;
 
+  has(record: TakenRecord): boolean {
+    return this.#names.has(nameOf(record));
+  }
+
   /** Adds the records of the next member, and returns whether it may share the transaction. */
   admit(records: readonly TakenRecord[]): boolean {
     const conditional = records.filter(hasExpectation);
-    const isSeparate = conditional.every((record) => !this.#names.has(nameOf(record)));
-    for (const record of records) {
+    const isSeparate = conditional.every((record) => !this.has(record));
+    // A delayed record reaches its key only later.
+    for (const record of records.filter(({ schedule }) => schedule === undefined)) {
       this.#names.add(nameOf(record));
     }
     this.#expectations += conditional.length;

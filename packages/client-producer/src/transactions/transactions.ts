@@ -61,7 +61,7 @@ export interface ReportingTransaction extends TransactionScope {
 export interface KeyedTransaction extends ReportingTransaction {
   /**
    * Adds records for a key from `client.key`. The transaction fails with `VERSION_CONFLICT` unless the
-   * key has the expected version. The transaction's own records do not count for that version.
+   * key has the expected version. A key that the transaction has already written needs `"any"`.
    * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_RECORD`, `BUFFER_FULL`
    */
   append<Value, Given extends Value>(

@@ -139,6 +139,16 @@ describe("appends in a transaction", () => {
     expect(texts((await from.read()).records)).toEqual(["opened"]);
   });
 
+  it("cannot spend one version twice", async () => {
+    const log = keyed.client.key(await keyed.create(), "a");
+    await keyed.client.transaction((tx) => {
+      tx.append(log, { value: "1" }, { expect: "none" });
+      expect(() => tx.append(log, { value: "2" }, { expect: "none" })).toThrow("already written");
+      tx.append(log, { value: "3" }, { expect: "any" });
+    });
+    expect(texts((await log.read()).records)).toEqual(["1", "3"]);
+  });
+
   it("keep the sum and overdraw nothing, in both directions at once", async () => {
     const topic = await keyed.create();
     const keys = ["a", "b", "c", "d"];

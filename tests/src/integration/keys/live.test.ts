@@ -38,6 +38,32 @@ describe("watch", () => {
     expect(await end).toMatchObject({ done: true });
   });
 
+  it("returns while it waits", async () => {
+    const loop = keyed.client.key(await keyed.create(), "a").watch();
+    expect(await Promise.all([loop.next(), loop.return()])).toMatchObject([
+      { done: true },
+      { done: true },
+    ]);
+  });
+
+  it("warns that it begins behind deleted records, as latest does", async () => {
+    const topic = await keyed.create({}, 1);
+    await send(topic, "a", "b", "a");
+    await keyed.client.admin().deleteRecords(topic, [{ partition: 0, beforeOffset: 2 }]);
+    const lines = [];
+    const client = keyed.broker.client({
+      logger: { ...console, warn: (...parts) => lines.push(JSON.stringify(parts)) },
+    });
+    expect(await take(client.key(topic, "a").watch({ after: "none" }), 1)).toMatchObject([
+      { offset: 2 },
+    ]);
+    expect(lines).toEqual([expect.stringContaining("may lack earlier records")]);
+    expect(await client.key(topic, "b").latest()).toMatchObject({
+      version: "none",
+      mayBeIncomplete: true,
+    });
+  });
+
   it("reports a recreated topic", async () => {
     const topic = await keyed.create();
     const loop = keyed.client.key(topic, "a").watch();

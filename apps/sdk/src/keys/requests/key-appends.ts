@@ -239,7 +239,11 @@ function withOutcome(
 ): MillraceError {
   const { code, reason, retriable } = error;
   const definite = !mayBeStored || code === "VERSION_CONFLICT";
-  const message = `${reason} (${definite ? "nothing was stored" : "the append may or may not be stored"})`;
+  const advice =
+    code === "MESSAGE_TOO_LARGE"
+      ? "; all records of an append must fit into one batch of its topic"
+      : "";
+  const message = `${reason}${advice} (${definite ? "nothing was stored" : "the append may or may not be stored"})`;
   return new MillraceError(code, message, {
     cause: error.cause,
     retriable,

@@ -58,12 +58,10 @@ export class KeyWatches {
       const message = `topic ${topic} has deleted records that the loop had not passed, and some may be of its key. Read the key again, and watch from that version`;
       throw new MillraceError("VERSION_LOST", message, { details: { topic } });
     }
-    if (mayBeCompacted) {
+    if (mayBeDeleted || mayBeCompacted) {
+      const cause = mayBeDeleted ? "has deleted old records" : "is compacted";
       const warn = warnerOf(this.#cluster.runtime.logger);
-      warn(
-        `topic ${topic} is compacted, so a watch that is behind gets only a key's latest records`,
-        "continuing",
-      );
+      warn(`topic ${topic} ${cause}, so a watch may lack earlier records of its key`, "continuing");
     }
   }
 

@@ -8,6 +8,7 @@ import { VersionBudget } from "./key-heads.js";
 
 /** A controller of an earlier release refuses the mark until it is upgraded. */
 const MARK_RETRY_MS = 30_000;
+const MISPLACED_REPORT_MS = 10_000;
 
 type NamesRuntime = Pick<ServerRuntime, "clock" | "logger">;
 
@@ -19,12 +20,22 @@ export class BrokerNames {
   /** The topics whose mark was requested since `#requestedSinceMs`. */
   readonly #requested = new Set<string>();
   #requestedSinceMs = 0;
+  #reportedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(runtime: NamesRuntime, controller: ClusterMetadata, indexes: NameIndexes) {
     this.runtime = runtime;
     this.indexes = indexes;
     this.#controller = controller;
   }
+
+  /** Logs the refusal of a record in the wrong partition, because librdkafka hides its reason. */
+  readonly reportMisplaced = (message: string): void => {
+    const { clock, logger } = this.runtime;
+    if (clock.monotonicMs() - this.#reportedAtMs >= MISPLACED_REPORT_MS) {
+      this.#reportedAtMs = clock.monotonicMs();
+      logger.warn({}, `a batch was refused: ${message}`);
+    }
+  };
 
   partitionCountOf(topicId: string): number {
     return this.#controller.image.topicsById.get(topicId)?.partitions.length ?? 1;

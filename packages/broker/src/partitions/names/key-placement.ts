@@ -6,6 +6,7 @@ export interface KeyPlacement {
   readonly topic: string;
   readonly partition: number;
   readonly partitionCount: number;
+  readonly onMisplaced?: (message: string) => void;
 }
 
 export const PLACEMENT_REMEDY =
@@ -17,6 +18,7 @@ export function demandPlacement(key: Uint8Array, placement: KeyPlacement): void 
   const right = partitionCount === 1 ? 0 : partitionForKey(key, partitionCount);
   if (right !== partition) {
     const message = `topic ${topic} has key.index, and a record for partition ${partition} has a key of partition ${right}. ${PLACEMENT_REMEDY}`;
+    placement.onMisplaced?.(message);
     throw new ProtocolError("INVALID_RECORD", message);
   }
 }

@@ -55,7 +55,12 @@ export class PartitionNames {
   get keyPlacement(): KeyPlacement | undefined {
     const { config, partition, topic, topicId } = this.#partition.wholeLog.local;
     return config.hasKeyIndex === true
-      ? { topic, partition, partitionCount: this.#broker.partitionCountOf(topicId) }
+      ? {
+          topic,
+          partition,
+          partitionCount: this.#broker.partitionCountOf(topicId),
+          onMisplaced: this.#broker.reportMisplaced,
+        }
       : undefined;
   }
 

@@ -104,7 +104,9 @@ export async function promoteConsistently(world: World): Promise<void> {
   const startMs = simulation.nowMs;
   const demandRecent = ({ cutTimeMs = 0 }: MirrorDescription, assert = demand): number => {
     const timeMs = clusters.virtualMs(cutTimeMs);
-    assert(guarantee, timeMs >= startMs, `the mirror has no cut since ${startMs} ms`);
+    // A cut from the future was taken earlier, while the clock was wrong.
+    const isRecent = timeMs >= startMs && timeMs <= simulation.nowMs;
+    assert(guarantee, isRecent, `the mirror has no cut since ${startMs} ms`);
     return timeMs;
   };
   await world.awaitMirror();
