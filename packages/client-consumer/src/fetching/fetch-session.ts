@@ -45,6 +45,13 @@ export class FetchSession {
     return { sessionId: this.#sessionId, sessionEpoch: this.#epoch, partitions, forgotten };
   }
 
+  /** Returns the request that ends the session; undefined if the broker has named none. */
+  ending(): SessionRequest | undefined {
+    return this.#sessionId === 0
+      ? undefined
+      : { sessionId: this.#sessionId, sessionEpoch: -1, partitions: [], forgotten: [] };
+  }
+
   /** The request was answered; `sessionId` 0: the broker keeps no session for us. */
   answered(sessionId: number): void {
     this.#sessionId = sessionId;

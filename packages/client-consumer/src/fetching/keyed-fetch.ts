@@ -76,11 +76,8 @@ export class KeyedFetch {
   }
 
   /** Ends the long poll, which would use a credit of the connection until its time is over. */
-  close(): void {
-    const limits = { isolationLevel: 1, maxBytes: 0, maxWaitMs: 0 };
-    const onWaiting = (recall: () => boolean): void => void recall();
-    // Without a connection the broker has no poll, so a failure does not matter.
-    this.#request(limits, [], { channel: "fetch", onWaiting }).catch(() => undefined);
+  endPoll(options: RequestOptions): Promise<unknown> {
+    return this.#request({ isolationLevel: 1, maxBytes: 0, maxWaitMs: 0 }, [], options);
   }
 
   #request(

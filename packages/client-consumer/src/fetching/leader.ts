@@ -33,6 +33,15 @@ const CROWDED_POLL_MS = 25;
 /** A shorter poll must end on time, and a broker that pushes would hold it for longer. */
 const PUSHES_FROM_WAIT_MS = 500;
 
+const NO_RECORDS = {
+  replicaId: -1,
+  maxWaitMs: 0,
+  minBytes: 0,
+  maxBytes: 0,
+  isolationLevel: 0,
+  rack: null,
+};
+
 /** The request was interrupted, or its session is gone: the leader is not in trouble. */
 const asksAgainAtOnce: ReadonlySet<ErrorName> = new Set([
   "ABORTED",
@@ -87,6 +96,7 @@ export class Leader {
   #mayBeOutdated = false;
   /** Its response, or one in front of it, is arriving on a slow line. */
   #isArriving = false;
+  /** 0 unless the last request has failed. */
   #restsUntilMs = 0;
   #crowdedUntilMs = 0;
 
@@ -152,11 +162,19 @@ export class Leader {
     this.#current?.abort.abort(new MillraceError("ABORTED", "the positions changed"));
   }
 
-  /** Ends the last long poll. */
+  /** Ends the last long poll and the session, which the broker would keep as long as the connection. */
   close(): void {
-    if (this.isAsked) {
-      this.interrupt();
-      this.#keyed?.close();
+    const { client } = this.#options;
+    const ending = this.#session.ending();
+    const { isAsked } = this;
+    this.interrupt();
+    // Both end with their connection too, so nothing waits for a new one, and a failure does no harm.
+    const options = { channel: "fetch", onWaiting: (recall: () => boolean) => void recall() };
+    if (isAsked && this.#keyed !== undefined) {
+      this.#keyed.endPoll(options).catch(() => undefined);
+    } else if (ending !== undefined && this.#restsUntilMs === 0) {
+      const request = { ...NO_RECORDS, ...ending };
+      client.request({ nodeId: this.#nodeId }, "fetch", request, options).catch(() => undefined);
     }
   }
 
@@ -250,6 +268,7 @@ export class Leader {
         },
       );
       this.contact.succeeded();
+      this.#restsUntilMs = 0;
       this.#session.answered(body.sessionId);
       this.#answerSize.came(records.length, this.#nowMs() - askedAtMs);
       if (this.#apply(plan, body.partitions, records)) {
