@@ -26,7 +26,7 @@ import type { NodeRequests } from "./nodes/node-requests.js";
 import type { RefusedNodes } from "./nodes/refused-nodes.js";
 import type { Registration } from "./nodes/registration.js";
 import type { PartitionSet } from "./partitions/partition-set.js";
-import type { ProducerIds } from "./partitions/producer-ids.js";
+import type { ProducerIds } from "./partitions/producers/producer-ids.js";
 import type { ByteBudget } from "./requests/byte-budget.js";
 import type { Callers } from "./security/access.js";
 import type { ClusterSecret } from "./security/cluster-secret.js";

@@ -16,11 +16,11 @@ import type {
   OtherNodes,
   QuorumStatus,
 } from "./cluster-metadata.js";
-import { sessionTimeoutMs } from "./commands/broker-session.js";
+import { sessionTimeoutMs } from "./commands/brokers/broker-session.js";
+import type { RegisterBrokerResponse } from "./commands/brokers/register-broker.js";
 import type { Doubts, TopicPolicy } from "./commands/command.js";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
 import { readBarrier } from "./commands/read-barrier.js";
-import type { RegisterBrokerResponse } from "./commands/register-broker.js";
 import { patienceOf } from "./fitness/find-faults.js";
 import { FitnessKeeper } from "./fitness/fitness-keeper.js";
 import type { MetadataImage } from "./image/metadata-image.js";

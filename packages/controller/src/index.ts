@@ -15,44 +15,29 @@ export type {
   QuorumMessage,
   QuorumStatus,
 } from "./cluster-metadata.js";
+export type { AlterAclsRequest } from "./commands/access/alter-acls.js";
+export type { AlterClientQuotasRequest } from "./commands/access/alter-client-quotas.js";
+export type { AlteredUser, AlterUsersRequest, UserChange } from "./commands/access/alter-users.js";
 export type {
   AllocateProducerIdsRequest,
   ProducerIdBlock,
 } from "./commands/allocate-producer-ids.js";
-export type { AlterAclsRequest } from "./commands/alter-acls.js";
-export type { AlterClientQuotasRequest } from "./commands/alter-client-quotas.js";
-export type {
-  AlterConfigsRequest,
-  AlteredResource,
-  ConfigOperation,
-} from "./commands/alter-configs.js";
-export type {
-  AlteredPartition,
-  AlterPartitionRequest,
-  ConfirmLogsRequest,
-  IsrProposal,
-} from "./commands/alter-partition.js";
-export type { AlteredUser, AlterUsersRequest, UserChange } from "./commands/alter-users.js";
 export type {
   BrokerHeartbeatResponse,
   BrokerIncarnation,
   ControlledShutdownResponse,
-} from "./commands/broker-session.js";
+} from "./commands/brokers/broker-session.js";
+export type {
+  RegisterBrokerRequest,
+  RegisterBrokerResponse,
+} from "./commands/brokers/register-broker.js";
+export type { PartitionsOfTopic } from "./commands/brokers/returning-replicas.js";
 export type {
   CommandContext,
   CommandOutcome,
   ItemResult,
   TopicPolicy,
 } from "./commands/command.js";
-export type { CreatePartitionsRequest, ExtendedTopic } from "./commands/create-partitions.js";
-export type {
-  ChosenReplicas,
-  CreatedTopic,
-  CreateTopicsRequest,
-  NewTopic,
-} from "./commands/create-topics.js";
-export type { DeletedTopic, DeleteTopicsRequest } from "./commands/delete-topics.js";
-export type { ElectedPartition, ElectLeadersRequest } from "./commands/elect-leaders.js";
 export {
   type CommandName,
   type CommandRequest,
@@ -60,10 +45,28 @@ export {
   isCommandName,
 } from "./commands/index.js";
 export type {
-  RegisterBrokerRequest,
-  RegisterBrokerResponse,
-} from "./commands/register-broker.js";
-export type { PartitionsOfTopic } from "./commands/returning-replicas.js";
+  AlteredPartition,
+  AlterPartitionRequest,
+  ConfirmLogsRequest,
+  IsrProposal,
+} from "./commands/replicas/alter-partition.js";
+export type { ElectedPartition, ElectLeadersRequest } from "./commands/replicas/elect-leaders.js";
+export type {
+  AlterConfigsRequest,
+  AlteredResource,
+  ConfigOperation,
+} from "./commands/settings/alter-configs.js";
+export type {
+  CreatePartitionsRequest,
+  ExtendedTopic,
+} from "./commands/topics/create-partitions.js";
+export type {
+  ChosenReplicas,
+  CreatedTopic,
+  CreateTopicsRequest,
+  NewTopic,
+} from "./commands/topics/create-topics.js";
+export type { DeletedTopic, DeleteTopicsRequest } from "./commands/topics/delete-topics.js";
 export { Controller, type ControllerOptions } from "./controller.js";
 export {
   type BrokerImage,

@@ -6,8 +6,8 @@ import { type Compute, type Random, randomUuid, type ServerRuntime } from "@mill
 import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
 import { isRestoreRecord } from "./backups/restore-entries.js";
-import { noteCopiedIds } from "./commands/record-ids.js";
 import { tableOf } from "./commands/stored-tables.js";
+import { noteCopiedIds } from "./commands/topics/record-ids.js";
 import { applyRecord, type NewConfigs } from "./image/apply.js";
 import { isSettingRecord } from "./image/cluster-settings.js";
 import { freezeImage, imageRecords } from "./image/image-records.js";

@@ -5,9 +5,9 @@
 //
 // For a reader that has asked for it, the index's highest bit says that the duplicate differs.
 
-import { readInt32, readInt64, writeInt32, writeInt64 } from "./big-endian.js";
+import { readInt32, readInt64, writeInt32, writeInt64 } from "./bytes/big-endian.js";
 import type { Offset, TimestampMs } from "./ids.js";
-import { BATCH_RECORD_IDS_MAX } from "./record-id.js";
+import { BATCH_RECORD_IDS_MAX } from "./marks/record-id.js";
 
 /** The stored record that has an id. */
 export interface FirstRecord {

@@ -15,7 +15,8 @@ export {
   type RequestOf,
   type ResponseOf,
 } from "./apis.js";
-export { AUDIT_TOPIC, type AuditEvent } from "./audit-event.js";
+export { murmur2, partitionForKey } from "./bytes/murmur2.js";
+export { uuidFromBytes, uuidToBytes } from "./bytes/uuid.js";
 // CBOR
 export { type CborLimits, checkCbor } from "./cbor/check.js";
 export { type CborCodec, checkedItem, decodeCbor, encodeCbor } from "./cbor/codec.js";
@@ -50,14 +51,6 @@ export {
   type RequestFrame,
   type ResponseFrame,
 } from "./frame.js";
-// Consumer groups
-export {
-  decodeGroupRecord,
-  encodeGroupRecord,
-  type GroupRecord,
-  type GroupRecordBody,
-  type GroupRecordKind,
-} from "./group-record.js";
 export {
   EARLIEST_TIMESTAMP,
   type Flavoured,
@@ -76,11 +69,6 @@ export {
   type TopicId,
   type TopicPartition,
 } from "./ids.js";
-export {
-  encodeRecordValue,
-  openRecordValue,
-  type RecordValueKind,
-} from "./internal-record.js";
 // Limits
 export {
   CBOR_DEPTH_MAX,
@@ -112,12 +100,6 @@ export { type QuotaKey, quotaKeys } from "./messages/quotas.js";
 export { topicStats } from "./messages/stats.js";
 export type { TokenRight } from "./messages/tokens.js";
 export { topicDescription, topicMetadata } from "./messages/topics.js";
-export { murmur2, partitionForKey } from "./murmur2.js";
-export {
-  decodeOffsetProgress,
-  encodeOffsetProgress,
-  type OffsetProgress,
-} from "./offset-progress.js";
 // Record batches
 export { RecordBatchBuilder } from "./record-batch/builder.js";
 export {
@@ -180,14 +162,32 @@ export {
   tuple,
   uuid,
 } from "./schema.js";
-export { textMap } from "./text-map.js";
-export { isTokenId, parseToken, TOKEN_BYTES, tokenFrom } from "./token.js";
-export { topicNameProblem } from "./topic-name.js";
+export { AUDIT_TOPIC, type AuditEvent } from "./stored/audit-event.js";
+// Consumer groups
+export {
+  decodeGroupRecord,
+  encodeGroupRecord,
+  type GroupRecord,
+  type GroupRecordBody,
+  type GroupRecordKind,
+} from "./stored/group-record.js";
+export {
+  encodeRecordValue,
+  openRecordValue,
+  type RecordValueKind,
+} from "./stored/internal-record.js";
+export {
+  decodeOffsetProgress,
+  encodeOffsetProgress,
+  type OffsetProgress,
+} from "./stored/offset-progress.js";
 // Transactions
 export {
   decodeTransactionRecord,
   encodeTransactionRecord,
   type TransactionRecord,
   type TransactionRecordBody,
-} from "./transaction-record.js";
-export { uuidFromBytes, uuidToBytes } from "./uuid.js";
+} from "./stored/transaction-record.js";
+export { textMap } from "./text-map.js";
+export { isTokenId, parseToken, TOKEN_BYTES, tokenFrom } from "./token.js";
+export { topicNameProblem } from "./topic-name.js";

@@ -2,8 +2,8 @@
 // response, with the bitwise complement of the correlation id, which is negative.
 
 import type { ResponseOf } from "./apis.js";
+import { joined } from "./bytes/joined.js";
 import { encodeResponse } from "./frame.js";
-import { joined } from "./joined.js";
 
 /** After a push, the next one or the response is due within this time. */
 export const PUSH_SILENCE_MS = 1_000;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { uuidFromBytes, uuidToBytes } from "./bytes/uuid.js";
 import { checkedItem, decodeCbor, encodeCbor } from "./cbor/codec.js";
 import { isMillraceError, MillraceError, ProtocolError } from "./errors.js";
 import {
@@ -17,7 +18,6 @@ import {
 } from "./schema.js";
 import { toHex } from "./test-support/fixtures.js";
 import { textMap } from "./text-map.js";
-import { uuidFromBytes, uuidToBytes } from "./uuid.js";
 
 const id = "00112233-4455-6677-8899-aabbccddeeff";
 

@@ -3,12 +3,12 @@
 // keys and trailing elements are ignored, so an optional field needs no new version. The same
 // schemas print the CDDL.
 
+import { uuidFromBytes, uuidToBytes } from "./bytes/uuid.js";
 import { type CborCodec, plain } from "./cbor/codec.js";
 import { CborItem } from "./cbor/reader.js";
 import { integerToWire, isWireMap, readWire, writeWire } from "./cbor/wire-value.js";
 import type { TopicId } from "./ids.js";
 import { below, mismatch, unwritable } from "./schema-mismatch.js";
-import { uuidFromBytes, uuidToBytes } from "./uuid.js";
 
 /** The structure of a schema, for printing the CDDL and for walking schemas. */
 export type SchemaNode =

@@ -1,6 +1,6 @@
 // Work on bytes that a platform may do faster, or on another thread: checksums and compression.
 
-import type { PooledBuffer } from "./buffer-pool.js";
+import type { PooledBuffer } from "./pools/buffer-pool.js";
 
 /** Kafka's codec numbers (attributes bits 0-2 of a RecordBatch). */
 export type CompressionCodec = "none" | "gzip" | "snappy" | "lz4" | "zstd";

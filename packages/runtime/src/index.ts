@@ -4,8 +4,7 @@
  * `@millrace/simulation`.
  * @packageDocumentation
  */
-export { afterInput } from "./after-input.js";
-export { BufferPool, type BufferPoolOptions, type PooledBuffer } from "./buffer-pool.js";
+
 export type { Clock, Timer, TimerOptions } from "./clock.js";
 export {
   type CompressionCodec,
@@ -71,5 +70,7 @@ export {
   type TextDecoderLike,
   type TextEncoderLike,
 } from "./platform.js";
+export { BufferPool, type BufferPoolOptions, type PooledBuffer } from "./pools/buffer-pool.js";
 export { type Random, randomUuid } from "./random.js";
 export type { ClientRuntime, ServerRuntime } from "./runtime.js";
+export { afterInput } from "./timing/after-input.js";

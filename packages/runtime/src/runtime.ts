@@ -10,7 +10,7 @@ import type { Logger } from "./logger.js";
 import type { ListeningNetwork, Network } from "./network.js";
 import type { OpenObjectStore } from "./object-store.js";
 import type { Random } from "./random.js";
-import type { StallMonitor } from "./stall-monitor.js";
+import type { StallMonitor } from "./timing/stall-monitor.js";
 
 /** The runtime of a client. Node, browsers and the simulation all provide it. */
 export interface ClientRuntime {

@@ -13,8 +13,8 @@ import {
 } from "@millrace/protocol";
 import { createAbortController, createTextEncoder, type Logger } from "@millrace/runtime";
 import { retry, stallReport } from "@millrace/runtime/internal";
-import { InternalProducer } from "../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
+import { InternalProducer } from "../partitions/producers/internal-producer.js";
 import { hostOf } from "../security/host.js";
 import type { User } from "../security/login.js";
 import type { LoginWatch } from "../security/logins.js";

@@ -9,8 +9,8 @@ import type {
 } from "@millrace/coordinator";
 import { isMillraceError, type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
 import type { FlushWaiter } from "@millrace/storage";
-import { InternalProducer } from "../partitions/internal-producer.js";
 import type { Partition } from "../partitions/partition.js";
+import { InternalProducer } from "../partitions/producers/internal-producer.js";
 
 export class PartitionLog implements ReplicatedLog {
   readonly epoch: LeaderEpoch;

@@ -7,7 +7,7 @@ import { MillraceError, type ProducerId } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { AnswerOf, CommandOf } from "@millrace/transactions";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
-import { writeMarker } from "../partitions/transaction-records.js";
+import { writeMarker } from "../partitions/producers/transaction-records.js";
 import type { PartitionName } from "../util/partition-map.js";
 import { type CoordinatorMarker, RecentMarkers } from "./recent-markers.js";
 import type { OffsetsHost, SubmittedKind, TransactionRequest } from "./transaction-commands.js";

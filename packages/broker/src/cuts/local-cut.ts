@@ -3,7 +3,7 @@
 
 import type { ResponseOf } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
-import type { LogHold } from "../partitions/log-holds.js";
+import type { LogHold } from "../partitions/log-life/log-holds.js";
 import type { Partition } from "../partitions/partition.js";
 import { type CutScheduler, type UnfinishedWork, unfinishedWork } from "./unfinished-work.js";
 

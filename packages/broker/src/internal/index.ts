@@ -14,5 +14,5 @@ export { runAfter } from "../features/scheduling/recurring/recurrence.js";
 export { DiskWatch } from "../fitness/disk-watch.js";
 export { verifierToKeep } from "../handlers/security/users.js";
 export { NodeAddresses } from "../nodes/node-addresses.js";
-export { InternalProducer } from "../partitions/internal-producer.js";
+export { InternalProducer } from "../partitions/producers/internal-producer.js";
 export { KEYRING_FILE } from "../security/keyring.js";

@@ -13,7 +13,7 @@ import { YoungSet } from "@millrace/runtime/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { CallConnection } from "../handlers/base/handler.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
-import { Sender } from "../partitions/sender.js";
+import { Sender } from "../partitions/appending/sender.js";
 import type { ByteBudget, ConnectionBudgets } from "../requests/byte-budget.js";
 import type { Steps } from "../requests/caller.js";
 import { ClientFacts } from "./client-facts.js";

@@ -14,7 +14,7 @@ import {
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import { firstIndexWhere } from "../util/first-index.js";
-import { DECOMPRESSED_BYTES_MAX } from "./compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "./appending/compressed-contents.js";
 import type { Isolation, Partition } from "./partition.js";
 
 interface StoredBatch {

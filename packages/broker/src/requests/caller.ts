@@ -4,7 +4,7 @@
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
 import { timeSlices, YoungSet } from "@millrace/runtime/internal";
-import { Sender } from "../partitions/sender.js";
+import { Sender } from "../partitions/appending/sender.js";
 import type { User } from "../security/login.js";
 import type { Logins } from "../security/logins.js";
 import type { ByteBudget } from "./byte-budget.js";

@@ -29,7 +29,7 @@ import { noNodes } from "../nodes/node-requests.js";
 import { RefusedNodes } from "../nodes/refused-nodes.js";
 import { missingLogs, Registration } from "../nodes/registration.js";
 import { PartitionSet } from "../partitions/partition-set.js";
-import { ProducerIds } from "../partitions/producer-ids.js";
+import { ProducerIds } from "../partitions/producers/producer-ids.js";
 import { Replication } from "../replication/replication.js";
 import { ByteBudget } from "../requests/byte-budget.js";
 import { Callers } from "../security/access.js";

@@ -3,7 +3,7 @@
 
 import type { NodeId } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
-import { brokerWithoutBalancer } from "../commands/balancing.js";
+import { brokerWithoutBalancer } from "../commands/replicas/balancing.js";
 import { clusterSetting } from "../image/cluster-settings.js";
 import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { balancerMode } from "../partitions/balancer-mode.js";

@@ -2,7 +2,7 @@
 // a partition at a time. Pure.
 
 import type { NodeId } from "@millrace/protocol";
-import { type Move, mayStart } from "../commands/balancing.js";
+import { type Move, mayStart } from "../commands/replicas/balancing.js";
 import { clusterSetting } from "../image/cluster-settings.js";
 import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { takesRecords } from "../partitions/fitness.js";

@@ -1,6 +1,6 @@
 // The planner: from the metadata, the brokers' states and their disks to a list of moves. Pure.
 
-import type { Move } from "../commands/balancing.js";
+import type { Move } from "../commands/replicas/balancing.js";
 import { clusterSetting } from "../image/cluster-settings.js";
 import { isEqual, without } from "../partitions/partition-state.js";
 import { evenBytes, evenLeaders, evenReplicas, evenTopicLeaders } from "./evenness-goals.js";

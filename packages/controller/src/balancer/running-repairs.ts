@@ -1,7 +1,7 @@
 // The repairs that this controller has started. A repair is pointless once the dead broker is back in
 // sync, because the balancer would then copy the replica a second time, to that broker. Pure.
 
-import type { Move } from "../commands/balancing.js";
+import type { Move } from "../commands/replicas/balancing.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import { goalOf, isEqual, isMoving } from "../partitions/partition-state.js";
 

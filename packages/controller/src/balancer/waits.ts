@@ -2,7 +2,7 @@
 // Pure.
 
 import type { NodeId } from "@millrace/protocol";
-import { brokerWithoutBalancer } from "../commands/balancing.js";
+import { brokerWithoutBalancer } from "../commands/replicas/balancing.js";
 import type { BrokerHistory, BrokerState, BrokerStates } from "../fitness/broker-history.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import { supports } from "../image/metadata-version.js";

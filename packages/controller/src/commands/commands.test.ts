@@ -2,12 +2,12 @@ import { describe, expect, it } from "vitest";
 import { applyRecord } from "../image/apply.js";
 import { emptyImage, type MutableMetadataImage, topicConfig } from "../image/metadata-image.js";
 import { allocateProducerIds } from "./allocate-producer-ids.js";
-import { alterConfigs, type ConfigOperation } from "./alter-configs.js";
+import { registerBroker } from "./brokers/register-broker.js";
 import type { CommandContext, CommandOutcome, TopicPolicy } from "./command.js";
-import { createPartitions } from "./create-partitions.js";
-import { createTopics, type NewTopic } from "./create-topics.js";
-import { deleteTopics } from "./delete-topics.js";
-import { registerBroker } from "./register-broker.js";
+import { alterConfigs, type ConfigOperation } from "./settings/alter-configs.js";
+import { createPartitions } from "./topics/create-partitions.js";
+import { createTopics, type NewTopic } from "./topics/create-topics.js";
+import { deleteTopics } from "./topics/delete-topics.js";
 
 const policy: TopicPolicy = {
   defaultPartitions: 3,

@@ -1,29 +1,22 @@
 // The table of commands: their names, requests and responses.
 
+import { alterAcls } from "./access/alter-acls.js";
+import { alterClientQuotas } from "./access/alter-client-quotas.js";
+import { alterUsers } from "./access/alter-users.js";
+import { createToken, revokeToken } from "./access/tokens.js";
 import { allocateProducerIds } from "./allocate-producer-ids.js";
-import { alterAcls } from "./alter-acls.js";
-import { alterClientQuotas } from "./alter-client-quotas.js";
-import { alterConfigs } from "./alter-configs.js";
-import { alterMirror } from "./alter-mirror.js";
-import { alterPartition, confirmLogs } from "./alter-partition.js";
-import { alterUsers } from "./alter-users.js";
-import { alterVoters, upgradeMetadata } from "./alter-voters.js";
-import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./backups.js";
-import { requestRebalance, startMoves, unpinPartitions } from "./balancing.js";
-import { reportDisk, reportDiskUse, setFault } from "./broker-fitness.js";
+import { alterVoters, upgradeMetadata } from "./brokers/alter-voters.js";
+import { reportDisk, reportDiskUse, setFault } from "./brokers/broker-fitness.js";
 import {
   brokerHeartbeat,
   controlledShutdown,
   endBrokerSession,
   fenceBroker,
-} from "./broker-session.js";
+} from "./brokers/broker-session.js";
+import { drainBroker } from "./brokers/drain-broker.js";
+import { registerBroker } from "./brokers/register-broker.js";
+import { unregisterBroker } from "./brokers/unregister-broker.js";
 import type { CommandHandler } from "./command.js";
-import { reportConfiguration, settleConfiguration } from "./configuration.js";
-import { createPartitions } from "./create-partitions.js";
-import { createTopics } from "./create-topics.js";
-import { deleteTopics } from "./delete-topics.js";
-import { drainBroker } from "./drain-broker.js";
-import { balanceLeaders, electLeaders } from "./elect-leaders.js";
 import {
   enableFailurePages,
   enableParkedJobs,
@@ -31,17 +24,24 @@ import {
   enableRemovedJobs,
   enableSchedules,
 } from "./enable-features.js";
-import { indexTopic } from "./indexed-topics.js";
-import { endKeyCheck } from "./key-index.js";
-import { alterQueue } from "./queue-objects.js";
-import { alterPartitionReassignments, growInternalTopics } from "./reassign-partitions.js";
-import { enableRecordIds } from "./record-ids.js";
-import { registerBroker } from "./register-broker.js";
-import { beginRestore, reportRestore } from "./restore-topic.js";
-import { alterGroupConfig } from "./share-groups.js";
-import { moveLogStart } from "./tiering.js";
-import { createToken, revokeToken } from "./tokens.js";
-import { unregisterBroker } from "./unregister-broker.js";
+import { alterMirror } from "./features/alter-mirror.js";
+import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./features/backups.js";
+import { alterQueue } from "./features/queue-objects.js";
+import { beginRestore, reportRestore } from "./features/restore-topic.js";
+import { alterGroupConfig } from "./features/share-groups.js";
+import { moveLogStart } from "./features/tiering.js";
+import { alterPartition, confirmLogs } from "./replicas/alter-partition.js";
+import { requestRebalance, startMoves, unpinPartitions } from "./replicas/balancing.js";
+import { balanceLeaders, electLeaders } from "./replicas/elect-leaders.js";
+import { alterPartitionReassignments, growInternalTopics } from "./replicas/reassign-partitions.js";
+import { alterConfigs } from "./settings/alter-configs.js";
+import { reportConfiguration, settleConfiguration } from "./settings/configuration.js";
+import { createPartitions } from "./topics/create-partitions.js";
+import { createTopics } from "./topics/create-topics.js";
+import { deleteTopics } from "./topics/delete-topics.js";
+import { indexTopic } from "./topics/indexed-topics.js";
+import { endKeyCheck } from "./topics/key-index.js";
+import { enableRecordIds } from "./topics/record-ids.js";
 
 export const commands = {
   registerBroker,

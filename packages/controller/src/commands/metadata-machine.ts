@@ -18,12 +18,12 @@ import {
 } from "../image/metadata-record.js";
 import { foundingRecords, METADATA_VERSION_FEATURE } from "../image/metadata-version.js";
 import { uncleanElections } from "../partitions/partition-state.js";
-import { sessionTimeoutMs, sessionTimer } from "./broker-session.js";
+import { sessionTimeoutMs, sessionTimer } from "./brokers/broker-session.js";
 import type { CommandHandler, Doubts, MetadataCommand, TopicPolicy } from "./command.js";
-import { policyInForce } from "./effective-policy.js";
-import { balanceTimer } from "./elect-leaders.js";
 import { type CommandName, commands } from "./index.js";
+import { balanceTimer } from "./replicas/elect-leaders.js";
 import { withRequiredVersion } from "./required-version.js";
+import { policyInForce } from "./settings/effective-policy.js";
 
 export interface WorkingState {
   readonly image: MutableMetadataImage;

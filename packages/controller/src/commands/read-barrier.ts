@@ -1,6 +1,6 @@
 // A round trip through the active controller that changes nothing.
 
-import type { CreateTopicsRequest } from "./create-topics.js";
+import type { CreateTopicsRequest } from "./topics/create-topics.js";
 
 /**
  * Resolves when a controller that leads a majority has answered. Through a node's own metadata, the

@@ -20,10 +20,10 @@ import {
 } from "../image/metadata-version.js";
 import { reportedValues, valuesInForce } from "../image/start-up-values.js";
 import type { Requirement } from "../image/stored-table.js";
-import { KEY_INDEX_KEY } from "./key-index.js";
-import { DEDUPLICATION_KEY } from "./record-ids.js";
+import { TIERING_KEY } from "./features/tiering.js";
 import { tableOf } from "./stored-tables.js";
-import { TIERING_KEY } from "./tiering.js";
+import { KEY_INDEX_KEY } from "./topics/key-index.js";
+import { DEDUPLICATION_KEY } from "./topics/record-ids.js";
 
 const SCHEMA_VALIDATION_KEY = /^confluent\.(key|value)\.schema\.validation$/;
 

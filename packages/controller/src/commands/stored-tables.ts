@@ -26,10 +26,10 @@ import { aclEnforcement, acls } from "../security/acls.js";
 import { quotas } from "../security/quotas.js";
 import { tokenTables } from "../security/tokens.js";
 import { users } from "../security/users.js";
-import { indexedTopics } from "./indexed-topics.js";
-import { keyCheckProblems, keyChecks } from "./key-index.js";
-import { queueObjects } from "./queue-objects.js";
-import { partitionsAdded } from "./record-ids.js";
+import { queueObjects } from "./features/queue-objects.js";
+import { indexedTopics } from "./topics/indexed-topics.js";
+import { keyCheckProblems, keyChecks } from "./topics/key-index.js";
+import { partitionsAdded } from "./topics/record-ids.js";
 
 const tables: readonly DeclaredTable[] = [
   aclEnforcement,

@@ -13,8 +13,8 @@
 import { type NodeId, reasonOf } from "@millrace/protocol";
 import type { BrokerCondition, BrokerFault } from "@millrace/protocol/internal";
 import type { Clock, Logger } from "@millrace/runtime";
-import type { SetFaultRequest } from "../commands/broker-fitness.js";
-import type { BrokerHeartbeatRequest } from "../commands/broker-session.js";
+import type { SetFaultRequest } from "../commands/brokers/broker-fitness.js";
+import type { BrokerHeartbeatRequest } from "../commands/brokers/broker-session.js";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { allBrokersSupport } from "../image/metadata-version.js";
 import { faultText } from "../partitions/broker-faults.js";

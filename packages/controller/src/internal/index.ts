@@ -29,14 +29,18 @@ export {
 export { balanceHints } from "../balancer/balance-hints.js";
 export { BALANCER_ROUND_MS, Balancer } from "../balancer/balancer.js";
 export { ConfigurationKeeper } from "../balancer/configuration-keeper.js";
-export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
-export type { StartMovesRequest } from "../commands/balancing.js";
+export type { AlterMirrorRequest } from "../commands/features/alter-mirror.js";
+export {
+  changedQueue,
+  type QueueChange,
+  queueObjects,
+} from "../commands/features/queue-objects.js";
 export { commands } from "../commands/index.js";
-export { isIndexedTopic } from "../commands/indexed-topics.js";
-export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "../commands/key-index.js";
-export { changedQueue, type QueueChange, queueObjects } from "../commands/queue-objects.js";
 export { readBarrier } from "../commands/read-barrier.js";
-export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
+export type { StartMovesRequest } from "../commands/replicas/balancing.js";
+export { isIndexedTopic } from "../commands/topics/indexed-topics.js";
+export { KEY_INDEX_KEY, keyCheckProblems, keyChecks } from "../commands/topics/key-index.js";
+export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/topics/record-ids.js";
 export { patienceOf, SLOW_DISK_MS } from "../fitness/find-faults.js";
 export { applyRecord } from "../image/apply.js";
 export {

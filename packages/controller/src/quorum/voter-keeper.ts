@@ -2,7 +2,7 @@
 
 import { isMillraceError, MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Logger, ServerRuntime, Timer } from "@millrace/runtime";
-import type { AlterVotersRequest } from "../commands/alter-voters.js";
+import type { AlterVotersRequest } from "../commands/brokers/alter-voters.js";
 import type { CommandName } from "../commands/index.js";
 import type { BrokerHistory } from "../fitness/broker-history.js";
 import type { MetadataStore } from "../log/metadata-store.js";

@@ -4,8 +4,8 @@ import { isMillraceError, MillraceError, type NodeId, type Offset } from "@millr
 import { randomUuid } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import type { ControllerRuntime, ForwardedAnswer, OtherNodes } from "../cluster-metadata.js";
-import type { AlterVotersRequest } from "../commands/alter-voters.js";
-import type { BrokerHeartbeatRequest } from "../commands/broker-session.js";
+import type { AlterVotersRequest } from "../commands/brokers/alter-voters.js";
+import type { BrokerHeartbeatRequest } from "../commands/brokers/broker-session.js";
 import type { TopicPolicy } from "../commands/command.js";
 import type { CommandName } from "../commands/index.js";
 import { olderControllerProblem } from "../commands/older-controller.js";

@@ -5,9 +5,9 @@
 // number of items are bounded, and a byte string is stepped over without being touched: the walk
 // costs nothing for records, however large.
 
+import { isAscii, isUtf8 } from "../bytes/utf8.js";
 import { type ErrorName, ProtocolError } from "../errors.js";
 import { CBOR_DEPTH_MAX, CBOR_ITEMS_MAX, CBOR_KEY_BYTES_MAX } from "../limits.js";
-import { isAscii, isUtf8 } from "../utf8.js";
 import {
   ARRAY,
   argumentSize,

@@ -8,7 +8,7 @@ import {
   writeInt16,
   writeInt32,
   writeInt64,
-} from "../big-endian.js";
+} from "../bytes/big-endian.js";
 
 export const UNSIGNED = 0;
 /** -1 minus its argument. */

@@ -3,8 +3,8 @@
 // method answers `undefined`, and the item is still the next.
 
 import { createTextDecoder } from "@millrace/runtime";
+import { isAscii } from "../bytes/utf8.js";
 import { below } from "../schema-mismatch.js";
-import { isAscii } from "../utf8.js";
 import {
   ARRAY,
   argumentSize,

@@ -4,7 +4,7 @@
 // text: one text for many messages is no garbage, and a map that has it as a key need not look at
 // its characters again.
 
-import { byteOfUuid, uuidFromBytes, uuidToBytes } from "../uuid.js";
+import { byteOfUuid, uuidFromBytes, uuidToBytes } from "../bytes/uuid.js";
 import type { CborReader } from "./reader.js";
 import type { CborWriter } from "./writer.js";
 

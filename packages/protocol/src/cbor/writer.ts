@@ -2,8 +2,8 @@
 // texts and byte strings have equal bytes in every version. Keys of records in compacted topics
 // rely on it, since compaction compares their bytes.
 
+import { writeUtf8 } from "../bytes/utf8.js";
 import { unwritable } from "../schema-mismatch.js";
-import { writeUtf8 } from "../utf8.js";
 import {
   ARRAY,
   BYTES,

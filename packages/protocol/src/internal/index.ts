@@ -3,12 +3,13 @@
  * @packageDocumentation
  */
 
-export { writeInt64 } from "../big-endian.js";
+export { writeInt64 } from "../bytes/big-endian.js";
+export { joined } from "../bytes/joined.js";
+export { partitionForText } from "../bytes/murmur2.js";
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
 export type { Sliced } from "../cbor/sliced.js";
 export { aclCommand } from "../command-text/acl-command.js";
 export { pasteable } from "../command-text/pasteable.js";
-export { DEAD_LETTER_MARKS_PREFIX, deadLetterMarksGroup } from "../dead-letter-marks.js";
 export { provesNotAppended } from "../definite-errors.js";
 export {
   type Duplicates,
@@ -17,20 +18,9 @@ export {
   encodeDuplicates,
   type FirstRecord,
 } from "../duplicates.js";
-export {
-  type EnvelopeLabel,
-  labelOf,
-  RECURRENCE_LENGTH_MAX,
-  type Recurrence,
-  SCHEDULE_ID_HEADER,
-  SCHEDULE_INTERVAL_MS_MIN,
-  SCHEDULE_TIME_HEADER,
-  SKIPPED_PERIODS_MAX,
-} from "../envelope-label.js";
-export { FIRST_FAILURE_PAGE, isFailurePage, withoutFailurePages } from "../failure-pages.js";
-export { type FirstPass, firstPassOf, withFirstPass } from "../first-pass.js";
 export { checkRequestSliced, encodeResponseSliced, readRequestSliced } from "../frame.js";
-export { formatIdMark, type IdMark, parseIdMark } from "../id-mark.js";
+export { DEAD_LETTER_MARKS_PREFIX, deadLetterMarksGroup } from "../marks/dead-letter-marks.js";
+export { formatIdMark, type IdMark, parseIdMark } from "../marks/id-mark.js";
 export {
   asJobToken,
   delayedJobId,
@@ -42,8 +32,7 @@ export {
   parseDelayedJobId,
   parseJobRecord,
   resultsTopicOf,
-} from "../job-id.js";
-export { joined } from "../joined.js";
+} from "../marks/job-id.js";
 export {
   ANY_VERSION,
   APPEND_ID_HEADER,
@@ -55,7 +44,42 @@ export {
   type VersionedRecord,
   versionOfRecord,
   versionProblem,
-} from "../key-version.js";
+} from "../marks/key-version.js";
+export {
+  BATCH_RECORD_IDS_MAX,
+  contentChecksum,
+  headersOfCopy,
+  RECORD_COPY_HEADER,
+  RECORD_ID_BYTES_MAX,
+  RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
+  recordIdProblem,
+  withoutRecordId,
+} from "../marks/record-id.js";
+export {
+  isHiddenReplay,
+  isReplayForOthers,
+  isSealed,
+  mayHaveOwnHeader,
+  mayRepeatOldValue,
+  REPLAY_SEAL_HEADER,
+  REPLAY_TARGET_HEADER,
+  replayGroupIn,
+  replayGroupOf,
+  replaySealHeader,
+  replayTargetHeader,
+} from "../marks/replay-target.js";
+export {
+  type CopyOrigin,
+  copyKey,
+  copyOriginOf,
+  idTokenOf,
+  parseScheduleId,
+  type ScheduleId,
+  scheduleIdOf,
+  sentKey,
+  tokenOf,
+} from "../marks/schedule-id.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export {
   type BrokerCondition,
@@ -95,7 +119,6 @@ export {
   LINK_LIFETIME_MS_MAX,
   tokenRight,
 } from "../messages/tokens.js";
-export { partitionForText } from "../murmur2.js";
 export { encodePushHead, encodePushTail, PUSH_SILENCE_MS } from "../push.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
@@ -119,42 +142,20 @@ export {
   requestName,
 } from "../record-batch/record-names.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
-export {
-  BATCH_RECORD_IDS_MAX,
-  contentChecksum,
-  headersOfCopy,
-  RECORD_COPY_HEADER,
-  RECORD_ID_BYTES_MAX,
-  RECORD_ID_HEADER,
-  RECORD_MARK_HEADER,
-  recordIdProblem,
-  withoutRecordId,
-} from "../record-id.js";
-export {
-  isHiddenReplay,
-  isReplayForOthers,
-  isSealed,
-  mayHaveOwnHeader,
-  mayRepeatOldValue,
-  REPLAY_SEAL_HEADER,
-  REPLAY_TARGET_HEADER,
-  replayGroupIn,
-  replayGroupOf,
-  replaySealHeader,
-  replayTargetHeader,
-} from "../replay-target.js";
 export { wholeOperation } from "../right-text.js";
+export { usualLengths, variant } from "../schema.js";
 export {
-  type CopyOrigin,
-  copyKey,
-  copyOriginOf,
-  idTokenOf,
-  parseScheduleId,
-  type ScheduleId,
-  scheduleIdOf,
-  sentKey,
-  tokenOf,
-} from "../schedule-id.js";
+  type EnvelopeLabel,
+  labelOf,
+  RECURRENCE_LENGTH_MAX,
+  type Recurrence,
+  SCHEDULE_ID_HEADER,
+  SCHEDULE_INTERVAL_MS_MIN,
+  SCHEDULE_TIME_HEADER,
+  SKIPPED_PERIODS_MAX,
+} from "../stored/envelope-label.js";
+export { FIRST_FAILURE_PAGE, isFailurePage, withoutFailurePages } from "../stored/failure-pages.js";
+export { type FirstPass, firstPassOf, withFirstPass } from "../stored/first-pass.js";
 export {
   DELAY_MS_MAX,
   decodeEnvelope,
@@ -168,8 +169,7 @@ export {
   PLACED_BY_KEY_HEADER,
   SCHEDULED_TOPIC,
   TTL_HEADER,
-} from "../scheduled-record.js";
-export { usualLengths, variant } from "../schema.js";
+} from "../stored/scheduled-record.js";
 export {
   decodePiece,
   decodeReceipt,

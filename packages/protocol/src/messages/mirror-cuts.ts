@@ -1,6 +1,5 @@
 // The cuts that a source takes for its mirrors, and the delayed records that follow with them.
 
-import { envelopeLabel, envelopeName } from "../envelope-label.js";
 import {
   array,
   boolean,
@@ -15,6 +14,7 @@ import {
   tuple,
   withOptional,
 } from "../schema.js";
+import { envelopeLabel, envelopeName } from "../stored/envelope-label.js";
 import { count, int32, safeInteger, topicId, topicName } from "./fields.js";
 import { queuePages } from "./groups.js";
 

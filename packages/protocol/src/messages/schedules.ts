@@ -1,7 +1,7 @@
 // Schedules. Each request goes to the leader of a partition of `__millrace_scheduled`.
 
-import { envelopeName, recurrence } from "../envelope-label.js";
 import { array, boolean, bytes, map, nullable, text, tuple } from "../schema.js";
+import { envelopeName, recurrence } from "../stored/envelope-label.js";
 import { count, safeInteger, topicId, topicName } from "./fields.js";
 
 const content = nullable(bytes(0x7fffffff));

@@ -1,6 +1,5 @@
 // Delayed records. They travel by `produce`, in envelopes; these requests are about them.
 
-import { envelopeName } from "../envelope-label.js";
 import {
   array,
   boolean,
@@ -14,6 +13,7 @@ import {
   tuple,
   withOptional,
 } from "../schema.js";
+import { envelopeName } from "../stored/envelope-label.js";
 import { count, safeInteger, topicId, topicName } from "./fields.js";
 
 /** The most records in one response of `listScheduled`. */

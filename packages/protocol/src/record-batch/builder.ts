@@ -6,10 +6,10 @@
 // (keyLength varint, key, valueLength varint (-1 null), value)*
 
 import type { CompressionCodec, Compute } from "@millrace/runtime";
-import { writeInt32 } from "../big-endian.js";
+import { writeInt32 } from "../bytes/big-endian.js";
+import { writeUtf8 } from "../bytes/utf8.js";
 import { MillraceError } from "../errors.js";
 import { NO_TIMESTAMP } from "../ids.js";
-import { writeUtf8 } from "../utf8.js";
 import { type BuildOptions, writeBatchHeader } from "./header-writer.js";
 import { CRC_AT, RECORDS_AT } from "./layout.js";
 import { computeBatchCrc } from "./patch.js";

@@ -3,7 +3,7 @@
 // timestamp and CRC follow from what is left. Which records stay is the cleaner's decision.
 
 import type { Compute } from "@millrace/runtime";
-import { readInt16, writeInt16, writeInt32, writeInt64 } from "../big-endian.js";
+import { readInt16, writeInt16, writeInt32, writeInt64 } from "../bytes/big-endian.js";
 import type { TimestampMs } from "../ids.js";
 import { LOG_OVERHEAD_BYTES } from "../limits.js";
 import type { BatchHeader } from "./header.js";

@@ -2,7 +2,7 @@
 // here.
 
 import type { CompressionCodec } from "@millrace/runtime";
-import { writeInt16, writeInt32, writeInt64 } from "../big-endian.js";
+import { writeInt16, writeInt32, writeInt64 } from "../bytes/big-endian.js";
 import {
   type LeaderEpoch,
   NO_PRODUCER_EPOCH,

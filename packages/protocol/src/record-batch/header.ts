@@ -2,7 +2,7 @@
 // records or verifies the CRC.
 
 import type { CompressionCodec } from "@millrace/runtime";
-import { readInt16, readInt32, readInt64, readUint32 } from "../big-endian.js";
+import { readInt16, readInt32, readInt64, readUint32 } from "../bytes/big-endian.js";
 import { ProtocolError } from "../errors.js";
 import type { LeaderEpoch, Offset, ProducerEpoch, ProducerId, TimestampMs } from "../ids.js";
 import { LOG_OVERHEAD_BYTES } from "../limits.js";

@@ -10,7 +10,7 @@ import {
   writeInt16,
   writeInt32,
   writeInt64,
-} from "../big-endian.js";
+} from "../bytes/big-endian.js";
 import type { LeaderEpoch, Offset, ProducerEpoch, ProducerId, TimestampMs } from "../ids.js";
 import { LOG_OVERHEAD_BYTES } from "../limits.js";
 import {

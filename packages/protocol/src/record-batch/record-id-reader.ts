@@ -1,9 +1,9 @@
 // Finds the record id and its mark among a record's encoded headers, without decoding the other headers.
 
 import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
-import { type IdMark, parseIdMark } from "../id-mark.js";
-import { JOB_TOKEN_HEADER } from "../job-id.js";
-import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../record-id.js";
+import { type IdMark, parseIdMark } from "../marks/id-mark.js";
+import { JOB_TOKEN_HEADER } from "../marks/job-id.js";
+import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../marks/record-id.js";
 import { VarintReader } from "./varint.js";
 
 const idKey = createTextEncoder().encode(RECORD_ID_HEADER);

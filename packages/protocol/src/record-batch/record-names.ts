@@ -1,10 +1,10 @@
 // The names under which a broker's index finds a record (ADR 47).
 
 import { createTextEncoder } from "@millrace/runtime";
-import { JOB_TOKEN_HEADER } from "../job-id.js";
-import { joined } from "../joined.js";
-import { APPEND_ID_HEADER } from "../key-version.js";
-import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../record-id.js";
+import { joined } from "../bytes/joined.js";
+import { JOB_TOKEN_HEADER } from "../marks/job-id.js";
+import { APPEND_ID_HEADER } from "../marks/key-version.js";
+import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../marks/record-id.js";
 import { type EncodedHeaders, isBehind, readIdMark, skipField } from "./record-id-reader.js";
 import type { RecordWalker } from "./record-walker.js";
 import { VarintReader } from "./varint.js";

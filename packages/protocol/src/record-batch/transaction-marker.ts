@@ -3,7 +3,7 @@
 // is version int16 0, coordinator epoch int32.
 
 import type { Compute } from "@millrace/runtime";
-import { readInt16, writeInt16, writeInt32 } from "../big-endian.js";
+import { readInt16, writeInt16, writeInt32 } from "../bytes/big-endian.js";
 import type { LeaderEpoch, ProducerEpoch, ProducerId, TimestampMs } from "../ids.js";
 import { RecordBatchBuilder } from "./builder.js";
 import type { BatchHeader } from "./header.js";

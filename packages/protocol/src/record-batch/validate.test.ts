@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { writeInt32, writeInt64 } from "../big-endian.js";
+import { writeInt32, writeInt64 } from "../bytes/big-endian.js";
 import { isMillraceError, ProtocolError } from "../errors.js";
 import { compute } from "../test-support/fixtures.js";
 import { RecordBatchBuilder } from "./builder.js";

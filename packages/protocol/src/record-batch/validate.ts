@@ -7,7 +7,7 @@
 // code.
 
 import type { Compute } from "@millrace/runtime";
-import { readInt16 } from "../big-endian.js";
+import { readInt16 } from "../bytes/big-endian.js";
 import { isMillraceError, ProtocolError, reasonOf } from "../errors.js";
 import type { TimestampMs } from "../ids.js";
 import { type BatchHeader, readBatchHeader, readBatchSize } from "./header.js";

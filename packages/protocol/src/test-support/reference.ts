@@ -3,10 +3,10 @@
 
 import { Encoder } from "cbor-x/index-no-eval";
 import fc from "fast-check";
+import { uuidFromBytes, uuidToBytes } from "../bytes/uuid.js";
 import { checkCbor } from "../cbor/check.js";
 import { ProtocolError } from "../errors.js";
 import type { Schema } from "../schema.js";
-import { uuidFromBytes, uuidToBytes } from "../uuid.js";
 
 type AnySchema = Schema<unknown>;
 type Values = Readonly<Record<string, unknown>>;

@@ -2,8 +2,8 @@
 // punctual.
 
 import type { Clock } from "../clock.js";
-import { startLongTimer } from "../long-timer.js";
-import { sleepOn } from "../sleep.js";
+import { startLongTimer } from "../timing/long-timer.js";
+import { sleepOn } from "../timing/sleep.js";
 
 // Taken at load, so that fake timers which a test installs later do not stop the client.
 const { clearTimeout, performance, setTimeout } = globalThis;

@@ -1,6 +1,6 @@
 // Randomness from the browser's cryptographic source.
 
-import { createPooledRandom } from "../pooled-random.js";
+import { createPooledRandom } from "../pools/pooled-random.js";
 import type { Random } from "../random.js";
 
 /** Views that the DOM's types take; those of ES2024 know shared memory, which cannot be filled. */

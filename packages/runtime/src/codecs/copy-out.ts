@@ -1,6 +1,6 @@
 // From borrowed bytes to bytes that the caller may keep.
 
-import type { PooledBuffer } from "../buffer-pool.js";
+import type { PooledBuffer } from "../pools/buffer-pool.js";
 import type { Steps } from "./steps.js";
 
 /** Fresh memory of this size takes a millisecond or two. */

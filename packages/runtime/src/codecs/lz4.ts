@@ -2,7 +2,7 @@
 // them: written with independent blocks of 64 KiB and no checksum but the header's, which leaves
 // out the magic number (KIP-57). Read with everything the format has, except dictionaries.
 
-import type { PooledBuffer } from "../buffer-pool.js";
+import type { PooledBuffer } from "../pools/buffer-pool.js";
 import { kernelFailure, malformed, tooLarge } from "./codec-errors.js";
 import { readUint32, writeUint32 } from "./little-endian.js";
 import type { Steps } from "./steps.js";

@@ -4,7 +4,7 @@
 // A block is its content's length as a varint, and then elements. The declared length is checked
 // against what the elements can give before anything is allocated.
 
-import type { PooledBuffer } from "../buffer-pool.js";
+import type { PooledBuffer } from "../pools/buffer-pool.js";
 import { viewOf } from "./byte-copier.js";
 import { kernelFailure, malformed, tooLarge } from "./codec-errors.js";
 import { RESUME_AT } from "./kernels/layout.js";

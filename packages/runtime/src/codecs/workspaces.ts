@@ -1,8 +1,8 @@
 // The memory in which the kernels work. A job has a workspace to itself, so it may pause. Workspaces
 // are reused, because fresh memory costs about as much as decompressing LZ4 into it.
 
-import type { PooledBuffer } from "../buffer-pool.js";
 import { ComputeError } from "../compute.js";
+import type { PooledBuffer } from "../pools/buffer-pool.js";
 import type * as kernels from "./kernels/index.js";
 import { DATA_AT, MARGIN_BYTES } from "./kernels/layout.js";
 import type { Steps } from "./steps.js";

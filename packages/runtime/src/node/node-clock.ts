@@ -3,8 +3,8 @@
 // because they often outlive the request that has started them.
 
 import type { Clock } from "../clock.js";
-import { startLongTimer } from "../long-timer.js";
-import { sleepOn } from "../sleep.js";
+import { startLongTimer } from "../timing/long-timer.js";
+import { sleepOn } from "../timing/sleep.js";
 import { background } from "./node-contexts.js";
 import {
   clearTimeout,

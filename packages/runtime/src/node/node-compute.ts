@@ -2,10 +2,10 @@
 
 import { createCipheriv, createDecipheriv, createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
-import type { PooledBuffer } from "../buffer-pool.js";
 import { aes256GcmOf } from "../codecs/aes-gcm.js";
 import { tooLarge } from "../codecs/codec-errors.js";
 import type { CompressionCodec, ServerCompute } from "../compute.js";
+import type { PooledBuffer } from "../pools/buffer-pool.js";
 import { lz4, snappy } from "./compression/block-codecs.js";
 import { type Codec, unpooled } from "./compression/codec.js";
 import { gzip } from "./compression/gzip.js";

@@ -1,7 +1,7 @@
 // Randomness from the operating system's cryptographic source.
 
 import { randomFillSync } from "node:crypto";
-import { createPooledRandom } from "../pooled-random.js";
+import { createPooledRandom } from "../pools/pooled-random.js";
 import type { Random } from "../random.js";
 
 export function createNodeRandom(): Random {

@@ -1,7 +1,7 @@
 // A simulated machine: its disk and its clocks, which stay, and the process on it, which comes and
 // goes.
 
-import { waitingForHeldFiles } from "../held-files.js";
+import { waitingForHeldFiles } from "../files/held-files.js";
 import {
   type HttpResponse,
   type Logger,

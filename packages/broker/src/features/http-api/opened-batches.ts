@@ -10,7 +10,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../partitions/appending/compressed-contents.js";
 
 /** The cache has room for the largest batch. */
 const KEPT_BYTES_MAX = DECOMPRESSED_BYTES_MAX;

@@ -12,7 +12,7 @@ import { SchemaImport } from "@millrace/schema-registry";
 import type { Needs } from "../../broker-services.js";
 import { json } from "../../http/responses.js";
 import { operationRoute, type Route } from "../../http/route.js";
-import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../partitions/partition.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { clusterResource, topicResource } from "../../requests/authorization.js";

@@ -6,7 +6,7 @@ import { SCHEMAS_TOPIC } from "@millrace/controller/internal";
 import { readBatch } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { SchemaImport } from "@millrace/schema-registry";
-import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../partitions/appending/compressed-contents.js";
 import { demandFeature } from "../../util/missing-feature.js";
 import type { PlannedTopic } from "../feature-state.js";
 import type { RegistryShares } from "./shared.js";

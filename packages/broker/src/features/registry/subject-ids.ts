@@ -4,8 +4,8 @@
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import { RegistryError } from "@millrace/schema-registry";
-import type { SubjectLookup } from "../../partitions/schema-check.js";
-import type { SchemaId } from "../../partitions/schema-ids.js";
+import type { SubjectLookup } from "../../partitions/appending/schema-check.js";
+import type { SchemaId } from "../../partitions/appending/schema-ids.js";
 import { setNewest } from "../../util/set-newest.js";
 import { within } from "../../util/within.js";
 import type { RegistryHost } from "./registry-host.js";

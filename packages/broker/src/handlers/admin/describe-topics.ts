@@ -5,7 +5,7 @@ import { copyOf, readOnlyReason, roundsOf, visibleTopic } from "@millrace/contro
 import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
-import { evictionWaitOf } from "../../partitions/eviction-wait.js";
+import { evictionWaitOf } from "../../partitions/log-life/eviction-wait.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";

@@ -2,7 +2,7 @@
 
 import { givenSetting } from "@millrace/controller/internal";
 import type { Needs } from "../../broker-services.js";
-import type { LogProblem } from "../../partitions/log-removals.js";
+import type { LogProblem } from "../../partitions/log-life/log-removals.js";
 import { within } from "../../util/within.js";
 
 type Services = Needs<"config" | "controller" | "runtime">;

@@ -2,7 +2,7 @@
 // before its append: for the partition's log, or for the transaction coordinator. Later batches for
 // that partition then wait behind it. Batches for other partitions do not.
 
-import type { Sender } from "../../partitions/sender.js";
+import type { Sender } from "../../partitions/appending/sender.js";
 import { type PartitionName, partitionKey } from "../../util/partition-map.js";
 
 /** For each connection and partition: settles when the last waiting batch has had its turn. */

@@ -29,7 +29,7 @@ import {
 import { encodeDuplicates } from "@millrace/protocol/internal";
 import type { FlushWaiter } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
-import type { Acks, Appended, AppendRequest } from "../../partitions/appender.js";
+import type { Acks, Appended, AppendRequest } from "../../partitions/appending/appender.js";
 import type { Durability, Partition } from "../../partitions/partition.js";
 import type { IdSender } from "../../partitions/record-ids/id-sender.js";
 import type { Call } from "../../requests/operation.js";

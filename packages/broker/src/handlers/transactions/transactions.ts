@@ -3,9 +3,9 @@
 import { isMillraceError, MillraceError, readBatchHeader } from "@millrace/protocol";
 import { type ListedTransaction, oldest } from "@millrace/transactions";
 import type { Needs } from "../../broker-services.js";
-import type { AppendRequest } from "../../partitions/appender.js";
+import type { AppendRequest } from "../../partitions/appending/appender.js";
 import type { Partition } from "../../partitions/partition.js";
-import { hasJoined, isTransactional } from "../../partitions/transaction-records.js";
+import { hasJoined, isTransactional } from "../../partitions/producers/transaction-records.js";
 import { clusterResource, groupResource, onCluster } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";

@@ -11,7 +11,7 @@ import {
 } from "@millrace/protocol";
 import { joined, turnMarkIntoCopy, withPayload } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
-import { DECOMPRESSED_BYTES_MAX } from "../compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../appending/compressed-contents.js";
 import { type IdRecord, idRecordsOf } from "./id-record.js";
 
 export const unpack = (bytes: Uint8Array, compute: Compute): RecordBatch | Promise<RecordBatch> =>

@@ -1,6 +1,6 @@
 // One compression format, as Node's `Compute` uses it.
 
-import type { PooledBuffer } from "../../buffer-pool.js";
+import type { PooledBuffer } from "../../pools/buffer-pool.js";
 
 /** The methods mean what `Compute`'s do. */
 export interface Codec {

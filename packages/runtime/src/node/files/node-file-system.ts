@@ -10,7 +10,7 @@ import type {
   FileSystem,
   OpenMode,
 } from "../../file-system.js";
-import { waitingForHeldFiles } from "../../held-files.js";
+import { waitingForHeldFiles } from "../../files/held-files.js";
 import { errnoOf, toFileError } from "../file-errors.js";
 import { setTimeout } from "../real-time.js";
 import { lockDirectory } from "./directory-lock.js";

@@ -2,7 +2,6 @@
 
 import type { IncomingMessage } from "node:http";
 import type { createConnection, Socket, TcpNetConnectOpts } from "node:net";
-import type { BufferPool } from "../../buffer-pool.js";
 import { frameLimitOf } from "../../deprecated.js";
 import { printable } from "../../logger.js";
 import {
@@ -13,6 +12,7 @@ import {
   type Network,
   SUB_PROTOCOL,
 } from "../../network.js";
+import type { BufferPool } from "../../pools/buffer-pool.js";
 import { webSocketUrlProblem } from "../../websocket-url.js";
 import { errnoOf } from "../file-errors.js";
 import { clearTimeout, setTimeout } from "../real-time.js";

@@ -5,7 +5,6 @@
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { BufferPool } from "../../buffer-pool.js";
 import { frameLimitOf } from "../../deprecated.js";
 import {
   type Listener,
@@ -14,6 +13,7 @@ import {
   SUB_PROTOCOL,
   type UpgradeRefusal,
 } from "../../network.js";
+import type { BufferPool } from "../../pools/buffer-pool.js";
 import { malformedRequest, refuse, toHttpRequest } from "../http/http-answers.js";
 import { HttpExchanges } from "../http/http-exchanges.js";
 import { clearInterval, clearTimeout, monotonicMs, setInterval, setTimeout } from "../real-time.js";

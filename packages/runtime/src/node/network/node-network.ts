@@ -1,7 +1,7 @@
 // Node's network: WebSockets by ws, on node:http.
 
-import { BufferPool } from "../../buffer-pool.js";
 import type { ListeningNetwork } from "../../network.js";
+import { BufferPool } from "../../pools/buffer-pool.js";
 import { nodeContexts } from "../node-contexts.js";
 import { assertUsable } from "../tls/tls-dial.js";
 import type { TlsTrust } from "../tls/tls-trust.js";

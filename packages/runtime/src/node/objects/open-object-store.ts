@@ -1,7 +1,7 @@
 // Turns a URL and the environment into an object store.
 
 import { fileURLToPath } from "node:url";
-import { DirectoryObjectStore } from "../../directory-object-store.js";
+import { DirectoryObjectStore } from "../../files/directory-object-store.js";
 import { checkPrefix, type ObjectStore, ObjectStoreError } from "../../object-store.js";
 import type { AbortSignalLike } from "../../platform.js";
 import { nodeFileSystem } from "../files/node-file-system.js";

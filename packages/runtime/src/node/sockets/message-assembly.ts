@@ -1,7 +1,7 @@
 // Puts a message together from the bytes of a socket, whose length was announced before: into
 // memory of its own, or of a pool that gets it back. A mere claim takes little memory. Pure.
 
-import type { BufferPool } from "../../buffer-pool.js";
+import type { BufferPool } from "../../pools/buffer-pool.js";
 
 /** The least memory that is taken for a message whose bytes are yet to come. */
 const FIRST_BYTES = 4_096;

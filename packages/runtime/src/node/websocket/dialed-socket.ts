@@ -4,8 +4,8 @@
 // any socket.
 
 import { connect, type Socket } from "node:net";
-import type { BufferPool } from "../../buffer-pool.js";
 import type { ConnectionEvents } from "../../network.js";
+import type { BufferPool } from "../../pools/buffer-pool.js";
 import { messageMemory } from "../sockets/bytes.js";
 import { FrameSplitter } from "./frame-splitter.js";
 

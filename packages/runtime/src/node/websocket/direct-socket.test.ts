@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, Socket } from "node:net";
 import { promisify } from "node:util";
 import { afterEach, describe, expect, it } from "vitest";
-import { BufferPool } from "../../buffer-pool.js";
+import { BufferPool } from "../../pools/buffer-pool.js";
 import { createScratch } from "../sockets/own-socket.js";
 import { DirectSocket } from "./direct-socket.js";
 

@@ -5,7 +5,7 @@
 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { BufferPool } from "../../buffer-pool.js";
+import type { BufferPool } from "../../pools/buffer-pool.js";
 import { messageMemory } from "../sockets/bytes.js";
 import { ownSocket } from "../sockets/own-socket.js";
 import { FrameSplitter } from "./frame-splitter.js";

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import * as ws from "ws";
-import { BufferPool } from "../../buffer-pool.js";
+import { BufferPool } from "../../pools/buffer-pool.js";
 import { FrameSplitter } from "./frame-splitter.js";
 
 /** Exported by ws, though not by its types. */

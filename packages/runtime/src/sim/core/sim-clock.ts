@@ -2,7 +2,7 @@
 // drifts), and the view of them that one process gets, with its timers.
 
 import type { AbortSignalLike, Clock, Timer } from "../../index.js";
-import { sleepOn } from "../../sleep.js";
+import { sleepOn } from "../../timing/sleep.js";
 import type { EventOwner } from "./event-queue.js";
 import { grainMs, roundDownToGrain, roundUpToGrain } from "./scheduler.js";
 import type { World } from "./world.js";

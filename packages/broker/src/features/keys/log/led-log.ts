@@ -13,7 +13,7 @@ import {
 } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { isCompacted } from "@millrace/storage";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { WholeSlice } from "../../../partitions/whole-log.js";
 import type { BatchFacts } from "./key-records.js";

@@ -2,9 +2,9 @@
 
 import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
 import { type NodeId, reasonOf } from "@millrace/protocol";
-import { InternalProducer } from "../../../partitions/internal-producer.js";
 import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js";
 import type { Partition } from "../../../partitions/partition.js";
+import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
 import { hasSlept } from "../../../util/has-slept.js";
 import { within } from "../../../util/within.js";
 import { isCopying } from "../phases.js";

@@ -3,7 +3,7 @@
 
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Partition } from "../../../partitions/partition.js";
-import { writeMarker } from "../../../partitions/transaction-records.js";
+import { writeMarker } from "../../../partitions/producers/transaction-records.js";
 
 /** No coordinator of this cluster has decided the outcome. */
 const END = { keepsEpoch: true, coordinatorEpoch: 0, decidedAt: -1 };

@@ -5,7 +5,7 @@
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 import { groupBy } from "../../../util/group-by.js";
 import { partitionKey } from "../../../util/partition-map.js";

@@ -4,7 +4,7 @@ import type { TopicImage } from "@millrace/controller";
 import type { MirroredTopic } from "@millrace/controller/internal";
 import { type BatchHeader, batchHeaders, isCommitMarker, readBatch } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { COMMITTED, type Isolation, STORED } from "../../../partitions/partition.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
 

@@ -13,7 +13,7 @@ import {
   type NodeId,
   readBatchHeader,
 } from "@millrace/protocol";
-import { appendCopies } from "../../../partitions/append-copies.js";
+import { appendCopies } from "../../../partitions/appending/append-copies.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { demandSuccess } from "../../cluster-requests.js";
 import { isCopying } from "../phases.js";

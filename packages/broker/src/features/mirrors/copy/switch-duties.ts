@@ -4,7 +4,7 @@
 import { type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import { trim } from "../../../handlers/records/delete-records.js";
-import { appendCopies } from "../../../partitions/append-copies.js";
+import { appendCopies } from "../../../partitions/appending/append-copies.js";
 import { type Partition, STORED } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
 import { Problems } from "../problems.js";

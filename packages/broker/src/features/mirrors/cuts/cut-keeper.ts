@@ -2,7 +2,7 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import { topicsAtCut } from "../../../cuts/stored-cut.js";
-import type { RewindPoint } from "../../../partitions/log-holds.js";
+import type { RewindPoint } from "../../../partitions/log-life/log-holds.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { Problems } from "../problems.js";
 import { topicsOf } from "../topics.js";

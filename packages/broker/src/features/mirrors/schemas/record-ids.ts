@@ -4,7 +4,7 @@
 import { batchHeaders, type DecodedRecord, isMillraceError, readBatch } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 
-import { idHeaders, idOf, type SchemaId } from "../../../partitions/schema-ids.js";
+import { idHeaders, idOf, type SchemaId } from "../../../partitions/appending/schema-ids.js";
 
 export type { SchemaId };
 

@@ -3,7 +3,7 @@
 import { batchHeaders, isMillraceError, readBatch } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import type { TimestampOffset } from "@millrace/storage";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { PlacedBlock } from "../backups/blocks.js";
 import type { TierReader } from "./tier-reader.js";

@@ -4,8 +4,8 @@ import { batchHeaders, type ProducerId, transactionMarker } from "@millrace/prot
 import { patchProducerId } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/runtime/internal";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
-import { appendCopies } from "../../../partitions/append-copies.js";
-import { InternalProducer } from "../../../partitions/internal-producer.js";
+import { appendCopies } from "../../../partitions/appending/append-copies.js";
+import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
 import { endOf, entriesOf, isAtCut, type Part, readIntact } from "./part.js";
 
 const PRODUCER_IDS = 2 ** 53;

@@ -14,10 +14,10 @@ import {
 import { idTokenOf, RECORD_ID_HEADER, scheduleIdOf } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/runtime/internal";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
-import { Admission } from "../../../partitions/admission.js";
-import { InternalProducer } from "../../../partitions/internal-producer.js";
+import { Admission } from "../../../partitions/appending/admission.js";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
-import type { ProducerIds } from "../../../partitions/producer-ids.js";
+import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
+import type { ProducerIds } from "../../../partitions/producers/producer-ids.js";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { within } from "../../../util/within.js";
 import {

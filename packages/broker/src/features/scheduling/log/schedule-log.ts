@@ -36,10 +36,10 @@ import {
 } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
 import { retry, stallReport } from "@millrace/runtime/internal";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
-import { InternalProducer } from "../../../partitions/internal-producer.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
+import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { type CheckpointPage, checkpointKind, pageIn, storedForm } from "./checkpoint.js";
 import type { EntryHead, NewRecord } from "./entry.js";

@@ -12,7 +12,7 @@ import {
 import { createTextDecoder } from "@millrace/runtime";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { STORED } from "../../../partitions/partition.js";
 import type { Switch } from "../../feature-state.js";
 import type { OwnSchedule } from "./own-schedule.js";

@@ -20,7 +20,7 @@ import {
   tokenOf,
 } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
-import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { openEnvelope } from "../log/entry.js";
 import { finishedOffsetOf } from "../log/schedule-log.js";

@@ -20,7 +20,7 @@ import {
   RECORD_ID_BYTES_MAX,
   SCHEDULED_TOPIC,
 } from "@millrace/protocol/internal";
-import { Admission } from "../../../partitions/admission.js";
+import { Admission } from "../../../partitions/appending/admission.js";
 import { demandPlacement } from "../../../partitions/names/key-placement.js";
 import type { Access } from "../../../security/access.js";
 import { ownHeaders } from "../delivery/delivered-form.js";

@@ -1,0 +1,82 @@
+// A queue as an object in the metadata: the topics that it subscribes to, and those that it has created
+// (ADR 49). A queue without a row covers the topics in which it has a position, as it does in an
+// earlier release, so such a release may ignore the table.
+
+import { array, type Infer, map, text } from "@millrace/protocol";
+import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
+import { queuesRequirement } from "../../image/feature-marks.js";
+import type { MetadataImage } from "../../image/metadata-image.js";
+import { json, storedTable } from "../../image/stored-table.js";
+import { type CommandOutcome, refusal } from "../command.js";
+
+/** Every node keeps all rows in memory. */
+const QUEUES_MAX = 20_000;
+/** A queue with more subscriptions gets the pattern of all topics in their place. */
+const SUBSCRIPTIONS_MAX = 32;
+
+const queueSchema = map({
+  /** The names and the patterns of topics. Empty until the queue's group exists. */
+  subscriptions: array(text()),
+  /** Only these topics may be deleted with the queue. A later topic of the same name has another id. */
+  createdTopicIds: array(text()),
+});
+
+export type QueueObject = Infer<typeof queueSchema>;
+
+/** By group id. */
+export const queueObjects = storedTable({
+  ...queuesRequirement,
+  resource: "queue-objects",
+  rows: json(queueSchema),
+  isRestored: true,
+});
+
+/** Adds to a queue's object. Deleted topics leave it, and an empty object is deleted. */
+export interface QueueChange extends Partial<QueueObject> {
+  readonly groupId: string;
+  /** The group is gone, so its subscriptions end. */
+  readonly isDeleted?: boolean;
+}
+
+/** Returns the object after the change: null if it is deleted, and undefined if it stays as it is. */
+export function changedQueue(
+  image: MetadataImage,
+  change: QueueChange,
+): QueueObject | null | undefined {
+  const before = queueObjects.get(image, change.groupId) ?? null;
+  const joined = (field: keyof QueueObject): string[] => [
+    ...new Set([...(before?.[field] ?? []), ...(change[field] ?? [])]),
+  ];
+  const all = change.isDeleted === true ? [] : joined("subscriptions");
+  const subscriptions = all.length > SUBSCRIPTIONS_MAX || all.includes("*") ? ["*"] : all;
+  const createdTopicIds = joined("createdTopicIds").filter((id) => image.topicsById.has(id));
+  const after =
+    subscriptions.length + createdTopicIds.length === 0 ? null : { subscriptions, createdTopicIds };
+  return JSON.stringify(after) === JSON.stringify(before) ? undefined : after;
+}
+
+export function alterQueue(
+  image: MetadataImage,
+  change: QueueChange,
+): CommandOutcome<Record<string, never>> {
+  const { groupId } = change;
+  if (groupId === "" || groupId.length > GROUP_ID_LENGTH_MAX) {
+    return refusal("INVALID_REQUEST", `a group id has 1 to ${GROUP_ID_LENGTH_MAX} characters`);
+  }
+  const after = changedQueue(image, change);
+  if (
+    after &&
+    !queueObjects.has(image, groupId) &&
+    (queueObjects.stored(image)?.size ?? 0) >= QUEUES_MAX
+  ) {
+    return refusal(
+      "POLICY_VIOLATION",
+      `the metadata holds at most ${QUEUES_MAX} queues; delete some`,
+    );
+  }
+  return {
+    ok: true,
+    records: after === undefined ? [] : [queueObjects.record(groupId, after)],
+    response: {},
+  };
+}

@@ -1,0 +1,105 @@
+// The configurations of share groups.
+
+import { GROUP_ID_LENGTH_MAX, pasteable } from "@millrace/protocol/internal";
+import {
+  configuredGroups,
+  type GroupConfigKey,
+  groupConfig,
+  groupConfigKeys,
+  groupConfigs,
+  isLimitKey,
+  limitedTopicOf,
+} from "../../image/group-config.js";
+import type { MetadataImage } from "../../image/metadata-image.js";
+import type { MetadataRecord } from "../../image/metadata-record.js";
+import { type CommandOutcome, failure, type ItemResult, refusal } from "../command.js";
+
+/** Every node keeps all configurations in memory. */
+const RESOURCES_MAX = 200_000;
+
+const keys: ReadonlyMap<string, GroupConfigKey> = new Map(Object.entries(groupConfigKeys));
+
+export interface AlterGroupConfigRequest {
+  readonly groupId: string;
+  /** A null value deletes the entry. */
+  readonly changes: readonly { readonly key: string; readonly value: string | null }[];
+  readonly validateOnly: boolean;
+}
+
+/** Applies all changes, or none. */
+export function alterGroupConfig(
+  image: MetadataImage,
+  { changes, groupId, validateOnly }: AlterGroupConfigRequest,
+): CommandOutcome<Record<string, never>> {
+  if (groupId === "" || groupId.length > GROUP_ID_LENGTH_MAX) {
+    return refusal("INVALID_REQUEST", `a group id has 1 to ${GROUP_ID_LENGTH_MAX} characters`);
+  }
+  const before = groupConfig(image, groupId);
+  if (before === undefined && image.configs.size >= RESOURCES_MAX) {
+    return refusal("POLICY_VIOLATION", "too many groups have configurations; delete some entries");
+  }
+  const records: MetadataRecord[] = [];
+  for (const { key, value } of changes) {
+    const known = keys.get(key);
+    if (value !== null && known === undefined) {
+      const names = [...keys.keys()].join(", ");
+      return refusal("INVALID_CONFIG", `unknown group configuration ${key}; there are ${names}`);
+    }
+    if (value !== null && known?.accepts(value) === false) {
+      return refusal("INVALID_CONFIG", `${key}: expected ${known.expected}, not "${value}"`);
+    }
+    if (value !== (before?.get(key) ?? null)) {
+      records.push(groupConfigs.of(groupId).record(key, value));
+    }
+  }
+  const problem = limitProblem(image, groupId, changes);
+  return problem === undefined
+    ? { ok: true, records: validateOnly ? [] : records, response: {} }
+    : refusal("INVALID_CONFIG", problem);
+}
+
+/** Only the leader of a single partition sees all running jobs. A limit can always be removed. */
+function limitProblem(
+  image: MetadataImage,
+  groupId: string,
+  changes: AlterGroupConfigRequest["changes"],
+): string | undefined {
+  if (!changes.some(({ key, value }) => isLimitKey(key) && value !== null && value !== "0")) {
+    return undefined;
+  }
+  const after = new Map(groupConfig(image, groupId));
+  for (const { key, value } of changes) {
+    if (value === null) {
+      after.delete(key);
+    } else {
+      after.set(key, value);
+    }
+  }
+  const topic = limitedTopicOf(groupId, after);
+  const count = topic === undefined ? 0 : (image.topicsByName.get(topic)?.partitions.length ?? 0);
+  return count > 1
+    ? `a limit of running jobs needs a queue of one partition, but topic ${topic} has ${count}; use a topic with one partition, or a rate limit`
+    : undefined;
+}
+
+/**
+ * Returns a function that says why a queue's limit forbids more partitions for a topic. A mirror may
+ * add them anyway, because it copies the end of the limit only afterwards.
+ */
+export function limitedTopics(
+  image: MetadataImage,
+  { isMirror }: { readonly isMirror?: boolean | undefined },
+): (topic: string) => ItemResult | undefined {
+  const groups = new Map(
+    Array.from(configuredGroups(image), (id) => [limitedTopicOf(id, groupConfig(image, id)), id]),
+  );
+  return (topic) => {
+    const groupId = groups.get(topic);
+    return groupId === undefined || isMirror === true
+      ? undefined
+      : failure(
+          "POLICY_VIOLATION",
+          `topic ${topic} must keep one partition, because queue ${groupId} limits its running jobs. Remove the limits first: ${pasteable`millrace queues limit ${groupId} --max-running none --max-running-per-key none`}`,
+        );
+  };
+}

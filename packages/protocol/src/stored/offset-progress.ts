@@ -1,0 +1,18 @@
+// The encoding of the progress that a consumer commits with an offset. Only consumers and tools
+// read it.
+
+import { checkedItem, encodeCbor } from "../cbor/codec.js";
+import { offsetProgress } from "../messages/groups.js";
+import type { Infer } from "../schema.js";
+
+export type OffsetProgress = Infer<typeof offsetProgress>;
+
+/** @throws MillraceError `INVALID_ARGUMENT` when a number does not fit. */
+export function encodeOffsetProgress(progress: OffsetProgress): Uint8Array {
+  return encodeCbor(progress, offsetProgress);
+}
+
+/** @throws ProtocolError `INVALID_REQUEST` when the bytes hold something else. */
+export function decodeOffsetProgress(bytes: Uint8Array): OffsetProgress {
+  return checkedItem(bytes).as(offsetProgress, "progress");
+}
