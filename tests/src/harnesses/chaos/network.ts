@@ -3,7 +3,7 @@
 
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import type { Place } from "../../support/process/cluster-processes.js";
+import type { BrokerHost } from "../../support/process/cluster-processes.js";
 
 const execute = promisify(execFile);
 const NOBODY = "02:00:00:00:00:01";
@@ -48,7 +48,7 @@ export class MachineNetwork {
     return network;
   }
 
-  get places(): readonly Place[] {
+  get places(): readonly BrokerHost[] {
     return this.#machines.map((machine) => ({
       address: addressOf(machine),
       through: ["nsenter", `--net=/run/netns/${nameOf(machine)}`],

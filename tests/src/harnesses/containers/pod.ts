@@ -8,7 +8,7 @@ import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import type { Place } from "../../support/process/cluster-processes.js";
+import type { BrokerHost } from "../../support/process/cluster-processes.js";
 import { inProject, type Probe, type StatefulSetSpec } from "./chart.js";
 
 const execute = promisify(execFile);
@@ -17,7 +17,7 @@ const LOG_CHARACTERS_MAX = 4_000;
 export interface PodOptions {
   readonly name: string;
   readonly spec: StatefulSetSpec["template"]["spec"];
-  readonly place: Place;
+  readonly place: BrokerHost;
   readonly environment: Readonly<Record<string, string>>;
   /** The file that the pod sees as /etc/resolv.conf. */
   readonly resolverFile: string;

@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Place } from "../../support/process/cluster-processes.js";
+import type { BrokerHost } from "../../support/process/cluster-processes.js";
 import { addressOf, MachineNetwork } from "../chaos/network.js";
 import { environmentOf, type Manifest, NAMESPACE, type StatefulSetSpec } from "./chart.js";
 import { cached, serveNames } from "./dns.js";
@@ -31,13 +31,13 @@ export class StatefulSet {
   /** The cluster secret that new pods get. */
   secret = randomBytes(32).toString("hex");
   readonly #directory: string;
-  readonly #places: readonly Place[];
+  readonly #places: readonly BrokerHost[];
   readonly #publishesUnreadyPods: boolean;
   #spec: StatefulSetSpec;
   #createdPods = 0;
   #serviceTurn = 0;
 
-  private constructor(directory: string, places: readonly Place[], manifest: Manifest) {
+  private constructor(directory: string, places: readonly BrokerHost[], manifest: Manifest) {
     this.#directory = directory;
     this.#places = places;
     this.#spec = manifest.statefulSet;

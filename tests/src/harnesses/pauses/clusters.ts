@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
-import { ClusterProcesses, type Place } from "../../support/process/cluster-processes.js";
+import { type BrokerHost, ClusterProcesses } from "../../support/process/cluster-processes.js";
 import type { Machine } from "../chaos/network.js";
 import { type Command, run } from "../kafka-matrix/install.js";
 import type { Progress } from "../sim/liveness/progress.js";
@@ -15,7 +15,7 @@ import { PARTITIONS, type Stop, startSdkUsers } from "./users.js";
 
 export interface Site {
   readonly directory: string;
-  readonly places: readonly Place[];
+  readonly places: readonly BrokerHost[];
   readonly progress: Progress;
 }
 
@@ -62,7 +62,7 @@ export async function startMillrace({
 const [KAFKA_PORT, KAFKA_CONTROLLER_PORT] = [9092, 9093];
 
 /** Kafka syncs before it acknowledges, as Millrace does. All its timeouts are the defaults. */
-function kafkaProperties(places: readonly Place[], index: number): string {
+function kafkaProperties(places: readonly BrokerHost[], index: number): string {
   const voters = places.map(({ address }, at) => `${at + 1}@${address}:${KAFKA_CONTROLLER_PORT}`);
   const address = places[index]?.address;
   const properties = {

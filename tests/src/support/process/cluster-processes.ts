@@ -6,7 +6,7 @@ import { BrokerProcess, type BrokerProcessOptions } from "./broker-process.js";
 import { freePorts } from "./ports.js";
 
 /** Where a broker runs, if not beside its caller on 127.0.0.1. */
-export interface Place {
+export interface BrokerHost {
   readonly address: string;
   /** As in `BrokerProcessOptions`. */
   readonly through: readonly string[];
@@ -28,7 +28,7 @@ export interface ClusterProcessesOptions {
   /** The CLI of their first start, as in `BrokerProcessOptions`. */
   readonly cli?: string;
   /** One for each broker. */
-  readonly places?: readonly Place[];
+  readonly places?: readonly BrokerHost[];
   /** Each broker's log goes on in a file there. */
   readonly logDirectory?: string;
   /** As in `BrokerProcessOptions`. */

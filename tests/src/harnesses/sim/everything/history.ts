@@ -7,7 +7,7 @@ import type { Stored } from "../mirrors/site.js";
 import { demand, type Fork, type Guarantee } from "./guarantees.js";
 import { resultOf } from "./results.js";
 
-interface Place {
+interface LogPosition {
   readonly partition: number;
   readonly offset: number;
 }
@@ -21,12 +21,12 @@ export interface Entry {
   /** Infinity without an acknowledgement. */
   acknowledgedAtMs: number;
   /** Known from the acknowledgement, or from the first look at the log. */
-  place?: Place | undefined;
+  place?: LogPosition | undefined;
   /** The reason why the log must not have the record. */
   absence?: "refused" | "lost" | "deleted";
 }
 
-const nameOf = ({ offset, partition }: Place): string => `${partition}@${offset}`;
+const nameOf = ({ offset, partition }: LogPosition): string => `${partition}@${offset}`;
 
 export class History {
   readonly topic: string;
@@ -57,7 +57,7 @@ export class History {
   /** Notes a send and its outcome. A failure is no violation: faults and promotions cause some. */
   async track(
     { key = null, value }: { readonly key?: string | null; readonly value: string },
-    outcome: Promise<Place | undefined>,
+    outcome: Promise<LogPosition | undefined>,
   ): Promise<void> {
     const entry: Entry = {
       value,

@@ -1,6 +1,6 @@
 // The entries of the ledger: what users did, and what they were told.
 
-export interface Place {
+export interface LogPosition {
   readonly partition: number;
   readonly offset: number;
 }
@@ -22,7 +22,7 @@ export interface Sending {
 
 export interface Acknowledgement {
   readonly kind: "acknowledged";
-  readonly place?: Place | undefined;
+  readonly place?: LogPosition | undefined;
   /** The result says that the id is taken. */
   readonly duplicate?: boolean | undefined;
   /** The result says that the id's record has another value. */
@@ -79,7 +79,7 @@ export interface Period {
 }
 
 /** A record that a reader got. */
-export interface Delivered extends Place {
+export interface Delivered extends LogPosition {
   readonly key: string | null;
   readonly value: string | null;
   readonly timestamp: number;
@@ -88,7 +88,7 @@ export interface Delivered extends Place {
 }
 
 /** A worker's notice that it has skipped an expired record, with the time of the worker's clock. */
-export interface Expiry extends Place {
+export interface Expiry extends LogPosition {
   readonly timestamp: number;
 }
 
@@ -105,7 +105,7 @@ export class Page {
   readonly handled = new Set<string | null>();
   readonly expiries: Expiry[] = [];
   /** The last place at which a reader has seen each value. */
-  readonly places = new Map<string | null, Place>();
+  readonly places = new Map<string | null, LogPosition>();
   /** The schedule's runs that the first judgement saw. */
   earlierRuns: ReadonlySet<number> | undefined;
   deletedAtMs = Number.NEGATIVE_INFINITY;

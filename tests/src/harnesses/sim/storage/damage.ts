@@ -221,7 +221,7 @@ export function damageWhileRunning(tools: DamageTools, model: ModelLog): boolean
   return true;
 }
 
-interface Place {
+interface DamagedSpot {
   readonly model: ModelLog;
   readonly path: string;
   readonly batch: ModelBatch;
@@ -231,7 +231,7 @@ interface Place {
   readonly isFollowed: boolean;
 }
 
-function change(tools: DamageTools, place: Place, isZeroed: boolean): void {
+function change(tools: DamageTools, place: DamagedSpot, isZeroed: boolean): void {
   const { disk, random } = tools;
   const { model, path, batch, position } = place;
   const at = random.below(batch.bytes.length);
@@ -251,11 +251,11 @@ function change(tools: DamageTools, place: Place, isZeroed: boolean): void {
 }
 
 /** Where the model's live batches lie on the disk, as far as they are there unharmed. */
-function placesOf({ disk }: DamageTools, model: ModelLog): Place[] {
+function placesOf({ disk }: DamageTools, model: ModelLog): DamagedSpot[] {
   const paths = disk
     .paths()
     .filter((path) => path.includes(`/${model.name}/`) && /\/\d{20}\.log$/.test(path));
-  const places: Place[] = [];
+  const places: DamagedSpot[] = [];
   for (const [index, path] of paths.entries()) {
     const base = Number(path.slice(-24, -4));
     const content = disk.peek(path);

@@ -5,7 +5,7 @@
 import type { DecodedRecord, Offset } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
 import type { ScheduleLog } from "../log/schedule-log.js";
-import type { Place, WaitingRecords } from "../waiting/waiting-records.js";
+import type { DuePosition, WaitingRecords } from "../waiting/waiting-records.js";
 
 /** The most records that are read ahead, as a share of the index. */
 const AHEAD_SHARE = 1 / 32;
@@ -15,7 +15,7 @@ const KEEP_MS = 30_000;
 export interface PageQuery {
   isWanted(section: number): boolean;
   readonly limit: number;
-  readonly after: Place | undefined;
+  readonly after: DuePosition | undefined;
 }
 
 interface ReadAhead<Preview> {
@@ -76,7 +76,7 @@ export class Listing<Preview> {
   }
 
   /** Only a page that continues the last read doubles it, so a single page costs no more. */
-  #aheadCount(after: Place | undefined): number {
+  #aheadCount(after: DuePosition | undefined): number {
     const ahead = this.#ahead;
     if (ahead === undefined || after === undefined) {
       return 0;

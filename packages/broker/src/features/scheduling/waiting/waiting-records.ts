@@ -17,7 +17,7 @@ export interface WaitingRecord {
   readonly isLabelled: boolean;
 }
 
-export type Place = Pick<WaitingRecord, "dueAtMs" | "offset">;
+export type DuePosition = Pick<WaitingRecord, "dueAtMs" | "offset">;
 
 const REMOVED = 0;
 const CAPACITY_MIN = 64;
@@ -25,7 +25,7 @@ const GROWTH = 1.5;
 /** The share of entries that a page may scan, because they came after the last sort. */
 const UNSORTED_SHARE = 1 / 16;
 
-const precedes = (a: Place, b: Place): boolean =>
+const precedes = (a: DuePosition, b: DuePosition): boolean =>
   a.dueAtMs < b.dueAtMs || (a.dueAtMs === b.dueAtMs && a.offset < b.offset);
 
 export class WaitingRecords {
@@ -107,7 +107,11 @@ export class WaitingRecords {
   /**
    * Returns the first `limit` records of some sections that follow `after`, in the order of delivery.
    */
-  list(isWanted: (section: number) => boolean, limit: number, after?: Place): WaitingRecord[] {
+  list(
+    isWanted: (section: number) => boolean,
+    limit: number,
+    after?: DuePosition,
+  ): WaitingRecord[] {
     if (after !== undefined && this.#length - this.#sorted.length > this.#length * UNSORTED_SHARE) {
       this.#sorted = new Uint32Array(this.#length)
         .map((_, index) => index)
@@ -136,7 +140,7 @@ export class WaitingRecords {
   #listSorted(
     isWanted: (section: number) => boolean,
     limit: number,
-    after?: Place,
+    after?: DuePosition,
   ): WaitingRecord[] {
     const sorted = this.#sorted;
     const follows = (at: number): boolean =>
