@@ -1,10 +1,10 @@
-// npm run first-five-minutes [-- git | tarballs | all-in-one]
+// npm run verify -- first-five-minutes [git | tarballs | all-in-one]
 //
 // Installs Millrace as docs/install.md says, each way in an empty folder, and uses what was installed.
 // A broker takes the 200,000 flights of the demo through the SDK, is killed with `kill -9`, and returns
 // them once and in order. Then come the dashboard, a web page, types, Jest and bundles by esbuild.
 // Prints each command with its time. The git URL installs the last commit, not the working tree.
-// Needs a Chromium (`npm run test:browser` installs one).
+// Needs a Chromium (`npm run verify -- browser` installs one).
 
 import assert from "node:assert/strict";
 import {

@@ -4,7 +4,7 @@
 // commands, writes its files and runs its programs in an empty folder. Exit code 1 when a step fails.
 //
 // Three things differ. The port is a free one. `npm run pack` runs once for all documents. The git URL is replaced by the
-// tarball of the same package, which needs no build; `npm run first-five-minutes` installs from git itself.
+// tarball of the same package, which needs no build; `npm run verify -- first-five-minutes` installs from git itself.
 // `--tarballs` puts the separate packages in its place. With pages, only their readers run.
 // `--previous` follows the pages as the previous release had them, with today's packages.
 

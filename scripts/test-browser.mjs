@@ -1,4 +1,4 @@
-// npm run test:browser
+// npm run verify -- browser
 //
 // Sees to it that there is a Chromium, then runs the browser tests (tests/src/harnesses/browser) from the built output.
 
@@ -24,7 +24,7 @@ function install() {
 if (findChromium() === undefined && !install()) {
   process.stderr.write(
     "browser: no Chromium here. Install it (Debian, Ubuntu: sudo apt-get install chromium), or name one:\n" +
-      "  CHROMIUM_PATH=/path/to/chrome npm run test:browser\n",
+      "  CHROMIUM_PATH=/path/to/chrome npm run verify -- browser\n",
   );
   process.exit(1);
 }

@@ -1,4 +1,4 @@
-// npm run test:newest-node, npm run test:bun, npm run test:deno [-- [--release VERSION] PATH...]
+// npm run verify -- runtime node|bun|deno [--release VERSION] [PATH...]
 //
 // Runs the tests of the SDK and of what it stands on, or those at the paths, under another runtime. It comes as npm packages, into
 // a folder of its own that stays for the next run.

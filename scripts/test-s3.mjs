@@ -1,4 +1,4 @@
-// npm run test:s3
+// npm run verify -- s3
 //
 // Runs the object store's contract, the restore drill and tiered storage against SeaweedFS on
 // loopback, with its telemetry off. With arguments it runs that Node.js program in their place.

@@ -34,13 +34,24 @@ const harnesses = new Map([
   ["tour", ["../../../scripts/platforms/tour.mjs", "uses what depends on the operating system"]],
   ["windows", ["../../../scripts/platforms/windows.mjs", "takes that tour under Wine"]],
   ["installs", ["../../../scripts/platforms/installs.mjs", "installs with npm, pnpm and Yarn"]],
+  [
+    "first-five-minutes",
+    ["../../../scripts/first-five-minutes.mjs", "follows each documented install"],
+  ],
+  ["runtime", ["../../../scripts/test-runtimes.mjs", "tests the clients under node, bun or deno"]],
+  ["browser", ["../../../scripts/test-browser.mjs", "tests the SDK and the dashboard in Chromium"]],
+  ["s3", ["../../../scripts/test-s3.mjs", "tests backups and tiering on a real S3 server"]],
+  ["kafka", ["kafka-oracle/main.js", "compares the broker's responses with Apache Kafka's"]],
+  ["kafka-clients", ["kafka-matrix/main.js", "runs Kafka's clients and tools against a broker"]],
+  ["kafka-mirror", ["kafka-mirror/main.js", "mirrors from and to Apache Kafka"]],
+  ["kafka-streams", ["streams-oracle/main.js", "compares stream results with Kafka Streams'"]],
   ["kafkajs-suite", ["../../../scripts/kafkajs-suite.mjs", "runs the tests of a kafkajs checkout"]],
 ]);
 
 const usage = [
   "npm run verify -- NAME [options]",
   "",
-  ...Array.from(harnesses, ([name, [, purpose]]) => `  ${name.padEnd(18)}${purpose}`),
+  ...Array.from(harnesses, ([name, [, purpose]]) => `  ${name.padEnd(20)}${purpose}`),
   "",
   "npm run verify -- NAME --help lists the options of a harness.",
 ].join("\n");

@@ -1,4 +1,4 @@
-// npm run test:browser
+// npm run verify -- browser
 //
 // A page bundled from the SDK, in a real browser, against a real broker that is killed half way. Exit code 1 when
 // a claim does not hold.

@@ -1,4 +1,4 @@
-// npm run test:kafka-clients: runs old and new releases of Kafka's clients against Millrace, and prints
+// npm run verify -- kafka-clients: runs old and new releases of Kafka's clients against Millrace, and prints
 // the table of docs/reference/kafka-clients.md.
 
 import { commandOptions, refuse } from "../../support/command/options.js";
@@ -8,7 +8,7 @@ import { toolChecks } from "./tools.js";
 import { allCodecs, runTrial } from "./trial.js";
 
 const { only, jobs } = commandOptions(
-  "test:kafka-clients",
+  "kafka-clients",
   "Installs Kafka's clients and tools from their registries, and runs each against a broker on this machine.\nIt needs Java 17, Maven, Python 3, Go and PostgreSQL.",
   {
     only: { kind: "list", help: "names or NAME@VERSION, such as java@3.4.1,sarama,mirror-maker" },

@@ -1,4 +1,4 @@
-// npm run test:kafka-mirror
+// npm run verify -- kafka-mirror
 //
 // Migrates an application from a real Apache Kafka to Millrace, and sends a topic back. Kafka's
 // Java clients judge both sides.

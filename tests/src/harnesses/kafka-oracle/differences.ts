@@ -1,6 +1,6 @@
 // The one table of differences from Apache Kafka that the comparison allows. A row that no response
 // needs fails the comparison. docs/guides/kafka-differences.md shows the table:
-// run `npm run test:kafka -- --docs`.
+// run `npm run verify -- kafka --docs`.
 
 import type { ApiName } from "@millrace/kafka-protocol";
 import type { Json } from "./normalize.js";

@@ -7,7 +7,7 @@ export const documentationFile = new URL(
   import.meta.url,
 );
 
-const section = /(?<=<!-- npm run test:kafka -- --docs -->\n).*?(?=<!-- end -->)/s;
+const section = /(?<=<!-- npm run verify -- kafka --docs -->\n).*?(?=<!-- end -->)/s;
 
 /** Returns the page with the current table between its two markers. */
 export function withDifferences(page: string): string {

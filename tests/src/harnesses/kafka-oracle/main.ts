@@ -1,4 +1,4 @@
-// `npm run test:kafka`: sends the same scenarios to Apache Kafka and to Millrace, and compares.
+// `npm run verify -- kafka`: sends the same scenarios to Apache Kafka and to Millrace, and compares.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -9,7 +9,7 @@ import { sharedConfig, transcribeMillrace } from "./millrace.js";
 import { scenarios } from "./scenarios/index.js";
 import { readRecording, recordingFile, transcribe, writeRecording } from "./transcript.js";
 
-const usage = `usage: npm run test:kafka -- [--record | --recorded | --docs]
+const usage = `usage: npm run verify -- kafka [--record | --recorded | --docs]
   --record    also stores Kafka's responses, for the test that runs without Java
   --recorded  compares with the stored responses, and starts no Kafka
   --docs      only writes the allowed differences into docs/guides/kafka-differences.md`;

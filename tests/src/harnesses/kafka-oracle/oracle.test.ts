@@ -1,4 +1,4 @@
-// The comparison with Apache Kafka's recorded responses. `npm run test:kafka` asks Kafka itself.
+// The comparison with Apache Kafka's recorded responses. `npm run verify -- kafka` asks Kafka itself.
 
 import { readFileSync } from "node:fs";
 import { beforeAll, expect, it } from "vitest";

@@ -89,7 +89,7 @@ export const readRecording = (text: string): Recorded[] =>
       runs.map((run) => ({ scenario, run, step, api, response })),
     );
 
-/** Apache Kafka's responses, as `npm run test:kafka -- --record` wrote them. */
+/** Apache Kafka's responses, as `npm run verify -- kafka --record` wrote them. */
 export const recordingFile = new URL(
   "../../../src/harnesses/kafka-oracle/testdata/kafka.jsonl",
   import.meta.url,

@@ -1,4 +1,4 @@
-// `npm run test:kafka-streams`: runs the same cases through Kafka Streams and Millrace, and compares.
+// `npm run verify -- kafka-streams`: runs the same cases through Kafka Streams and Millrace, and compares.
 
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -11,7 +11,7 @@ import { type Case, casesOf } from "./cases.js";
 import { differenceIn, kafkaInputOf } from "./compare.js";
 import { RECORDED_ROUNDS, writeRecording } from "./recording.js";
 
-const usage = `usage: npm run test:kafka-streams -- [--record | --rounds N --from SEED]
+const usage = `usage: npm run verify -- kafka-streams [--record | --rounds N --from SEED]
   --record  also stores the results of Kafka Streams, for the test that runs without Java
   --rounds  the number of cases of each shape (default ${RECORDED_ROUNDS})
   --from    the first seed (default 1)`;

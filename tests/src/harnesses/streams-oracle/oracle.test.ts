@@ -1,4 +1,4 @@
-// The comparison with the recorded results of Kafka Streams. `npm run test:kafka-streams` asks it.
+// The comparison with the recorded results of Kafka Streams. `npm run verify -- kafka-streams` asks it.
 
 import { Streams, testStreams } from "@millrace/streams";
 import { expect, it } from "vitest";

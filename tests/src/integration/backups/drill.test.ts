@@ -1,5 +1,5 @@
 // The restore drill with real sockets, files and commands: in a directory, and under
-// `npm run test:s3` also in a real S3 server.
+// `npm run verify -- s3` also in a real S3 server.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// Tiered storage with real sockets and files: in a directory, and under `npm run test:s3` also in a
+// Tiered storage with real sockets and files: in a directory, and under `npm run verify -- s3` also in a
 // real S3 server.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

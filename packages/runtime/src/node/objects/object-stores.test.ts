@@ -1,5 +1,5 @@
 // The contract on all three stores, and S3's errors against a scripted server on loopback.
-// `npm run test:s3` adds a real S3 server.
+// `npm run verify -- s3` adds a real S3 server.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";

@@ -1,4 +1,4 @@
-// npm run test:s3 -- tests/dist/harnesses/measure/tiering/cold-read.js
+// npm run verify -- s3 tests/dist/harnesses/measure/tiering/cold-read.js
 //
 // Writes a history of more than ten times its peak size on disk, and reads it from offset 0 with
 // the SDK and Kafka's Java consumer. It compares their speed with a plain download, and a live

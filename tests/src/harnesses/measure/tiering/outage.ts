@@ -1,4 +1,4 @@
-// npm run test:s3 -- tests/dist/harnesses/measure/tiering/outage.js
+// npm run verify -- s3 tests/dist/harnesses/measure/tiering/outage.js
 //
 // Takes the S3 server away for ten minutes, while a producer writes and a reader waits for offset 0.
 
