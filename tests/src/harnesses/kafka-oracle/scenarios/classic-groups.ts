@@ -24,7 +24,7 @@ function subscription({ name }: Topic, userData: string): Uint8Array {
   return Buffer.concat([head, name, tail, userData].map((part) => Buffer.from(part as string)));
 }
 
-interface Place {
+interface Membership {
   readonly groupId: string;
   readonly topic: Topic;
   readonly groupInstanceId?: string;
@@ -36,7 +36,7 @@ class Member {
   readonly #connection: Promise<Connection>;
   name: RequestInput<"heartbeat">;
 
-  constructor(session: Session, { groupId, groupInstanceId, topic }: Place) {
+  constructor(session: Session, { groupId, groupInstanceId, topic }: Membership) {
     this.#session = session;
     this.#topic = topic;
     this.#connection = session.connect();
@@ -111,7 +111,7 @@ async function addMember(s: Session, first: Member, second: Member): Promise<voi
   joined(s, "leader rejoins", leading);
 }
 
-async function placeOf(s: Session): Promise<Place> {
+async function placeOf(s: Session): Promise<Membership> {
   return { topic: await createTopic(s, { partitions: 2 }), groupId: await coordinated(s, "group") };
 }
 
