@@ -62,10 +62,7 @@ export interface SendOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
-/**
- * This part of `bufferBytes` may be held, beside it, as memory for the next batches. A busy producer
- * keeps as much as its buffer has room for, because its backlog comes and goes in waves.
- */
+/** This part of `bufferBytes` may be held, beside it, as memory for the next batches. */
 const KEPT_BUFFERS_SHARE = 0.25;
 
 // These overloads give a wrong call one error, at the wrong field: of four or more, TypeScript reports
@@ -122,7 +119,7 @@ export class Producer implements AsyncDisposable {
     this.#space = new BufferSpace(this.#config.bufferBytes, (topic, partition, enough) =>
       this.#accumulator.heldBytes(topic, partition, enough),
     );
-    this.#buffers = new BatchBuffers(config.bufferBytes);
+    this.#buffers = new BatchBuffers(this.#config.bufferBytes * KEPT_BUFFERS_SHARE);
     const report = (batch: ProducerBatch): void => this.#batchSettled(batch);
     this.#accumulator = new Accumulator({
       isIdempotent: this.#config.idempotent,
@@ -142,7 +139,6 @@ export class Producer implements AsyncDisposable {
       accumulator: this.#accumulator,
       metrics: this.#metrics,
       isUrgent: () => this.#flushes > 0 || this.#space.waiterCount > 0,
-      onIdle: () => this.#buffers.trim(config.bufferBytes * KEPT_BUFFERS_SHARE),
     });
     this.#intake = new RecordIntake({
       clock: runtime.clock,
@@ -412,8 +408,6 @@ export class Producer implements AsyncDisposable {
       });
     }
     batch.releaseBuffers(this.#buffers);
-    const { capacityBytes, usedBytes } = this.#space;
-    this.#buffers.trim(Math.max(capacityBytes * KEPT_BUFFERS_SHARE, capacityBytes - usedBytes));
   }
 }
 

@@ -77,16 +77,6 @@ describe("BatchBuffers", () => {
     expect(buffers.keptBytes).toBe(48 * KIB);
   });
 
-  it("keeps its newest buffers when it is trimmed", () => {
-    const buffers = new BatchBuffers(100 * KIB);
-    const [older, newer] = [new Uint8Array(32 * KIB), new Uint8Array(40 * KIB)];
-    buffers.give(older);
-    buffers.give(newer);
-    buffers.trim(50 * KIB);
-    expect(buffers.keptBytes).toBe(40 * KIB);
-    expect(buffers.take(32 * KIB)).toBe(newer);
-  });
-
   it("bounds the number of buffers, too", () => {
     const buffers = new BatchBuffers(1024 * 1024 * KIB);
     for (let count = 0; count < 10_000; count++) {

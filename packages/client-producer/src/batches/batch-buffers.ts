@@ -69,12 +69,7 @@ export class BatchBuffers {
     shelf.ages.push(this.#givenCount++);
     this.#keptCount++;
     this.#keptBytes += buffer.length;
-    this.trim(this.#maxBytes);
-  }
-
-  /** Drops the oldest buffers, until at most `maxBytes` are kept. */
-  trim(maxBytes: number): void {
-    while (this.#keptBytes > maxBytes || this.#keptCount > KEPT_COUNT_MAX) {
+    while (this.#keptBytes > this.#maxBytes || this.#keptCount > KEPT_COUNT_MAX) {
       this.#dropOldest();
     }
   }

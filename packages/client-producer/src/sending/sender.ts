@@ -31,8 +31,6 @@ export interface SenderOptions {
   readonly freezes: Freezes;
   /** There is a reason not to linger. */
   isUrgent(): boolean;
-  /** The timer has found no batch. That happens within a second after the last one. */
-  onIdle(): void;
 }
 
 /**
@@ -196,9 +194,6 @@ export class Sender {
       accumulator.expire(clock.monotonicMs(), this.#lastError, (sentMs, queue) =>
         this.#timeoutStartMs(sentMs, queue),
       );
-      if (accumulator.isEmpty) {
-        this.#options.onIdle();
-      }
       this.wake();
     };
     // The timer keeps the process alive between attempts, when no connection may be open.
