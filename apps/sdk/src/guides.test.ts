@@ -49,6 +49,7 @@ const guides = [
   "transactions",
   "typed-topics",
   "schema-registry",
+  "keys",
   "tables",
   "streams",
   "tracing",

@@ -44,6 +44,17 @@ const probes: Record<string, Probe> = {
     client.request("schemaRegistry", { method: "GET", path: "/subjects", body: null }),
   scheduling: (client, topicId) => client.request("prepareSchedule", { topicId }),
   queues: (client) => client.request("describeQueue", { groupId: "g", partitions: [] }),
+  keys: (client) =>
+    client.request("fetchKeys", {
+      sessionId: 0,
+      sequence: -1,
+      maxWaitMs: 0,
+      maxBytes: 0,
+      isolationLevel: 1,
+      keys: [],
+      reads: [],
+      forgotten: [],
+    }),
   mirrors: (client) => client.request("describeMirrors", {}),
   balancing: (client) => client.request("describeBalance", {}),
   objectStorage: (client) => client.request("describeBackups", {}),

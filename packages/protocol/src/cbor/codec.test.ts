@@ -110,6 +110,12 @@ it("only the requests on the path of a record bypass cbor-x", () => {
     "queueFetch response",
     "queueAcknowledge request",
     "queueAcknowledge response",
+    "readKey request",
+    "readKey response",
+    "appendKeys request",
+    "appendKeys response",
+    "fetchKeys request",
+    "fetchKeys response",
   ]);
 });
 

@@ -116,7 +116,7 @@ async function decide(
     throw new MillraceError("APPEND_OUTCOME_UNKNOWN", message);
   }
   if (verdict === "mismatch") {
-    throw conflictError(topic, expect);
+    throw conflictError(topic, append);
   }
   return "store";
 }

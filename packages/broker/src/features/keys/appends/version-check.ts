@@ -8,9 +8,14 @@ import {
   parseVersion,
   versionOfRecord,
 } from "@millrace/protocol/internal";
+import { createTextDecoder } from "@millrace/runtime";
 import { type BatchFacts, KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";
+
+const SHOWN_KEY_BYTES = 100;
+
+const decoder = createTextDecoder();
 
 export interface Expectation {
   readonly key: Uint8Array;
@@ -78,11 +83,15 @@ async function compare(
   return verdict === "mismatch" ? verdict : "changed";
 }
 
-export function conflictError(topic: string, expect: string): MillraceError {
+export function conflictError(
+  topic: string,
+  { expect, key }: Pick<Expectation, "expect" | "key">,
+): MillraceError {
+  const name = JSON.stringify(decoder.decode(key.subarray(0, SHOWN_KEY_BYTES)));
   const problem =
     expect === NO_VERSION ? "already has records" : `no longer has the version ${expect}`;
   return new MillraceError(
     "VERSION_CONFLICT",
-    `the key in topic ${topic} ${problem}; read it again`,
+    `the key ${name} in topic ${topic} ${problem}; read it again`,
   );
 }
