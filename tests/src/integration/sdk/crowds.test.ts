@@ -24,7 +24,10 @@ function startReader(simulation: Simulation, site: Site, number: number) {
   return { client, consumer, machine, requests, seen, ended: read().catch(({ code }) => code) };
 }
 
-function withCrowd({ nodes = 1, seed = 1, broker = {} }, test: (crowd) => Promise<void>) {
+function withCrowd(
+  { nodes = 1, seed = 1, broker = {}, isHeld = true },
+  test: (crowd) => Promise<void>,
+) {
   const simulation = new Simulation({ seed, maxVirtualMs: 3_600_000 });
   return simulation.run(async () => {
     const site = await Site.start(simulation, "eu", { nodes, broker });
@@ -58,7 +61,9 @@ function withCrowd({ nodes = 1, seed = 1, broker = {} }, test: (crowd) => Promis
       await site.until(() => some.every(({ seen }) => seen.flat().length >= sent.flat().length));
       expect(some.map(({ seen }) => seen)).toEqual(some.map(() => sent));
     };
-    await whenHeld();
+    if (isHeld) {
+      await whenHeld();
+    }
     await test({ expectAllSent, readers, send, sent, simulation, site, whenHeld });
   });
 }
@@ -132,6 +137,24 @@ describe("a crowd of readers", () => {
         ["v0", "v1"],
       ]);
     }));
+
+  it.each([1, 2, 4])("leaves room for a seek on a connection with %i requests in flight", (limit) =>
+    withCrowd(
+      { broker: { "connection.max.in.flight.requests": `${limit}` }, isHeld: limit > 1 },
+      async ({ expectAllSent, readers: [reader], send, simulation }) => {
+        for (let count = 1; count < limit; count++) {
+          const other = new Consumer({ client: reader.client, topics: "news" });
+          void other.run(() => {});
+        }
+        await send(1);
+        await simulation.sleep(3_000);
+        await expectAllSent();
+        await reader.consumer.seek("news", 0, { offset: 0 });
+        await simulation.sleep(1_500);
+        expect(reader.seen[0]).toEqual(["v0", "v0"]);
+      },
+    ),
+  );
 
   it("gets a committed transaction, and no aborted one", () =>
     withCrowd({}, async ({ expectAllSent, send, sent, site }) => {

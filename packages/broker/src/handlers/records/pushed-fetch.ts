@@ -54,7 +54,7 @@ const creditOf = ({ maxBytes, wanted }: Poll): number =>
   Math.min(maxBytes, ...wanted.map((entry) => entry.maxBytes));
 
 const isCandidate = (
-  { quotas, sessions }: Services,
+  { config, quotas, sessions }: Services,
   poll: Poll,
   { caller }: ConnectionCall,
 ): boolean =>
@@ -66,6 +66,8 @@ const isCandidate = (
   poll.wanted.length <= PARTITIONS_MAX &&
   creditOf(poll) >= PUSH_BYTES_MAX &&
   caller.waits.size < WAITS_PER_CONNECTION_MAX &&
+  // Half of the credits stay free for other requests, such as the one that ends a held fetch.
+  2 * (caller.waits.size + 1) <= config["connection.max.in.flight.requests"] &&
   quotas.of(caller) === undefined;
 
 function positionInCrowd(
