@@ -38,6 +38,18 @@ describe("watch", () => {
     expect(await end).toMatchObject({ done: true });
   });
 
+  it("refuses more bytes of keys than a broker keeps for one client", async () => {
+    const topic = await keyed.create();
+    await using client = keyed.broker.client();
+    const waits = Array.from({ length: 4_200 }, (_, at) =>
+      client.key(topic, `${at}`.padEnd(4_096)).watch().next(),
+    );
+    await expect(Promise.race(waits)).rejects.toMatchObject({
+      code: "POLICY_VIOLATION",
+      message: expect.stringContaining("16 MiB"),
+    });
+  });
+
   it("returns while it waits", async () => {
     const loop = keyed.client.key(await keyed.create(), "a").watch();
     expect(await Promise.all([loop.next(), loop.return()])).toMatchObject([

@@ -7,9 +7,7 @@ import type { Answer } from "../../../handlers/base/handler.js";
 import type { Call } from "../../../requests/operation.js";
 import { KeySet } from "../log/key-records.js";
 import { LiveRead, type LiveServices, type ReadOwner, Reports } from "./live-read.js";
-
-/** One connection waits for at most this many keys, each counted once for each of its partitions. */
-const WATCHED_KEYS_MAX = 100_000;
+import type { WatchedKeys } from "./watched-keys.js";
 
 type Request = RequestOf<"fetchKeys">;
 
@@ -17,7 +15,7 @@ export class KeySession implements ReadOwner {
   readonly broker: LiveServices;
   /** The `sequence` of the next request. */
   sequence = 0;
-  readonly #connection: { watchedKeys: number };
+  readonly #watchedKeys: WatchedKeys;
   readonly #reads = new Map<number, LiveRead>();
   /** The reads that need an `advance`, in the order of their turns. All others wait in a feed. */
   readonly #woken = new Set<LiveRead>();
@@ -26,9 +24,9 @@ export class KeySession implements ReadOwner {
   #poll: { isOver: boolean; resume: (() => void) | undefined } | undefined;
   #isClosed = false;
 
-  constructor(broker: LiveServices, connection: { watchedKeys: number }) {
+  constructor(broker: LiveServices, watchedKeys: WatchedKeys) {
     this.broker = broker;
-    this.#connection = connection;
+    this.#watchedKeys = watchedKeys;
   }
 
   get isEmpty(): boolean {
@@ -144,11 +142,7 @@ export class KeySession implements ReadOwner {
     this.#forget(this.#reads.get(read.wanted.id));
     this.#reads.set(read.wanted.id, read);
     this.#woken.add(read);
-    this.#connection.watchedKeys += read.keys.byName.size;
-    if (this.#connection.watchedKeys > WATCHED_KEYS_MAX) {
-      const message = `a client can follow ${WATCHED_KEYS_MAX} keys on one broker, and a consumer's keys count once for each partition. Read the whole topic instead`;
-      throw new MillraceError("POLICY_VIOLATION", message);
-    }
+    this.#watchedKeys.add(read.keys);
   }
 
   #forget(read: LiveRead | undefined): void {
@@ -159,7 +153,7 @@ export class KeySession implements ReadOwner {
     this.#woken.delete(read);
     if (this.#reads.get(read.wanted.id) === read) {
       this.#reads.delete(read.wanted.id);
-      this.#connection.watchedKeys -= read.keys.byName.size;
+      this.#watchedKeys.remove(read.keys);
     }
   }
 }

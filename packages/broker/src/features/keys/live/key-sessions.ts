@@ -6,12 +6,13 @@ import { assertOpen, type Caller } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";
 import { KeySession } from "./key-session.js";
 import type { LiveServices } from "./live-read.js";
+import { WatchedKeys } from "./watched-keys.js";
 
 const SESSIONS_PER_CONNECTION_MAX = 1_000;
 
 interface Connection {
   readonly sessions: Map<number, KeySession>;
-  watchedKeys: number;
+  readonly watchedKeys: WatchedKeys;
 }
 
 type Request = RequestOf<"fetchKeys">;
@@ -79,7 +80,7 @@ export class KeySessions {
     }
     if (session === undefined || sequence <= 0) {
       this.#close(session);
-      session = new KeySession(this.#broker, connection);
+      session = new KeySession(this.#broker, connection.watchedKeys);
       this.#open.add(session);
       if (sessionId !== 0) {
         sessions.set(sessionId, session);
@@ -94,7 +95,7 @@ export class KeySessions {
     if (known !== undefined) {
       return known;
     }
-    const connection: Connection = { sessions: new Map(), watchedKeys: 0 };
+    const connection: Connection = { sessions: new Map(), watchedKeys: new WatchedKeys() };
     this.#connections.set(caller, connection);
     caller.whenClosed(() => {
       for (const session of connection.sessions.values()) {
