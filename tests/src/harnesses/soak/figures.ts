@@ -1,8 +1,8 @@
 // What is looked at while the soak runs, and what of it may not grow.
 
-import { lstatSync, readdirSync } from "node:fs";
-import { join } from "node:path";
-import type { HeapCodeStatistics } from "node:v8";
+import { lstatSync, mkdirSync, readdirSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { type HeapCodeStatistics, writeHeapSnapshot } from "node:v8";
 import type { ClusterProcesses } from "../../support/process/cluster-processes.js";
 import { Inspector } from "../../support/process/inspector.js";
 import { groupId } from "./load.js";
@@ -96,6 +96,16 @@ export class Gauges {
       ?.evaluate(
         `globalThis.leak = []; void setInterval(() => leak.push(new ArrayBuffer(${bytesPerSecond})), 1000)`,
       );
+  }
+
+  /** Writes the heaps of the first broker and of the clients. Both stop meanwhile, so visits can fail. */
+  async writeSnapshots(folder: string, moment: string): Promise<void> {
+    mkdirSync(folder, { recursive: true });
+    const pathOf = (name: string): string => resolve(folder, `${name}-${moment}.heapsnapshot`);
+    await this.#inspectors[0]?.evaluate(
+      `process.getBuiltinModule("node:v8").writeHeapSnapshot(${JSON.stringify(pathOf("broker"))})`,
+    );
+    writeHeapSnapshot(pathOf("clients"));
   }
 
   /** Reads the figures that cost the brokers next to nothing. */

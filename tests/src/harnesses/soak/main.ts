@@ -33,6 +33,10 @@ const values = commandOptions("soak", about, {
     kind: "count",
     help: "plants a leak of this many MB an hour in a broker, so the soak must fail",
   },
+  snapshots: {
+    kind: "text",
+    help: "a folder for heap snapshots after the warm-up and at the end, which show what grows",
+  },
   json: { kind: "flag", help: "prints the result as JSON" },
 });
 
@@ -84,6 +88,10 @@ async function watch(brokers: readonly BrokerProcess[], gauges: Gauges): Promise
       collectAtMs += collectionMs;
       readings.push(...(await gauges.readAfterCollection()));
       say(`${(atMs / MINUTE_MS).toFixed(1)} min: ${lineOf(readings)}`);
+    }
+    const isFirstJudged = atMs >= runMs * WARMUP_SHARE && seen.size === 0;
+    if (values.snapshots !== undefined && (isFirstJudged || atMs >= runMs)) {
+      await gauges.writeSnapshots(values.snapshots, isFirstJudged ? "start" : "end");
     }
     for (const { figure, of, value } of atMs >= runMs * WARMUP_SHARE ? readings : []) {
       const series = seen.get(`${figure} ${of}`) ?? { figure, of, points: [] };
