@@ -6,7 +6,7 @@ import { assertOpen, type Caller } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";
 import { KeySession } from "./key-session.js";
 import type { LiveServices } from "./live-read.js";
-import { WatchedKeys } from "./watched-keys.js";
+import { KeyTally, WatchedKeys } from "./watched-keys.js";
 
 const SESSIONS_PER_CONNECTION_MAX = 1_000;
 
@@ -21,6 +21,7 @@ export class KeySessions {
   readonly #broker: LiveServices;
   readonly #connections = new WeakMap<Caller, Connection>();
   readonly #open = new Set<KeySession>();
+  readonly #allKeys = new KeyTally();
   #isDraining = false;
 
   constructor(broker: LiveServices) {
@@ -95,7 +96,10 @@ export class KeySessions {
     if (known !== undefined) {
       return known;
     }
-    const connection: Connection = { sessions: new Map(), watchedKeys: new WatchedKeys() };
+    const connection: Connection = {
+      sessions: new Map(),
+      watchedKeys: new WatchedKeys(this.#allKeys),
+    };
     this.#connections.set(caller, connection);
     caller.whenClosed(() => {
       for (const session of connection.sessions.values()) {
