@@ -5,11 +5,12 @@
 // Prints the medians, and the median of the rounds' ratios. Linux only.
 
 import { join, resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import type * as Sdk from "millrace";
 import { cpuMicroseconds } from "./process-figures.js";
 import { ScratchBroker } from "./scratch-broker.js";
+import { sdkUrlOf } from "./sdk-url.js";
 
 const { values } = parseArgs({
   options: {
@@ -40,8 +41,7 @@ interface Cost {
 
 async function open(checkout: string): Promise<Side> {
   const broker = await ScratchBroker.start({ cli: join(checkout, "packages/cli/dist/main.cjs") });
-  const entry = pathToFileURL(join(checkout, "apps/sdk/dist/index.js"));
-  const { Millrace } = (await import(entry.href)) as typeof Sdk;
+  const { Millrace } = (await import(sdkUrlOf(checkout))) as typeof Sdk;
   const client = new Millrace(broker.url);
   await client.admin().createTopic("bench", { config: { flush: "os" } });
   const compression = values.compression as Sdk.ProducerOptions["compression"];

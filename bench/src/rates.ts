@@ -5,10 +5,11 @@
 
 import { randomUUID } from "node:crypto";
 import { resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import type * as Sdk from "millrace";
 import { ScratchBroker } from "./scratch-broker.js";
+import { sdkUrlOf } from "./sdk-url.js";
 import { printRatios } from "./turns.js";
 
 const { values } = parseArgs({
@@ -77,8 +78,7 @@ const workloads: Record<string, Workload> = {
 };
 
 async function startSide(name: string, checkout: string, workload: Workload) {
-  const entry = pathToFileURL(resolve(checkout, "apps/sdk/dist/index.js"));
-  const sdk = (await import(entry.href)) as typeof Sdk;
+  const sdk = (await import(sdkUrlOf(checkout))) as typeof Sdk;
   const cli = resolve(checkout, "packages/cli/dist/main.cjs");
   const broker = await ScratchBroker.start({ cli });
   const client = new sdk.Millrace(broker.url);

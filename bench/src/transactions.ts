@@ -4,11 +4,10 @@
 // one call after the other, with two keyed records of 200 bytes for a topic of 12 partitions on one
 // broker. All ways take turns. With --against, the SDK of another built checkout takes part.
 
-import { resolve } from "node:path";
-import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { Millrace, type ProducerRecord } from "millrace";
 import { ScratchBroker } from "./scratch-broker.js";
+import { sdkUrlOf } from "./sdk-url.js";
 import { callsPerSecond, printRatios } from "./turns.js";
 
 type Call = (records: readonly ProducerRecord[]) => Promise<unknown>;
@@ -29,8 +28,7 @@ const recordsOf = (number: number): ProducerRecord[] =>
   [`from-${number}`, `to-${number}`].map((key) => ({ topic, key, value }));
 
 async function clientOf(checkout: string, url: string): Promise<Millrace> {
-  const { href } = pathToFileURL(resolve(checkout, "apps/sdk/dist/index.js"));
-  const sdk: { Millrace: typeof Millrace } = await import(href);
+  const sdk: { Millrace: typeof Millrace } = await import(sdkUrlOf(checkout));
   return new sdk.Millrace(url);
 }
 

@@ -31,18 +31,23 @@ async function takeTurns(
   subjects: readonly Subject[],
   brokers: number,
   rate: number,
+  turn: number,
 ): Promise<void> {
   const load = `×${brokers}, ${rate === 0 ? "saturated" : `${rate}/s`}`;
   const compared = rate === 0 ? ["records/s", "client's CPU µs/record"] : ["p50 ms", "p99 ms"];
-  let first: Record<string, number> | undefined;
-  for (const subject of subjects) {
+  const measured = new Map<Subject | undefined, Record<string, number>>();
+  // The order alternates, because a stretch can pay for the writes of the one before.
+  for (const subject of turn % 2 === 0 ? subjects : subjects.toReversed()) {
     const figures = await subject.measure(rate);
     record(`${subject.name} ${load}`, figures);
-    first ??= figures;
-    if (first !== figures) {
-      const ratios = compared.map((name) => [name, (first?.[name] ?? 0) / (figures[name] ?? 0)]);
-      medians.add(`${subjects[0]?.name} ÷ ${subject.name} ${load}`, Object.fromEntries(ratios));
-    }
+    measured.set(subject, figures);
+  }
+  const [first, ...others] = subjects;
+  for (const other of others) {
+    const ratioOf = (name: string): number =>
+      (measured.get(first)?.[name] ?? 0) / (measured.get(other)?.[name] ?? 0);
+    const ratios = Object.fromEntries(compared.map((name) => [name, ratioOf(name)]));
+    medians.add(`${first?.name} ÷ ${other.name} ${load}`, ratios);
   }
 }
 
@@ -79,7 +84,7 @@ async function measure(contenders: readonly Contender[], brokers: number): Promi
     }
     for (const rate of options.rates) {
       for (let turn = 0; turn < (options.turns ?? 1); turn++) {
-        await takeTurns(subjects, brokers, rate);
+        await takeTurns(subjects, brokers, rate, turn);
       }
     }
   } finally {

@@ -7,10 +7,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
 import { ClusterProcesses } from "@millrace/tests/cluster-processes";
 import { until } from "@millrace/tests/until";
 import type * as Sdk from "millrace";
+import { sdkUrlOf } from "../sdk-url.js";
 import {
   type ClientTask,
   COMMANDS,
@@ -116,7 +117,7 @@ export class Rig {
       },
     });
     this.#cluster = cluster;
-    const sdk = pathToFileURL(join(checkout, "apps/sdk/dist/index.js")).href;
+    const sdk = sdkUrlOf(checkout);
     const { url } = cluster.broker(0);
     const { leader, partitions } = await createTopic(sdk, url);
     const startClient = (role: ClientTask["role"]): number => {

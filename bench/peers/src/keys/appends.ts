@@ -81,11 +81,13 @@ export async function compareAppends({ hasPeers, rounds, seconds }: Setting): Pr
   }
   const medians = new Medians();
   for (let round = 0; round < rounds; round++) {
+    let ownRate: number | undefined;
     for (const store of stores) {
       const rate = await rateOf(CALLERS, seconds, (caller) =>
         store.append(randomInt(KEYS_PER_CALLER) * CALLERS + caller),
       );
-      medians.add(store.name, { "appends/s": rate });
+      ownRate ??= rate;
+      medians.add(store.name, { "appends/s": rate, "Millrace ÷ this": ownRate / rate });
     }
   }
   medians.print({ json: false });

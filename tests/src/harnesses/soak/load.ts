@@ -101,7 +101,7 @@ export class Load {
           dueAtMs + (1_000 * LANES * CHUNK_RECORDS) / this.#recordsPerSecond,
           performance.now() - 1_000,
         );
-        await sleep(dueAtMs - performance.now());
+        await sleep(Math.max(0, dueAtMs - performance.now()));
       }
     }
     await producer.close();
