@@ -545,6 +545,27 @@ it("is emptied as many logs at a time as may sync at once, when the other file f
   expect(Math.max(...atOnce)).toBe(3);
 });
 
+it("keeps the newer file while a full disk keeps the older from being emptied", async () => {
+  const stuck = {
+    ...landed,
+    landEpochs: vi.fn(() => Promise.reject(new FileError("STORAGE_FULL", "/data", "no space"))),
+  };
+  const newer = { ...landed, land: vi.fn(() => Promise.resolve()) };
+  await withJournal(
+    () => ({}),
+    async (journal) => {
+      await journal.append(extentOf(100), stuck);
+      expect(await journal.append(extentOf(48_900), newer)).toBe(true);
+      expect(await journal.append(extentOf(100), newer)).toBe(false);
+      // Both files are full, and a `forget` still fits.
+      await journal.forget("events-0");
+      await journal.close();
+    },
+  );
+  expect(stuck.landEpochs.mock.calls.length).toBeGreaterThan(1);
+  expect(newer.land).not.toHaveBeenCalled();
+});
+
 it("is not asked for leader epochs when the log's own file, which may know later ones, is damaged", async () => {
   const simulation = new Simulation({ seed: 13 });
   const node = simulation.node("broker");

@@ -5,6 +5,9 @@
 // An *extent* is the bytes of one round, with their position in a segment. A *frame* is the entries of
 // one write. A log has *landed* when its own file is synced, so that it needs the journal no more.
 //
+// A round is acknowledged when its frame is synced (log-writer.ts), and its log lands later. The
+// journal's files are deleted only when all logs have landed: at a clean stop, or after a replay.
+//
 // Two files take turns. One use of a file is a *generation*, which goes through three states:
 //
 //   current    New frames are appended to it.
@@ -20,7 +23,7 @@
 //      first step a power cut would lose records that stay. Without the second, a replay would bring
 //      back those that went. `leaveJournal` in commit-round.ts asserts that order.
 //   3. The older generation is emptied first, because the newer may hold a `forget` for its extents.
-//      `#recycle` asserts that it never empties the current one.
+//      `#recycle` asserts that it never empties the current one. `removeJournal` keeps the same order.
 //   4. No frame is written after a failed sync. A replay could otherwise find it without the one before.
 //
 // ADR 0007 has the alternatives.
@@ -160,12 +163,13 @@ export class CommitJournal {
     this.#isClosing = true;
     await this.#recycling;
     const { path, runtime } = this.#options;
+    const currentPath = this.#generations[this.#current]?.file.path;
     for (const index of [0, 1] as const) {
       await this.#generations[index]?.file.close();
       this.#generations[index] = undefined;
     }
     if (!this.#options.hasFailed()) {
-      await removeJournal(runtime.fileSystem, path);
+      await removeJournal(runtime.fileSystem, path, currentPath);
     }
   }
 

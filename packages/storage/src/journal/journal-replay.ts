@@ -1,6 +1,6 @@
 // After an unclean stop, writes the commit journal's content into the logs' own files, before they
 // are recovered. Idempotent: the same bytes go to the same places, and the journal is removed only
-// when all of them are synced.
+// when all of them are synced. `removeJournal` keeps that true for a crash between its two files.
 
 import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
 import {
@@ -18,8 +18,10 @@ import { JOURNAL_FILES } from "./commit-journal-format.js";
 import {
   collectExtents,
   type ExtentPlace,
+  journalFrames,
   lastSegment,
   newerEpochs,
+  type OpenJournal,
   openJournals,
 } from "./journal-reader.js";
 
@@ -40,7 +42,9 @@ export async function replayJournal(
   const options = { runtime, path };
   const journals = await openJournals(runtime, path);
   let bytes = 0;
+  let currentPath: string | undefined;
   try {
+    currentPath = await findCurrent(runtime, journals);
     const found = await collectExtents(runtime, journals, (file, position) => {
       // Later frames may still be replayed.
       runtime.logger.error({ path: file.path, position }, "commit journal damaged");
@@ -51,17 +55,49 @@ export async function replayJournal(
   } finally {
     await Promise.all(journals.map(({ file }) => file.close()));
   }
-  await removeJournal(runtime.fileSystem, path);
+  await removeJournal(runtime.fileSystem, path, currentPath);
   if (bytes > 0) {
     runtime.logger.info({ path, bytes }, "commit journal replayed");
   }
 }
 
-/** Durably gone when it resolves. */
-export async function removeJournal(fileSystem: FileSystem, path: string): Promise<void> {
+/**
+ * Returns the path of the newest file that has a frame. An empty file's generation does not count:
+ * its header may be unsynced, and a power cut would then make it the older file again.
+ */
+async function findCurrent(
+  runtime: ReplayOptions["runtime"],
+  oldestFirst: readonly OpenJournal[],
+): Promise<string | undefined> {
+  for (const journal of oldestFirst.toReversed()) {
+    for await (const { entries } of journalFrames(runtime, journal)) {
+      if (entries !== undefined) {
+        return journal.file.path;
+      }
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Removes the journal's files durably. The current one goes last, because it may hold a `forget` for
+ * extents of the other. A replay of the other alone would put truncated records over acknowledged ones.
+ * @param currentPath the file with the newest frames, if there is one
+ */
+export async function removeJournal(
+  fileSystem: FileSystem,
+  path: string,
+  currentPath: string | undefined,
+): Promise<void> {
+  const paths = JOURNAL_FILES.map((name) => `${path}/${name}`);
   let wasThere = false;
-  for (const name of JOURNAL_FILES) {
-    wasThere = (await removeIfPresent(fileSystem, `${path}/${name}`)) || wasThere;
+  for (const otherPath of paths.filter((each) => each !== currentPath)) {
+    wasThere = (await removeIfPresent(fileSystem, otherPath)) || wasThere;
+  }
+  if (currentPath !== undefined) {
+    // Even if the other file was missing: a killed process may have removed it without a sync.
+    await fileSystem.syncDirectory(path);
+    wasThere = (await removeIfPresent(fileSystem, currentPath)) || wasThere;
   }
   if (wasThere) {
     await fileSystem.syncDirectory(path);
