@@ -35,8 +35,12 @@ export class Leadership {
   }
 
   /**
+   * Returns the offset that a majority of the newest voters has flushed, or 0 if that commits nothing.
    * Only an entry of the leader's own term is committed by counting, and with it all before (Raft,
    * section 5.4.2).
+   *
+   * The voter without a `Progress` is the leader. It counts like any other, so followers can make
+   * the majority before its own sync has ended. A leader that has removed itself does not count.
    */
   committedOffset(log: LogState): Offset {
     const reached = reachedByMajority(

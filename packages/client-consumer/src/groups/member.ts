@@ -13,7 +13,8 @@ export interface OwnedPartition {
   readonly topicId: TopicId;
   readonly partition: number;
   /**
-   * Since which the member has it. A commit repeats it, so that a former owner's commit is refused.
+   * The member epoch at which the member gained the partition. A commit repeats it, so that one from
+   * an earlier time as its owner is refused.
    */
   readonly epoch: number;
 }

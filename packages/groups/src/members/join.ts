@@ -71,8 +71,8 @@ export function join(
 }
 
 /**
- * Empty, or what the former member had. The epoch is new, so that commits of the former member are
- * refused.
+ * Returns an empty holding, or the former member's partitions under a new epoch. The former member's
+ * commits are refused because its id is forgotten, and for their old epoch if that id joins again.
  */
 function firstHolding(
   group: Group | undefined,

@@ -19,6 +19,22 @@ describe("members of a group", () => {
     expect(await converge(x, y)).toEqual({ x: "a0 a1", y: "a2 a3" });
   });
 
+  it("keep a partition and its epoch when it comes back before they have released it", async () => {
+    const broker = await brokerWith({ a: 2 });
+    const x = new TestMember(broker, "x", { rebalanceTimeoutMs: 10_000 });
+    const y = new TestMember(broker, "y");
+    await converge(x);
+    const before = new Map(x.has);
+    x.isQuick = false;
+    expect(await converge(x, y)).toEqual({ x: "a0", y: "" });
+    await y.leave();
+    await converge(x);
+    expect(x.has).toEqual(before);
+    // The timeout of the abandoned release takes nothing away.
+    await broker.advance(10_000);
+    expect(await x.commit("a1", 5)).toBe("NONE");
+  });
+
   it("hear at once what concerns them, and nothing else", async () => {
     const broker = await brokerWith({ a: 2, b: 2 });
     const x = new TestMember(broker, "x");

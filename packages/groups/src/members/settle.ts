@@ -10,7 +10,11 @@
 //                   timeout has passed, or A is gone. A's commits for it are refused from now on.
 //   owned by B      `settle` has added it to B's `partitions`, and B's next heartbeat response says so.
 //
-// Each step is a record in the coordinator's log, so a new coordinator continues from there.
+// Each step is a record in the coordinator's log, so a new coordinator continues from there. A member
+// hears of a step only when that log has committed it.
+//
+// After a timeout, a handler at A may still run while B begins: only A's commits are fenced. Groups of
+// Kafka's classic protocol do not come here. One of their members assigns, unchecked (classic/sync.ts).
 //
 // Invariants:
 //   1. A partition has at most one owner, and one that is releasing still has it. A member gains only

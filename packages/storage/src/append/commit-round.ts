@@ -3,7 +3,8 @@
 //
 //   prepare  Makes durable what recovery needs to read the batches: a new segment, a changed `flush`,
 //            or a new leader epoch.
-//   write    Appends the batches to the active segment, and moves the written mark.
+//   write    Appends the batches to the active segment, and moves the written mark. In a journaled
+//            round of a replicated log, the file may get them later (`deferWrite`).
 //   sync     Syncs that file, or the commit journal, and moves the synced mark. `flush=os` skips it.
 //
 // A write that finds no space or no file descriptor is cut off again, and its batches are refused.

@@ -257,7 +257,7 @@ export class LogWriter implements CommitTarget {
       if (parts.isOffline || services.failure !== undefined) {
         return;
       }
-      // Only then: a replay must not find a gap.
+      // The journal may take this round only if all earlier ones are durable, or a replay finds a gap.
       const isDurableSoFar = marks.synced === marks.written;
       const writing = this.#write(holds, way);
       const extent = writing instanceof Promise ? await writing : writing;

@@ -5,7 +5,8 @@
 // `end` is where the next batch goes, `written` what the file holds, `synced` what `fdatasync`
 // covered, in the file or in the commit journal, `landed` what it covered in the file itself (the
 // recovery point), `flushed` what may be acknowledged: `synced`, or `written` with `flush=os`.
-// Every change asserts it all.
+// Every change asserts it all. The newest written bytes may still wait in the file's handle, so
+// that only the journal has them after a kill (write-behind-file.ts).
 
 import { assertInvariant } from "@millrace/runtime/internal";
 
