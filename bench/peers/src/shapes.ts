@@ -38,7 +38,7 @@ process.setMaxListeners(0);
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true, maxRetries: 3 }));
 
 function runStretch({ load }: Subject, stretch: Stretch): Promise<Outcome> {
-  // What another server has left unsynced must not reach the disk during this turn.
+  // Another server's unsynced data must not reach the disk during this turn.
   spawnSync("sync");
   return load.run(stretch);
 }

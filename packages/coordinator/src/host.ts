@@ -4,7 +4,7 @@
 import type { MillraceError } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
 import type { StoredRecord } from "./replay.js";
-import type { Effects, Place, StateMachine } from "./state-machine.js";
+import type { Effects, RecordPosition, StateMachine } from "./state-machine.js";
 import { Store, type Undo } from "./store.js";
 import { Timers } from "./timers.js";
 
@@ -65,7 +65,7 @@ export class Host<Task extends Waiter> {
    */
   apply(
     effects: Effects<unknown, unknown>,
-    { place, timer }: { readonly place: Place; readonly timer: string | undefined },
+    { place, timer }: { readonly place: RecordPosition; readonly timer: string | undefined },
   ): readonly Undo[] {
     return this.#store.record(() => {
       for (const [index, record] of (effects.records ?? []).entries()) {

@@ -20,6 +20,7 @@ export type {
   Moment,
   Place,
   RecordCodec,
+  RecordPosition,
   StateMachine,
   TimerChange,
 } from "./state-machine.js";

@@ -8,14 +8,14 @@ import {
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
 import type { Clock, Compute } from "@millrace/runtime";
-import type { EncodedRecord, Place } from "./state-machine.js";
+import type { EncodedRecord, RecordPosition } from "./state-machine.js";
 
 /** Other work of the process waits at most this long. */
 const SLICE_MS = 5;
 
 /** A record as it stands in the log. Key and value are views of its batch: copy what you keep. */
 export interface StoredRecord extends EncodedRecord {
-  readonly place: Place;
+  readonly place: RecordPosition;
 }
 
 export interface ReplayOptions {

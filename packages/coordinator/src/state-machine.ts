@@ -39,7 +39,7 @@ export interface StateMachine<State, Command, Answer, Rec> {
    * record that `decide` or an earlier version ever returned: the record may be replayed years
    * later.
    */
-  apply(state: State, record: Rec, place: Place): void;
+  apply(state: State, record: Rec, place: RecordPosition): void;
   /**
    * Called once after loading, before the first command: sets the timers that the former leader
    * had, and gives every member a full session. Its response is ignored.
@@ -83,7 +83,7 @@ export interface Moment {
 }
 
 /** Where a record stands in the log. */
-export interface Place {
+export interface RecordPosition {
   /** -1 for a volatile record, which stands nowhere. */
   readonly offset: Offset;
   /** Wall-clock time of the decision, in milliseconds since 1970; the same after a replay. */
@@ -136,3 +136,6 @@ export interface Effects<Rec, Command> {
 export type TimerChange<Command> =
   | { readonly timer: string; readonly atMs: number; readonly command: Command }
   | { readonly timer: string; readonly atMs: null };
+
+/** @deprecated Use `RecordPosition`. */
+export type Place = RecordPosition;

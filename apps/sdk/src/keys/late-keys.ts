@@ -1,4 +1,4 @@
-// What the keys of one client share. The code that talks to brokers is loaded at its first use.
+// The state that the keys of one client share. The code that talks to brokers is loaded at its first use.
 
 import type { ClusterClient } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";

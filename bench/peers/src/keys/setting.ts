@@ -1,4 +1,4 @@
-// What the comparisons of keys share: their options, their servers, and a timed loop.
+// The common parts of the comparisons of keys: their options, their servers, and a timed loop.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -11,7 +11,7 @@ import { chunksOf } from "./slice-chunks.js";
 /** A reader with more to read takes ordinary fetches, whose cost is small beside their bytes. */
 export const PUSH_BYTES_MAX: number = 64 * 1024;
 
-export interface Place {
+export interface PushOffset {
   readonly partition: Partition;
   readonly leaderEpoch: number;
   readonly offset: number;
@@ -29,12 +29,12 @@ const pushesOfRound = new WeakMap<Round, Map<string, Push | undefined>>();
 const ignore = (): void => {};
 
 export class PushPosition {
-  readonly places: readonly Place[];
+  readonly places: readonly PushOffset[];
   readonly #isolation: Isolation;
   readonly #key: string;
 
   /** @param places in an order that is the same for all readers */
-  constructor(places: readonly Place[], isolation: Isolation) {
+  constructor(places: readonly PushOffset[], isolation: Isolation) {
     this.places = places;
     this.#isolation = isolation;
     const texts = places.map(
@@ -92,7 +92,7 @@ export class PushPosition {
   }
 
   /** Returns false unless all new records were in memory. A round never waits for a disk. */
-  #readInto(slices: (LogSlice | undefined)[], { offset, partition }: Place): boolean {
+  #readInto(slices: (LogSlice | undefined)[], { offset, partition }: PushOffset): boolean {
     const isolation = this.#isolation;
     const end = partition.readableEnd(isolation);
     const slice =

@@ -16,7 +16,7 @@ const TICK_MS = 250;
 const READERS_PER_TURN = 256;
 const REST_MS_MAX = 100;
 
-/** What the readers of one round share. Its identity is the key of their common reads. */
+/** The state that the readers of one round share. Its identity is the key of their common reads. */
 export interface Round {
   readonly nowMs: number;
 }

@@ -187,7 +187,7 @@ export class KeyAppends {
     if (attempts.length === 0) {
       return;
     }
-    // A request that nobody waits for must not leave later, when its connection comes back.
+    // A request that no caller waits for must not leave later, when its connection comes back.
     const unwanted = new AbortSource();
     let wanted = attempts.length;
     const listeners = attempts.map(({ signal }) =>

@@ -6,7 +6,7 @@ import type { Needs } from "../../broker-services.js";
 import { resolveTarget } from "../../fetching/fetch-reader.js";
 import type { FetchPartition, FetchSession } from "../../fetching/fetch-session.js";
 import { endsWith } from "../../fetching/parked-fetches.js";
-import { type Place, PUSH_BYTES_MAX, PushPosition } from "../../fetching/push-position.js";
+import { PUSH_BYTES_MAX, type PushOffset, PushPosition } from "../../fetching/push-position.js";
 import { CROWD, type PushReader, type Round } from "../../fetching/pushes.js";
 import type { Isolation } from "../../partitions/partition.js";
 import type { ConnectionCall } from "../base/handler.js";
@@ -75,7 +75,7 @@ function positionInCrowd(
   { isolation, wanted }: Poll,
   { access, caller }: ConnectionCall,
 ): PushPosition | undefined {
-  const places: Place[] = [];
+  const places: PushOffset[] = [];
   const sorted = wanted.toSorted(
     (a, b) => a.partition - b.partition || (a.topicId < b.topicId ? -1 : 1),
   );
@@ -164,7 +164,7 @@ class PushedFetch implements PushReader {
     }
     this.#revision = pushes.revision;
     access.refresh();
-    const mayRead = ({ partition }: Place): boolean =>
+    const mayRead = ({ partition }: PushOffset): boolean =>
       access.topicProblem(partition.topicId) === undefined;
     return quotas.of(caller) === undefined && this.#position.places.every(mayRead);
   }

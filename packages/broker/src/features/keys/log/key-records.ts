@@ -132,7 +132,7 @@ export function appendIdOf({
   return headers.findLast(({ key }) => key === APPEND_ID_HEADER)?.value ?? undefined;
 }
 
-/** Returns undefined for a key that nobody can ask for. */
+/** Returns undefined for a key that no request can ask for. */
 const nameOfKey = ({ bytes, keyLength, keyStart }: RecordWalker): string | undefined =>
   keyLength < 0 || keyLength > keyLimits.keyBytes
     ? undefined

@@ -125,7 +125,7 @@ export class LedLog {
     return this.#until(() => !this.isOpen(header), subject, timeoutMs);
   }
 
-  /** Waits until the offset's record is committed, or taken back by a full disk. */
+  /** Waits until the offset's record is committed, or rolled back because of a full disk. */
   whenSettled(offset: Offset): Promise<void> {
     const { partition } = this;
     const isSettled = (): boolean =>
