@@ -65,7 +65,7 @@ class Reader {
     const choice = simulation.random.below(60);
     if (choice === 0) {
       const [first] = this.seen[partition].splice(-3);
-      await this.#consumer.seek("news", partition, { offset: Number.parseInt(first, 10) });
+      this.#consumer.seek("news", partition, { offset: Number.parseInt(first, 10) });
     } else if (choice === 1) {
       this.#consumer.pause();
       void simulation.sleep(700).then(() => this.#consumer.resume());
