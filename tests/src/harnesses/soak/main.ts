@@ -58,6 +58,8 @@ const settings = {
   // Only a sealed segment is compacted, and the internal topics would take hours to fill one.
   "log.roll.ms": 60_000,
   "metadata.log.max.record.bytes.between.snapshots": 1_048_576,
+  // With the default size, the uploader's spare buffers make the memory swing by 20 MB.
+  "remote.storage.chunk.bytes": 262_144,
 };
 
 const say = (line: string): void => console.error(line);
