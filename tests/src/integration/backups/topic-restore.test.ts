@@ -1,7 +1,7 @@
 // The restore of one topic into its running cluster.
 
 import { readFileSync } from "node:fs";
-import { Millrace } from "millrace";
+import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/mirrors/site.js";
 import {
@@ -168,6 +168,23 @@ describe("a restored topic", () => {
       expect(handled).toEqual(["later", "a", "b", "later"]);
       expect(await prod.admin.listGroupOffsets("millrace-dead-letters-old")).toMatchObject([
         { ...marks, topic: "old" },
+      ]);
+    }));
+
+  it("names the topics and settings of a deleted queue that it leaves out", () =>
+    World.run(async (world) => {
+      const { admin } = world.prod;
+      await using client = clientOf(world);
+      await client.queue(defineQueue("mail")).add("hello");
+      await admin.createTopic("mail-results");
+      await admin.queues.pause("mail");
+      await backUpAndDelete(world, "mail");
+      await admin.deleteTopic("mail-results");
+      await admin.queues.resume("mail");
+
+      expect((await admin.restoreTopic("mail")).warnings).toEqual([
+        expect.stringContaining("millrace topics restore mail-results"),
+        expect.stringContaining("are not restored: share.paused."),
       ]);
     }));
 

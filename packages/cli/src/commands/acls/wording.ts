@@ -82,7 +82,8 @@ export function parseTokenRight(text: string): readonly TokenRight[] {
     const takesKeys = resource.resourceType === "topic" && ["read", "write"].includes(operation);
     if (!takesKeys || !/^[^*]+\*$/.test(keys)) {
       throw usageError(
-        "keys narrow what is written to topics or read from them, by a prefix: read,write topic:notes keys:user-42/*",
+        "keys narrow what is written to topics or read from them, by a prefix that ends with *: read,write topic:notes keys:user-42/*",
+        "To share exactly one key, sign a link for it.",
       );
     }
     const keyPrefix = keys.slice(0, -1);

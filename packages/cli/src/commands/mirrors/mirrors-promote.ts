@@ -10,6 +10,9 @@ import { isRemovalAccepted } from "../../terminal/removal.js";
 import { withAdmin } from "../../with-admin.js";
 import { waiting } from "./with-mirrors.js";
 
+const BLOCK_CONDITION =
+  'A promotion can block only a Millrace cluster on which the mirror has the right "alter cluster".';
+
 function lossText({ missingMs, missingRecords }: MirrorPromotion): string {
   const period =
     missingMs === null
@@ -75,6 +78,7 @@ async function promote(
     result.mirror.isSourceBlocked
       ? "The source's topics are read-only."
       : "The source is not blocked: keep producers away from it.",
+    ...(now || result.mirror.isSourceBlocked ? [] : [BLOCK_CONDITION]),
   ];
   context.terminal.out(options.json ? jsonText(result) : lines.join("\n"));
 }

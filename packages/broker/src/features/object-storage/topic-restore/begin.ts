@@ -22,6 +22,7 @@ import type { BackupContext } from "../backups/uploader.js";
 import type { StorageBroker } from "../services.js";
 import { chooseBackup, type Found, timeText } from "./backup-choice.js";
 import { entriesOf } from "./part.js";
+import { queueWarnings } from "./queue-warnings.js";
 import { restoredConfig } from "./restored-config.js";
 import { internalReader } from "./stored-records.js";
 
@@ -139,6 +140,9 @@ export async function beginRestore(
     );
   }
   const { atMs, name, requestId } = request;
+  if (name === source.name) {
+    warnings.push(...queueWarnings(found, controller.image));
+  }
   const config = restoredConfig(backup, source.name, controller.image);
   const planned = {
     broker,
