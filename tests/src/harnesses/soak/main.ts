@@ -57,6 +57,8 @@ const settings = {
   "log.cleaner.backoff.ms": 5_000,
   // Only a sealed segment is compacted, and the internal topics would take hours to fill one.
   "log.roll.ms": 60_000,
+  // Kept tombstones and markers would put each cleaning off longer, and those segments would pile up.
+  "log.cleaner.min.cleanable.ratio": 0.01,
   "metadata.log.max.record.bytes.between.snapshots": 1_048_576,
   // With the default size, the uploader's spare buffers make the memory swing by 20 MB.
   "remote.storage.chunk.bytes": 262_144,

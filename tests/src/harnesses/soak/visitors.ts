@@ -27,6 +27,8 @@ export interface Visitor {
 const orders = "orders";
 /** Ids that visits take in turn, since a broker remembers them for days. */
 const IDS = 4;
+/** A broker keeps about 300 bytes of an idempotent producer for a day, which no setting shortens. */
+const IDEMPOTENT_EVERY = 5;
 const MEMBER_STAYS_MS = 5_000;
 
 const visitors: Readonly<Record<string, Visitor>> = {
@@ -34,7 +36,8 @@ const visitors: Readonly<Record<string, Visitor>> = {
     restMs: 500,
     async visit({ number, url }) {
       await using client = new Millrace({ bootstrap: url.href, logger: silentLogger });
-      await client.producer().send({ topic: orders, value: `order ${number}` });
+      const idempotent = number % IDEMPOTENT_EVERY === 0;
+      await client.producer({ idempotent }).send({ topic: orders, value: `order ${number}` });
       for await (const _ of client.consumer({ topics: orders, from: { last: 1 } })) {
         break;
       }
