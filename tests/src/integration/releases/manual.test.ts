@@ -48,8 +48,12 @@ function aclsOf(principal: string, right: string) {
     .map((operation) => ({ principal, effect: "allow", operation, ...resource }));
 }
 
-/** Starts a broker with the topics and records that the examples expect, and returns its URL. */
-async function startBroker(defaults: object = {}, config: object = {}): Promise<string> {
+/** Starts a broker with the topics and records that an example expects, and returns its URL. */
+async function startBroker(
+  code: string,
+  defaults: object = {},
+  config: object = {},
+): Promise<string> {
   const dataDirectory = mkdtempSync(join(tmpdir(), "millrace-manual-"));
   const server = await startServer({
     port: 0,
@@ -72,6 +76,14 @@ async function startBroker(defaults: object = {}, config: object = {}): Promise<
     value: JSON.stringify({ id }),
   }));
   await client.producer().send(orders);
+  // Only these examples get the topic, because it raises the broker's metadata.version.
+  if (code.includes('"accounts"')) {
+    await client.admin().createTopic("accounts", {
+      partitions: 12,
+      config: { ...config, "key.index": "true", "retention.ms": -1, "retention.bytes": -1 },
+    });
+    await client.producer().send({ topic: "accounts", key: "acct-18", value: '{"amount":1}' });
+  }
   return server.url;
 }
 
@@ -138,20 +150,20 @@ async function run(code: string, bootstrap: string, auth?: object): Promise<numb
 
 describe.each(examples)("the example $section of $release", ({ code, release, section }) => {
   it("runs on a broker as it comes", async () => {
-    expect(await run(code, await startBroker())).toBeGreaterThan(0);
+    expect(await run(code, await startBroker(code))).toBeGreaterThan(0);
   });
 
   it("runs with its manual's rights, and changed defaults", async () => {
     const rights = read(release, "rights.json")[section];
     expect(rights, `list "${section}" in ${release}/rights.json`).toBeDefined();
-    const url = await startBroker(CHANGED_DEFAULTS, OWN_SETTINGS);
+    const url = await startBroker(code, CHANGED_DEFAULTS, OWN_SETTINGS);
     expect(await run(code, url, await userWith(url, rights))).toBeGreaterThan(0);
   });
 });
 
 it("refuses an example whose user lacks a right", async () => {
-  const url = await startBroker();
   const code = 'await client.producer().send({ topic: "orders", value: "paid" });';
+  const url = await startBroker(code);
   await expect(
     run(code, url, await userWith(url, ["read topic:orders", "write topic:invoices"])),
   ).rejects.toMatchObject({

@@ -18,6 +18,9 @@ import { covers, type Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
 
 function scopeOf(): Scope {
+  if ("key" in code.sdk.Millrace.prototype) {
+    return "keys";
+  }
   if ("JOB_FAILED" in code.protocol.clientErrors) {
     return "control";
   }

@@ -99,7 +99,7 @@ export class SampleCluster {
     this.#nodes = await Promise.all(starting);
   }
 
-  client(auth?: typeof ADMIN): Millrace {
+  client(auth?: typeof ADMIN | { readonly token: string }): Millrace {
     return new this.code.sdk.Millrace({
       runtime: this.clientRuntime,
       bootstrap: this.urls,

@@ -17,6 +17,8 @@ import {
   type Scope,
   TOPIC_WITH_IDS,
 } from "./sample-facts.js";
+import { writeKeyCredentials, writeKeys } from "./sample-keys.js";
+import { writeOutcomes } from "./sample-outcomes.js";
 
 const NEW_PRODUCER = {
   transactionalId: null,
@@ -364,9 +366,16 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   if (covers(scope, "control")) {
     await writeControlledJobs(cluster, client);
   }
+  if (covers(scope, "keys")) {
+    await writeOutcomes(cluster, client, DEAD_LETTERS);
+    await writeKeys(cluster, client);
+  }
   if (hasUsers(scope)) {
     await writeTransactions(cluster, client);
     await writeAccess(cluster, client);
+  }
+  if (covers(scope, "keys")) {
+    await writeKeyCredentials(cluster);
   }
   await client.close();
 }

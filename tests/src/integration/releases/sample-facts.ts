@@ -4,15 +4,26 @@
 import { createHash } from "node:crypto";
 import type { Admin, Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
+import { keyFacts } from "./sample-keys.js";
+import { outcomeFacts, REWOUND_GROUP } from "./sample-outcomes.js";
 
-const SCOPES = ["topics", "groups", "everything", "queues", "jobs", "parking", "control"] as const;
+const SCOPES = [
+  "topics",
+  "groups",
+  "everything",
+  "queues",
+  "jobs",
+  "parking",
+  "control",
+  "keys",
+] as const;
 
 /**
  * Each scope includes the earlier ones. `everything` adds transactions and users, and `queues` adds
  * queues, delayed records and schemas. `jobs` adds record ids, schedules, the control of queues,
  * cluster settings and pins. `parking` adds the data of `metadata.version` 13: parked jobs, a
  * replacement and a setting of groups. `control` adds that of version 14: removed jobs, limits of
- * running jobs, and results.
+ * running jobs, and results. `keys` adds that of versions 15 and 16: see sample-outcomes.ts and sample-keys.ts.
  */
 export type Scope = (typeof SCOPES)[number];
 
@@ -85,7 +96,12 @@ async function topicFacts(client: Millrace, admin: Admin, name: string) {
 async function groupFacts(cluster: SampleCluster, admin: Admin, scope: Scope) {
   const core = cluster.protocolClient(loginOf(scope));
   const groups: Record<string, unknown> = {};
-  for (const groupId of covers(scope, "queues") ? [...GROUPS, QUEUE] : GROUPS) {
+  const groupIds = [
+    ...GROUPS,
+    ...(covers(scope, "queues") ? [QUEUE] : []),
+    ...(covers(scope, "keys") ? [REWOUND_GROUP] : []),
+  ];
+  for (const groupId of groupIds) {
     const offsets = await admin.listGroupOffsets(groupId);
     // The retry state is the `progress` of an offset, which only members ask for.
     const found = await core.request("any", "findCoordinator", { groupIds: [groupId] });
@@ -230,6 +246,10 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
   }
   if (covers(scope, "control")) {
     Object.assign(facts, await controlFacts(admin));
+  }
+  if (covers(scope, "keys")) {
+    facts["outcomes"] = await outcomeFacts(cluster, client);
+    facts["keys"] = await keyFacts(cluster, client);
   }
   await client.close();
   return facts;

@@ -5,7 +5,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 import { type Code, DATA_DIRECTORY, type Files, SampleCluster } from "./sample-cluster.js";
 import { sendIdempotentBatch, writeContent, writeThroughJournal } from "./sample-content.js";
-import { readFacts, type Scope } from "./sample-facts.js";
+import { covers, readFacts, type Scope } from "./sample-facts.js";
+import { demandIndexFile } from "./sample-keys.js";
 
 export interface SamplePlan {
   readonly brokers: number;
@@ -60,6 +61,9 @@ export function writeSample(code: Code, plan: SamplePlan): Promise<Sample> {
     const directories = await cluster.takeFiles();
     if (ending === "killed" && brokers === 1) {
       directories.forEach(leaveToJournal);
+    }
+    if (covers(scope, "keys")) {
+      directories.forEach(demandIndexFile);
     }
     return { ...plan, producerId, facts, directories };
   });
