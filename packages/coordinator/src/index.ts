@@ -18,9 +18,8 @@ export type {
   Effects,
   EncodedRecord,
   Moment,
-  Place,
   RecordCodec,
-  RecordPosition,
+  RecordPosition as Place,
   StateMachine,
   TimerChange,
 } from "./state-machine.js";

@@ -136,6 +136,3 @@ export interface Effects<Rec, Command> {
 export type TimerChange<Command> =
   | { readonly timer: string; readonly atMs: number; readonly command: Command }
   | { readonly timer: string; readonly atMs: null };
-
-/** @deprecated Use `RecordPosition`. */
-export type Place = RecordPosition;
