@@ -20,7 +20,7 @@ from urllib.parse import urlsplit
 PRODUCE, FETCH, METADATA, HELLO, INIT_PRODUCER_ID = 0, 1, 3, 18, 22
 # The codes that the page marks with "retry" or "refresh".
 RETRIABLE = {5, 6, 7, 8, 9, 13, 14, 15, 16, 19, 20, 27, 41, 51, 56, 60, 70, 71, 74, 75, 78, 88, 89}
-RETRIABLE |= {95, 100, 101, 103, 107, 111, 124, 1000, 1001, 1100}
+RETRIABLE |= {95, 100, 101, 103, 107, 111, 124, 1000, 1001, 1100, 1122}
 DEADLINE_S = 120
 
 

@@ -189,12 +189,12 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "topic keys",
     behaviour:
-      "`flush`, `deduplication.window.ms` and the two `confluent.*.schema.validation` keys are additional. The default of `retention.ms` has the synonym `log.retention.ms`, not `log.retention.hours`.",
+      "`flush`, `deduplication.window.ms`, `key.index` and the two `confluent.*.schema.validation` keys are additional. The default of `retention.ms` has the synonym `log.retention.ms`, not `log.retention.hours`.",
     reason:
-      "Millrace syncs before it acknowledges, can drop duplicates and enforce schemas, and has one broker key for each topic key.",
+      "Millrace syncs before it acknowledges, can drop duplicates, index keys and enforce schemas, and has one broker key for each topic key.",
     covers: either(
       at(
-        /^describeConfigs: empty list of keys: \/(flush|deduplication\.window\.ms|confluent\.\w+\.schema\.validation)$/,
+        /^describeConfigs: empty list of keys: \/(flush|deduplication\.window\.ms|key\.index|confluent\.\w+\.schema\.validation)$/,
       ),
       at(/^describeConfigs: .*\/retention\.ms\/synonyms$/),
     ),
