@@ -42,7 +42,11 @@ export function reasonToWait(
   const unsteady = inState("away", "settling");
   const restarting = unsteady.find((nodeId) => history.isRestarting(nodeId));
   if (restarting !== undefined) {
-    return { reason: `broker ${restarting} is being restarted`, allowsUrgent: false };
+    const reason =
+      states.get(restarting) === "away"
+        ? `broker ${restarting} is being restarted`
+        : `broker ${restarting} was restarted, and has not yet run for balancer.settle.ms`;
+    return { reason, allowsUrgent: false };
   }
   const [first] = unsteady;
   if (first === undefined) {
