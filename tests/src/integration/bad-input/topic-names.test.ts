@@ -1,5 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { TRIAL_DIRECTORY } from "@millrace/storage/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
 import { Scene, withGreeted } from "./scene.js";
@@ -34,7 +35,11 @@ async function create(...names: string[]): Promise<{ code: number; message: stri
   });
 }
 
-const dataEntries = (): string[] => readdirSync(join(scene.directory, "data")).sort();
+/** The broker creates and removes the trial's directory whenever it tests its disk. */
+const dataEntries = (): string[] =>
+  readdirSync(join(scene.directory, "data"))
+    .filter((name) => name !== TRIAL_DIRECTORY)
+    .sort();
 
 const illegal: readonly (readonly [string, string, string])[] = [
   ["nothing", "", "is empty"],
