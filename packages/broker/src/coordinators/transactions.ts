@@ -9,6 +9,7 @@ import type { AnswerOf, CommandOf } from "@millrace/transactions";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { writeMarker } from "../partitions/producers/transaction-records.js";
 import type { PartitionName } from "../util/partition-map.js";
+import { type JoiningProducer, MergedJoins } from "./merged-joins.js";
 import { type CoordinatorMarker, RecentMarkers } from "./recent-markers.js";
 import type { OffsetsHost, SubmittedKind, TransactionRequest } from "./transaction-commands.js";
 
@@ -16,6 +17,7 @@ export class Transactions {
   readonly #host: OffsetsHost;
   readonly #options: InternalTopicServices;
   readonly #marked = new RecentMarkers();
+  readonly #joins = new MergedJoins((command) => this.submit<"join">(command.producerId, command));
 
   constructor(host: OffsetsHost, options: InternalTopicServices) {
     this.#host = host;
@@ -30,6 +32,11 @@ export class Transactions {
   ): Promise<AnswerOf<K>> {
     const request = { producerId, command, offsets } as TransactionRequest;
     return (await this.#host.submit(request)).answer as AnswerOf<K>;
+  }
+
+  /** Resolves when the coordinator counts the partition as part of the producer's transaction. */
+  join(producer: JoiningProducer, partition: PartitionName): Promise<void> {
+    return this.#joins.join(producer, partition);
   }
 
   /**

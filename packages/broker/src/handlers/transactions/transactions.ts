@@ -121,9 +121,7 @@ export function joinTransaction(
     return true;
   }
   const { producerEpoch: epoch, producerId } = header;
-  const partitions = [{ topicId: partition.topicId, partitions: [partition.partition] }];
-  const command = { kind: "join", producerId, epoch, partitions, owner } as const;
-  return broker.groups.transactions.submit<"join">(producerId, command);
+  return broker.groups.transactions.join({ producerId, epoch, owner }, partition);
 }
 
 /** Undefined when it is none: the partition reports the problem. */
