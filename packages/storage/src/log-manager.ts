@@ -206,7 +206,8 @@ export class LogManager {
   async createLog(id: LogId, config: LogConfig): Promise<Log> {
     this.#assertOpen();
     if (!this.#reserve.isHeld && this.getLog(id.topic, id.partition) === undefined) {
-      throw new MillraceError("STORAGE_FULL", "the disk is full: there is no room for a new log");
+      const reason = this.#reserve.failure ?? "the disk is full: there is no room for a new log";
+      throw new MillraceError("STORAGE_FULL", reason);
     }
     const name = partitionDirectoryName(id.topic, id.partition);
     const pending = this.#creating.get(name);

@@ -3,6 +3,7 @@
 // space that the file gives up. While it is gone records are refused, so that they do not take what
 // it gave; it is made again as soon as there is room.
 
+import { reasonOf } from "@millrace/protocol";
 import type { FileHandle, Timer } from "@millrace/runtime";
 import { CHUNK_BYTES, isFileError, removeIfPresent, writeFully } from "../files/files.js";
 import { RESERVE_FILE } from "../files/segment-name.js";
@@ -42,6 +43,7 @@ export class SpaceReserve {
   #making: Promise<void> | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
+  #failure: string | undefined;
 
   constructor(options: SpaceReserveOptions) {
     this.#options = options;
@@ -50,6 +52,11 @@ export class SpaceReserve {
   /** Whether records may be written. */
   get isHeld(): boolean {
     return this.#isHeld || this.#options.reserveBytes === 0;
+  }
+
+  /** Why the last attempt to make the file has failed, unless the cause was a lack of space. */
+  get failure(): string | undefined {
+    return this.#failure;
   }
 
   /** The space that `drop` would free. */
@@ -209,6 +216,7 @@ export class SpaceReserve {
   /** Never rejects: without a reserve records are refused, and all else goes on. */
   async #make(): Promise<void> {
     const { runtime, path } = this.#options;
+    let failure: string | undefined;
     try {
       const bytes = await this.#affordableBytes(await this.#sizeFound());
       if (bytes < RESERVE_BYTES_MIN) {
@@ -220,8 +228,13 @@ export class SpaceReserve {
       this.#sizeBytes = bytes;
       runtime.logger.debug({ path, bytes }, "the reserve for a full disk is there");
     } catch (error) {
-      runtime.logger.debug({ path, error }, "the reserve for a full disk cannot be made");
+      const message = "the reserve for a full disk cannot be made";
+      failure = isDiskFull(error) ? undefined : `${message}: ${reasonOf(error)}`;
+      const isNew = failure !== undefined && failure !== this.#failure;
+      runtime.logger[isNew ? "warn" : "debug"]({ path, error }, message);
       await this.#remove();
+    } finally {
+      this.#failure = failure;
     }
   }
 
