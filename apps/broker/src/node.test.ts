@@ -97,6 +97,39 @@ describe("a node in the simulated world", () => {
       await again.stop();
     }));
 
+  it.each(["first start", "start after a kill"])("ends its %s if any sync fails", async (kind) => {
+    let failedStarts = 0;
+    for (let failing = 1, syncs = 1; failing <= syncs + 1; failing++) {
+      await simulated(async (simulation) => {
+        const machine = simulation.node("broker");
+        const start = () => startNode({ runtime: machine.runtime(), config });
+        if (kind !== "first start") {
+          await start();
+          machine.crash();
+        }
+        syncs = 0;
+        const stopCounting = machine.disk.onOperation((operation) => {
+          if (operation.kind === "sync" && ++syncs === failing) {
+            machine.disk.failNext("sync");
+          }
+        });
+        const outcome = await Promise.race([
+          start().catch((error: unknown) => error),
+          simulation.sleep(60_000).then(() => "hangs"),
+        ]);
+        stopCounting();
+        expect(outcome, `sync ${failing}`).not.toBe("hangs");
+        if (outcome instanceof Error) {
+          failedStarts += 1;
+          expect(outcome.message).toContain("IO_ERROR");
+          // The port and the directory are free again.
+          await (await start()).stop();
+        }
+      });
+    }
+    expect(failedStarts).toBeGreaterThan(2);
+  });
+
   it("refuses records while the disk is full, goes on reading, and recovers by itself", () =>
     simulated(async (simulation) => {
       const machine = simulation.node("broker");

@@ -118,12 +118,14 @@ async function assemble(
   closings.push(() => logs.close());
   membership.connect(logs);
   closings.push(() => membership.close());
-  const controller = await openController(options, logs, membership.others);
+  const opening = openController(options, logs, membership.others);
+  const controller = await unlessStorageFails(logs, opening, (late) => late.close());
   closings.push(() => controller.close());
-  await membership.whenReady(logs, controller);
+  await unlessStorageFails(logs, membership.whenReady(logs, controller));
+  const isRenewed = config.renewsFirstUser;
   const firstUser =
-    config.createsFirstUser === true || config.renewsFirstUser === true
-      ? await createFirstUser(controller, runtime, { isRenewed: config.renewsFirstUser })
+    config.createsFirstUser === true || isRenewed === true
+      ? await unlessStorageFails(logs, createFirstUser(controller, runtime, { isRenewed }))
       : undefined;
   const parts: BrokerOptions = {
     runtime,
@@ -147,16 +149,18 @@ async function assemble(
     figures,
     readProcess: options.readProcess,
   };
-  const broker = await Broker.start(changeBroker(parts));
+  const starting = Broker.start(changeBroker(parts));
+  const broker = await unlessStorageFails(logs, starting, (late) => late.stop());
   let timeoutMs: number | undefined;
   closings.push(() => broker.stop({ timeoutMs }));
   await options.siblings?.whenStarted();
-  await applyTopics(config.topics ?? [], {
+  const applying = applyTopics(config.topics ?? [], {
     ...runtime,
     controller,
     startUpValues: startUpValues(config.broker),
     whenReady: (topicId) => broker.whenTopicReady(topicId),
   });
+  await unlessStorageFails(logs, applying);
   options.siblings?.onServing?.(controller, runtime);
   let stopped: Promise<void> | undefined;
   const stop: Node["stop"] = (stopOptions) => {
@@ -180,6 +184,26 @@ async function assemble(
       return new StorageFailedError(error.message, { cause: error });
     }),
   };
+}
+
+/**
+ * Waits for a step of the start. After a failed write or sync, the step might wait for ever.
+ * @param closeLate closes what the step opens after the start has failed
+ * @throws StorageFailedError
+ */
+async function unlessStorageFails<T>(
+  logs: LogManager,
+  step: Promise<T>,
+  closeLate?: (opened: T) => Promise<void>,
+): Promise<T> {
+  const outcome = await Promise.race([logs.failed, step.then((value) => ({ value }))]);
+  if ("value" in outcome) {
+    return outcome.value;
+  }
+  // The storage's failure is the cause of any later error of the step.
+  step.then(closeLate).catch(() => undefined);
+  const { cause, message, path } = outcome;
+  throw new StorageFailedError(`storage failed: ${message} (${path})`, { cause });
 }
 
 function openListener(options: StartNodeOptions, figures: BrokerMetrics): Promise<BrokerListener> {

@@ -183,20 +183,28 @@ export class Controller implements ClusterMetadata {
         // Its logs of records are as old.
         controller.#brokerEpoch = -1;
       }
+      controller.#eraser.start();
+      controller.#follower.start();
+      await controller.#whenSoleVoterLeads();
     } catch (error) {
       await controller.close();
       throw error;
     }
-    controller.#eraser.start();
-    controller.#follower.start();
-    while (
-      store.nodes.isVoter &&
-      store.nodes.voters.length === 1 &&
-      controller.#leader.active === undefined
-    ) {
-      await controller.#news.wait();
-    }
     return controller;
+  }
+
+  /** @throws MillraceError `KAFKA_STORAGE_ERROR`, because a voter with a failed disk never leads */
+  async #whenSoleVoterLeads(): Promise<void> {
+    while (
+      this.#store.nodes.isVoter &&
+      this.#store.nodes.voters.length === 1 &&
+      this.#leader.active === undefined
+    ) {
+      const failure = await Promise.race([this.#news.wait(), this.#options.logs.failed]);
+      if (failure !== undefined) {
+        throw new MillraceError("KAFKA_STORAGE_ERROR", failure.message, { cause: failure.cause });
+      }
+    }
   }
 
   get controllerId(): NodeId {
