@@ -6,24 +6,20 @@ import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import type { Lane } from "./delivery/lane.js";
+import { holderOf, NO_ENVELOPE } from "./log/dropped-duplicates.js";
 import { enableLabels, enableReplacements } from "./log/enable-labels.js";
-import { OTHER_CHECKSUM, originOf } from "./log/entry.js";
+import { OTHER_CHECKSUM } from "./log/entry.js";
 import { readChanges } from "./mirroring/schedule-changes.js";
 import { asWriter, mayUseKey } from "./requests/change-checks.js";
 import { checkDueTime, targetTopic } from "./requests/envelope-check.js";
+import { heldIdAt } from "./requests/former-holders.js";
 import { previewOf } from "./requests/preview.js";
 import { inTime, type SchedulingBroker } from "./services.js";
 
 export { deleteSchedule, listSchedules, upsertSchedule } from "./requests/schedule-operations.js";
 
 /** A token learns only that a record outside its key prefixes has the id, and differs. */
-const HIDDEN_HOLDER = {
-  offset: 0,
-  token: "",
-  partition: 0,
-  deliverAt: -1,
-  checksum: OTHER_CHECKSUM,
-};
+const HIDDEN_HOLDER = { ...NO_ENVELOPE, partition: 0, checksum: OTHER_CHECKSUM };
 
 export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroker> = {
   authorize: { topic: "write", whole: (request) => [request] },
@@ -111,37 +107,32 @@ export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBro
   authorize: { topic: "write", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
   quota: "time",
-  async handle(broker, { offsets, partition, recordIds, topicId }, { access }) {
-    const { labelled, records } = await broker.schedulers.of(partition);
+  async handle(broker, { offsets = [], partition, recordIds, topicId }, { access }) {
+    const { records } = await broker.schedulers.of(partition);
     const { holders: entries, isUnchecked } = await inTime(
       broker,
       records.confirm(topicId, recordIds),
     );
     const isRestricted = access.keyPrefixes(topicId) !== undefined;
     const keys = await records.keysOf(isRestricted ? entries.flatMap((entry) => entry ?? []) : []);
-    const holders = entries.map((holder, index) => {
-      const sent = { topicId, recordId: recordIds[index], offset: offsets?.[index] ?? -1 };
-      const entry = labelled.names.duplicates.formerHolder(sent, holder) ?? holder;
-      if (entry !== holder && isRestricted) {
-        return HIDDEN_HOLDER;
-      }
-      if (entry === undefined) {
-        return null;
+    const overtaken = new Map(
+      recordIds.flatMap((recordId, index) => {
+        const offset = offsets[index] ?? -1;
+        return offset < 0 || heldIdAt(entries[index], offset) ? [] : [[offset, recordId] as const];
+      }),
+    );
+    const former = await records.formerHolders(topicId, overtaken);
+    const holders = entries.map((entry, index) => {
+      const offset = offsets[index] ?? -1;
+      if (entry === undefined || overtaken.has(offset)) {
+        // The key of a former holder is no longer known.
+        const holder = former.holders.get(offset) ?? null;
+        return isRestricted && holder?.token ? HIDDEN_HOLDER : holder;
       }
       const key = keys.get(entry.offset);
-      if (key !== undefined && !mayUseKey(access, topicId, key)) {
-        return HIDDEN_HOLDER;
-      }
-      const { offset, token } = originOf(entry);
-      const { checksum = null, dueAtMs, label } = entry;
-      if (label?.isDuplicate === true) {
-        // The record that has the id is in the topic, and has no envelope to name.
-        return { ...HIDDEN_HOLDER, partition: entry.partition, checksum };
-      }
-      const deliverAt = label?.kind === "receipt" ? label.wasDueAt : dueAtMs;
-      return { offset, token, partition: entry.partition, deliverAt, checksum };
+      return key === undefined || mayUseKey(access, topicId, key) ? holderOf(entry) : HIDDEN_HOLDER;
     });
-    return { body: { holders, isUnchecked } };
+    return { body: { holders, isUnchecked: isUnchecked || !former.isComplete } };
   },
 };
 

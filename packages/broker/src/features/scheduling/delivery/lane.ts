@@ -20,6 +20,7 @@ import { InternalProducer } from "../../../partitions/producers/internal-produce
 import type { ProducerIds } from "../../../partitions/producers/producer-ids.js";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { within } from "../../../util/within.js";
+import { tombstoneOfDuplicate } from "../log/dropped-duplicates.js";
 import {
   type Entry,
   enclose,
@@ -204,16 +205,19 @@ export class Lane extends Section implements PartitionName {
     }
     const { clock, random } = services.runtime;
     const config = topic === undefined ? undefined : services.partitions.config(topic);
-    const records = entries.map(tombstoneOf);
+    const tombstones: NewRecord[] = [];
+    const receipts: NewRecord[] = [];
     const nowMs = clock.nowMs();
     for (const entry of entries) {
       const receipt = config && receiptOf(entry, nowMs, config, dropped?.get(entry));
+      const isDuplicate = receipt?.label?.isDuplicate === true;
+      tombstones.push(isDuplicate ? tombstoneOfDuplicate(entry, receipt) : tombstoneOf(entry));
       if (receipt !== undefined) {
-        records.push(enclose(receipt, newKey(random)));
+        receipts.push(enclose(receipt, newKey(random)));
         onDelivered(entry.offset);
       }
     }
-    await log.write(records);
+    await log.write([...tombstones, ...receipts]);
   }
 
   /** Resolves to undefined if the topic has refused the batch. Its records then wait again. */

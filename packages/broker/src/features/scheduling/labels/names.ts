@@ -5,6 +5,7 @@ import { textBytes } from "@millrace/client-core";
 import { murmur2, type Offset } from "@millrace/protocol";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
+import { tombstoneOfDuplicate } from "../log/dropped-duplicates.js";
 import {
   type EntryHead,
   enclose,
@@ -27,7 +28,6 @@ import {
   type Loser,
   type Verdict,
 } from "./conflicts.js";
-import { DroppedDuplicates } from "./dropped-duplicates.js";
 import { NameIndex } from "./name-index.js";
 import type { ReceiptChecks } from "./receipt-checks.js";
 
@@ -35,7 +35,6 @@ const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
 
 export class Names {
   readonly cancelled: CancelledIds;
-  readonly duplicates = new DroppedDuplicates();
   readonly #context: SchedulerContext;
   readonly #checks: ReceiptChecks;
   /** The delivered records whose receipts the index has not read yet. */
@@ -125,15 +124,12 @@ export class Names {
       sectionAt(entry.offset)?.reserve(entry.offset);
     }
     await log.writeAll(
-      losers.flatMap(({ entry, outcome }) => [
+      losers.flatMap(({ entry, first, outcome }) => [
         ...(outcome === "cancelled" ? this.cancelled.notesOn(entry) : []),
-        tombstoneOf(entry),
+        first === undefined ? tombstoneOf(entry) : tombstoneOfDuplicate(entry, first),
       ]),
     );
-    for (const { entry, first, outcome } of losers) {
-      if (first !== undefined) {
-        this.duplicates.add(entry.offset, first);
-      }
+    for (const { entry, outcome } of losers) {
       sectionAt(entry.offset)?.remove(entry.offset);
       if (outcome !== undefined) {
         count(entry.topicId, outcome);

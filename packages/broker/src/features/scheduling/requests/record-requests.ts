@@ -7,6 +7,7 @@ import { canTakeCuts } from "../../../cuts/cut.js";
 import type { SchedulerContext } from "../context.js";
 import { lastEndAmong } from "../labels/conflicts.js";
 import type { LabelledEntries } from "../labels/labelled-entries.js";
+import { tombstoneOfDuplicate } from "../log/dropped-duplicates.js";
 import { enableLabels, enableReplacements } from "../log/enable-labels.js";
 import {
   type Entry,
@@ -25,6 +26,7 @@ import {
 import { tombstoneOf } from "../log/schedule-log.js";
 import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
 import { type Authorize, demandWritable } from "./change-checks.js";
+import { type FormerHolders, findFormerHolders } from "./former-holders.js";
 import { hurriedJob } from "./hurried-jobs.js";
 import { ANSWER_MS, takenIds, topicEndsOf } from "./topic-questions.js";
 
@@ -130,6 +132,11 @@ export class RecordRequests {
     return { holders, isUnchecked: holders.some(mayBeDuplicate) };
   }
 
+  /** @param recordIds by the offsets of their envelopes */
+  formerHolders(topicId: TopicId, recordIds: ReadonlyMap<Offset, string>): Promise<FormerHolders> {
+    return findFormerHolders(this.#context, topicId, recordIds);
+  }
+
   /** Leaves a due record to its delivery, because the id in the topic may be its own. */
   #dropDuplicate(entry: EntryHead, differs: boolean): Promise<boolean> {
     const { controller, partitions, runtime } = this.#context.services;
@@ -142,7 +149,11 @@ export class RecordRequests {
       if (receipt === undefined || dueAtMs <= nowMs || !isOwn) {
         return false;
       }
-      const isDropped = await this.#replace(entry, [enclose(receipt, newKey(runtime.random))]);
+      const isDropped = await this.#replace(
+        entry,
+        [enclose(receipt, newKey(runtime.random))],
+        tombstoneOfDuplicate(entry, receipt),
+      );
       if (isDropped) {
         this.#context.count(topicId, differs ? "differing_duplicate" : "duplicate");
       }
@@ -264,12 +275,16 @@ export class RecordRequests {
     return isCancelled;
   }
 
-  async #replace(entry: EntryHead, successors: readonly NewRecord[]): Promise<boolean> {
+  async #replace(
+    entry: EntryHead,
+    successors: readonly NewRecord[],
+    tombstone: NewRecord = tombstoneOf(entry),
+  ): Promise<boolean> {
     const section = this.#context.sectionAt(entry.offset);
     if (section === undefined || !section.reserve(entry.offset)) {
       return false;
     }
-    await this.#context.log.write([tombstoneOf(entry), ...successors]);
+    await this.#context.log.write([tombstone, ...successors]);
     section.remove(entry.offset);
     return true;
   }
