@@ -65,7 +65,7 @@ export interface KeyHistory<Record> {
   readonly version: string;
   /** Whether the read has ended before the key's last record. Continue with `after: version`. */
   readonly hasMore: boolean;
-  /** Whether retention, a trim or compaction can have removed records of the range. */
+  /** Whether retention, a trim, compaction or a repair can have removed records of the range. */
   readonly mayBeIncomplete: boolean;
 }
 

@@ -122,6 +122,7 @@ export {
 export { encodePushHead, encodePushTail, PUSH_SILENCE_MS } from "../push.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
+export { lacksRecords, markDeduplicated } from "../record-batch/gaps.js";
 export { patchMaxTimestamp, patchProducerId } from "../record-batch/patch.js";
 export { isPlaceholder, placeholderBatches } from "../record-batch/placeholder-batch.js";
 export type { IdPlace, RecordIdCollector, VisitedRecord } from "../record-batch/record-check.js";

@@ -40,7 +40,7 @@ export const readKeyResponse = map({
   hasMore: boolean,
   /** Retention or a trim can have deleted records behind `after`. */
   mayBeDeleted: boolean,
-  /** Compaction can have removed records behind `after`. */
+  /** Compaction or a repair can have removed records behind `after`. */
   mayBeCompacted: boolean,
   /** The offset at which `fetchKeys` continues. */
   nextOffset: safeInteger,

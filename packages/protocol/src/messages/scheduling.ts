@@ -128,7 +128,7 @@ export const confirmScheduledRequest = withOptional(
     partition: count,
     topicId,
     recordIds: array(envelopeName, LISTED_SCHEDULED_MAX),
-    /** The offset of each id's envelope, or -1. With it, a duplicate learns of a holder that has just been replaced or cancelled. */
+    /** The offset of each id's envelope, or -1. With it, a holder that has since been replaced or cancelled still counts, and a later one does not. */
     offsets: sparse(array(integer(-1), LISTED_SCHEDULED_MAX), []),
   }),
   "offsets",
@@ -148,7 +148,7 @@ export const confirmScheduledResponse = withOptional(
         }),
       ),
     ),
-    /** A leader of the topic has not told in time whether it has one of the ids. */
+    /** A leader of the topic has not told in time whether it has one of the ids, or the schedule no longer shows the outcome of an envelope. */
     isUnchecked: sparse(boolean, false),
   }),
   "isUnchecked",

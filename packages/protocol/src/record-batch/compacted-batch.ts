@@ -13,6 +13,7 @@ import {
   BATCH_LENGTH_AT,
   CODEC_MASK,
   CRC_AT,
+  DEDUPLICATED_BIT,
   DELETE_HORIZON_BIT,
   MAX_TIMESTAMP_AT,
   RECORD_COUNT_AT,
@@ -85,8 +86,9 @@ export function compactedBatch(
   writeInt32(whole, BATCH_LENGTH_AT, whole.length - LOG_OVERHEAD_BYTES);
   writeInt64(whole, MAX_TIMESTAMP_AT, records.maxTimestamp);
   writeInt32(whole, RECORD_COUNT_AT, records.recordCount);
+  writeInt16(whole, ATTRIBUTES_AT, readInt16(batch, ATTRIBUTES_AT) & ~DEDUPLICATED_BIT);
   if (records.deleteHorizonMs !== undefined) {
-    writeInt16(whole, ATTRIBUTES_AT, readInt16(batch, ATTRIBUTES_AT) | DELETE_HORIZON_BIT);
+    writeInt16(whole, ATTRIBUTES_AT, readInt16(whole, ATTRIBUTES_AT) | DELETE_HORIZON_BIT);
     writeInt64(whole, BASE_TIMESTAMP_AT, records.deleteHorizonMs);
   }
   writeInt32(whole, CRC_AT, computeBatchCrc(whole, 0, compute));
@@ -99,7 +101,7 @@ export function compactedBatch(
  */
 export function emptiedBatch(batch: Uint8Array, compute: Checksum): Uint8Array {
   const whole = batch.slice(0, RECORDS_AT);
-  const kept = ~(CODEC_MASK | DELETE_HORIZON_BIT);
+  const kept = ~(CODEC_MASK | DELETE_HORIZON_BIT | DEDUPLICATED_BIT);
   writeInt32(whole, BATCH_LENGTH_AT, RECORDS_AT - LOG_OVERHEAD_BYTES);
   writeInt16(whole, ATTRIBUTES_AT, readInt16(batch, ATTRIBUTES_AT) & kept);
   writeInt64(whole, BASE_TIMESTAMP_AT, -1);

@@ -35,7 +35,9 @@ export const TRANSACTIONAL_BIT = 1 << 4;
 export const CONTROL_BIT = 1 << 5;
 /** KIP-534: base timestamp is the delete horizon. Only the compactor sets it. */
 export const DELETE_HORIZON_BIT = 1 << 6;
-/** Bits no version of the format uses. */
+/** Millrace's own: each offset without a record is that of a dropped duplicate. */
+export const DEDUPLICATED_BIT = 1 << 14;
+/** Bits that no version of Kafka's format uses, and that no producer may set. */
 export const UNUSED_BITS = 0xff80;
 
 const codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];

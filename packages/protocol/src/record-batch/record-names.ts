@@ -28,6 +28,8 @@ export const nameKinds = {
   key: 5,
   /** The id of an append together with its key, on such a topic. */
   append: 6,
+  /** The empty name, for a batch of such a topic that lacks some of its records. */
+  missing: 7,
 } as const;
 
 export interface RecordNameCollector {
@@ -99,7 +101,8 @@ export const recordNames = {
 
 /** The scheme of a topic with `key.index`. */
 export const keyedRecordNames = {
-  id: 2,
+  id: 3,
+  missingKind: nameKinds.missing,
   collect(record: RecordWalker, names: RecordNameCollector): void {
     const { bytes, end, keyLength, keyStart, offset, valueLength, valueStart } = record;
     const start = valueStart + Math.max(0, valueLength);

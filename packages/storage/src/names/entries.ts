@@ -1,7 +1,8 @@
 // An index entry is three numbers: a name's hash, its record's offset, and its batch's time in
 // seconds. Lists of entries are flat, so that an entry is no object.
 
-import { type RecordBatch, RecordWalker } from "@millrace/protocol";
+import { type BatchHeader, type RecordBatch, RecordWalker } from "@millrace/protocol";
+import { lacksRecords } from "@millrace/protocol/internal";
 import { KeyHash } from "../compaction/key-hash.js";
 import type { NameCollector, NameScheme } from "./name-types.js";
 
@@ -61,6 +62,15 @@ export class BatchEntries implements NameCollector {
     this.#second = secondOf(header.maxTimestamp);
     for (const record = new RecordWalker(header, payload); !header.isControl && record.next(); ) {
       this.#scheme.collect(record, this);
+    }
+  }
+
+  /** @param end the end of the range that is indexed. A joined placeholder can reach beyond it. */
+  addMissing(header: BatchHeader, end: number): void {
+    const { missingKind } = this.#scheme;
+    const { baseOffset, lastOffset } = header;
+    if (missingKind !== undefined && lacksRecords(header) && baseOffset < end) {
+      this.add(new Uint8Array(0), missingKind, Math.min(lastOffset, end - 1));
     }
   }
 

@@ -133,6 +133,7 @@ export class IndexBuilder {
     const { hash, limits, runtime } = this.#means;
     const unpacking = { compute: runtime.compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     const endOffset = this.#log.logEndOffset;
+    const gapEnd = this.gaps({ from: offset, to: endOffset })[0]?.to ?? endOffset;
     const slice = await this.#source.read({
       offset,
       endOffset,
@@ -148,6 +149,7 @@ export class IndexBuilder {
             const batch = readBatch(chunk, position, unpacking);
             entries.addBatch(batch instanceof Promise ? await batch : batch);
           }
+          entries.addMissing(header, gapEnd);
           read.logBytes += header.sizeBytes;
           read.to = header.lastOffset + 1;
           // Compressed batches can hold any number of names.

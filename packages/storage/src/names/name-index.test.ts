@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { keyedRecordNames } from "@millrace/protocol/internal";
 import { crc32c } from "@millrace/runtime";
 import { StallMonitor } from "@millrace/runtime/internal";
 import { Simulation } from "@millrace/simulation";
@@ -266,4 +267,21 @@ it("shrinks when compaction has removed most of its records", () =>
     await named.settle();
     await named.check(["busy"]);
     expect(indexBytes()).toBeLessThan(before / 5);
+  }));
+
+it("marks missing records whose placeholder reaches into an indexed range", () =>
+  onNode(async (node) => {
+    const config = { "cleanup.policy": "compact", "segment.bytes": "2000" };
+    const named = await NamedLog.open(node.runtime(), 1_000, config);
+    named.scheme = keyedRecordNames;
+    for (let batch = 0; batch < 30; batch++) {
+      await named.append(["busy"]);
+    }
+    await named.index.cover(5);
+    await named.manager.cleaner.clean({ nowMs: 5_000 });
+    const missing = named.manager.names.hash.of(new Uint8Array(0), keyedRecordNames.missingKind);
+    expect((await named.index.find([missing], everything)).get(0)).toEqual([4]);
+    await named.settle();
+    await named.manager.close();
+    expect(await findingsOf(node)).toEqual([]);
   }));

@@ -15,6 +15,11 @@ export interface NameCollector {
 export interface NameScheme {
   /** Stored in each file. A scheme that finds other names needs another id. */
   readonly id: number;
+  /**
+   * If present, a batch that lacks some of its records when it is indexed gets the empty name of this
+   * kind, at its last offset. That entry stands for the names that can no longer be known.
+   */
+  readonly missingKind?: number;
   collect(record: RecordWalker, names: NameCollector): void;
 }
 

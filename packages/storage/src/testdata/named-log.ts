@@ -6,7 +6,7 @@ import { crc32c, type ServerRuntime } from "@millrace/runtime";
 import { expect } from "vitest";
 import { LeaderEpochs, type Log, type LogManager } from "../index.js";
 import { type NameIndex, PendingNames } from "../names/name-index.js";
-import type { NameQuery } from "../names/name-types.js";
+import type { NameQuery, NameScheme } from "../names/name-types.js";
 import { createLog, openManager, valuesOf } from "./harness.js";
 
 export const everything: NameQuery = { from: 0, sinceMs: 0, limit: Number.POSITIVE_INFINITY };
@@ -19,6 +19,7 @@ export class NamedLog {
   readonly log: Log;
   /** The bytes of the log that the index has read to find names. */
   readBytes = 0;
+  scheme: NameScheme = recordNames;
 
   constructor(manager: LogManager, log: Log) {
     this.manager = manager;
@@ -35,7 +36,7 @@ export class NamedLog {
   get index(): NameIndex {
     const { log } = this;
     return this.manager.names.open(log, {
-      scheme: recordNames,
+      scheme: this.scheme,
       startOffset: () => log.logStartOffset,
       committedOffset: () => log.flushedOffset,
       recentSinceMs: () => 0,

@@ -59,7 +59,7 @@ export class KeyWatches {
       throw new MillraceError("VERSION_LOST", message, { details: { topic } });
     }
     if (mayBeDeleted || mayBeCompacted) {
-      const cause = mayBeDeleted ? "has deleted old records" : "is compacted";
+      const cause = mayBeDeleted ? "has deleted old records" : "is compacted or has gaps";
       const warn = warnerOf(this.#cluster.runtime.logger);
       warn(`topic ${topic} ${cause}, so a watch may lack earlier records of its key`, "continuing");
     }

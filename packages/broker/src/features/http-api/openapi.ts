@@ -82,7 +82,7 @@ const keySchemas = (record: Json): Json => ({
       },
       mayBeIncomplete: {
         type: "boolean",
-        description: "Retention, a trim or compaction can have removed records.",
+        description: "Retention, a trim, compaction or a repair can have removed records.",
       },
     },
     ["records", "version", "hasMore", "mayBeIncomplete"],

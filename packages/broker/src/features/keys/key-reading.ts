@@ -9,10 +9,15 @@ import {
   type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
-import { NO_VERSION, parseVersion, versionOfRecord } from "@millrace/protocol/internal";
+import {
+  lacksRecords,
+  NO_VERSION,
+  parseVersion,
+  versionOfRecord,
+} from "@millrace/protocol/internal";
 import type { Answer } from "../../handlers/base/handler.js";
 import { assertOpen, type Caller } from "../../requests/caller.js";
-import { type BatchFacts, hasGaps, KeyRecords, KeySet } from "./log/key-records.js";
+import { type BatchFacts, KeyRecords, KeySet } from "./log/key-records.js";
 import { KeySearch } from "./log/key-search.js";
 import type { KeyTarget } from "./log/key-target.js";
 import { type LedLog, type OpenTransactions, PATIENCE_MS } from "./log/led-log.js";
@@ -23,6 +28,13 @@ const PAGE_BYTES = 1024 * 1024;
 const PAGES_AT_ONCE = 8;
 
 const slotsByCaller = new WeakMap<Caller, Slots<TopicId>>();
+
+interface Start {
+  /** The first offset of interest. */
+  readonly from: Offset;
+  /** The key's version if no record follows. */
+  readonly version: string;
+}
 
 type Outcome = Pick<ResponseOf<"readKey">, "hasMore" | "nextOffset">;
 
@@ -99,7 +111,8 @@ class KeyReading {
       this.#found.push(new KeyRecords(head.batch, [head.record]));
     }
     const nextOffset = Math.max(this.#firstEnd, (head?.record.offset ?? -1) + 1);
-    return this.#answer({ hasMore: false, nextOffset }, { from: 0, version: NO_VERSION });
+    const start = { from: 0, version: NO_VERSION };
+    return this.#answer({ hasMore: false, nextOffset }, start, head?.record.offset);
   }
 
   async page(after: string, limit: number): Promise<Attempt> {
@@ -146,8 +159,7 @@ class KeyReading {
     return undefined;
   }
 
-  /** Resolves to the first offset of interest, and to the key's version if no record follows. */
-  async #startAfter(after: string): Promise<{ from: Offset; version: string }> {
+  async #startAfter(after: string): Promise<Start> {
     const parsed = parseVersion(after);
     if (parsed === undefined) {
       return { from: 0, version: NO_VERSION };
@@ -163,8 +175,11 @@ class KeyReading {
     if (offset < this.#firstEnd) {
       const { batch, records } = await this.#search.at(offset);
       const record = records.find((each) => each.offset === offset);
-      if (record === undefined && offset < this.#log.compactedTo && hasGaps(batch)) {
-        return { from: offset, version: NO_VERSION };
+      if (record === undefined && lacksRecords(batch.header)) {
+        if (offset < this.#log.compactedTo) {
+          return { from: offset, version: NO_VERSION };
+        }
+        throw lost("an earlier compaction or the repair of a damaged log has removed its record");
       }
       if (record && versionOfRecord(record, origin) === after && !this.#log.isAborted(batch)) {
         return { from: offset + 1, version: after };
@@ -179,12 +194,16 @@ class KeyReading {
     return this.#log.isOpen(header, this.#view.open);
   }
 
-  #answer(
+  /** @param searchedFrom older records are not indexed for this answer, because they may be tiered */
+  async #answer(
     { hasMore, nextOffset }: Outcome,
-    start: { from: Offset; version: string },
-  ): Answer<"readKey"> {
-    this.#log.assertCurrent();
+    start: Start,
+    searchedFrom: Offset = start.from,
+  ): Promise<Answer<"readKey">> {
     const { compactedTo, partition, runtime } = this.#log;
+    const mayBeCompacted =
+      start.from < compactedTo || (await this.#search.mayHaveMissed(searchedFrom));
+    this.#log.assertCurrent();
     const last = this.#found.at(-1)?.records.at(-1);
     const records = this.#found.map((each) => each.encode(runtime.compute));
     partition.traffic.fetched(records.reduce((sum, { length }) => sum + length, 0));
@@ -194,7 +213,7 @@ class KeyReading {
       version: last === undefined ? start.version : versionOfRecord(last, this.#origin),
       hasMore,
       mayBeDeleted: start.from < partition.logStartOffset,
-      mayBeCompacted: start.from < compactedTo,
+      mayBeCompacted,
       nextOffset,
       lastEpoch: partition.wholeLog.epochAt(nextOffset - 1),
     };

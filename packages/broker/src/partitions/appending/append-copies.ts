@@ -7,6 +7,7 @@ import {
   MillraceError,
   patchBatchPosition,
 } from "@millrace/protocol";
+import { lacksRecords } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import { assertInvariant } from "@millrace/runtime/internal";
 import { placeholderBatches } from "@millrace/storage/internal";
@@ -56,7 +57,9 @@ export function appendCopies(
   for (const { header, position } of batchHeaders(records)) {
     const { baseOffset, lastOffset, recordCount, sizeBytes } = header;
     endOffset = Math.max(endOffset, lastOffset + 1);
-    if (lastOffset < nextOffset || recordCount === 0 || !keeps(header)) {
+    // An empty batch of duplicates is copied, because a placeholder would stand for lost records.
+    const isGap = recordCount === 0 && (lacksRecords(header) || baseOffset < nextOffset);
+    if (lastOffset < nextOffset || isGap || !keeps(header)) {
       continue;
     }
     if (baseOffset < nextOffset && mismatch !== undefined) {

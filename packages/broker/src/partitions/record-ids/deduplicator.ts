@@ -7,9 +7,10 @@ import {
   type Duplicates,
   differingDuplicateWarning,
   type FirstRecord,
+  markDeduplicated,
   patchMaxTimestamp,
 } from "@millrace/protocol/internal";
-import type { AppendOutcome, Log } from "@millrace/storage";
+import { type AppendOutcome, isCompacted, type Log } from "@millrace/storage";
 import { deduplicationSlackMs } from "@millrace/storage/internal";
 import type { BrokerIds } from "./broker-ids.js";
 import { repeatsAmong, unpack, withGaps } from "./id-batch.js";
@@ -149,6 +150,10 @@ export class Deduplicator {
       dropped.size === 0
         ? batch.bytes
         : await withGaps(batch.bytes, unpacked, { compute, dropped });
+    // The cleaner of an earlier release would keep the mark when it removes further records.
+    if (dropped.size > 0 && !isCompacted(this.#log.config)) {
+      markDeduplicated(bytes, compute);
+    }
     if (partitionCountOf(this.#broker, topicId) !== partitionCount) {
       throw new MillraceError("RECORD_ID_PENDING", "the topic got partitions during the search");
     }

@@ -73,7 +73,7 @@ function readKey(
       summary.mayBeIncomplete ||= mayBeIncomplete;
     }
     const warning = summary.mayBeIncomplete
-      ? "\nWarning: retention, a trim or compaction can have removed records of this key."
+      ? "\nWarning: retention, a trim, compaction or a repair can have removed records of this key."
       : "";
     terminal.note(options.json ? jsonLine(summary) : `Version: ${summary.version}${warning}`);
   });

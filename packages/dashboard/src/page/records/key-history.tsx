@@ -98,7 +98,9 @@ function History({
     <>
       <Problem error={error} />
       {data.mayBeIncomplete ? (
-        <p class="quiet">Retention, a trim or compaction can have removed records of this key.</p>
+        <p class="quiet">
+          Retention, a trim, compaction or a repair can have removed records of this key.
+        </p>
       ) : null}
       <div class={`records ${open === undefined ? "" : "with-panel"}`}>
         {data.records.length > 0 ? (

@@ -14,17 +14,15 @@ import {
   parseVersion,
   versionOfRecord,
 } from "@millrace/protocol/internal";
-import { hasGaps, KeySet } from "../log/key-records.js";
+import { KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
-import { type LedLog, SCAN_BYTES } from "../log/led-log.js";
+import type { LedLog } from "../log/led-log.js";
 import type { AppendWriter, StoredAppend } from "./append-writer.js";
 import { type Asker, checkVersion, conflictError, type Verdict } from "./version-check.js";
 
 /** A client repeats an append for two minutes, and its clock may differ. */
 const REPEAT_WINDOW_MS = 300_000;
-/** The search for the gaps of a recent compaction takes at most this many reads. */
-const GAP_READS_MAX = 64;
 
 export interface SentAppend {
   readonly key: Uint8Array;
@@ -95,10 +93,8 @@ async function decide(
     return "check again";
   }
   const { highWatermark, topic } = log.partition;
-  const first = await new KeySearch(log, new KeySet([key]), asker.patienceMs).appended(
-    key,
-    appendId,
-  );
+  const search = new KeySearch(log, new KeySet([key]), asker.patienceMs);
+  const first = await search.appended(key, appendId);
   if (first !== undefined && first.offset < highWatermark) {
     return { version: versionOfRecord(first, origin), warning: null, isDuplicate: true };
   }
@@ -111,7 +107,7 @@ async function decide(
   }
   const isInDoubt =
     verdict === "mismatch" ? isRepeat || isNamed : isRepeat && expect === ANY_VERSION;
-  if (isInDoubt && (await mayBeRemoved(log, append))) {
+  if (isInDoubt && (await mayBeRemoved(log, search, append))) {
     const message = `an earlier attempt of this append may have been stored, because topic ${topic} has removed recent records. Read the key to see its state, and give the topic a longer min.compaction.lag.ms or retention`;
     throw new MillraceError("APPEND_OUTCOME_UNKNOWN", message);
   }
@@ -123,26 +119,19 @@ async function decide(
 
 /** Whether the log lacks records at offsets where an earlier attempt could have been stored. */
 async function mayBeRemoved(
-  log: LedLog,
+  { partition, runtime }: LedLog,
+  search: KeySearch,
   { expect, isRepeat, records }: SentAppend,
 ): Promise<boolean> {
-  const { compactedTo, partition, runtime } = log;
   const earliest = (parseVersion(expect)?.offset ?? -1) + 1;
-  if (isRepeat && earliest > 0 && earliest < partition.logStartOffset) {
+  if (search.hasMetGap || (isRepeat && earliest > 0 && earliest < partition.logStartOffset)) {
     return true;
   }
-  if (earliest >= compactedTo) {
+  if (!(await search.mayHaveMissed(earliest))) {
     return false;
   }
   const sentAtMs = Math.min(runtime.clock.nowMs(), records.at(-1)?.timestamp ?? 0);
   const recent = await partition.wholeLog.searchStart(Math.max(0, sentAtMs - REPEAT_WINDOW_MS));
   // The batch before the first recent one may stand for removed recent records.
-  let from = Math.max(earliest, recent - 1, partition.logStartOffset);
-  let hasGap = false;
-  for (let reads = 0; from < compactedTo && !hasGap && reads < GAP_READS_MAX; reads++) {
-    from = await log.scan({ from, to: compactedTo, maxBytes: SCAN_BYTES }, (batch) => {
-      hasGap ||= hasGaps(batch);
-    });
-  }
-  return hasGap || from < partition.log.cleanedTo;
+  return await search.mayHaveMissed(Math.max(earliest, recent - 1));
 }

@@ -149,7 +149,3 @@ const placed = (record: RecordWalker, bytes: Uint8Array, shift: number): PlacedR
   offset: record.offset,
   timestamp: record.timestamp,
 });
-
-/** Whether one of the batch's offsets has no record, as after compaction. */
-export const hasGaps = ({ header }: BatchFacts): boolean =>
-  header.recordCount <= header.lastOffsetDelta;

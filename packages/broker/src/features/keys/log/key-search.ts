@@ -2,7 +2,7 @@
 // hashes collide and compaction removes records. Without `key.index` the log is scanned.
 
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
-import { appendName, nameKinds } from "@millrace/protocol/internal";
+import { appendName, lacksRecords, nameKinds } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import { within } from "../../../util/within.js";
@@ -47,6 +47,7 @@ export class KeySearch {
   readonly #log: LedLog;
   readonly #keys: KeySet;
   readonly #patienceMs: number;
+  #lastGapOffset: Offset = -1;
 
   /** @param patienceMs how long to wait for an index that is being built */
   constructor(log: LedLog, keys: KeySet, patienceMs: number = PATIENCE_MS) {
@@ -88,13 +89,9 @@ export class KeySearch {
   /** Resolves to the last record of the first append with this key and id. */
   async appended(key: Uint8Array, appendId: Uint8Array): Promise<PlacedRecord | undefined> {
     const { names } = this.#log.partition;
-    const hashes = [names.hashOf(appendName(key, appendId), nameKinds.append)];
+    const hash = names.hashOf(appendName(key, appendId), nameKinds.append);
     for (let from = 0; ; ) {
-      const query = { from, sinceMs: 0, limit: 1 };
-      const matches = names.index.mayHave(hashes, query)
-        ? await this.#patiently(names.index.find(hashes, query))
-        : undefined;
-      const offset = matches?.get(0)?.[0];
+      const offset = await this.#firstOffsetOf(hash, from);
       if (offset === undefined) {
         return undefined;
       }
@@ -117,10 +114,40 @@ export class KeySearch {
     slotsByPartition.set(partition, slots);
     await slots.run(partition.wholeLog.isRemote(offset) ? "remote" : "local", () =>
       this.#log.scan({ from: offset, to: offset + 1, maxBytes: 1 }, (facts, batch) => {
+        if (lacksRecords(facts.header)) {
+          this.#lastGapOffset = Math.max(this.#lastGapOffset, facts.header.lastOffset);
+        }
         found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch));
       }),
     );
     return found as KeyRecords;
+  }
+
+  /** Whether a look-up has led to a batch that lacks records. */
+  get hasMetGap(): boolean {
+    return this.#lastGapOffset >= 0;
+  }
+
+  /**
+   * Resolves to whether the look-ups so far can have missed a record from this offset on, because it
+   * has left the log. If it left after it was indexed, a look-up has led to its batch. If it left
+   * before, on whichever replica, the index has marked its batch.
+   */
+  async mayHaveMissed(from: Offset): Promise<boolean> {
+    if (from <= this.#lastGapOffset) {
+      return true;
+    }
+    const { names } = this.#log.partition;
+    const hash = names.hashOf(new Uint8Array(0), nameKinds.missing);
+    return (await this.#firstOffsetOf(hash, from)) !== undefined;
+  }
+
+  async #firstOffsetOf(hash: number, from: Offset): Promise<Offset | undefined> {
+    const { index } = this.#log.partition.names;
+    const query = { from, sinceMs: 0, limit: 1 };
+    return index.mayHave([hash], query)
+      ? (await this.#patiently(index.find([hash], query))).get(0)?.[0]
+      : undefined;
   }
 
   get #hashes(): number[] {

@@ -58,7 +58,10 @@ export class LedLog {
     return this.partition.log.producers.transactions.open;
   }
 
-  /** Compaction has removed no record from this offset on. A replica may have copied a compacted log. */
+  /**
+   * Compaction is expected to remove records below this offset. A copy of a log that was compacted
+   * earlier can lack later ones too, which `KeySearch.mayHaveMissed` finds.
+   */
   get compactedTo(): Offset {
     const { cleanedTo, config, logEndOffset } = this.partition.log;
     return isCompacted(config) ? logEndOffset : cleanedTo;

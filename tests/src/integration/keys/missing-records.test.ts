@@ -1,0 +1,179 @@
+// A history lacks records, although its topic is not compacted and its leader has removed none.
+
+import { repairLog } from "@millrace/storage";
+import { Millrace, MillraceError } from "millrace";
+import { Client } from "millrace/internal";
+import { expect, it } from "vitest";
+import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { simulated } from "../sdk/sdk-world.js";
+import { alter, evicted, quick, stateOf, TOPIC, tiered, values } from "../tiering/fixtures.js";
+import { INDEXED, texts } from "./keyed-topics.js";
+
+const cluster = quick({ nodes: 3, broker: { "log.cleaner.backoff.ms": "100" } });
+const compacted = {
+  "cleanup.policy": "compact",
+  "segment.bytes": "2000",
+  "min.cleanable.dirty.ratio": "0",
+};
+
+const create = ({ prod }, config) =>
+  prod.admin.createTopic(TOPIC, {
+    partitions: 1,
+    replicationFactor: 1,
+    config: { ...INDEXED, ...config },
+  });
+
+const write = ({ prod }, key, count) =>
+  prod.write(
+    TOPIC,
+    values(count).map((value) => `${key}=${value}`),
+  );
+
+const connect = ({ simulation }, site) =>
+  new Millrace({ runtime: simulation.node("reader").runtime(), bootstrap: site.host.urls });
+
+async function compactOnce(world) {
+  await write(world, "a", 20);
+  await world.simulation.sleep(5_000);
+  await alter(world, { "cleanup.policy": "delete" });
+}
+
+async function move(world) {
+  const { brokers } = await world.prod.admin.describeCluster();
+  const { leaderId } = await stateOf(world);
+  const { nodeId } = brokers.find((broker) => broker.nodeId !== leaderId);
+  await world.prod.admin.alterPartitionReassignments(TOPIC, [{ partition: 0, replicas: [nodeId] }]);
+  await world.prod.until(async () => (await stateOf(world)).leaderId === nodeId);
+  return world.prod;
+}
+
+/** The key has lost some of its `count` records, but none behind its last one. */
+async function expectIncomplete(client, count) {
+  const log = client.key(TOPIC, "a");
+  const { mayBeIncomplete, records, version } = await log.read();
+  expect(records.length).toBeLessThan(count);
+  expect(mayBeIncomplete).toBe(true);
+  expect(await log.read({ after: version })).toMatchObject({ mayBeIncomplete: false });
+}
+
+const copies = {
+  "a new replica": move,
+  "a new replica that has them in the object store": async (world) => {
+    await alter(world, tiered);
+    await write(world, "b", 30);
+    await evicted(world);
+    return await move(world);
+  },
+  "a restored cluster": async (world) => {
+    await world.prod.admin.backups.create();
+    return (await world.restore()).site;
+  },
+  "a mirror": async ({ prod, simulation }) => {
+    const site = await Site.start(simulation, "us");
+    await site.admin.mirrors.create("*", { from: prod.address });
+    await site.caughtUp();
+    return site;
+  },
+};
+
+it.each(Object.keys(copies))("reports the gaps of an earlier compaction on %s", (name) =>
+  simulated(async ({ world }) => {
+    await create(world, compacted);
+    await compactOnce(world);
+    await using client = connect(world, await copies[name](world));
+    await expectIncomplete(client, 20);
+  }, cluster),
+);
+
+it.each(Object.keys(copies))("takes transactions and duplicates for no gaps on %s", (name) =>
+  simulated(async ({ client, world }) => {
+    await create(world, { "segment.bytes": "2000" });
+    const record = (value) => ({ topic: TOPIC, key: "a", value, recordId: value });
+    await client.transaction((tx) => tx.send(record("1")));
+    await client.producer().send(["2", "1", "3"].map(record));
+    await client.transaction((tx) => tx.send(record("3")));
+    await client.producer().send(record("2"));
+    await client.producer().send(record("4"));
+    await using reader = connect(world, await copies[name](world));
+    const { mayBeIncomplete, records } = await reader.key(TOPIC, "a").read();
+    expect([texts(records), mayBeIncomplete]).toEqual([["1", "2", "3", "4"], false]);
+  }, cluster),
+);
+
+it.each([
+  ["one record", ["a", "a", "c"]],
+  ["all records", ["a", "a"]],
+])("reports that compaction has removed %s of a batch with a duplicate", (_, keys) =>
+  simulated(async ({ client, sleep, world }) => {
+    await create(world, { "segment.bytes": "2000", "deduplication.window.ms": "1000" });
+    await client
+      .producer()
+      .send(keys.map((key) => ({ topic: TOPIC, key, value: "", recordId: key })));
+    for (const key of "aefghijklm") {
+      await write(world, key, 1);
+    }
+    await alter(world, compacted);
+    await sleep(10_000);
+    await alter(world, { "cleanup.policy": "delete" });
+    await move(world);
+    await expectIncomplete(client, 2);
+  }, cluster),
+);
+
+it("reports the records that a restore could not read", () =>
+  simulated(async ({ world }) => {
+    await create(world, tiered);
+    await write(world, "a", 60);
+    await evicted(world);
+    await world.prod.admin.backups.create();
+    for (const key of await world.keysOf(TOPIC, "log")) {
+      if (Buffer.from(world.store.objects.get(key)).includes("v30.")) {
+        world.store.objects.delete(key);
+      }
+    }
+    await using client = connect(world, (await world.restore({ allowsDamage: true })).site);
+    await expectIncomplete(client, 60);
+  }, quick()));
+
+it.each([
+  ["is built afterwards", 20, false],
+  ["was stored before", 600, true],
+])("reports the records that a repair has given up, if the index %s", (_, count, hasFile) =>
+  simulated(async ({ client, sleep, world }) => {
+    await create(world, {});
+    await write(world, "a", count);
+    await client.key(TOPIC, "a").read();
+    world.prod.host.hosts[0].stop(20_000);
+    await sleep(10_000);
+    const [machine] = world.prod.machines;
+    const files = machine.disk.paths().filter((path) => path.includes(`${TOPIC}-0/`));
+    expect(files.some((path) => path.endsWith(".names"))).toBe(hasFile);
+    const segment = files.find((path) => path.endsWith(".log"));
+    machine.disk.flipBit(segment, 2_000 * 8);
+    const place = { path: "/data", topic: TOPIC, partition: 0 };
+    await repairLog({ ...place, runtime: machine.runtime(), apply: true });
+    await expectIncomplete(client, count);
+  }),
+);
+
+it.each(["none", "any"])(
+  "gives no definite answer to a repeated append that expects %s, if a new replica lacks its record",
+  (version) =>
+    simulated(async ({ client, world }) => {
+      await create(world, compacted);
+      const connection = Client.clusterOf(client);
+      const request = connection.request.bind(connection);
+      connection.request = async (...parts) => {
+        const answer = await request(...parts);
+        if (parts[1] !== "appendKeys") {
+          return answer;
+        }
+        connection.request = request;
+        await compactOnce(world);
+        await move(world);
+        throw new MillraceError("NETWORK_EXCEPTION");
+      };
+      const appended = client.key(TOPIC, "a").append({ value: "mine" }, { expect: version });
+      await expect(appended).rejects.toMatchObject({ code: "APPEND_OUTCOME_UNKNOWN" });
+    }, cluster),
+);
