@@ -26,6 +26,7 @@ import { Storms } from "./storm.js";
 import { ACCOUNTS, Bank } from "./users/bank.js";
 import { CLAIMS, Claims, ENFORCED } from "./users/claims.js";
 import { Debouncer, REINDEX } from "./users/debouncer.js";
+import { DRAFTS, Editor } from "./users/editor.js";
 import { GUESTS, GuestBook } from "./users/guest-book.js";
 import { Mailers } from "./users/mailers.js";
 import { OFFERS, Offers } from "./users/offers.js";
@@ -229,7 +230,7 @@ export class World {
   }
 
   get #compactedTopics(): string[] {
-    return this.plan.hasUsers ? ["settings", GUESTS] : ["settings"];
+    return this.plan.hasUsers ? ["settings", GUESTS, DRAFTS] : ["settings"];
   }
 
   #addUsers(context: Context): void {
@@ -239,6 +240,7 @@ export class World {
       new Debouncer(context, "debouncer"),
       new Offers(context, "offers"),
       new Bank(context, "bank"),
+      new Editor(context, "editor"),
       new GuestBook(context, "guest-book"),
       new Reminders(context, "reminders"),
       // Older brokers refuse to enforce a schema.

@@ -169,10 +169,13 @@ export class Bank extends User {
     } else {
       await using producer = client.producer();
       const write = account.write([this.next("plain")], "any");
-      await this.#settle(
-        [write],
-        producer.send({ topic: ACCOUNTS, key, value: `${write.values}` }),
-      );
+      const record = { topic: ACCOUNTS, key, value: `${write.values}` };
+      const named = { ...record, recordId: record.value };
+      await this.#settle([write], producer.send(kind === 6 ? record : named));
+      if (kind !== 6 && write.acknowledgedAtMs !== undefined) {
+        // The gap of this duplicate must not make a history incomplete.
+        await codeOf(producer.send(named));
+      }
     }
   }
 
