@@ -30,6 +30,8 @@ export interface RecordMetadata {
   readonly duplicate?: boolean | undefined;
   /** True for a duplicate whose key or value differs from the first record's; else absent. */
   readonly differs?: boolean | undefined;
+  /** True for a delayed record with `duplicate: false` whose topic may have its id nevertheless; else absent. */
+  readonly unchecked?: boolean | undefined;
   /** The id of a delayed record, for `admin.scheduled.cancel`. */
   readonly id?: string | undefined;
 }

@@ -342,7 +342,10 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     }
   }
 
-  /** Cancels a delayed job. Resolves to false if no job with this id is delayed. */
+  /**
+   * Cancels a delayed job. Resolves to false if no job with this id is delayed.
+   * @throws MillraceError `REQUEST_TIMED_OUT` if a response was lost and the job is gone, so that its fate is unknown
+   */
   async cancel(id: string, options: QueueCallOptions = {}): Promise<boolean> {
     readArgument(id, "id", jobId);
     return await this.#call(options, (given) => cancelDelayed(this.#parts.queryOf(given), id));

@@ -13,7 +13,12 @@ import {
 } from "@millrace/client-core";
 import { deliveryMoment, duration } from "@millrace/client-core/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
-import { DELAY_MS_MAX, parseScheduleId, type ScheduleId } from "@millrace/protocol/internal";
+import {
+  DELAY_MS_MAX,
+  parseScheduleId,
+  type ScheduleId,
+  tokenOf,
+} from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type Attempt,
@@ -94,9 +99,10 @@ export async function changeRecord(
   change: Change,
   options: CallOptions<Duration>,
 ): Promise<boolean> {
+  const callId = tokenOf(context.client.runtime.random.fill(new Uint8Array(8)));
   let isInDoubt = false;
   const isChanged = await call(context, options, async (attempt) => {
-    const send = await prepare(context, change, attempt);
+    const send = await prepare(context, change, callId, attempt);
     try {
       return (await send?.()) ?? false;
     } catch (error) {
@@ -105,7 +111,8 @@ export async function changeRecord(
     }
   });
   if (isInDoubt && !isChanged) {
-    const message = "a response was lost: the delayed record is either cancelled or delivered";
+    const message =
+      "a response was lost: no such delayed record waits now, but it is unknown whether this call has changed one";
     throw new MillraceError("REQUEST_TIMED_OUT", message, { retriable: false });
   }
   return isChanged;
@@ -115,6 +122,7 @@ export async function changeRecord(
 async function prepare(
   context: AdminContext,
   { isRemoval = false, record, time, topic }: Change,
+  callId: string,
   attempt: Attempt,
 ): Promise<(() => Promise<boolean>) | undefined> {
   const { client } = context;
@@ -137,7 +145,7 @@ async function prepare(
       (await client.request(leader, "cancelScheduled", record, attempt)).body.isCancelled;
   }
   const id = isNamed ? null : record;
-  const request = { partition: leader.partition, id, name, time, isRemoval };
+  const request = { partition: leader.partition, id, name, time, isRemoval, callId };
   // An older broker knows no job by its token, and would ignore the topic.
   const options = id && name ? ({ ...attempt, followedBy: "searchRecords" } as const) : attempt;
   return async () =>

@@ -15,6 +15,12 @@ interface Options {
 
 export type Holder = ResponseOf<"confirmScheduled">["holders"][number];
 
+interface Confirmation {
+  readonly holder: Holder;
+  /** The broker could not check one of the request's ids. */
+  readonly isUnchecked: boolean;
+}
+
 interface TargetPartition {
   /** The partition of the schedule. */
   readonly partition: number;
@@ -25,21 +31,23 @@ interface Question {
   readonly recordId: string;
   /** The envelope's offset; -1 if it is unknown. */
   readonly offset: number;
-  resolve(holder: Holder): void;
+  resolve(confirmation: Confirmation): void;
   reject(error: unknown): void;
 }
 
 export class Confirmations {
   readonly #options: Options;
   readonly #queues = new Map<string, Question[]>();
-  readonly #onUnchecked: () => void;
 
-  constructor(options: Options, onUnchecked: () => void) {
-    this.#onUnchecked = onUnchecked;
+  constructor(options: Options) {
     this.#options = options;
   }
 
-  holderOf(targetPartition: TargetPartition, recordId: string, offset: number): Promise<Holder> {
+  confirm(
+    targetPartition: TargetPartition,
+    recordId: string,
+    offset: number,
+  ): Promise<Confirmation> {
     return new Promise((resolve, reject) => {
       const name = `${targetPartition.partition} ${targetPartition.topicId}`;
       const queue = this.#queues.get(name) ?? [];
@@ -62,9 +70,12 @@ export class Confirmations {
     while (queue.length > 0) {
       const questions = queue.splice(0, LISTED_SCHEDULED_MAX);
       try {
-        const holders = await client.retry(() => this.#ask(targetPartition, questions), patience);
+        const { holders, isUnchecked = false } = await client.retry(
+          () => this.#ask(targetPartition, questions),
+          patience,
+        );
         for (const [index, { resolve }] of questions.entries()) {
-          resolve(holders[index] ?? null);
+          resolve({ holder: holders[index] ?? null, isUnchecked });
         }
       } catch (error) {
         for (const { reject } of [...questions, ...queue.splice(0)]) {
@@ -78,7 +89,7 @@ export class Confirmations {
   async #ask(
     targetPartition: TargetPartition,
     questions: readonly Question[],
-  ): Promise<readonly Holder[]> {
+  ): Promise<ResponseOf<"confirmScheduled">> {
     const { client, signal } = this.#options;
     const { partitions } = await client.metadata.topic(SCHEDULED_TOPIC, { signal });
     const nodeId = partitions[targetPartition.partition]?.leaderId ?? -1;
@@ -91,9 +102,6 @@ export class Confirmations {
       offsets: questions.map(({ offset }) => offset),
     };
     const { body } = await client.request({ nodeId }, "confirmScheduled", request, { signal });
-    if (body.isUnchecked === true) {
-      this.#onUnchecked();
-    }
-    return body.holders;
+    return body;
   }
 }

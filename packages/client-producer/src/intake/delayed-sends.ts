@@ -70,6 +70,8 @@ export class DelayedSends {
       const first = await this.#envelopes.firstOf(enclosed, stored.offset);
       if (first === undefined) {
         call.resolve({ ...sent, duplicate: false });
+      } else if (first === "unchecked") {
+        call.resolve({ ...sent, duplicate: false, unchecked: true });
       } else {
         const { deliverAt: timestamp, differs, partition } = first;
         // The first record was not delayed, or the sender's token excludes its key.

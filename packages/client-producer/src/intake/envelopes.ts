@@ -88,8 +88,8 @@ type Header = NonNullable<RecordInput["headers"]>[number];
 const asksForToken = ({ key, value }: Header): boolean =>
   key === JOB_TOKEN_HEADER && value === null;
 
-const UNCHECKED =
-  "the broker could not check in time whether a delayed record's topic has its id; if it has, the record is dropped when it is due";
+const uncheckedWarning = (topic: string): string =>
+  `the broker could not check in time whether topic ${topic} has a delayed record's id; if it has, the record is dropped when it is due`;
 
 export class Envelopes {
   readonly #options: EnvelopesOptions;
@@ -104,9 +104,7 @@ export class Envelopes {
 
   constructor(options: EnvelopesOptions) {
     this.#options = options;
-    this.#confirmations = new Confirmations(options, () =>
-      this.#warnings.warn(options.client.runtime.logger, UNCHECKED),
-    );
+    this.#confirmations = new Confirmations(options);
   }
 
   /**
@@ -178,25 +176,34 @@ export class Envelopes {
 
   /**
    * Resolves to the earlier record for which the schedule has dropped a stored envelope; undefined if
-   * the envelope's record is no duplicate.
+   * the envelope's record is no duplicate, and "unchecked" if its topic may have the id.
    * @param offset the envelope's offset; -1 if it is unknown
    */
   async firstOf(
     { claim, envelope, topic, topicId }: Enclosed,
     offset: number,
-  ): Promise<FirstDelayed | undefined> {
+  ): Promise<FirstDelayed | "unchecked" | undefined> {
     if (claim === undefined) {
       return undefined;
     }
     const targetPartition = { partition: envelope.partition ?? 0, topicId };
-    const holder = await this.#confirmations.holderOf(targetPartition, claim.recordId, offset);
+    const { logger } = this.#options.client.runtime;
+    const { holder, isUnchecked } = await this.#confirmations.confirm(
+      targetPartition,
+      claim.recordId,
+      offset,
+    );
     const isOwn = holder?.token === tokenOf(envelope.key as Uint8Array);
     if (holder === null || isOwn || (offset >= 0 && holder.offset > offset)) {
-      return undefined;
+      if (isUnchecked) {
+        this.#warnings.warn(logger, uncheckedWarning(topic));
+      }
+      // A record that was cancelled or replaced before its check needs no warning.
+      return isUnchecked || !isOwn ? "unchecked" : undefined;
     }
     const differs = holder.checksum !== null && holder.checksum !== claim.checksum;
     if (differs) {
-      this.#warnings.warn(this.#options.client.runtime.logger, differingDuplicateWarning(topic));
+      this.#warnings.warn(logger, differingDuplicateWarning(topic));
     }
     return { ...holder, differs };
   }

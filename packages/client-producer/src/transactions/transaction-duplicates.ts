@@ -43,7 +43,7 @@ export async function reportDuplicates(
   const claims: Promise<void>[] = [];
   const confirm = async (enclosed: Enclosed, recordId: string, offset: number): Promise<void> => {
     const first = await envelopes.firstOf(enclosed, offset);
-    if (first !== undefined) {
+    if (typeof first === "object") {
       onDuplicate?.({ topic: enclosed.topic, recordId, differs: first.differs }, enclosed.envelope);
     }
   };

@@ -165,8 +165,11 @@ export const changeScheduledRequest = withOptional(
     time: nullable(tuple({ isDelay: boolean, timeMs: integer(0) })),
     /** A cancellation is remembered for an hour, as the removal of a job. */
     isRemoval: sparse(boolean, false),
+    /** A random text that all attempts of one cancellation share. Together they cancel at most one record. */
+    callId: sparse<string | undefined>(text(16), undefined),
   }),
   "isRemoval",
+  "callId",
 );
 
 export const changeScheduledResponse = map({

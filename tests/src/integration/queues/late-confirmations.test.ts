@@ -67,7 +67,7 @@ describe.each([
   it("that job itself is no duplicate", () =>
     simulated(async (scene) => {
       const june = await senderIn(scene).queue(reports).add("June", later);
-      expect(june.duplicate).toBe(false);
+      expect(june).toMatchObject({ duplicate: false, unchecked: true });
       expect(scene.warnings.join()).not.toContain("could not check");
     }));
 });
@@ -154,4 +154,12 @@ it("tells nothing about the duplicate of another topic", () =>
       request.offsets = [1];
     });
     expect((await sender.queue(reports).add("June", later)).duplicate).toBe(false);
+  }));
+
+it("refuses a request that gives two ids one envelope", () =>
+  simulated(async ({ client }) => {
+    confirmingAfter(client, (request) =>
+      Object.assign(request, { recordIds: [id, "other"], offsets: [0, 0] }),
+    );
+    await expect(client.queue(reports).add("May", later)).rejects.toThrow("offset twice");
   }));

@@ -69,10 +69,10 @@ describe("a delayed job whose id the topic has", () => {
         const producer = client.producer();
         const send = (recordId) =>
           producer.send({ topic: TOPIC, recordId, value: "x", delayMs: "10m" });
-        await send("a");
+        expect(await send("a")).not.toHaveProperty("unchecked");
         await killLeader(prod, 60_000);
         await sleep(10_000);
-        expect((await send("b")).duplicate).toBe(false);
+        expect(await send("b")).toMatchObject({ duplicate: false, unchecked: true });
         expect(warnings).toContainEqual(expect.stringContaining("could not check"));
       },
       { nodes: 3 },

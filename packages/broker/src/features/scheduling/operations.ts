@@ -6,7 +6,7 @@ import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import type { Lane } from "./delivery/lane.js";
-import { holderOf, NO_ENVELOPE } from "./log/dropped-duplicates.js";
+import { type Holder, holderOf, NO_ENVELOPE } from "./log/dropped-duplicates.js";
 import { enableLabels, enableReplacements } from "./log/enable-labels.js";
 import { OTHER_CHECKSUM } from "./log/entry.js";
 import { readChanges } from "./mirroring/schedule-changes.js";
@@ -20,6 +20,12 @@ export { deleteSchedule, listSchedules, upsertSchedule } from "./requests/schedu
 
 /** A token learns only that a record outside its key prefixes has the id, and differs. */
 const HIDDEN_HOLDER = { ...NO_ENVELOPE, partition: 0, checksum: OTHER_CHECKSUM };
+
+/** A former holder's key is no longer known. Only a topic has told whether the contents were equal. */
+const hidden = ({ checksum, token }: Holder): Holder =>
+  token === "" && checksum !== OTHER_CHECKSUM
+    ? { ...HIDDEN_HOLDER, checksum: null }
+    : HIDDEN_HOLDER;
 
 export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroker> = {
   authorize: { topic: "write", whole: (request) => [request] },
@@ -108,6 +114,10 @@ export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBro
   audit: "none",
   quota: "time",
   async handle(broker, { offsets = [], partition, recordIds, topicId }, { access }) {
+    const known = offsets.filter((offset) => offset >= 0);
+    if (new Set(known).size < known.length) {
+      throw new MillraceError("INVALID_REQUEST", "the request names an envelope's offset twice");
+    }
     const { records } = await broker.schedulers.of(partition);
     const { holders: entries, isUnchecked } = await inTime(
       broker,
@@ -125,9 +135,8 @@ export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBro
     const holders = entries.map((entry, index) => {
       const offset = offsets[index] ?? -1;
       if (entry === undefined || overtaken.has(offset)) {
-        // The key of a former holder is no longer known.
         const holder = former.holders.get(offset) ?? null;
-        return isRestricted && holder?.token ? HIDDEN_HOLDER : holder;
+        return holder && isRestricted ? hidden(holder) : holder;
       }
       const key = keys.get(entry.offset);
       return key === undefined || mayUseKey(access, topicId, key) ? holderOf(entry) : HIDDEN_HOLDER;
@@ -141,14 +150,16 @@ export const changeScheduled: NativeOperation<"changeScheduled", SchedulingBroke
   authorize: { topic: "write", whole: ({ name }) => (name ? [{ topicId: name.topicId }] : []) },
   audit: "none",
   quota: "time",
-  async handle(broker, { id, isRemoval, name, partition, time }, { access }) {
+  async handle(broker, { callId, id, isRemoval, name, partition, time }, { access }) {
     const record = id ? { ...id, topicId: name?.topicId } : name;
     if (record === null) {
       throw new MillraceError("INVALID_REQUEST", "the request needs either id or name");
     }
     const { records } = await broker.schedulers.of(partition);
     if (time === null) {
-      const cancelled = records[isRemoval ? "remove" : "cancel"](record, asWriter(access));
+      const cancelled = isRemoval
+        ? records.remove(record, asWriter(access))
+        : records.cancel(record, asWriter(access), callId);
       return { body: { isChanged: await inTime(broker, cancelled) } };
     }
     const nowMs = Math.floor(broker.runtime.clock.nowMs());

@@ -285,6 +285,7 @@ export class Scheduler {
       this.#sectionAt(offset)?.remove(offset);
       this.#checkpointLater();
     },
+    cancelledBy: (callId) => this.records.cancellations.add(callId),
     checkpointed: (page) => {
       if (this.#stage.name === "loading") {
         this.#stage.pages.set(page.number, page);

@@ -16,7 +16,7 @@ import {
   uuid,
 } from "@millrace/protocol";
 import { type EntryHead, type NewRecord, originOf } from "./entry.js";
-import { tombstoneOf } from "./schedule-log.js";
+import { tombstoneWith } from "./schedule-log.js";
 
 const DUPLICATE_HEADER = "duplicate";
 
@@ -57,15 +57,13 @@ export function holderOf(entry: EntryHead): Holder {
 
 /** @param first the entry that has the duplicate's id, or its own receipt if the topic has the id */
 export function tombstoneOfDuplicate(duplicate: EntryHead, first: EntryHead): NewRecord {
-  const { headers = [], ...tombstone } = tombstoneOf(duplicate);
   const value = encodeRecordValue(dropKind, {
     sentOffset: originOf(duplicate).offset,
     topicId: duplicate.topicId,
     idHash: idHashOf(duplicate.label?.name ?? ""),
     holder: holderOf(first),
   });
-  // The offset stays the first header, which is the only one that earlier releases read.
-  return { ...tombstone, headers: [...headers, { key: DUPLICATE_HEADER, value }] };
+  return tombstoneWith(duplicate, DUPLICATE_HEADER, value);
 }
 
 /** Returns undefined if the tombstone does not end a duplicate. */

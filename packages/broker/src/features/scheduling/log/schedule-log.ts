@@ -73,11 +73,14 @@ export interface ScheduleListener {
   scheduled?(target: PartitionName, record: ScheduledEnvelope): void;
   /** `key` is a view of the batch. */
   finished?(offset: Offset, key: Uint8Array): void;
+  /** The call has cancelled an envelope. */
+  cancelledBy?(callId: string): void;
   delivering?(target: PartitionName, delivery: Delivery): void;
   checkpointed?(page: CheckpointPage): void;
 }
 
 const OFFSET_HEADER = "offset";
+const CALL_HEADER = "call";
 const REPLAY_BYTES = 1024 * 1024;
 const WRITE_BYTES = 512 * 1024;
 const LOOKUP_BYTES = 16 * 1024;
@@ -226,6 +229,20 @@ export const tombstone = (offset: Offset, key: Uint8Array): NewRecord => ({
 export const tombstoneOf = ({ envelopeKey, offset }: EntryHead): NewRecord =>
   tombstone(offset, envelopeKey);
 
+/** The offset stays the first header, which is the only one that earlier releases read. */
+export function tombstoneWith(
+  entry: EntryHead,
+  key: string,
+  value: Uint8Array | string,
+): NewRecord {
+  const { headers = [], ...record } = tombstoneOf(entry);
+  return { ...record, headers: [...headers, { key, value }] };
+}
+
+/** @param callId empty if the caller has given none */
+export const tombstoneOfCancelled = (entry: EntryHead, callId: string): NewRecord =>
+  callId === "" ? tombstoneOf(entry) : tombstoneWith(entry, CALL_HEADER, callId);
+
 /** Returns the offset of the envelope that a tombstone ends. */
 export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): Offset =>
   Number(decoder.decode(headers[0]?.value ?? new Uint8Array(0)));
@@ -259,6 +276,10 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   } else if (value === null) {
     const headers = readRecordHeaders({ bytes, start: valueStart, end, offset });
     listener.finished?.(finishedOffsetOf({ headers }), key);
+    const callId = headers.find((header) => header.key === CALL_HEADER)?.value;
+    if (callId) {
+      listener.cancelledBy?.(decoder.decode(callId));
+    }
   } else {
     const envelope = decodeEnvelope(value);
     const dueAtMs = dueTimeOf(envelope, record.timestamp);

@@ -1,7 +1,8 @@
 // Finds out in the log whether an envelope was a duplicate, if the present holder of its id does not
 // show that. A sender asks right after its envelope is stored, so only the log's end is read.
 
-import type { Offset, TopicId } from "@millrace/protocol";
+import type { DecodedRecord, Offset, TopicId } from "@millrace/protocol";
+import { Slots } from "../../../util/slots.js";
 import type { SchedulerContext } from "../context.js";
 import { dropIn, type Holder, idHashOf } from "../log/dropped-duplicates.js";
 import { type EntryHead, originOf } from "../log/entry.js";
@@ -10,6 +11,10 @@ import { visitAtCut } from "../mirroring/schedule-changes.js";
 
 /** Each read takes up to 1 MiB. */
 const READS_MAX = 64;
+const SEARCH_MS = 5_000;
+
+/** The searches of a partition take turns read by read, so a long one holds no short one up. */
+const turns = new Slots<SchedulerContext["log"]>(1);
 
 export interface FormerHolders {
   /** For each duplicate, by the offset of its envelope. */
@@ -36,24 +41,29 @@ export async function findFormerHolders(
   const finished = [...recordIds.keys()].filter((offset) => waiting.get(offset) === undefined);
   const withoutTombstone = new Set(finished);
   const holders = new Map<Offset, Holder>();
-  const { compute } = services.runtime;
+  const { clock, compute } = services.runtime;
   const { highWatermark: endOffset, lastStableOffset: stableOffset } = log.partition;
   const end = { endOffset, stableOffset, undecided: [] };
   let from = Math.min(...finished);
   // A plain tombstone does not end the search, because a rescheduled record can be dropped later.
   const isOver = (): boolean => from >= endOffset || holders.size >= finished.length;
-  for (let reads = 0; reads < READS_MAX && !isOver(); reads++) {
-    from = await visitAtCut(log.partition, { compute, end, from }, (record) => {
-      if (record.value !== null) {
-        return;
-      }
-      withoutTombstone.delete(finishedOffsetOf(record));
-      const drop = dropIn(record);
-      const recordId = drop && recordIds.get(drop.sentOffset);
-      if (recordId && drop.topicId === topicId && drop.idHash === idHashOf(recordId)) {
-        holders.set(drop.sentOffset, drop.holder);
-      }
-    });
+  const visit = (record: DecodedRecord): void => {
+    if (record.value !== null) {
+      return;
+    }
+    withoutTombstone.delete(finishedOffsetOf(record));
+    const drop = dropIn(record);
+    const recordId = drop && recordIds.get(drop.sentOffset);
+    if (recordId && drop.topicId === topicId && drop.idHash === idHashOf(recordId)) {
+      holders.set(drop.sentOffset, drop.holder);
+    }
+  };
+  const giveUpAtMs = clock.monotonicMs() + SEARCH_MS;
+  const hasTime = (): boolean => clock.monotonicMs() < giveUpAtMs;
+  const readOn = async (): Promise<Offset> =>
+    hasTime() ? await visitAtCut(log.partition, { compute, end, from }, visit) : from;
+  for (let reads = 0; reads < READS_MAX && hasTime() && !isOver(); reads++) {
+    from = await turns.run(log, readOn);
   }
   return { holders, isComplete: isOver() && withoutTombstone.size === 0 };
 }

@@ -23,14 +23,15 @@ import {
   receiptOf,
   removalOf,
 } from "../log/entry.js";
-import { tombstoneOf } from "../log/schedule-log.js";
+import { tombstoneOf, tombstoneOfCancelled } from "../log/schedule-log.js";
 import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
 import { type Authorize, demandWritable } from "./change-checks.js";
 import { type FormerHolders, findFormerHolders } from "./former-holders.js";
 import { hurriedJob } from "./hurried-jobs.js";
+import { RecentCalls } from "./recent-calls.js";
 import { ANSWER_MS, takenIds, topicEndsOf } from "./topic-questions.js";
 
-/** The pause before another look at a record whose delivery has begun. */
+/** The pause before another look at a record whose delivery or check has begun. */
 const DELIVERY_MS = 10;
 
 interface BrokerId {
@@ -60,6 +61,7 @@ interface Confirmation {
 }
 
 export class RecordRequests {
+  readonly cancellations = new RecentCalls();
   readonly #context: SchedulerContext;
   readonly #labelled: LabelledEntries;
   readonly #copies: ScheduleCopies;
@@ -185,21 +187,23 @@ export class RecordRequests {
   }
 
   /** Resolves to true when the record will never be delivered, and to false if no such record waits. */
-  async cancel(id: BrokerId | RecordName, authorize: Authorize): Promise<boolean> {
-    const cancel = (entry: Entry): Promise<boolean> => {
+  async cancel(id: BrokerId | RecordName, authorize: Authorize, callId = ""): Promise<boolean> {
+    const isRepeat = (): boolean => this.cancellations.has(callId);
+    const cancel = async (entry: Entry): Promise<boolean> => {
       authorize(entry);
       this.#demandOwn(entry);
-      return this.#cancel(entry);
+      return isRepeat() || (await this.#cancel(entry, [], callId));
     };
     if ("recordId" in id) {
-      return await this.#change(id, cancel);
+      return (await this.#change(id, cancel)) || isRepeat();
     }
     // A record without a label needs no round, which later open transactions would delay.
     const entry = await this.#atPlace(id);
     if (entry !== undefined && entry.label === undefined && (await cancel(entry))) {
       return true;
     }
-    return (entry?.label !== undefined || this.mayHaveMoved) && (await this.#change(id, cancel));
+    const needsRound = entry?.label !== undefined || this.mayHaveMoved;
+    return (needsRound && (await this.#change(id, cancel))) || isRepeat();
   }
 
   /** Finishes the entry at an offset, whatever it is. */
@@ -252,23 +256,44 @@ export class RecordRequests {
     }
   }
 
-  #change(id: BrokerId | RecordName, change: (entry: Entry) => Promise<boolean>): Promise<boolean> {
-    return this.#labelled.rounds.change(async () => {
-      const entry = await this.#locate(id);
-      const carryOut = (): Promise<boolean> | false => {
-        // Another cluster may have the record by now, and deliver it whatever happens here.
-        if ("recordId" in id) {
-          demandWritable(this.#context.services.controller.image, id.topicId);
-        }
-        return entry !== undefined && change(entry);
-      };
-      return { subject: entry?.offset, carryOut };
-    });
+  /** A record that has met its id's receipt is probably a duplicate, so its check gets time to end. */
+  async #change(
+    id: BrokerId | RecordName,
+    change: (entry: Entry) => Promise<boolean>,
+  ): Promise<boolean> {
+    const { checks, rounds } = this.#labelled;
+    const { controller, runtime } = this.#context.services;
+    const giveUpAtMs = runtime.clock.monotonicMs() + ANSWER_MS;
+    const carryOut = (entry: Entry | undefined): Promise<boolean> | false | "wait" => {
+      // Another cluster may have the record by now, and deliver it whatever happens here.
+      if ("recordId" in id) {
+        demandWritable(controller.image, id.topicId);
+      }
+      if (entry === undefined) {
+        return false;
+      }
+      const isInCheck = checks.has(entry.offset) && runtime.clock.monotonicMs() < giveUpAtMs;
+      return isInCheck ? "wait" : change(entry);
+    };
+    for (;;) {
+      const outcome = await rounds.change<boolean | "wait">(async () => {
+        const entry = await this.#locate(id);
+        return { subject: entry?.offset, carryOut: () => carryOut(entry) };
+      });
+      if (outcome !== "wait") {
+        return outcome;
+      }
+      await runtime.clock.sleep(DELIVERY_MS);
+    }
   }
 
-  async #cancel(entry: Entry, receipts: readonly NewRecord[] = []): Promise<boolean> {
+  async #cancel(entry: Entry, receipts: readonly NewRecord[] = [], callId = ""): Promise<boolean> {
     const notes = this.#labelled.names.cancelled.notesOn(entry);
-    const isCancelled = await this.#replace(entry, [...notes, ...receipts]);
+    const isCancelled = await this.#replace(
+      entry,
+      [...notes, ...receipts],
+      tombstoneOfCancelled(entry, callId),
+    );
     if (isCancelled && isDeliverable(entry)) {
       this.#context.count(entry.topicId, "cancelled");
     }
