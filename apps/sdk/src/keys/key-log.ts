@@ -69,13 +69,13 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
   async latest(options: KeyCallOptions = {}): Promise<KeyLatest<Record>> {
     const given = readOptions(options, callOptions, {}, this.#keys.warn);
     const { reads } = await this.#keys.load();
-    const { mayBeDeleted, records, version } = await reads.latest(this.#codec, given);
+    const { mayBeDeleted, mayBeOutdated, records, version } = await reads.latest(
+      this.#codec,
+      given,
+    );
     const [record] = await this.#decodeAll(records);
-    return {
-      record,
-      version,
-      ...(record === undefined && mayBeDeleted && { mayBeIncomplete: true }),
-    };
+    const mayBeIncomplete = mayBeOutdated === true || (record === undefined && mayBeDeleted);
+    return { record, version, ...(mayBeIncomplete && { mayBeIncomplete }) };
   }
 
   /**

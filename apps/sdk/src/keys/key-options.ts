@@ -75,7 +75,7 @@ export interface KeyLatest<Record> {
   readonly record: Versioned<Record> | undefined;
   /** The key's version: `"none"` without a record. */
   readonly version: string;
-  /** True if the key has no record, and retention or a trim can have deleted one. */
+  /** True if retention, a trim or a repair can have removed the key's last record; else absent. */
   readonly mayBeIncomplete?: boolean;
 }
 

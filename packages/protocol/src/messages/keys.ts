@@ -2,7 +2,18 @@
 // to the leader of its key's partition. A batch in a response has only the records of the asked keys.
 
 import { keyLimits } from "../marks/key-version.js";
-import { array, boolean, bytes, integer, map, nullable, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  bytes,
+  integer,
+  map,
+  nullable,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../schema.js";
 import {
   count,
   errorMessage,
@@ -30,23 +41,28 @@ export const readKeyRequest = map({
   isLatest: boolean,
 });
 
-export const readKeyResponse = map({
-  partition: count,
-  /** The topic's part of its records' versions. */
-  origin,
-  /** The version of the last record in the response; without a record, that of the key. */
-  version,
-  /** The key has further records. Continue with `version` as `after`. */
-  hasMore: boolean,
-  /** Retention or a trim can have deleted records behind `after`. */
-  mayBeDeleted: boolean,
-  /** Compaction or a repair can have removed records behind `after`. */
-  mayBeCompacted: boolean,
-  /** The offset at which `fetchKeys` continues. */
-  nextOffset: safeInteger,
-  /** The leader epoch of the record before `nextOffset`; -1 if it is unknown. */
-  lastEpoch: int32,
-});
+export const readKeyResponse = withOptional(
+  map({
+    partition: count,
+    /** The topic's part of its records' versions. */
+    origin,
+    /** The version of the last record in the response; without a record, that of the key. */
+    version,
+    /** The key has further records. Continue with `version` as `after`. */
+    hasMore: boolean,
+    /** Retention or a trim can have deleted records behind `after`. */
+    mayBeDeleted: boolean,
+    /** Compaction or a repair can have removed records behind `after`. */
+    mayBeCompacted: boolean,
+    /** The offset at which `fetchKeys` continues. */
+    nextOffset: safeInteger,
+    /** The leader epoch of the record before `nextOffset`; -1 if it is unknown. */
+    lastEpoch: int32,
+    /** With `isLatest`: the key can have had a later record, which the log has lost. */
+    mayBeOutdated: sparse<boolean | undefined>(boolean, undefined),
+  }),
+  "mayBeOutdated",
+);
 
 export const appendKeysRequest = map({
   /** How long the broker may wait for the replicas. */

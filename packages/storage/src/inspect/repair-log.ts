@@ -19,6 +19,7 @@ import {
 } from "../files/segment-name.js";
 import { loadStoredOffsets } from "../files/stored-offsets.js";
 import { journaledPlaces } from "../journal/journal-reader.js";
+import { isRunFileName } from "../names/run-format.js";
 import { INDEX_STATE_SUFFIX } from "../segment/index-state.js";
 import type { DamagedRange } from "../segment/survey.js";
 import { removeSnapshotsBeyond } from "../state/producer-snapshots.js";
@@ -134,6 +135,17 @@ async function beginAgain(options: RepairOptions, recoveryPoint: number): Promis
   await fileSystem.syncDirectory(directory);
 }
 
+/** The index is built again, and then marks the gaps. A lost marker has no entry that would lead there. */
+async function removeNameIndex({ runtime }: RepairOptions, directory: string): Promise<void> {
+  const { fileSystem } = runtime;
+  for (const { name } of await fileSystem.readDirectory(directory)) {
+    if (isRunFileName(name)) {
+      await fileSystem.removeFile(`${directory}/${name}`);
+    }
+  }
+  await fileSystem.syncDirectory(directory);
+}
+
 const partitionName = ({ partition, topic }: RepairOptions): string => `${topic}-${partition}`;
 
 async function repair(options: RepairOptions): Promise<RepairReport> {
@@ -157,6 +169,7 @@ async function repair(options: RepairOptions): Promise<RepairReport> {
     // behind it.
     const firstLost = plans[0]?.ranges[0]?.baseOffset ?? 0;
     await removeSnapshotsBeyond({ fileSystem, compute, directory }, firstLost);
+    await removeNameIndex(options, directory);
   }
   const ranges: RepairedRange[] = [];
   const side = `${name}.${stamp(runtime.clock.nowMs())}-repair`;

@@ -25,6 +25,7 @@ import type {
 import { LogDamage } from "../read/log-damage.js";
 import { LogReader } from "../read/log-reader.js";
 import { SegmentDamage } from "../read/segment-reader.js";
+import { findReachedOffset } from "../read/timestamp-search.js";
 import type { EpochEnd, LeaderEpochs } from "../segment/leader-epochs.js";
 import type { LogDependent, LogState } from "../state/log-state.js";
 import type { ProducerEntries } from "../state/producer-state.js";
@@ -216,6 +217,11 @@ export class Log {
   /** @internal The first offset of the active segment. Compaction looks only at earlier records. */
   get activeSegmentOffset(): number {
     return this.#parts.segments.active.baseOffset;
+  }
+
+  /** @internal Resolves to an offset that the log had reached at that time, by the times of its files. */
+  reachedAt(timeMs: number): Promise<number> {
+    return findReachedOffset(this.#parts, timeMs);
   }
 
   /** Everything below was covered by a cleaning pass. */

@@ -56,6 +56,21 @@ export async function findSearchStart(log: LogState, timestampMs: number): Promi
   });
 }
 
+/** Resolves to the end of a late segment whose file has not changed since that time; 0 without one. */
+export async function findReachedOffset(log: LogState, timeMs: number): Promise<number> {
+  const segments = [...log.segments.all];
+  const { written } = log.marks;
+  for (let back = 1; back < 2 * segments.length; back *= 2) {
+    const { endOffset, path } = segments[Math.max(0, segments.length - back)] as Segment;
+    // Retention or compaction may have removed the file meanwhile.
+    const status = await log.runtime.fileSystem.status(path).catch(() => undefined);
+    if (status !== undefined && status.modifiedMs < timeMs) {
+      return Math.min(endOffset, written);
+    }
+  }
+  return 0;
+}
+
 /** The first record with the largest timestamp of all that are written. @throws SegmentDamage */
 export async function findMaxTimestamp(log: LogState): Promise<TimestampOffset | undefined> {
   const live = log.segments.all.filter(

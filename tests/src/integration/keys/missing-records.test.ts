@@ -3,7 +3,7 @@
 import { repairLog } from "@millrace/storage";
 import { Millrace, MillraceError } from "millrace";
 import { Client } from "millrace/internal";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/mirrors/site.js";
 import { simulated } from "../sdk/sdk-world.js";
 import { alter, evicted, quick, stateOf, TOPIC, tiered, values } from "../tiering/fixtures.js";
@@ -47,6 +47,20 @@ async function move(world) {
   return world.prod;
 }
 
+async function repairWithout({ prod, simulation }, positions) {
+  // The index catches up, so that the stop stores it.
+  await simulation.sleep(2_000);
+  prod.host.hosts[0].stop(20_000);
+  await simulation.sleep(10_000);
+  const [machine] = prod.machines;
+  const segment = machine.disk.paths().find((path) => /orders-0\/\d+\.log$/.test(path));
+  for (const position of positions) {
+    machine.disk.flipBit(segment, position * 8);
+  }
+  const place = { path: "/data", topic: TOPIC, partition: 0 };
+  await repairLog({ ...place, runtime: machine.runtime(), apply: true });
+}
+
 /** The key has lost some of its `count` records, but none behind its last one. */
 async function expectIncomplete(client, count) {
   const log = client.key(TOPIC, "a");
@@ -54,6 +68,7 @@ async function expectIncomplete(client, count) {
   expect(records.length).toBeLessThan(count);
   expect(mayBeIncomplete).toBe(true);
   expect(await log.read({ after: version })).toMatchObject({ mayBeIncomplete: false });
+  expect(await log.latest()).not.toHaveProperty("mayBeIncomplete");
 }
 
 const copies = {
@@ -136,44 +151,114 @@ it("reports the records that a restore could not read", () =>
   }, quick()));
 
 it.each([
-  ["is built afterwards", 20, false],
-  ["was stored before", 600, true],
-])("reports the records that a repair has given up, if the index %s", (_, count, hasFile) =>
-  simulated(async ({ client, sleep, world }) => {
+  ["is built afterwards", 20],
+  ["was stored before", 600],
+])("reports the records that a repair has given up, if the index %s", (_, count) =>
+  simulated(async ({ client, world }) => {
     await create(world, {});
+    await write(world, "b", 3);
     await write(world, "a", count);
     await client.key(TOPIC, "a").read();
-    world.prod.host.hosts[0].stop(20_000);
-    await sleep(10_000);
-    const [machine] = world.prod.machines;
-    const files = machine.disk.paths().filter((path) => path.includes(`${TOPIC}-0/`));
-    expect(files.some((path) => path.endsWith(".names"))).toBe(hasFile);
-    const segment = files.find((path) => path.endsWith(".log"));
-    machine.disk.flipBit(segment, 2_000 * 8);
-    const place = { path: "/data", topic: TOPIC, partition: 0 };
-    await repairLog({ ...place, runtime: machine.runtime(), apply: true });
+    // These bytes are in the last record of b, and in the first one of a.
+    await repairWithout(world, [1_500, 2_000]);
     await expectIncomplete(client, count);
+    const outdated = { record: { offset: 1 }, mayBeIncomplete: true };
+    expect(await client.key(TOPIC, "b").latest()).toMatchObject(outdated);
+    const url = `http://prod-1:9092/v1/topics/${TOPIC}/keys/b?latest=true`;
+    const { body } = await world.simulation.node("curl").request(url);
+    expect(JSON.parse(Buffer.from(body).toString()).mayBeIncomplete).toBe(true);
   }),
 );
 
-it.each(["none", "any"])(
-  "gives no definite answer to a repeated append that expects %s, if a new replica lacks its record",
-  (version) =>
-    simulated(async ({ client, world }) => {
-      await create(world, compacted);
-      const connection = Client.clusterOf(client);
-      const request = connection.request.bind(connection);
-      connection.request = async (...parts) => {
-        const answer = await request(...parts);
-        if (parts[1] !== "appendKeys") {
-          return answer;
-        }
-        connection.request = request;
-        await compactOnce(world);
-        await move(world);
-        throw new MillraceError("NETWORK_EXCEPTION");
-      };
-      const appended = client.key(TOPIC, "a").append({ value: "mine" }, { expect: version });
-      await expect(appended).rejects.toMatchObject({ code: "APPEND_OUTCOME_UNKNOWN" });
+it("reports a repair that has given up a transaction's marker", () =>
+  simulated(async ({ client, sleep, world }) => {
+    await create(world, {});
+    const commit = (value) =>
+      client.transaction((tx) => tx.send({ topic: TOPIC, key: "a", value }));
+    await commit("1");
+    await sleep(1_000);
+    const { sizeBytes } = await stateOf(world);
+    await commit("2");
+    await write(world, "b", 600);
+    await repairWithout(world, [sizeBytes - 2]);
+    expect(await client.key(TOPIC, "a").read()).toMatchObject({ mayBeIncomplete: true });
+  }));
+
+/** Appends to the key a, and loses the first attempt's response, or its request. */
+function appendTwice(client, version, meanwhile, { isStored = true } = {}) {
+  const connection = Client.clusterOf(client);
+  const request = connection.request.bind(connection);
+  connection.request = async (...parts) => {
+    if (parts[1] !== "appendKeys") {
+      return await request(...parts);
+    }
+    connection.request = request;
+    if (isStored) {
+      await request(...parts);
+    }
+    await meanwhile();
+    throw new MillraceError("NETWORK_EXCEPTION");
+  };
+  return client.key(TOPIC, "a").append({ value: "mine" }, { expect: version });
+}
+
+const trim = ({ prod }) => prod.admin.deleteRecords(TOPIC, [{ partition: 0, beforeOffset: 1 }]);
+const restart = ({ prod }) => prod.host.hosts[0].crash({}, 500);
+
+const removals = {
+  "compaction that has ended": ({ world }) => compactOnce(world),
+  "compaction among backdated records": async ({ client, sleep }) => {
+    const producer = client.producer();
+    for (const [index, value] of values(40).entries()) {
+      const key = index < 5 ? "a" : `other-${index}`;
+      await producer.send({ topic: TOPIC, key, value, timestamp: 1_000 });
+    }
+    await sleep(5_000);
+  },
+  "a tombstone that has expired": async ({ client, sleep, world }) => {
+    await alter(world, { "delete.retention.ms": "1000" });
+    await client.producer().send({ topic: TOPIC, key: "a", value: null });
+    await write(world, "b", 20);
+    await sleep(10_000);
+  },
+  "a trim": async ({ world }) => {
+    await alter(world, { "cleanup.policy": "delete" });
+    await trim(world);
+  },
+};
+
+describe.each(["none", "any"])("a repeated append that expects %s", (version) => {
+  it.each(Object.keys(removals))("has an unknown outcome on a new replica after %s", (name) =>
+    simulated(async (scene) => {
+      await create(scene.world, compacted);
+      const meanwhile = () => removals[name](scene).then(() => move(scene.world));
+      await expect(appendTwice(scene.client, version, meanwhile)).rejects.toMatchObject({
+        code: "APPEND_OUTCOME_UNKNOWN",
+      });
     }, cluster),
-);
+  );
+
+  it.each([
+    ["a busy partition", (world) => write(world, "b", 1)],
+    ["a restarted broker", restart],
+  ])("is stored long after a trim, on %s", (_, meanwhile) =>
+    simulated(async ({ client, sleep, world }) => {
+      await create(world, { "segment.bytes": "2000" });
+      await write(world, "b", 10);
+      await trim(world);
+      await sleep(400_000);
+      await appendTwice(client, version, () => meanwhile(world), { isStored: false });
+      expect(texts((await client.key(TOPIC, "a").read()).records)).toEqual(["mine"]);
+    }),
+  );
+
+  it("is stored on a new replica if the compaction lags", () =>
+    simulated(async ({ client, sleep, world }) => {
+      await create(world, compacted);
+      await write(world, "b", 20);
+      await sleep(5_000);
+      await alter(world, { "min.compaction.lag.ms": "600000" });
+      await appendTwice(client, version, () => move(world), { isStored: false });
+      expect(texts((await client.key(TOPIC, "a").read()).records)).toEqual(["mine"]);
+    }, cluster));
+});

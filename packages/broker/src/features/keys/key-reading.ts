@@ -17,11 +17,11 @@ import {
 } from "@millrace/protocol/internal";
 import type { Answer } from "../../handlers/base/handler.js";
 import { assertOpen, type Caller } from "../../requests/caller.js";
+import { Slots } from "../../util/slots.js";
 import { type BatchFacts, KeyRecords, KeySet } from "./log/key-records.js";
 import { KeySearch } from "./log/key-search.js";
 import type { KeyTarget } from "./log/key-target.js";
 import { type LedLog, type OpenTransactions, PATIENCE_MS } from "./log/led-log.js";
-import { Slots } from "./log/slots.js";
 
 const PAGE_BYTES = 1024 * 1024;
 /** A caller fills this many pages of one topic at once, and only while it takes its responses. */
@@ -36,7 +36,7 @@ interface Start {
   readonly version: string;
 }
 
-type Outcome = Pick<ResponseOf<"readKey">, "hasMore" | "nextOffset">;
+type Outcome = Pick<ResponseOf<"readKey">, "hasMore" | "mayBeOutdated" | "nextOffset">;
 
 /** An answer, or the batch for whose transaction the read must wait. */
 type Attempt = Answer<"readKey"> | BatchFacts;
@@ -110,9 +110,14 @@ class KeyReading {
     if (head !== undefined) {
       this.#found.push(new KeyRecords(head.batch, [head.record]));
     }
-    const nextOffset = Math.max(this.#firstEnd, (head?.record.offset ?? -1) + 1);
+    const behindHead = (head?.record.offset ?? -1) + 1;
+    const nextOffset = Math.max(this.#firstEnd, behindHead);
+    // Compaction keeps a key's last value, so the gaps that it is known to have left do not count.
+    const mayBeOutdated = await this.#search.mayHaveMissed(
+      Math.max(behindHead, this.#log.compactedTo),
+    );
     const start = { from: 0, version: NO_VERSION };
-    return this.#answer({ hasMore: false, nextOffset }, start, head?.record.offset);
+    return this.#answer({ hasMore: false, mayBeOutdated, nextOffset }, start, behindHead);
   }
 
   async page(after: string, limit: number): Promise<Attempt> {
@@ -196,7 +201,7 @@ class KeyReading {
 
   /** @param searchedFrom older records are not indexed for this answer, because they may be tiered */
   async #answer(
-    { hasMore, nextOffset }: Outcome,
+    { hasMore, mayBeOutdated, nextOffset }: Outcome,
     start: Start,
     searchedFrom: Offset = start.from,
   ): Promise<Answer<"readKey">> {
@@ -214,6 +219,7 @@ class KeyReading {
       hasMore,
       mayBeDeleted: start.from < partition.logStartOffset,
       mayBeCompacted,
+      mayBeOutdated,
       nextOffset,
       lastEpoch: partition.wholeLog.epochAt(nextOffset - 1),
     };

@@ -11,6 +11,7 @@ import { deduplicationSlackMs, type NameIndex } from "@millrace/storage/internal
 import type { WholeLog } from "../whole-log.js";
 import type { BatchNames } from "./batch-names.js";
 import type { BrokerNames } from "./broker-names.js";
+import { EarlierEnds } from "./earlier-ends.js";
 import { KeyHeads } from "./key-heads.js";
 import type { KeyPlacement } from "./key-placement.js";
 
@@ -31,6 +32,7 @@ export class PartitionNames {
   readonly #broker: BrokerNames;
   #index: NameIndex | undefined;
   #heads: KeyHeads | undefined;
+  #earlierEnds: EarlierEnds | undefined;
   #expectsLookUps = false;
   /** The offset at which the window began, when the replica first saw this length of it. */
   #window: { readonly windowMs: number; from?: Offset } | undefined;
@@ -49,6 +51,11 @@ export class PartitionNames {
   get heads(): KeyHeads {
     this.#heads ??= new KeyHeads(this.#broker.versions);
     return this.#heads;
+  }
+
+  get earlierEnds(): EarlierEnds {
+    this.#earlierEnds ??= new EarlierEnds(this.#partition.wholeLog.local);
+    return this.#earlierEnds;
   }
 
   /** Undefined without `key.index`. */
@@ -102,6 +109,9 @@ export class PartitionNames {
 
   /** Runs once a second. */
   maintain(): void {
+    if (this.#partition.wholeLog.local.config.hasKeyIndex === true) {
+      this.earlierEnds.note(this.#broker.runtime.clock.nowMs(), this.#partition.highWatermark);
+    }
     if (this.#expectsLookUps) {
       this.#broker.mark(this.#partition.wholeLog.local.topicId);
     }

@@ -2,6 +2,7 @@
 // appended synchronously. Any other batch needs reads, and such batches take turns, so that no id
 // is stored between a search and the append that relies on it.
 
+import { allBrokersSupport } from "@millrace/controller/internal";
 import { type BatchHeader, MillraceError, readBatchHeader } from "@millrace/protocol";
 import {
   type Duplicates,
@@ -150,8 +151,7 @@ export class Deduplicator {
       dropped.size === 0
         ? batch.bytes
         : await withGaps(batch.bytes, unpacked, { compute, dropped });
-    // The cleaner of an earlier release would keep the mark when it removes further records.
-    if (dropped.size > 0 && !isCompacted(this.#log.config)) {
+    if (dropped.size > 0 && this.#marksGaps) {
       markDeduplicated(bytes, compute);
     }
     if (partitionCountOf(this.#broker, topicId) !== partitionCount) {
@@ -181,6 +181,13 @@ export class Deduplicator {
     }
     this.#count(duplicates, batch);
     return this.#reported(outcome, duplicates);
+  }
+
+  /** The cleaner of 0.6.0 would keep the mark when it removes records, here or on a mirror. */
+  get #marksGaps(): boolean {
+    const { config } = this.#log;
+    const isWanted = config.hasKeyIndex === true || !isCompacted(config);
+    return isWanted && allBrokersSupport(this.#broker.controller.image, "keys");
   }
 
   #count(duplicates: Duplicates, { sent }: IdBatch): void {

@@ -15,6 +15,8 @@ import { createPrinter } from "../consume/record-printer.js";
 import { createKeyEncoder } from "../produce/record-encoding.js";
 
 const PAGE_RECORDS = 1_000;
+const INCOMPLETE =
+  "Warning: retention, a trim, compaction or a repair can have removed records of this key.";
 
 interface KeyOptions extends ClientOptions {
   readonly raw?: boolean;
@@ -41,8 +43,8 @@ async function* pagesOf(
   signal: AbortSignal,
 ): AsyncGenerator<KeyHistory<ConsumerRecord>> {
   if (latest) {
-    const { record, version } = await log.latest({ signal });
-    yield { records: record ? [record] : [], version, hasMore: false, mayBeIncomplete: false };
+    const { mayBeIncomplete = false, record, version } = await log.latest({ signal });
+    yield { records: record ? [record] : [], version, hasMore: false, mayBeIncomplete };
     return;
   }
   let page: KeyHistory<ConsumerRecord> | undefined;
@@ -72,9 +74,7 @@ function readKey(
       summary.version = version;
       summary.mayBeIncomplete ||= mayBeIncomplete;
     }
-    const warning = summary.mayBeIncomplete
-      ? "\nWarning: retention, a trim, compaction or a repair can have removed records of this key."
-      : "";
+    const warning = summary.mayBeIncomplete ? `\n${INCOMPLETE}` : "";
     terminal.note(options.json ? jsonLine(summary) : `Version: ${summary.version}${warning}`);
   });
 }
@@ -86,7 +86,10 @@ const printVersion = (
   options: KeyOptions,
 ): Promise<void> =>
   withKey(context, { topic, key, options }, async (log) => {
-    const { version } = await log.latest({ signal: context.signal });
+    const { mayBeIncomplete, version } = await log.latest({ signal: context.signal });
+    if (mayBeIncomplete) {
+      context.terminal.note(options.json ? jsonLine({ mayBeIncomplete }) : INCOMPLETE);
+    }
     context.terminal.out(options.json ? jsonLine({ topic, key, version }) : version);
   });
 

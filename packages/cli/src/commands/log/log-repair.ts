@@ -11,7 +11,7 @@ import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { formatBytes, formatCount } from "../../terminal/numbers.js";
+import { counted, formatBytes } from "../../terminal/numbers.js";
 import { noteTable, printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 
@@ -84,7 +84,7 @@ function printReport(context: CommandContext, report: RepairReport): void {
     return;
   }
   printTable(terminal, report.ranges, columns);
-  const lost = `${formatCount(report.lostOffsets)} offsets`;
+  const lost = counted(report.lostOffsets, "offset");
   if (!report.applied) {
     terminal.note(
       `${name}: ${lost} cannot be read. Nothing was changed; --apply sets the damaged bytes aside and skips them.`,
@@ -96,8 +96,13 @@ function printReport(context: CommandContext, report: RepairReport): void {
     terminal.out(savedAs === undefined ? "  (no bytes to save)" : `  saved ${savedAs}`);
   }
   terminal.out(
-    `${colors.green("✓")} ${name} is repaired without ${lost}; all others are what they were.`,
+    `${colors.green("✓")} ${name} is repaired without ${lost}. The other records keep their offsets.`,
   );
+  if (report.lostOffsets > 0) {
+    terminal.note(
+      "If a lost offset held a transaction's marker, check the records of that transaction: it now ends as its producer's next one does.",
+    );
+  }
 }
 
 async function repair(
@@ -119,7 +124,7 @@ async function repair(
     if (terminal.isInteractive) {
       noteTable(terminal, plan.ranges, columns);
     }
-    const question = `Give up ${formatCount(plan.lostOffsets)} offsets, with their bytes copied aside?`;
+    const question = `Give up ${counted(plan.lostOffsets, "offset")}, with the bytes copied aside?`;
     if (!(await isConfirmed(context, options, question, "changed"))) {
       return;
     }

@@ -142,7 +142,7 @@ export class KeyReader {
     const step = this.#take(partition, records, origin);
     this.#origin = origin;
     this.#position = hasMore ? undefined : { topicId, partition, fetchOffset, lastEpoch };
-    const isWhole = isLatest && step.lines.length > 0;
+    const isWhole = isLatest && step.lines.length > 0 && body.mayBeOutdated !== true;
     const mayBeIncomplete = !isWhole && (body.mayBeDeleted || body.mayBeCompacted);
     return { ...step, version, hasMore, mayBeIncomplete };
   }

@@ -6,14 +6,16 @@
 //      recognizes a repeat, and gives it the first answer.
 //   3. A conflict comes from a confirmed leader, and only after the search for the id.
 
-import { MillraceError, type RecordInput } from "@millrace/protocol";
+import { MillraceError, type Offset, type RecordInput } from "@millrace/protocol";
 import {
   ANY_VERSION,
   appendName,
+  NO_VERSION,
   nameKinds,
   parseVersion,
   versionOfRecord,
 } from "@millrace/protocol/internal";
+import { isCompacted } from "@millrace/storage";
 import { KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
@@ -61,8 +63,7 @@ export async function appendToKey(
     try {
       const checked = checkVersion(target, { key, hash: keyHash, expect }, means.asker);
       const verdict = checked instanceof Promise ? await checked : checked;
-      // If the version still matches, no attempt with the same expectation is stored.
-      const isNew = verdict === "match" && !isAny && !isNamed;
+      const isNew = verdict === "match" && !isAny && !isNamed && !mayMatchAgain(append);
       const next = isNew ? "store" : await decide(means, target, append, verdict);
       if (typeof next === "object") {
         return next;
@@ -82,13 +83,17 @@ export async function appendToKey(
   }
 }
 
+/** A stored attempt changes the version, but a key that has lost all its records has "none" again. */
+const mayMatchAgain = ({ expect, isRepeat }: SentAppend): boolean =>
+  isRepeat && (expect === ANY_VERSION || expect === NO_VERSION);
+
 async function decide(
   { asker, broker }: AppendMeans,
   { log, origin }: KeyTarget,
   append: SentAppend,
   verdict: Verdict,
 ): Promise<AppendResult | "store" | "check again"> {
-  const { appendId, expect, isNamed, isRepeat, key } = append;
+  const { appendId, isNamed, isRepeat, key } = append;
   if (verdict === "changed") {
     return "check again";
   }
@@ -105,10 +110,9 @@ async function decide(
   if (verdict === "mismatch") {
     await confirmLeader(broker, log);
   }
-  const isInDoubt =
-    verdict === "mismatch" ? isRepeat || isNamed : isRepeat && expect === ANY_VERSION;
-  if (isInDoubt && (await mayBeRemoved(log, search, append))) {
-    const message = `an earlier attempt of this append may have been stored, because topic ${topic} has removed recent records. Read the key to see its state, and give the topic a longer min.compaction.lag.ms or retention`;
+  const isInDoubt = verdict === "mismatch" ? isRepeat || isNamed : mayMatchAgain(append);
+  if (isInDoubt && (await mayBeRemoved(log, search, append, verdict))) {
+    const message = `an earlier attempt of this append may have been stored, because topic ${topic} may have removed recent records. Read the key to see its state, and give the topic a longer min.compaction.lag.ms or retention`;
     throw new MillraceError("APPEND_OUTCOME_UNKNOWN", message);
   }
   if (verdict === "mismatch") {
@@ -122,16 +126,24 @@ async function mayBeRemoved(
   { partition, runtime }: LedLog,
   search: KeySearch,
   { expect, isRepeat, records }: SentAppend,
+  verdict: Verdict,
 ): Promise<boolean> {
+  const { log, names } = partition;
+  const nowMs = runtime.clock.nowMs();
+  const sinceMs = Math.min(nowMs, records.at(-1)?.timestamp ?? 0) - REPEAT_WINDOW_MS;
+  // Compaction removes all records of a key only when its tombstone has expired.
+  const isKeyEmpty = verdict === "match" && expect === NO_VERSION;
+  const keptMs = Math.max(
+    log.config.minCompactionLagMs,
+    isKeyEmpty ? log.config.deleteRetentionMs : 0,
+  );
+  const isSpared = isCompacted(log.config) && keptMs > nowMs - sinceMs;
+  const lacksFrom = async (offset: Offset): Promise<boolean> =>
+    (isRepeat && offset < partition.logStartOffset) ||
+    (!isSpared && (await search.mayHaveMissed(offset)));
   const earliest = (parseVersion(expect)?.offset ?? -1) + 1;
-  if (search.hasMetGap || (isRepeat && earliest > 0 && earliest < partition.logStartOffset)) {
-    return true;
-  }
-  if (!(await search.mayHaveMissed(earliest))) {
-    return false;
-  }
-  const sentAtMs = Math.min(runtime.clock.nowMs(), records.at(-1)?.timestamp ?? 0);
-  const recent = await partition.wholeLog.searchStart(Math.max(0, sentAtMs - REPEAT_WINDOW_MS));
-  // The batch before the first recent one may stand for removed recent records.
-  return await search.mayHaveMissed(Math.max(earliest, recent - 1));
+  return (
+    search.hasMetGap ||
+    ((await lacksFrom(earliest)) && (await lacksFrom(await names.earlierEnds.at(sinceMs))))
+  );
 }

@@ -5,6 +5,7 @@ import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol"
 import { appendName, lacksRecords, nameKinds } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import { sameBytes } from "../../../util/same-bytes.js";
+import { Slots } from "../../../util/slots.js";
 import { within } from "../../../util/within.js";
 import {
   appendIdOf,
@@ -14,7 +15,6 @@ import {
   type PlacedRecord,
 } from "./key-records.js";
 import { type LedLog, PATIENCE_MS, SCAN_BYTES } from "./led-log.js";
-import { Slots } from "./slots.js";
 
 /** One step asks the index for this many offsets of each key. */
 const PAGE_OFFSETS = 256;
