@@ -187,11 +187,15 @@ describe("a wait", () => {
       );
       await simulation.sleep(1_000);
       await us.admin.mirrors.promote("*");
+      // The delayed job has left the old cluster before this wait begins.
+      await simulation.sleep(3_000);
+      waits.push(outcomeOf(old.result(jobs[1].jobId)));
+      await simulation.sleep(100);
       if (fate === "is reversed") {
         await eu.admin.mirrors.reverse("*", { from: us.address });
       }
       void promoted.work(echo);
-      expect(await Promise.all(waits)).toEqual([end, end, "May", "May"]);
+      expect(await Promise.all(waits)).toEqual([end, end, "May", "May", end]);
       const { body } = await us.client.request("any", "describeQueueSettings", {
         groupId: TOPIC,
         catchesUp: true,

@@ -133,6 +133,21 @@ it("counts and clears the jobs of added partitions, and none of another topic", 
   expect(figures.map(({ waiting }) => waiting)).toEqual([1, 0, 0, 0]);
 });
 
+it("does not count a job as delayed once it has started", () =>
+  simulated(
+    async ({ client, sleep }) => {
+      const queue = client.queue(defineQueue("reports"));
+      const delayed = [];
+      void queue.work(async () => void delayed.push((await queue.counts()).delayed));
+      for (let job = 0; job < 100; job++) {
+        await queue.add(job, { id: `job-${job}`, delayMs: 50 });
+        await sleep(300);
+      }
+      expect(delayed).toEqual(times(100, 0));
+    },
+    { nodes: 3 },
+  ));
+
 it("removes no job in a mirror's copy, nor in the old cluster after a switch-over", () =>
   withSites(async ({ eu, us }) => {
     await openQueue(eu);

@@ -64,6 +64,7 @@ export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> =
         nameOf(topicId) !== "" &&
         access.topicProblem(topicId) === undefined;
       const lanes = scheduler.lanes.filter(isWanted);
+      await Promise.all(lanes.map((lane) => lane.whenLanded()));
       const counts = new Map<string, number>();
       for (const { topicId, waitingCount } of lanes) {
         counts.set(nameOf(topicId), (counts.get(nameOf(topicId)) ?? 0) + waitingCount);

@@ -74,6 +74,9 @@ export function advance(jobs: Jobs, topic: Topic): Jobs[] {
 
 export const cancel = (jobs: Jobs): Outcome => move(jobs, is("delayed"), "dropped");
 
+/** `retryNow` makes a job due at once, but it can be cancelled until its delivery begins. */
+export const cancelDue = (jobs: Jobs): Outcome => move(jobs, is("due"), "dropped");
+
 export const remove = (jobs: Jobs): Outcome => move(jobs, isUnfinished, "removed");
 
 /** `clear` removes these jobs in two steps, in the order in which jobs move. */

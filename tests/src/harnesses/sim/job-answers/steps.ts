@@ -15,7 +15,7 @@ const SETTLE_MS = 1_000;
 const NOTICE_MS = 2_500;
 const BROKER_CLOCK_ERROR_MS = 20;
 
-const changes = { cancel: model.cancel, remove: model.remove, retryNow: model.retryNow };
+const changes = { remove: model.remove, retryNow: model.retryNow };
 
 type Apply = Step["apply"];
 
@@ -89,7 +89,12 @@ export class Steps {
     switch (call.kind) {
       case "add":
         return this.#ofAdd(call, base);
-      case "cancel":
+      case "cancel": {
+        const rules = call.hasChanged === true ? [model.cancel, model.cancelDue] : [model.cancel];
+        const apply: Apply = (jobs) =>
+          rules.flatMap((rule) => answering(call.hasChanged, rule)(jobs));
+        return [{ ...base, apply }];
+      }
       case "remove":
       case "retryNow":
         return [{ ...base, apply: answering(call.hasChanged, changes[call.kind]) }];

@@ -84,12 +84,12 @@ export async function checkWait(
     return unlessCopying(reader, wait, endAs("gone"));
   }
   const end = endOf(answer);
-  const wasSeen = record !== null || wait.previous !== null;
   wait.record = answer.record;
   wait.isSearched = true;
-  return end?.end === "done" || (end?.end === "unknown" && wasSeen)
-    ? unlessCopying(reader, wait, end)
-    : end;
+  if (end === undefined) {
+    wait.doubtedSinceMs = undefined;
+  }
+  return end?.end === "done" || end?.end === "unknown" ? unlessCopying(reader, wait, end) : end;
 }
 
 function endOf({ delayed, job, removedAt, result }: JobAnswer): WaitEnd | undefined {

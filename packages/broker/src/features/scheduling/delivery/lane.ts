@@ -68,6 +68,7 @@ const SEQUENCE_MODULUS = 2 ** 31;
 const SEND_TIMEOUT_MS = 20_000;
 /** Room in a full index of ids comes without notice, so records with ids ask this often. */
 const ID_RETRY_MAX_MS = 10_000;
+const LANDING_MS = 100;
 /** The errors by which a topic refuses a batch for its content. */
 const refusals: ReadonlySet<string> = new Set([
   "INVALID_RECORD",
@@ -118,6 +119,21 @@ export class Lane extends Section implements PartitionName {
   get inFlight(): Delivery | undefined {
     const first = this.last?.offsets[0];
     return first !== undefined && this.#isWaiting(first) ? this.last : undefined;
+  }
+
+  /** Waits briefly for the end of the present delivery, whose records may be in their topic already. */
+  async whenLanded(): Promise<void> {
+    const { inFlight } = this;
+    const { clock } = this.#context.services.runtime;
+    const giveUpAtMs = clock.monotonicMs() + LANDING_MS;
+    while (
+      inFlight &&
+      this.inFlight === inFlight &&
+      !this.isFailing &&
+      clock.monotonicMs() < giveUpAtMs
+    ) {
+      await clock.sleep(2);
+    }
   }
 
   addDue(offset: Offset): void {
