@@ -5,6 +5,7 @@ import type { RecordBatch } from "@millrace/protocol";
 import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
 import { BatchEntries, FIELDS, HASH, NameHash, OFFSET } from "../names/entries.js";
 import { NameRun, type RunMeans } from "../names/name-run.js";
+import type { NameScheme } from "../names/name-types.js";
 import { PageCache } from "../names/page-cache.js";
 import { RunDamage, readRunHeader } from "../names/run-file.js";
 import { isRunFileName } from "../names/run-format.js";
@@ -12,6 +13,13 @@ import type { InspectRuntime } from "./log-at-rest.js";
 
 const CACHE_BYTES = 1024 * 1024;
 const REMEDY = "Stop the broker and delete the file: it is built again";
+
+/** Scheme 2 gives records the same names as its successor. It only lacks the marks of missing records. */
+const schemes = new Map<number, NameScheme>([
+  [recordNames.id, recordNames],
+  [2, keyedRecordNames],
+  [keyedRecordNames.id, keyedRecordNames],
+]);
 
 type Report = (severity: "damage" | "hint", path: string, problem: string) => void;
 
@@ -49,7 +57,7 @@ export class NamesCheck {
     for (const name of names.filter(isRunFileName).sort()) {
       const path = `${directory}/${name}`;
       const header = await readRunHeader(runtime, path);
-      if (header?.schemeId === recordNames.id || header?.schemeId === keyedRecordNames.id) {
+      if (header !== undefined && schemes.has(header.schemeId)) {
         this.#ahead.push(new NameRun(means, path, header));
       } else {
         this.#report("hint", path, "damaged or of another release; the broker builds it again");
@@ -124,7 +132,7 @@ async function findableKeys(run: NameRun): Promise<Float64Array> {
 
 function compare(comparison: Comparison, batch: RecordBatch): void {
   const { hash, keys, run } = comparison;
-  const scheme = run.header.schemeId === keyedRecordNames.id ? keyedRecordNames : recordNames;
+  const scheme = schemes.get(run.header.schemeId) as NameScheme;
   const entries = new BatchEntries(scheme, hash);
   entries.addBatch(batch);
   for (let at = 0; at < entries.list.length; at += FIELDS) {
