@@ -18,9 +18,11 @@ import {
   underSignal,
 } from "@millrace/client-core";
 import { millisecondsOf, settlesWithin } from "@millrace/client-core/internal";
+import type { CloseOptions } from "@millrace/client-producer";
 import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { closeBudget } from "../children.js";
 import { KeyLog } from "../keys/key-log.js";
 import type { LateKeys } from "../keys/late-keys.js";
 import { typedCodec } from "../keys/typed-key-codec.js";
@@ -35,10 +37,11 @@ import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
 import { warnUnlessCompacted } from "./compaction-check.js";
 import { decodeRow } from "./row-decoder.js";
-import { RowUpdates } from "./row-updates.js";
+import { RowOrder } from "./row-order.js";
 import { idOf, type Row, type TableChange } from "./rows.js";
 import { type TableContent, TableReader } from "./table-reader.js";
 import { type TableTypes, tableTypes } from "./table-types.js";
+import { updateRow } from "./update-row.js";
 
 /** `NoInfer` for the releases of TypeScript that lack it. */
 type Uninferred<T> = [T][T extends unknown ? 0 : never];
@@ -86,7 +89,6 @@ const changeRule = rule(
   "a function that returns the new value",
   (change) => typeof change === "function",
 );
-const CLOSE_TIMEOUT_MS = 30_000;
 const waitOptions = { signal: optional(abortSignal) } satisfies OptionTable<TableWaitOptions>;
 
 /**
@@ -102,7 +104,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #types: TableTypes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
   readonly #keyLogs: LateKeys;
-  readonly #updates: RowUpdates;
+  readonly #order = new RowOrder();
   /** The option `keys`, by the ids of their rows. */
   readonly #keys: ReadonlyMap<string, Uint8Array> | undefined;
   readonly #onInvalid: OnInvalid;
@@ -143,7 +145,6 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const keys = serializedKeys(this.#parts, given.keys);
     this.#keys = keys && new Map(keys.map((key) => [idOf(key), key]));
     this.#keyLogs = keyLogs;
-    this.#updates = new RowUpdates(cluster.runtime);
     this.#runtime = cluster.runtime;
     this.#cluster = cluster;
     this.#onInvalid = watchedOnInvalid(given.onInvalid, cluster.runtime);
@@ -249,10 +250,15 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#assertRunning();
     const codec = typedCodec(this.#parts, key);
     const sentWith = this.#reader;
-    const { value, version } = await this.#updates.run<ValueIn, ValueOut>(this.#idOf(key), {
-      log: new KeyLog(this.#keyLogs, codec),
-      change: async (old) => this.#present(await change(old)),
+    const { value, version } = await this.#order.run(this.#idOf(key), {
+      isUpdate: true,
       signal,
+      run: () =>
+        updateRow<ValueIn, ValueOut>(this.#runtime, {
+          log: new KeyLog(this.#keyLogs, codec),
+          change: async (old) => this.#present(await change(old)),
+          signal,
+        }),
     });
     const offset = parseVersion(version)?.offset ?? -1;
     const count = this.#cluster.metadata.cachedTopic(this.name)?.partitions.length;
@@ -327,17 +333,22 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     }
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
-      this.#producer?.close(others),
-      settlesWithin(
-        this.#updates.ended(),
-        this.#runtime.clock,
-        millisecondsOf(others.timeoutMs ?? CLOSE_TIMEOUT_MS, "timeoutMs"),
-      ),
+      this.#finishWrites(others),
     ]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  async #finishWrites(options: CloseOptions<Duration>): Promise<void> {
+    if (!this.#order.hasUnsent) {
+      return await this.#producer?.close(options);
+    }
+    const { clock } = this.#runtime;
+    const remaining = closeBudget(clock, options);
+    await settlesWithin(this.#order.ended(), clock, remaining().timeoutMs);
+    await this.#producer?.close(remaining());
   }
 
   async #write(
@@ -351,8 +362,16 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     }
     const { serdes } = this.#types;
     this.#producer ??= new TypedProducer(this.name, serdes, this.#client.producer(), this.#ids);
+    const { untyped: producer } = this.#producer;
+    const ids = this.#ids;
+    // The record is encoded at once, so a later change of its value does not reach it.
+    const encoded = serialize(this.name, serdes, record);
     const sentWith = this.#reader;
-    const { partition, offset } = await this.#producer.send(record, { signal });
+    const { partition, offset } = await this.#order.run(idOf(encoded.key as Uint8Array | string), {
+      isUpdate: false,
+      signal,
+      run: () => ids.whenKnown(() => producer.send(ids.stamp(encoded), { signal }), signal),
+    });
     // After a reload the offset may belong to a topic or a log that no longer exists.
     const applied = this.#withReader((reader) =>
       reader === sentWith ? reader.readBack(partition, offset) : reader.catchUp(),

@@ -190,4 +190,33 @@ describe("table.update", () => {
       code: "INVALID_RECORD",
     });
   });
+
+  it("keeps its place among the sets and deletes of its key, also when the table closes", async () => {
+    const topic = await keyed.create({ "cleanup.policy": "compact" });
+    const table = keyed.client.table(topic);
+    const increment = () => table.update("a", ([count] = [0]) => [count + 1]);
+    await Promise.all([increment(), table.delete("a")]);
+    expect(table.get("a")).toBeUndefined();
+    const value = [10];
+    const calls = [increment(), table.set("a", value), increment(), table.set("a", [20])];
+    value[0] = 0;
+    await Promise.allSettled([...calls, table.close()]);
+    const { records } = await keyed.client.key(topic, "a").read();
+    expect(texts(records.slice(2))).toEqual(["[1]", "[10]", "[11]", "[20]"]);
+  });
+
+  it("delays no other key, and skips a call that is aborted while it waits", async () => {
+    await using table = keyed.client.table(await keyed.create({ "cleanup.policy": "compact" }));
+    const waiting = new AbortController();
+    const calls = codesOf([
+      table.update("a", async () => {
+        await table.set("b", 1);
+        waiting.abort();
+        return 1;
+      }),
+      table.set("a", 10, { signal: waiting.signal }),
+      table.update("a", (count) => count + 1),
+    ]);
+    expect([await calls, table.get("a")]).toEqual([["stored", "ABORTED", "stored"], 2]);
+  });
 });
