@@ -72,6 +72,7 @@ async function expectIncomplete(client, count) {
 }
 
 const copies = {
+  "the same replica": ({ prod }) => prod,
   "a new replica": move,
   "a new replica that has them in the object store": async (world) => {
     await alter(world, tiered);
@@ -169,6 +170,36 @@ it.each([
     expect(JSON.parse(Buffer.from(body).toString()).mayBeIncomplete).toBe(true);
   }),
 );
+
+it("reports a repair's loss to latest after compaction has come and gone", () =>
+  simulated(
+    async ({ client, world }) => {
+      await create(world, { "segment.bytes": "4000" });
+      await write(world, "b", 3);
+      await write(world, "a", 2);
+      await repairWithout(world, [1_500]);
+      await alter(world, compacted);
+      await compactOnce(world);
+      const outdated = { record: { offset: 1 }, mayBeIncomplete: true };
+      expect(await client.key(TOPIC, "b").latest()).toMatchObject(outdated);
+    },
+    { ...cluster, nodes: 1 },
+  ));
+
+it("takes a history for whole if compaction has ended without removing a record", () =>
+  simulated(async ({ client, sleep, world }) => {
+    await create(world, compacted);
+    for (const key of "abcdefghijklm") {
+      await write(world, key, 1);
+    }
+    await sleep(5_000);
+    const url = `http://prod-1:9092/v1/topics/${TOPIC}/keys/z?latest=true`;
+    const { body } = await world.simulation.node("curl").request(url);
+    expect(JSON.parse(Buffer.from(body).toString()).mayBeIncomplete).toBe(false);
+    await alter(world, { "cleanup.policy": "delete" });
+    await sleep(1_000);
+    expect(await client.key(TOPIC, "a").read()).toMatchObject({ mayBeIncomplete: false });
+  }, cluster));
 
 it("reports a repair that has given up a transaction's marker", () =>
   simulated(async ({ client, sleep, world }) => {

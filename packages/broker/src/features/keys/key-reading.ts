@@ -112,10 +112,8 @@ class KeyReading {
     }
     const behindHead = (head?.record.offset ?? -1) + 1;
     const nextOffset = Math.max(this.#firstEnd, behindHead);
-    // Compaction keeps a key's last value, so the gaps that it is known to have left do not count.
-    const mayBeOutdated = await this.#search.mayHaveMissed(
-      Math.max(behindHead, this.#log.compactedTo),
-    );
+    // Compaction keeps a key's last value, so the gaps of a compacted topic do not count.
+    const mayBeOutdated = !this.#log.isCompacted && (await this.#search.mayHaveMissed(behindHead));
     const start = { from: 0, version: NO_VERSION };
     return this.#answer({ hasMore: false, mayBeOutdated, nextOffset }, start, behindHead);
   }
@@ -205,9 +203,10 @@ class KeyReading {
     start: Start,
     searchedFrom: Offset = start.from,
   ): Promise<Answer<"readKey">> {
-    const { compactedTo, partition, runtime } = this.#log;
-    const mayBeCompacted =
-      start.from < compactedTo || (await this.#search.mayHaveMissed(searchedFrom));
+    const { isCompacted, partition, runtime } = this.#log;
+    const mayBeCompacted = isCompacted
+      ? start.from < partition.log.logEndOffset
+      : await this.#search.mayHaveMissed(searchedFrom);
     this.#log.assertCurrent();
     const last = this.#found.at(-1)?.records.at(-1);
     const records = this.#found.map((each) => each.encode(runtime.compute));

@@ -87,10 +87,12 @@ const printVersion = (
 ): Promise<void> =>
   withKey(context, { topic, key, options }, async (log) => {
     const { mayBeIncomplete, version } = await log.latest({ signal: context.signal });
-    if (mayBeIncomplete) {
-      context.terminal.note(options.json ? jsonLine({ mayBeIncomplete }) : INCOMPLETE);
+    if (mayBeIncomplete && !options.json) {
+      context.terminal.note(INCOMPLETE);
     }
-    context.terminal.out(options.json ? jsonLine({ topic, key, version }) : version);
+    context.terminal.out(
+      options.json ? jsonLine({ topic, key, version, mayBeIncomplete }) : version,
+    );
   });
 
 const addKeyArguments = (command: Command): Command =>

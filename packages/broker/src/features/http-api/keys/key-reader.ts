@@ -142,8 +142,9 @@ export class KeyReader {
     const step = this.#take(partition, records, origin);
     this.#origin = origin;
     this.#position = hasMore ? undefined : { topicId, partition, fetchOffset, lastEpoch };
-    const isWhole = isLatest && step.lines.length > 0 && body.mayBeOutdated !== true;
-    const mayBeIncomplete = !isWhole && (body.mayBeDeleted || body.mayBeCompacted);
+    const mayBeIncomplete = isLatest
+      ? body.mayBeOutdated === true || (step.lines.length === 0 && body.mayBeDeleted)
+      : body.mayBeDeleted || body.mayBeCompacted;
     return { ...step, version, hasMore, mayBeIncomplete };
   }
 

@@ -58,13 +58,15 @@ export class LedLog {
     return this.partition.log.producers.transactions.open;
   }
 
-  /**
-   * Compaction is expected to remove records below this offset. A copy of a log that was compacted
-   * earlier can lack later ones too, which `KeySearch.mayHaveMissed` finds.
-   */
+  /** Whether the topic is compacted now. `KeySearch.mayHaveMissed` finds the gaps of an earlier time. */
+  get isCompacted(): boolean {
+    return isCompacted(this.partition.log.config);
+  }
+
+  /** This replica's cleaner can have removed records below this offset. */
   get compactedTo(): Offset {
-    const { cleanedTo, config, logEndOffset } = this.partition.log;
-    return isCompacted(config) ? logEndOffset : cleanedTo;
+    const { cleanedTo, logEndOffset } = this.partition.log;
+    return this.isCompacted ? logEndOffset : cleanedTo;
   }
 
   /** @throws MillraceError `LEADER_NOT_AVAILABLE` */
