@@ -127,6 +127,10 @@ export class Access {
       return this.#onlyKeys(name, "name them with the option keys, or use client.key");
     }
     const isOfToken = rights && !permissionsOfToken(rights).may(operation, type, name);
+    if (isOfToken && this.#caller.linkKeys !== undefined) {
+      const message = `a link can only read the keys that it names; log in with a token that has the permission "${operation}"`;
+      return new MillraceError(errors[type], message);
+    }
     const lacking = isOfToken === undefined ? "user" : isOfToken ? "token" : "owner";
     return new MillraceError(errors[type], lackOf({ lacking, principal, operation, type, name }));
   }

@@ -39,6 +39,9 @@ describe("a link that names keys", () => {
     expect(
       await outcome(page.producer().send({ topic: "orders", key: "u1/a", value: "x" })),
     ).toMatch(/AUTHORIZATION_FAILED/);
+    await expect(
+      page.key("orders", "u1/a").append({ value: "x" }, { expect: "any" }),
+    ).rejects.toThrow("a link can only read");
     expect(await outcome(page.admin().tokens.createLink(ofUser))).toBe(
       "CLUSTER_AUTHORIZATION_FAILED",
     );
