@@ -23,6 +23,13 @@ function throwAsUnsent(error: unknown): never {
   });
 }
 
+/** The original error advises creating a topic by hand. */
+function deleted(queue: string, cause: MillraceError): MillraceError {
+  const { code, details, fatal, retriable } = cause;
+  const message = `the queue ${queue} has been deleted, and its next use creates it again`;
+  return new MillraceError(code, message, { cause, details, fatal, retriable });
+}
+
 export class QueueCreation {
   readonly #name: string;
   readonly #parts: QueueParts;
@@ -88,7 +95,13 @@ export class QueueCreation {
   /** Runs a call on the created queue. */
   async use<T>(call: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
     await underSignal(this.ensure(), signal);
-    return await this.watched(call());
+    try {
+      return await this.watched(call());
+    } catch (error) {
+      throw isMillraceError(error) && error.details["topic"] === this.#name && isMissing(error)
+        ? deleted(this.#name, error)
+        : error;
+    }
   }
 
   /** If a call finds that the queue has been deleted, the next call creates it. */

@@ -93,13 +93,17 @@ const withoutEffect = new Set([
   "OFFSET_NOT_AVAILABLE",
 ]);
 
+/** Returns the id by which the schedule recognizes the repeat of a change. */
+export const newCallId = ({ client }: AdminContext): string =>
+  tokenOf(client.runtime.random.fill(new Uint8Array(8)));
+
 /** Resolves to false if no such record waits. */
 export async function changeRecord(
   context: AdminContext,
   change: Change,
   options: CallOptions<Duration>,
 ): Promise<boolean> {
-  const callId = tokenOf(context.client.runtime.random.fill(new Uint8Array(8)));
+  const callId = newCallId(context);
   let isInDoubt = false;
   const isChanged = await call(context, options, async (attempt) => {
     const send = await prepare(context, change, callId, attempt);

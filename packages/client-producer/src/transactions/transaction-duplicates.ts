@@ -14,8 +14,14 @@ export interface TransactionDuplicate {
   readonly differs: boolean;
 }
 
+/** A delayed record whose topic may have its id. */
+export type UncheckedRecord = Omit<TransactionDuplicate, "differs">;
+
 /** `record` is the dropped record, or the envelope of a delayed one. */
-export type OnDuplicate = (duplicate: TransactionDuplicate, record: TakenRecord) => void;
+export type OnDuplicate = (
+  duplicate: TransactionDuplicate | UncheckedRecord,
+  record: TakenRecord,
+) => void;
 
 /** A batch that its leader has acknowledged. */
 export interface StoredBatch {
@@ -42,9 +48,14 @@ export async function reportDuplicates(
 ): Promise<void> {
   const claims: Promise<void>[] = [];
   const confirm = async (enclosed: Enclosed, recordId: string, offset: number): Promise<void> => {
-    const first = await envelopes.firstOf(enclosed, offset);
-    if (typeof first === "object") {
-      onDuplicate?.({ topic: enclosed.topic, recordId, differs: first.differs }, enclosed.envelope);
+    const { envelope, topic } = enclosed;
+    const first = await envelopes.firstOf(enclosed, offset).catch((error: unknown) => {
+      onDuplicate?.({ topic, recordId }, envelope);
+      throw error;
+    });
+    if (first !== undefined) {
+      const known = first !== "unchecked" && { differs: first.differs };
+      onDuplicate?.({ topic, recordId, ...known }, envelope);
     }
   };
   for (const { baseOffset, duplicates, records } of batches) {

@@ -44,7 +44,7 @@ export interface StoreOptions {
   readonly signal?: AbortSignalLike | undefined;
   /** With them the commit is asked for until its fate is known, however long that takes. */
   readonly offsets?: GroupOffsets | undefined;
-  /** Receives the records that were dropped for their ids, after the commit. */
+  /** Receives the records that were dropped for their ids, or may yet be, after the commit. */
   readonly onDuplicate?: OnDuplicate;
   /** The records are those of several callers, so a failure is reported without long waits. */
   readonly isShared?: boolean;

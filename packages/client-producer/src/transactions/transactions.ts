@@ -27,7 +27,11 @@ import type { ProducerRecord } from "../producer-record.js";
 import { CommitQueue } from "./commit-queue.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
 import type { AppendedRecord, AppendTarget, Expectation } from "./key-appends.js";
-import type { TransactionDuplicate } from "./transaction-duplicates.js";
+import type {
+  OnDuplicate,
+  TransactionDuplicate,
+  UncheckedRecord,
+} from "./transaction-duplicates.js";
 import { nothingCommitted, type StoreOptions, TransactionStore } from "./transaction-store.js";
 import { Turns } from "./turns.js";
 
@@ -59,6 +63,8 @@ export interface ReportingTransaction extends TransactionScope {
 
 /** The scope that `transaction()` passes. */
 export interface KeyedTransaction extends ReportingTransaction {
+  /** The delayed records whose ids the broker could not check. The list is filled as `duplicates` is. */
+  readonly unchecked: readonly { readonly topic: string; readonly recordId: string }[];
   /**
    * Adds records for a key from `client.key`. The transaction fails with `VERSION_CONFLICT` unless the
    * key has the expected version. A key that the transaction has already written needs `"any"`.
@@ -144,9 +150,17 @@ export class Transactions {
     }
     const held = new HeldRecords(this.#client.runtime, this.#aroundSend);
     const duplicates: TransactionDuplicate[] = [];
-    const onDuplicate = (found: TransactionDuplicate): void => void duplicates.push(found);
+    const unchecked: UncheckedRecord[] = [];
+    const onDuplicate: OnDuplicate = (found) =>
+      void ("differs" in found ? duplicates.push(found) : unchecked.push(found));
     try {
-      const scope = { send: held.send, append: held.append, cancel: held.cancel, duplicates };
+      const scope = {
+        send: held.send,
+        append: held.append,
+        cancel: held.cancel,
+        duplicates,
+        unchecked,
+      };
       const result = await watchCallback(callback(scope), this.#client.runtime, CALLBACK);
       held.end();
       await held.whenWrapped();

@@ -1,7 +1,19 @@
 // Questions about a queue's jobs that any broker answers whole, by asking the others (ADR 49).
 
 import { RECORD_ID_BYTES_MAX } from "../marks/record-id.js";
-import { array, boolean, bytes, integer, map, nullable, oneOf, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  bytes,
+  integer,
+  map,
+  nullable,
+  oneOf,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../schema.js";
 import {
   count,
   errorMessage,
@@ -97,14 +109,19 @@ export const awaitJobsResponse = map({
   updated: array(jobWait, JOB_WAITS_MAX),
 });
 
-export const changeJobRequest = map({
-  groupId,
-  topic: topicName,
-  /** Stands for all unfinished jobs with this id. */
-  jobId,
-  /** 0 makes them due. 1 removes them. */
-  change: integer(0, 1),
-});
+export const changeJobRequest = withOptional(
+  map({
+    groupId,
+    topic: topicName,
+    /** Stands for all unfinished jobs with this id. */
+    jobId,
+    /** 0 makes them due. 1 removes them. */
+    change: integer(0, 1),
+    /** A random text that all attempts of one call share. Together they make at most one delayed job due. */
+    callId: sparse<string | undefined>(text(16), undefined),
+  }),
+  "callId",
+);
 
 export const changeJobResponse = map({
   /** The jobs that have changed, also if an error has ended the work. */

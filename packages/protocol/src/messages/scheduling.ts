@@ -165,7 +165,7 @@ export const changeScheduledRequest = withOptional(
     time: nullable(tuple({ isDelay: boolean, timeMs: integer(0) })),
     /** A cancellation is remembered for an hour, as the removal of a job. */
     isRemoval: sparse(boolean, false),
-    /** A random text that all attempts of one cancellation share. Together they cancel at most one record. */
+    /** A random text that all attempts of one call share. Together they cancel or reschedule at most one record. */
     callId: sparse<string | undefined>(text(16), undefined),
   }),
   "isRemoval",

@@ -1,4 +1,4 @@
-// A cancellation by id meets another job of that id.
+// A cancellation or a new time for an id meets another job of that id.
 
 import { defineQueue, MillraceError } from "millrace";
 import { Client } from "millrace/internal";
@@ -9,6 +9,49 @@ const reports = defineQueue("reports");
 const id = "report";
 const later = { id, delayMs: "10m" };
 
+function loseResponse(client, api, meanwhile) {
+  const cluster = Client.clusterOf(client);
+  const request = cluster.request.bind(cluster);
+  cluster.request = async (...parts) => {
+    const answer = await request(...parts);
+    if (parts[1] !== api) {
+      return answer;
+    }
+    cluster.request = request;
+    await meanwhile();
+    throw new MillraceError("NETWORK_EXCEPTION");
+  };
+}
+
+const hurry = {
+  changeJob: (client) => client.queue(reports).retryNow(id),
+  changeScheduled: (client) =>
+    client.admin().scheduled.reschedule({ topic: "reports", recordId: id }, { delayMs: 0 }),
+};
+
+it.each([
+  ["changeJob", false],
+  ["changeJob", true],
+  ["changeScheduled", false],
+  ["changeScheduled", true],
+])("makes only one job due if %s is repeated; power cut: %s", (api, cutsPower) =>
+  simulated(async ({ client, connect, sleep, world }) => {
+    const queue = client.queue(reports);
+    await queue.add("May", later);
+    const other = connect();
+    loseResponse(other, api, async () => {
+      await sleep(500);
+      await queue.add("June", { ...later, replace: true });
+      if (cutsPower) {
+        world.prod.host.hosts[0].crash({ powerLoss: true }, 500);
+      }
+    });
+    expect(await hurry[api](other)).toBe(true);
+    await sleep(500);
+    expect(await queue.counts()).toMatchObject({ delayed: 1, waiting: 1 });
+  }),
+);
+
 it.each([
   { hasNext: true, cutsPower: false },
   { hasNext: true, cutsPower: true },
@@ -18,22 +61,14 @@ it.each([
     const queue = client.queue(reports);
     await queue.add("May", later);
     const other = connect();
-    const cluster = Client.clusterOf(other);
-    const request = cluster.request.bind(cluster);
-    cluster.request = async (...parts) => {
-      const answer = await request(...parts);
-      if (parts[1] !== "changeScheduled") {
-        return answer;
-      }
-      cluster.request = request;
+    loseResponse(other, "changeScheduled", async () => {
       if (hasNext) {
         await queue.add("June", later);
       }
       if (cutsPower) {
         world.prod.host.hosts[0].crash({ powerLoss: true }, 500);
       }
-      throw new MillraceError("NETWORK_EXCEPTION");
-    };
+    });
     expect(await other.queue(reports).cancel(id)).toBe(true);
     expect(await other.queue(reports).cancel(id)).toBe(hasNext);
   }),

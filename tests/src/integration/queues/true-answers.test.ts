@@ -62,6 +62,22 @@ describe("a delayed job whose id the topic has", () => {
     expect((await broker.records("reports")).map((it) => it.json())).toEqual([1, 1, 4, 3]);
   });
 
+  it.each([
+    ["a look-up", (queue) => queue.job("a")],
+    ["another sender", (queue) => queue.add("July", { id: "a", delayMs: "10m" })],
+  ])("shows in health if %s drops it, because its own sender is not told", async (_, drop) => {
+    const { client, queue } = await scene();
+    const health = async () => JSON.stringify(await client.admin().describeCluster());
+    await queue.add("May", { id: "b" });
+    await queue.add("June", { id: "b", delayMs: "10m" });
+    await queue.add("May", { id: "a", delayMs: "10m" });
+    await queue.add("June", { id: "a" });
+    expect(await health()).not.toContain("reuse an id");
+    await drop(queue);
+    expect(await queue.counts()).toMatchObject({ delayed: 0, waiting: 2 });
+    expect(await health()).toContain("reuse an id");
+  });
+
   it("is accepted with a warning while the topic has no leader", () =>
     simulated(
       async ({ client, sleep, warnings, world: { prod } }) => {
@@ -70,10 +86,16 @@ describe("a delayed job whose id the topic has", () => {
         const send = (recordId) =>
           producer.send({ topic: TOPIC, recordId, value: "x", delayMs: "10m" });
         expect(await send("a")).not.toHaveProperty("unchecked");
+        await client.transaction((tx) => tx.send({ topic: TOPIC, value: "x" }));
         await killLeader(prod, 60_000);
         await sleep(10_000);
         expect(await send("b")).toMatchObject({ duplicate: false, unchecked: true });
         expect(warnings).toContainEqual(expect.stringContaining("could not check"));
+        const { duplicates, unchecked } = await client.transaction((tx) => {
+          tx.send({ topic: TOPIC, recordId: "c", value: "x", delayMs: "10m" });
+          return tx;
+        });
+        expect([duplicates, unchecked]).toEqual([[], [{ topic: TOPIC, recordId: "c" }]]);
       },
       { nodes: 3 },
     ));
@@ -184,6 +206,17 @@ it("deletes a schedule by the id that it has returned, and none of another queue
   const { id } = await queue.schedule("weekly", { cron: "0 8 * * 1" }, {});
   expect(await client.queue(defineQueue("others")).unschedule(id)).toBe(false);
   expect([await queue.unschedule(id), await queue.unschedule("weekly")]).toEqual([true, false]);
+});
+
+it("says that a queue was deleted, and creates it at the next call", async () => {
+  const { client, queue } = await scene();
+  await queue.add("May", { id: "a" });
+  await client.admin().deleteTopic("reports");
+  await expect(queue.job("a")).rejects.toMatchObject({
+    code: "UNKNOWN_TOPIC_OR_PARTITION",
+    message: expect.stringContaining("the queue reports has been deleted"),
+  });
+  expect(await queue.job("a")).toMatchObject({ state: "unknown" });
 });
 
 it("gives a new queue one partition, whatever the broker's default is", () =>

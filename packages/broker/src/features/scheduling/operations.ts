@@ -1,7 +1,7 @@
 // Preparing, finding and changing delayed records. The records themselves arrive by `produce`.
 
 import { allBrokersSupport, versionOf } from "@millrace/controller/internal";
-import { MillraceError } from "@millrace/protocol";
+import { MillraceError, type Offset } from "@millrace/protocol";
 import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
@@ -114,15 +114,18 @@ export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBro
   authorize: { topic: "write", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
   quota: "time",
-  async handle(broker, { offsets = [], partition, recordIds, topicId }, { access }) {
+  async handle(broker, { offsets = [], partition, recordIds, topicId }, { access, caller }) {
     const known = offsets.filter((offset) => offset >= 0);
     if (new Set(known).size < known.length) {
       throw new MillraceError("INVALID_REQUEST", "the request names an envelope's offset twice");
     }
+    // A broker asks for a job's look-up. A client of release 0.6.0 names no offsets.
+    const isOfCaller = (offset: Offset): boolean =>
+      known.includes(offset) || (!caller.isNode && known.length < recordIds.length);
     const { records } = await broker.schedulers.of(partition);
     const { holders: entries, isUnchecked } = await inTime(
       broker,
-      records.confirm(topicId, recordIds),
+      records.confirm(topicId, recordIds, isOfCaller),
     );
     const isRestricted = access.keyPrefixes(topicId) !== undefined;
     const keys = await records.keysOf(isRestricted ? entries.flatMap((entry) => entry ?? []) : []);
@@ -167,7 +170,7 @@ export const changeScheduled: NativeOperation<"changeScheduled", SchedulingBroke
     const dueAtMs = Math.max(nowMs, dueTimeOf(time, nowMs));
     checkDueTime(dueAtMs, nowMs);
     const delayMs = time.isDelay ? time.timeMs : undefined;
-    const rescheduled = records.reschedule(record, { dueAtMs, delayMs }, asWriter(access));
+    const rescheduled = records.reschedule(record, { dueAtMs, delayMs }, asWriter(access), callId);
     return { body: { isChanged: await inTime(broker, rescheduled) } };
   },
 };

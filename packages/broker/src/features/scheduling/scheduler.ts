@@ -285,7 +285,7 @@ export class Scheduler {
       this.#sectionAt(offset)?.remove(offset);
       this.#checkpointLater();
     },
-    cancelledBy: (callId) => this.records.cancellations.add(callId),
+    changedBy: (callId) => this.records.calls.add(callId),
     checkpointed: (page) => {
       if (this.#stage.name === "loading") {
         this.#stage.pages.set(page.number, page);

@@ -12,7 +12,7 @@ const causes: Partial<Record<IdSender, string>> = {
   kafka:
     "a Kafka client's record was dropped, because the topic has its __record.id with another key or value: give each record its own id, or remove that header from forwarded records",
   broker:
-    "a delayed record was dropped at its delivery, because the topic has its recordId with another key or value: give each record its own id, or send it with replace: true",
+    "a delayed record was dropped after its send had succeeded, because the topic has its recordId with another key or value: give each record its own id, or send it with replace: true",
 };
 
 export class UntoldDrops {

@@ -39,6 +39,7 @@ export class LineSender {
   acknowledged = 0;
   /** The acknowledged records whose ids the topic had. */
   duplicates = 0;
+  unchecked = 0;
   /** The line of the last record that was handed to the producer. */
   lastLine = 0;
 
@@ -94,10 +95,11 @@ export class LineSender {
     this.lastLine = line;
     this.#inFlightBytes += bytes;
     this.#producer.send(record).then(
-      ({ duplicate, partition }) => {
+      ({ duplicate, partition, unchecked }) => {
         this.perPartition.set(partition, (this.perPartition.get(partition) ?? 0) + 1);
         this.acknowledged += 1;
         this.duplicates += duplicate ? 1 : 0;
+        this.unchecked += unchecked ? 1 : 0;
         this.#decided(bytes);
       },
       (error: unknown) => {

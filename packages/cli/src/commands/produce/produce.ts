@@ -258,10 +258,10 @@ async function produceFrom(
   if (result !== undefined) {
     const seconds = (performance.now() - startedMs) / 1000;
     // Named one by one: a sender's are getters, which do not spread.
-    const { acknowledged, duplicates = 0, failed = 0, perPartition } = result;
+    const { acknowledged, duplicates = 0, failed = 0, perPartition, unchecked = 0 } = result;
     printSummary(
       context,
-      { topic, acknowledged, duplicates, failed, perPartition, seconds },
+      { topic, acknowledged, duplicates, unchecked, failed, perPartition, seconds },
       options,
     );
   }

@@ -11,6 +11,8 @@ export interface ProduceResult {
   readonly topic: string;
   readonly acknowledged: number;
   readonly duplicates?: number;
+  /** The delayed records whose ids the broker could not check. */
+  readonly unchecked?: number;
   readonly failed?: number;
   readonly perPartition: ReadonlyMap<number, number>;
   readonly seconds: number;
@@ -27,10 +29,14 @@ export function printSummary(
 ): void {
   const { terminal } = context;
   const { acknowledged, duplicates = 0, failed = 0, perPartition, seconds, topic } = result;
+  const { unchecked = 0 } = result;
   if (options.json) {
     const partitions = Object.fromEntries(perPartition);
     const rounded = Number(seconds.toFixed(3));
-    const ofIds = options.recordId !== undefined && { duplicates };
+    const ofIds = options.recordId !== undefined && {
+      duplicates,
+      ...(unchecked > 0 && { unchecked }),
+    };
     terminal.out(
       jsonLine({ topic, records: acknowledged, failed, ...ofIds, seconds: rounded, partitions }),
     );
@@ -44,9 +50,10 @@ export function printSummary(
   const where = perPartition.size === 0 ? "" : `, in ${counted(perPartition.size, "partition")}`;
   const losses = failed === 0 ? "" : `; ${formatCount(failed)} failed`;
   const repeats = duplicates === 0 ? "" : `; ${counted(duplicates, "duplicate")} not stored again`;
+  const doubts = unchecked === 0 ? "" : `; ${counted(unchecked, "id")} not checked`;
   const outcome = options.acks === 0 ? "sent without acknowledgement" : "acknowledged";
   terminal.note(
-    `${counted(acknowledged, "record")} ${outcome} in ${formatMs(seconds * 1000)} (${rate}/s)${where}${repeats}${losses}`,
+    `${counted(acknowledged, "record")} ${outcome} in ${formatMs(seconds * 1000)} (${rate}/s)${where}${repeats}${doubts}${losses}`,
   );
   const { delay = 0, deliverAt } = options;
   if (acknowledged > 0 && deliverAt !== undefined && deliverAt <= Date.now()) {

@@ -5,6 +5,7 @@ import type { RequestOf } from "@millrace/protocol";
 import { jobChanges } from "@millrace/protocol/internal";
 import { type CallOptions, call } from "../../calls/call.js";
 import type { ClearQueueOptions, JobIdentifier } from "../queue-types.js";
+import { newCallId } from "../scheduled-changes.js";
 import { answerOr, askBroker } from "./job-query.js";
 import type { JobChange } from "./listed-changes.js";
 import { changeFoundJobs, sweepEachPartition } from "./older-brokers/job-changes.js";
@@ -17,7 +18,7 @@ export function changeJobsOfId(
 ): Promise<void> {
   const { change, groupId, newContext, tally } = jobChange;
   const context = newContext();
-  const request = { groupId, ...name, change: jobChanges[change] };
+  const request = { groupId, ...name, change: jobChanges[change], callId: newCallId(context) };
   let isInDoubt = false;
   const answer = call(context, options, async (attempt) => {
     const body = await askBroker(context, "changeJob", request, attempt);

@@ -23,11 +23,17 @@ export interface Tally {
   count: number;
 }
 
+interface DelayedChange {
+  readonly change: number;
+  readonly topicId: TopicId;
+  readonly callId?: string | undefined;
+}
+
 export const noError = { errorCode: 0, errorMessage: null };
 
 export async function changeJobsOfId(
   reader: QueueReader,
-  { change, jobId }: RequestOf<"changeJob">,
+  { callId, change, jobId }: RequestOf<"changeJob">,
 ): Promise<ResponseOf<"changeJob">> {
   const { broker, topic } = reader;
   const tally = { count: 0 };
@@ -42,7 +48,7 @@ export async function changeJobsOfId(
       isInDoubt = true;
       const isMissed =
         delayed !== undefined &&
-        !(await changeDelayed(broker, { change, topicId: topic.topicId }, delayed, tally));
+        !(await changeDelayed(broker, { callId, change, topicId: topic.topicId }, delayed, tally));
       if (isMissed && change !== jobChanges.remove && delayed.token !== missedToken) {
         // Another job may have replaced it since the look.
         missedToken = delayed.token;
@@ -82,7 +88,7 @@ function demandRights(
 /** Removes a delayed job, or makes it due. Resolves to false if it is gone, or its delivery has begun. */
 export async function changeDelayed(
   broker: QueueBroker,
-  { change, topicId }: { readonly change: number; readonly topicId: TopicId },
+  { callId, change, topicId }: DelayedChange,
   { offset, schedulePartition: partition, token }: DelayedJob,
   tally: Tally,
 ): Promise<boolean> {
@@ -95,6 +101,7 @@ export async function changeDelayed(
     name: { topicId, recordId: "" },
     time,
     isRemoval,
+    callId,
   };
   const isChanged =
     schedule !== undefined &&

@@ -73,8 +73,8 @@ export interface ScheduleListener {
   scheduled?(target: PartitionName, record: ScheduledEnvelope): void;
   /** `key` is a view of the batch. */
   finished?(offset: Offset, key: Uint8Array): void;
-  /** The call has cancelled an envelope. */
-  cancelledBy?(callId: string): void;
+  /** The call has cancelled or rescheduled an envelope. */
+  changedBy?(callId: string): void;
   delivering?(target: PartitionName, delivery: Delivery): void;
   checkpointed?(page: CheckpointPage): void;
 }
@@ -240,7 +240,7 @@ export function tombstoneWith(
 }
 
 /** @param callId empty if the caller has given none */
-export const tombstoneOfCancelled = (entry: EntryHead, callId: string): NewRecord =>
+export const tombstoneOfCall = (entry: EntryHead, callId: string): NewRecord =>
   callId === "" ? tombstoneOf(entry) : tombstoneWith(entry, CALL_HEADER, callId);
 
 /** Returns the offset of the envelope that a tombstone ends. */
@@ -278,7 +278,7 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
     listener.finished?.(finishedOffsetOf({ headers }), key);
     const callId = headers.find((header) => header.key === CALL_HEADER)?.value;
     if (callId) {
-      listener.cancelledBy?.(decoder.decode(callId));
+      listener.changedBy?.(decoder.decode(callId));
     }
   } else {
     const envelope = decodeEnvelope(value);

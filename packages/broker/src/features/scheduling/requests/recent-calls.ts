@@ -1,5 +1,5 @@
-// The latest calls that have cancelled a record. A call that is repeated after a lost response must not
-// cancel the id's next record too. Each leader learns the calls from the tombstones in the log.
+// The latest calls that have cancelled or rescheduled a record. A call that is repeated after a lost
+// response must not change the id's next record too. Each leader learns the calls from the log's tombstones.
 
 const REMEMBERED_MIN = 25_000;
 

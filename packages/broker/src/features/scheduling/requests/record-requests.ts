@@ -23,7 +23,7 @@ import {
   receiptOf,
   removalOf,
 } from "../log/entry.js";
-import { tombstoneOf, tombstoneOfCancelled } from "../log/schedule-log.js";
+import { tombstoneOf, tombstoneOfCall } from "../log/schedule-log.js";
 import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
 import { type Authorize, demandWritable } from "./change-checks.js";
 import { type FormerHolders, findFormerHolders } from "./former-holders.js";
@@ -61,7 +61,7 @@ interface Confirmation {
 }
 
 export class RecordRequests {
-  readonly cancellations = new RecentCalls();
+  readonly calls = new RecentCalls();
   readonly #context: SchedulerContext;
   readonly #labelled: LabelledEntries;
   readonly #copies: ScheduleCopies;
@@ -109,8 +109,13 @@ export class RecordRequests {
   /**
    * Tells senders what has become of their records. One whose id the topic will still have when it is
    * due is dropped now, while its sender can be told. Its receipt gives a repeated request the same answer.
+   * @param isOfCaller whether the caller has sent the envelope at this offset
    */
-  async confirm(topicId: TopicId, recordIds: readonly string[]): Promise<Confirmation> {
+  async confirm(
+    topicId: TopicId,
+    recordIds: readonly string[],
+    isOfCaller: (offset: Offset) => boolean,
+  ): Promise<Confirmation> {
     const { services } = this.#context;
     const { clock } = services.runtime;
     const names = recordIds.map((recordId) => ({ topicId, recordId }));
@@ -125,7 +130,9 @@ export class RecordRequests {
       if (differs.size === 0) {
         return { holders, isUnchecked: !isComplete };
       }
-      const drops = Array.from(differs, ([entry, isOther]) => this.#dropDuplicate(entry, isOther));
+      const drops = Array.from(differs, ([entry, isOther]) =>
+        this.#dropDuplicate(entry, isOther, isOfCaller(originOf(entry).offset)),
+      );
       if ((await Promise.all(drops)).includes(false)) {
         await clock.sleep(DELIVERY_MS);
       }
@@ -140,13 +147,13 @@ export class RecordRequests {
   }
 
   /** Leaves a due record to its delivery, because the id in the topic may be its own. */
-  #dropDuplicate(entry: EntryHead, differs: boolean): Promise<boolean> {
+  #dropDuplicate(entry: EntryHead, differs: boolean, isSenderTold: boolean): Promise<boolean> {
     const { controller, partitions, runtime } = this.#context.services;
     const { dueAtMs, offset, topicId } = entry;
     const carryOut = async (): Promise<boolean> => {
       const nowMs = runtime.clock.nowMs();
-      const config = partitions.config(controller.image.topicsById.get(topicId)?.name ?? "");
-      const receipt = receiptOf(entry, nowMs, config, { differs });
+      const topic = controller.image.topicsById.get(topicId)?.name ?? "";
+      const receipt = receiptOf(entry, nowMs, partitions.config(topic), { differs });
       const isOwn = readOnlyReason(controller.image, topicId) === undefined;
       if (receipt === undefined || dueAtMs <= nowMs || !isOwn) {
         return false;
@@ -158,6 +165,9 @@ export class RecordRequests {
       );
       if (isDropped) {
         this.#context.count(topicId, differs ? "differing_duplicate" : "duplicate");
+      }
+      if (isDropped && differs && !isSenderTold) {
+        partitions.recordIds.untold.report(topic, "broker");
       }
       return isDropped;
     };
@@ -188,7 +198,7 @@ export class RecordRequests {
 
   /** Resolves to true when the record will never be delivered, and to false if no such record waits. */
   async cancel(id: BrokerId | RecordName, authorize: Authorize, callId = ""): Promise<boolean> {
-    const isRepeat = (): boolean => this.cancellations.has(callId);
+    const isRepeat = (): boolean => this.calls.has(callId);
     const cancel = async (entry: Entry): Promise<boolean> => {
       authorize(entry);
       this.#demandOwn(entry);
@@ -219,24 +229,30 @@ export class RecordRequests {
     id: BrokerId | RecordName,
     { delayMs, dueAtMs }: NewTime,
     authorize: Authorize,
+    callId = "",
   ): Promise<boolean> {
     const { log, services } = this.#context;
     this.mayHaveMoved = true;
     const hurried =
       delayMs === 0 ? await hurriedJob(services, await this.get(id), dueAtMs) : undefined;
-    return await this.#change(id, async (stored) => {
+    const isChanged = await this.#change(id, async (stored) => {
       const entry = hurried?.offset === stored.offset ? hurried : stored;
       authorize(entry);
+      if (this.calls.has(callId)) {
+        return true;
+      }
       await (entry === hurried ? enableReplacements(services) : enableLabels(services));
       demandWritable(services.controller.image, entry.topicId);
       const successor = enclose(moved(entry, dueAtMs), newKey(services.runtime.random), delayMs);
-      if (!log.fits([tombstoneOf(entry), successor])) {
+      const tombstone = tombstoneOfCall(entry, callId);
+      if (!log.fits([tombstone, successor])) {
         const message =
           "the delayed record is too large to reschedule: cancel it, and send it again";
         throw new MillraceError("MESSAGE_TOO_LARGE", message);
       }
-      return await this.#replace(entry, [successor]);
+      return await this.#replace(entry, [successor], tombstone);
     });
+    return isChanged || this.calls.has(callId);
   }
 
   /** @throws MillraceError `POLICY_VIOLATION` if another cluster may deliver the record anyway */
@@ -292,7 +308,7 @@ export class RecordRequests {
     const isCancelled = await this.#replace(
       entry,
       [...notes, ...receipts],
-      tombstoneOfCancelled(entry, callId),
+      tombstoneOfCall(entry, callId),
     );
     if (isCancelled && isDeliverable(entry)) {
       this.#context.count(entry.topicId, "cancelled");
