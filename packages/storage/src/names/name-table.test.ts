@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { expect, it } from "vitest";
 import { HASH_END } from "./entries.js";
 import { NameTable } from "./name-table.js";
@@ -17,4 +18,25 @@ it.each([
     table.add(...entry);
   }
   expect([...table.sorted()]).toEqual(entries.sort(([one], [other]) => one - other).flat());
+});
+
+it("finds what a list finds, however additions, cuts and queries alternate", () => {
+  const step = fc.tuple(fc.constantFrom("add", "add", "add", "cut", "find"), fc.nat(20));
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 50, maxLength: 300 }), (steps) => {
+      const table = new NameTable(0, 0x9e3779b1);
+      const hashes = [];
+      for (const [action, number] of steps) {
+        if (action === "add") {
+          table.add(number, hashes.push(number) - 1, 1);
+        } else if (action === "cut") {
+          hashes.length = Math.max(0, hashes.length - (number % 4));
+          table.cutTo(hashes.length);
+        } else {
+          const found = table.find([number], { from: 0, sinceMs: 0, limit: 1_000 }).get(0) ?? [];
+          expect(found).toEqual(hashes.flatMap((hash, at) => (hash === number ? at : [])));
+        }
+      }
+    }),
+  );
 });

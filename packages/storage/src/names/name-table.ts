@@ -1,5 +1,6 @@
 // The part of an index that is still in memory: a hash table in typed arrays, for the names of one
-// range of offsets. Pure.
+// range of offsets. Entries get into their buckets only when a query comes, so a table that is only
+// written pays nothing for them. Pure.
 
 import {
   FIELDS,
@@ -16,6 +17,8 @@ import type { Matches, NameAge, NameQuery } from "./name-types.js";
 
 const CAPACITY_MIN = 16;
 const NONE = -1;
+/** An entry, its link and its bucket. */
+const BYTES_PER_ENTRY = FIELDS * 8 + 4 + 4;
 /** One pass of the radix sort orders this many values of a hash's digit. */
 const RADIX = 4096;
 
@@ -36,6 +39,8 @@ export class NameTable {
   #older = new Int32Array(0);
   /** For each bucket, its newest entry. */
   #newest = new Int32Array(0);
+  /** The number of entries that are in their buckets. */
+  #linkedCount = 0;
 
   /** @param multiplier a random number, so that even the hash's seed does not reveal the buckets */
   constructor(from: number, multiplier: number) {
@@ -45,12 +50,16 @@ export class NameTable {
   }
 
   get sizeBytes(): number {
-    return this.#entries.byteLength + this.#older.byteLength + this.#newest.byteLength;
+    return this.#capacity * BYTES_PER_ENTRY;
+  }
+
+  get #capacity(): number {
+    return this.#entries.length / FIELDS;
   }
 
   /** The offsets must not fall. */
   add(hash: number, offset: number, second: number): void {
-    if (this.count === this.#older.length) {
+    if (this.count * FIELDS === this.#entries.length) {
       this.#grow();
     }
     const entry = this.count++;
@@ -60,7 +69,6 @@ export class NameTable {
     (this.#kindCounts[kindOf(hash)] as number)++;
     this.minSecond = Math.min(this.minSecond, second);
     this.maxSecond = Math.max(this.maxSecond, second);
-    this.#link(entry);
   }
 
   /** Forgets the offsets from `end` on. */
@@ -68,7 +76,10 @@ export class NameTable {
     while (this.count > 0 && this.#field(this.count - 1, OFFSET) >= end) {
       const entry = --this.count;
       const hash = this.#field(entry, HASH);
-      this.#newest[this.#bucketOf(hash)] = this.#older[entry] as number;
+      if (entry < this.#linkedCount) {
+        this.#linkedCount = entry;
+        this.#newest[this.#bucketOf(hash)] = this.#older[entry] as number;
+      }
       (this.#kindCounts[kindOf(hash)] as number)--;
     }
     this.to = end;
@@ -124,14 +135,15 @@ export class NameTable {
 
   /** Returns a copy of the entries in the order of hash and offset. */
   sorted(): Float64Array {
-    let entries = this.#entries.slice(0, this.count * FIELDS);
-    let spare = new Float64Array(entries.length);
+    const unsorted = this.#entries.subarray(0, this.count * FIELDS);
+    let spare = new Float64Array(unsorted.length);
     // The highest digit nearly sorts hashes that are spread evenly.
-    const topRadix = this.#newest.length;
-    sortByDigit(entries, spare, topRadix / HASH_END, topRadix);
+    const topRadix = this.#capacity;
+    sortByDigit(unsorted, spare, topRadix / HASH_END, topRadix);
     if (finishSort(spare)) {
       return spare;
     }
+    let entries = unsorted.slice();
     for (let unit = 1; unit < HASH_END; unit *= RADIX) {
       sortByDigit(entries, spare, 1 / unit, RADIX);
       [entries, spare] = [spare, entries];
@@ -144,9 +156,13 @@ export class NameTable {
   }
 
   #newestWith(hash: number): number {
-    return this.hasKind(kindOf(hash))
-      ? this.#nextWith(hash, this.#newest[this.#bucketOf(hash)] as number)
-      : NONE;
+    if (!this.hasKind(kindOf(hash))) {
+      return NONE;
+    }
+    if (this.#linkedCount < this.count) {
+      this.#linkAll();
+    }
+    return this.#nextWith(hash, this.#newest[this.#bucketOf(hash)] as number);
   }
 
   #nextWith(hash: number, first: number): number {
@@ -161,22 +177,24 @@ export class NameTable {
     return Math.imul(hash, this.#multiplier) >>> (Math.clz32(this.#newest.length) + 1);
   }
 
-  #link(entry: number): void {
-    const bucket = this.#bucketOf(this.#field(entry, HASH));
-    this.#older[entry] = this.#newest[bucket] as number;
-    this.#newest[bucket] = entry;
+  #linkAll(): void {
+    if (this.#newest.length < this.#capacity) {
+      this.#older = new Int32Array(this.#capacity);
+      this.#newest = new Int32Array(this.#capacity).fill(NONE);
+      this.#linkedCount = 0;
+    }
+    for (let entry = this.#linkedCount; entry < this.count; entry++) {
+      const bucket = this.#bucketOf(this.#field(entry, HASH));
+      this.#older[entry] = this.#newest[bucket] as number;
+      this.#newest[bucket] = entry;
+    }
+    this.#linkedCount = this.count;
   }
 
   #grow(): void {
-    const capacity = Math.max(CAPACITY_MIN, 2 * this.count);
-    const entries = new Float64Array(capacity * FIELDS);
+    const entries = new Float64Array(Math.max(CAPACITY_MIN, 2 * this.count) * FIELDS);
     entries.set(this.#entries);
     this.#entries = entries;
-    this.#older = new Int32Array(capacity);
-    this.#newest = new Int32Array(capacity).fill(NONE);
-    for (let entry = 0; entry < this.count; entry++) {
-      this.#link(entry);
-    }
   }
 }
 
