@@ -1,7 +1,7 @@
 // The rules for a key that users name, and for the option `keys`.
 
-import { isBytes, type Rule, refusal, rule, textBytes } from "@millrace/client-core";
-import { keyLimits } from "@millrace/protocol/internal";
+import { isBytes, type Rule, refusal, rule } from "@millrace/client-core";
+import { keyLimits, utf8Of } from "@millrace/protocol/internal";
 
 /** All keys of a consumer travel in each of its requests. */
 const KEYS_BYTES_MAX = 256 * 1024;
@@ -16,7 +16,7 @@ const content = rule<Key>(
 /** Returns a copy of the key's bytes. */
 export const keyRule: Rule<Uint8Array> = (value, name) => {
   const key = content(value, name);
-  const bytes = typeof key === "string" ? textBytes(key) : new Uint8Array(key);
+  const bytes = typeof key === "string" ? utf8Of(key) : new Uint8Array(key);
   if (bytes.length > keyLimits.keyBytes) {
     throw refusal(`${name}: expected at most ${keyLimits.keyBytes} bytes, got ${bytes.length}`);
   }

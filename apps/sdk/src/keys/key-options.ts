@@ -169,7 +169,7 @@ export function appendedList(given: unknown): ProducerRecord<Duration>[] {
       `records: expected 1 to ${keyLimits.recordsPerRequest} records, got ${list.length}`,
     );
   }
-  return Array.from(list, (item, index) => {
+  return [...list].map((item, index) => {
     if (typeof item !== "object" || item === null || !("value" in item)) {
       throw invalidArgument(`records[${index}]: expected { value }`);
     }

@@ -8,13 +8,15 @@ const M = 0x5bd1e995;
 
 /** The hash as a signed 32-bit number, as Java's `Utils.murmur2(byte[])` returns it. */
 export function murmur2(bytes: Uint8Array): number {
-  return hashOfFirst(bytes, bytes.length);
+  return murmur2Between(bytes, 0, bytes.length);
 }
 
-function hashOfFirst(bytes: Uint8Array, length: number): number {
-  const wordsEnd = length & ~3;
+/** As `murmur2`, for the bytes from `start` up to, and without, `end`. */
+export function murmur2Between(bytes: Uint8Array, start: number, end: number): number {
+  const length = end - start;
+  const wordsEnd = start + (length & ~3);
   let hash = SEED ^ length;
-  for (let at = 0; at < wordsEnd; at += 4) {
+  for (let at = start; at < wordsEnd; at += 4) {
     let word =
       (bytes[at] as number) |
       ((bytes[at + 1] as number) << 8) |
@@ -24,8 +26,8 @@ function hashOfFirst(bytes: Uint8Array, length: number): number {
     word ^= word >>> 24;
     hash = Math.imul(hash, M) ^ Math.imul(word, M);
   }
-  if (length !== wordsEnd) {
-    for (let at = length - 1; at >= wordsEnd; at--) {
+  if (end !== wordsEnd) {
+    for (let at = end - 1; at >= wordsEnd; at--) {
       hash ^= (bytes[at] as number) << ((at - wordsEnd) * 8);
     }
     hash = Math.imul(hash, M);
@@ -47,5 +49,5 @@ const scratch = new Uint8Array(1024);
 export function partitionForText(key: string, partitionCount: number): number {
   const bytesMax = 3 * key.length;
   const bytes = bytesMax <= scratch.length ? scratch : new Uint8Array(bytesMax);
-  return (hashOfFirst(bytes, writeUtf8(bytes, 0, key)) & 0x7fffffff) % partitionCount;
+  return (murmur2Between(bytes, 0, writeUtf8(bytes, 0, key)) & 0x7fffffff) % partitionCount;
 }

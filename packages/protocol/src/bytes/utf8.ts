@@ -26,6 +26,22 @@ export function writeUtf8(bytes: Uint8Array, at: number, text: string): number {
   return index === length ? length : encoder.encodeInto(text, bytes.subarray(at)).written;
 }
 
+/** Returns the text's bytes. A short array lives on the heap, where it is much cheaper than the encoder's. */
+export function utf8Of(text: string): Uint8Array {
+  if (text.length > SHORT_TEXT) {
+    return encoder.encode(text);
+  }
+  const bytes = new Uint8Array(text.length);
+  for (let index = 0; index < text.length; index++) {
+    const unit = text.charCodeAt(index);
+    if (unit >= 0x80) {
+      return encoder.encode(text);
+    }
+    bytes[index] = unit;
+  }
+  return bytes;
+}
+
 /** Whether `text`, which is ASCII, stands at `start`. */
 export function isAscii(bytes: Uint8Array, start: number, text: string): boolean {
   for (let index = 0; index < text.length; index++) {

@@ -8,6 +8,7 @@ import type { CborCodec } from "./codec.js";
 import type { CborReader } from "./reader.js";
 import { readUuid, writeUuid } from "./uuid-item.js";
 import { writeWire } from "./wire-value.js";
+import type { CborWriter } from "./writer.js";
 
 type Codec = CborCodec<unknown>;
 type Values = Record<string, unknown>;
@@ -40,13 +41,26 @@ function codecOf(schema: Schema<unknown>): Codec {
         node.kind,
         node.fields.map(([name, field]) => ({ name, schema: field, ...codecOf(field) })),
       );
+    case "boolean":
+      return checkedCodec(schema, (writer, wire: boolean) => writer.simple(wire));
+    case "bytes":
+      return checkedCodec(schema, (writer, wire: Uint8Array) => writer.bytes(wire));
+    case "text":
+      return checkedCodec(schema, (writer, wire: string) => writer.text(wire));
     default:
-      // Texts and the other kinds are rare in these messages.
-      return {
-        write: (writer, value) => writeWire(writer, schema.toWire(value)),
-        read: (reader) => schema.fromWire(reader.value(), ""),
-      };
+      return checkedCodec(schema, writeWire);
   }
+}
+
+/** The schema checks the value, and `write` gets its wire value. */
+function checkedCodec<Wire>(
+  schema: Schema<unknown>,
+  write: (writer: CborWriter, wire: Wire) => void,
+): Codec {
+  return {
+    write: (writer, value) => write(writer, schema.toWire(value) as Wire),
+    read: (reader) => schema.fromWire(reader.value(), ""),
+  };
 }
 
 function integerCodec(min: number, max: number): Codec {

@@ -6,6 +6,7 @@
 export { writeInt64 } from "../bytes/big-endian.js";
 export { joined } from "../bytes/joined.js";
 export { partitionForText } from "../bytes/murmur2.js";
+export { utf8Of } from "../bytes/utf8.js";
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
 export type { Sliced } from "../cbor/sliced.js";
 export { aclCommand } from "../command-text/acl-command.js";

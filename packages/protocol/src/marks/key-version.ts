@@ -6,7 +6,7 @@
 // Offsets recur after a restore and in a recreated topic. The origin tells the topics apart, and
 // the fingerprint the records. Users store versions, so this form must never change.
 
-import { murmur2 } from "../bytes/murmur2.js";
+import { murmur2, murmur2Between } from "../bytes/murmur2.js";
 import type { Offset } from "../ids.js";
 import type { RecordWalker } from "../record-batch/record-walker.js";
 
@@ -56,8 +56,8 @@ function wordText(word: number): string {
 export function versionOfRecord(record: VersionedRecord, origin: string): string {
   const { bytes, end, keyLength, keyStart, offset, timestamp } = record;
   const keyEnd = keyStart + keyLength;
-  const keyHash = murmur2(bytes.subarray(keyStart, keyEnd));
-  const fingerprint = murmur2(bytes.subarray(keyEnd, end)) ^ timestamp;
+  const keyHash = murmur2Between(bytes, keyStart, keyEnd);
+  const fingerprint = murmur2Between(bytes, keyEnd, end) ^ timestamp;
   return `${offset.toString(36)}.${wordText(keyHash)}.${origin}.${wordText(fingerprint)}`;
 }
 
@@ -74,11 +74,10 @@ export function versionProblem(version: string, key: Uint8Array): string | undef
   if (version === NO_VERSION) {
     return undefined;
   }
-  const parsed = parseVersion(version);
-  if (parsed === undefined) {
+  if (!VERSION.test(version)) {
     return 'the version is malformed; pass one from a read or an append unchanged, or "none"';
   }
-  return parsed.keyHash === wordText(murmur2(key))
+  return version.startsWith(`${wordText(murmur2(key))}.`, version.indexOf(".") + 1)
     ? undefined
     : "the version belongs to another key";
 }

@@ -8,7 +8,7 @@ export { clearDataDirectory, findFalsePartition } from "../directory/clear-direc
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export { parsePartitionDirectory, TRIAL_DIRECTORY } from "../files/segment-name.js";
 export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
-export { hashAsKind, NameHash } from "../names/entries.js";
+export { hashAsKind, kindOf, NameHash } from "../names/entries.js";
 export { type NameIndex, PendingNames } from "../names/name-index.js";
 export type { NameIndexes } from "../names/name-indexes.js";
 export type { NameQuery } from "../names/name-types.js";

@@ -3,11 +3,11 @@
 
 import {
   AbortSource,
+  abortedError,
   type ClusterClient,
   type Duration,
   errorFromItem,
-  onAbort,
-  underSignal,
+  throwIfAborted,
 } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
@@ -59,6 +59,8 @@ interface Attempt {
 /** The attempts that will share a request. */
 interface Shipment {
   readonly attempts: Attempt[];
+  /** A request that no caller waits for must not leave later, when its connection comes back. */
+  readonly unwanted: AbortSource;
   bytes: number;
   recordCount: number;
 }
@@ -121,11 +123,23 @@ export class KeyAppends {
         isNamed,
         isRepeat: mayBeStored,
       };
-      const sent = new Promise<Result>((resolve, reject) =>
-        this.#enqueue(nodeId, { entry, records, signal, resolve, reject }, isAlone),
-      );
+      throwIfAborted(signal);
+      const sent = new Promise<Result>((resolve, reject) => {
+        const { attempts, unwanted } = this.#enqueue(
+          nodeId,
+          { entry, records, signal, resolve, reject },
+          isAlone,
+        );
+        // The signal ends with this append, so its listener need not be removed.
+        signal.addEventListener("abort", () => {
+          reject(abortedError(signal));
+          if (attempts.every((each) => each.signal.aborted)) {
+            unwanted.abort(signal.reason);
+          }
+        });
+      });
       try {
-        const { isDuplicate, version } = await underSignal(sent, signal);
+        const { isDuplicate, version } = await sent;
         return { version: version as string, ...(isNamed && { duplicate: isDuplicate }) };
       } catch (error) {
         mayBeStored ||= !isMillraceError(error) || !provesNotAppended(error.code);
@@ -147,7 +161,7 @@ export class KeyAppends {
     }
   }
 
-  #enqueue(nodeId: NodeId, attempt: Attempt, isAlone: boolean): void {
+  #enqueue(nodeId: NodeId, attempt: Attempt, isAlone: boolean): Shipment {
     const { key, recordCount } = attempt.entry;
     const bytes = attempt.records.reduce(
       (sum, record) => sum + RecordBatchBuilder.estimateBytes(record),
@@ -156,6 +170,7 @@ export class KeyAppends {
     const open = this.#open.get(nodeId);
     const fits =
       open !== undefined &&
+      !open.unwanted.signal.aborted &&
       open.attempts.length < SHARED_APPENDS_MAX &&
       open.bytes + bytes <= SHARED_BYTES_MAX &&
       open.recordCount + recordCount <= keyLimits.recordsPerRequest;
@@ -163,12 +178,12 @@ export class KeyAppends {
       open.attempts.push(attempt);
       open.bytes += bytes;
       open.recordCount += recordCount;
-      return;
+      return open;
     }
-    const shipment = { attempts: [attempt], bytes, recordCount };
+    const shipment = { attempts: [attempt], unwanted: new AbortSource(), bytes, recordCount };
     if (isAlone) {
       void this.#send(nodeId, shipment, WAITS_CHANNEL);
-      return;
+      return shipment;
     }
     this.#open.set(nodeId, shipment);
     this.#cluster.runtime.clock.defer(() => {
@@ -177,6 +192,7 @@ export class KeyAppends {
       }
       void this.#send(nodeId, shipment, KEYS_CHANNEL);
     });
+    return shipment;
   }
 
   /** Settles each attempt that is still wanted, and never rejects. */
@@ -187,24 +203,24 @@ export class KeyAppends {
     if (attempts.length === 0) {
       return;
     }
-    // A request that no caller waits for must not leave later, when its connection comes back.
-    const unwanted = new AbortSource();
-    let wanted = attempts.length;
-    const listeners = attempts.map(({ signal }) =>
-      onAbort(signal, () => --wanted === 0 && unwanted.abort(signal.reason)),
-    );
     try {
       const builder = new RecordBatchBuilder({
         initialBytes: RECORD_BATCH_HEADER_BYTES + shipment.bytes,
       });
-      for (const record of attempts.flatMap(({ records }) => records)) {
-        builder.append(record);
+      for (const { records } of attempts) {
+        for (const record of records) {
+          builder.append(record);
+        }
       }
       const request = {
         timeoutMs: cluster.requestTimeoutMs,
         appends: attempts.map(({ entry }) => entry),
       };
-      const options = { channel, records: [builder.build({ compute })], signal: unwanted.signal };
+      const options = {
+        channel,
+        records: [builder.build({ compute })],
+        signal: shipment.unwanted.signal,
+      };
       const { results } = (await cluster.request({ nodeId }, "appendKeys", request, options)).body;
       this.#warnings.log(logger, results);
       for (const [index, { reject, resolve }] of attempts.entries()) {
@@ -222,10 +238,6 @@ export class KeyAppends {
     } catch (error) {
       for (const { reject } of attempts) {
         reject(error);
-      }
-    } finally {
-      for (const stopListening of listeners) {
-        stopListening();
       }
     }
   }

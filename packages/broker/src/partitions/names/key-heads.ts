@@ -3,7 +3,8 @@
 // and the append are one synchronous step. The versions of recent appends are cached, and save
 // those reads. Keys and append ids appear here as their hashes in the name index. Pure.
 
-import type { PendingNames } from "@millrace/storage/internal";
+import { nameKinds } from "@millrace/protocol/internal";
+import { kindOf, type PendingNames } from "@millrace/storage/internal";
 
 /** All partitions together cache this many versions in one generation, and keep two generations. */
 const GENERATION_VERSIONS = 100_000;
@@ -85,10 +86,10 @@ export class KeyHeads {
     }
     const observed = new Set<Set<Observation>>();
     for (let place = 0; place < names.count; place++) {
-      const slot = slotOf(names.hashAt(place));
-      this.#old.delete(slot);
-      if (this.#young.has(slot)) {
-        this.#young.set(slot, null);
+      const hash = names.hashAt(place);
+      const slot = slotOf(hash);
+      if (kindOf(hash) === nameKinds.key) {
+        this.#forget(slot);
       }
       const observations = this.#observations.get(slot);
       if (observations !== undefined) {
@@ -99,6 +100,13 @@ export class KeyHeads {
       for (const observation of observations) {
         observation.changes += 1;
       }
+    }
+  }
+
+  #forget(slot: number): void {
+    this.#old.delete(slot);
+    if (this.#young.has(slot)) {
+      this.#young.set(slot, null);
     }
   }
 

@@ -1,6 +1,5 @@
 // Serves a request with several appends. Each succeeds or fails by itself.
 
-import { textBytes } from "@millrace/client-core";
 import {
   type DecodedRecord,
   decodeRecords,
@@ -18,6 +17,7 @@ import {
   expectationProblem,
   keyLimits,
   pasteable,
+  utf8Of,
 } from "@millrace/protocol/internal";
 import type { Log, LogConfig } from "@millrace/storage";
 import type { Answer } from "../../../handlers/base/handler.js";
@@ -60,7 +60,7 @@ export async function appendAll(
       demandExpectation(call.access, topicId, entry);
       const found = targetOf(broker, topicId, key);
       const target = found instanceof Promise ? await found : found;
-      const appendId = textBytes(entry.appendId);
+      const appendId = utf8Of(entry.appendId);
       const records = storedForm(given, key, appendId);
       const append = { key, expect, appendId, isNamed, isRepeat, records };
       const { isDuplicate, version, warning } = await appendToKey(means, target, append);
