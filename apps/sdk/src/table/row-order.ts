@@ -1,7 +1,8 @@
 // Keeps the calls that write one row in their order. The producer orders plain writes, so those may
 // overlap. An update reads before it writes, so it runs alone.
 
-import { abortedError, onAbort, throwIfAborted } from "@millrace/client-core";
+import { abortedError, onAbort } from "@millrace/client-core";
+import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
 export interface RowCall<Result> {
@@ -14,6 +15,7 @@ export interface RowCall<Result> {
 interface Turn {
   readonly isUpdate: boolean;
   begin(): void;
+  fail(error: MillraceError): void;
 }
 
 interface Line {
@@ -45,32 +47,53 @@ export class RowOrder {
       return begin();
     }
     return new Promise((resolve, reject) => {
-      throwIfAborted(signal);
+      if (signal?.aborted) {
+        throw unsent(abortedError(signal));
+      }
       const turn = {
         isUpdate,
         begin() {
           stopListening();
           resolve(begin());
         },
+        fail(error: MillraceError) {
+          stopListening();
+          line.waiting.delete(turn);
+          reject(unsent(error));
+        },
       };
       line.waiting.add(turn);
       const stopListening = onAbort(signal, () => {
-        line.waiting.delete(turn);
-        reject(signal && abortedError(signal));
+        turn.fail(abortedError(signal as AbortSignalLike));
         this.#advance(id, line);
       });
     });
   }
 
+  /** Whether a plain write of the row would have to wait. */
+  isHeld(id: string): boolean {
+    const line = this.#lines.get(id);
+    return line !== undefined && (line.isUpdating || line.waiting.size > 0);
+  }
+
   /** Whether a call has yet to hand its record over. */
   get hasUnsent(): boolean {
-    return [...this.#lines.values()].some((line) => line.isUpdating || line.waiting.size > 0);
+    return [...this.#lines.keys()].some((id) => this.isHeld(id));
+  }
+
+  /** Rejects the calls that have not begun. */
+  failWaiting(error: MillraceError): void {
+    for (const { waiting } of this.#lines.values()) {
+      for (const turn of waiting) {
+        turn.fail(error);
+      }
+    }
   }
 
   /** Resolves when the present calls have ended. */
   async ended(): Promise<void> {
     const last = { isUpdate: true, signal: undefined, run: () => Promise.resolve() };
-    await Promise.all(Array.from(this.#lines.keys(), (id) => this.run(id, last)));
+    await Promise.allSettled(Array.from(this.#lines.keys(), (id) => this.run(id, last)));
   }
 
   #advance(id: string, line: Line): void {
@@ -86,6 +109,9 @@ export class RowOrder {
     }
   }
 }
+
+const unsent = ({ cause, code, reason }: MillraceError): MillraceError =>
+  new MillraceError(code, reason, { cause, details: { definite: true } });
 
 const admits = ({ isUpdating, running }: Line, isUpdate: boolean): boolean =>
   running === 0 || !(isUpdate || isUpdating);

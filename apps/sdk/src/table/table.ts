@@ -17,12 +17,10 @@ import {
   textOf,
   underSignal,
 } from "@millrace/client-core";
-import { millisecondsOf, settlesWithin } from "@millrace/client-core/internal";
-import type { CloseOptions } from "@millrace/client-producer";
+import { millisecondsOf } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { closeBudget } from "../children.js";
 import { KeyLog } from "../keys/key-log.js";
 import type { LateKeys } from "../keys/late-keys.js";
 import { typedCodec } from "../keys/typed-key-codec.js";
@@ -32,16 +30,14 @@ import { type SerdeLike, serdeLike } from "../typed/serde.js";
 import type { TopicClient } from "../typed/topic.js";
 import { type OnInvalid, onInvalidOption, watchedOnInvalid } from "../typed/typed-consumer.js";
 import { serializedKeys, type TypedParts } from "../typed/typed-key.js";
-import { TypedProducer } from "../typed/typed-producer.js";
 import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
 import { warnUnlessCompacted } from "./compaction-check.js";
 import { decodeRow } from "./row-decoder.js";
-import { RowOrder } from "./row-order.js";
+import { RowWriter } from "./row-writer.js";
 import { idOf, type Row, type TableChange } from "./rows.js";
 import { type TableContent, TableReader } from "./table-reader.js";
 import { type TableTypes, tableTypes } from "./table-types.js";
-import { updateRow } from "./update-row.js";
 
 /** `NoInfer` for the releases of TypeScript that lack it. */
 type Uninferred<T> = [T][T extends unknown ? 0 : never];
@@ -100,11 +96,10 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly name: string;
   readonly #runtime: ClientRuntime;
   readonly #cluster: ClusterClient;
-  readonly #client: TopicClient;
   readonly #types: TableTypes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
   readonly #keyLogs: LateKeys;
-  readonly #order = new RowOrder();
+  readonly #writer: RowWriter<KeyIn, ValueIn>;
   /** The option `keys`, by the ids of their rows. */
   readonly #keys: ReadonlyMap<string, Uint8Array> | undefined;
   readonly #onInvalid: OnInvalid;
@@ -113,7 +108,6 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
   #reader: TableReader<KeyOut, ValueOut>;
   #content: TableContent<KeyOut, ValueOut> | undefined;
-  #producer: TypedProducer<KeyIn, ValueIn | null> | undefined;
   /** The reason why the table has stopped: `CLOSED`, or the error of its reader. */
   #stoppedBy: MillraceError | undefined;
   #stoppedAtMs = 0;
@@ -138,13 +132,13 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const { idIn, register = false } = given;
     const registry = client.schemas;
     this.name = readArgument(name, "name", textOf("a topic's name"));
-    this.#client = client;
     this.#types = tableTypes(given, registry);
     const { schemas } = this.#types;
     this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
     const keys = serializedKeys(this.#parts, given.keys);
     this.#keys = keys && new Map(keys.map((key) => [idOf(key), key]));
     this.#keyLogs = keyLogs;
+    this.#writer = new RowWriter(this.#parts, cluster.runtime, () => client.producer());
     this.#runtime = cluster.runtime;
     this.#cluster = cluster;
     this.#onInvalid = watchedOnInvalid(given.onInvalid, cluster.runtime);
@@ -250,15 +244,10 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#assertRunning();
     const codec = typedCodec(this.#parts, key);
     const sentWith = this.#reader;
-    const { value, version } = await this.#order.run(this.#idOf(key), {
-      isUpdate: true,
+    const { value, version } = await this.#writer.update<ValueOut>(this.#idOf(key), {
+      log: new KeyLog(this.#keyLogs, codec),
+      change: async (old) => this.#present(await change(old)),
       signal,
-      run: () =>
-        updateRow<ValueIn, ValueOut>(this.#runtime, {
-          log: new KeyLog(this.#keyLogs, codec),
-          change: async (old) => this.#present(await change(old)),
-          signal,
-        }),
     });
     const offset = parseVersion(version)?.offset ?? -1;
     const count = this.#cluster.metadata.cachedTopic(this.name)?.partitions.length;
@@ -333,22 +322,12 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     }
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
-      this.#finishWrites(others),
+      this.#writer.close(others),
     ]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  async #finishWrites(options: CloseOptions<Duration>): Promise<void> {
-    if (!this.#order.hasUnsent) {
-      return await this.#producer?.close(options);
-    }
-    const { clock } = this.#runtime;
-    const remaining = closeBudget(clock, options);
-    await settlesWithin(this.#order.ended(), clock, remaining().timeoutMs);
-    await this.#producer?.close(remaining());
   }
 
   async #write(
@@ -360,18 +339,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     if (this.#keys !== undefined) {
       this.#idOf(record.key as KeyIn);
     }
-    const { serdes } = this.#types;
-    this.#producer ??= new TypedProducer(this.name, serdes, this.#client.producer(), this.#ids);
-    const { untyped: producer } = this.#producer;
-    const ids = this.#ids;
-    // The record is encoded at once, so a later change of its value does not reach it.
-    const encoded = serialize(this.name, serdes, record);
     const sentWith = this.#reader;
-    const { partition, offset } = await this.#order.run(idOf(encoded.key as Uint8Array | string), {
-      isUpdate: false,
-      signal,
-      run: () => ids.whenKnown(() => producer.send(ids.stamp(encoded), { signal }), signal),
-    });
+    const { partition, offset } = await this.#writer.send(record, signal);
     // After a reload the offset may belong to a topic or a log that no longer exists.
     const applied = this.#withReader((reader) =>
       reader === sentWith ? reader.readBack(partition, offset) : reader.catchUp(),

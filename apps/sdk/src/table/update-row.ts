@@ -1,6 +1,6 @@
 // Changes a row by reading its key and appending with that version, again after each conflict.
 
-import { throwIfAborted } from "@millrace/client-core";
+import { throwIfAborted, underSignal } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { KeyLog } from "../keys/key-log.js";
@@ -25,9 +25,8 @@ export async function updateRow<In, Out>(
 ): Promise<UpdatedRow<In>> {
   for (let conflicts = 0; ; conflicts++) {
     const { record, version: expect } = await log.latest({ signal });
-    const value = await change(
-      record === undefined || record.untyped.value === null ? undefined : (record.value as Out),
-    );
+    const isEmpty = record === undefined || record.untyped.value === null;
+    const value = await underSignal(change(isEmpty ? undefined : (record.value as Out)), signal);
     try {
       const { version } = await log.append({ value }, { expect, signal });
       return { value, version };

@@ -1,5 +1,5 @@
-import { isDefinite } from "millrace";
-import { describe, expect, it } from "vitest";
+import { bytes, isDefinite } from "millrace";
+import { describe, expect, it, vi } from "vitest";
 import { texts, useKeyedTopics } from "./keyed-topics.js";
 
 const keyed = useKeyedTopics();
@@ -205,18 +205,42 @@ describe("table.update", () => {
     expect(texts(records.slice(2))).toEqual(["[1]", "[10]", "[11]", "[20]"]);
   });
 
-  it("delays no other key, and skips a call that is aborted while it waits", async () => {
+  it("stores the bytes that a waiting set was given", async () => {
+    const topic = await keyed.create({ "cleanup.policy": "compact" });
+    await using table = keyed.client.table(topic, { key: bytes(), value: bytes() });
+    const [key, value] = [Buffer.from("a"), Buffer.from("set")];
+    const calls = [table.update(key, () => Buffer.from("updated")), table.set(key, value)];
+    key.fill("z");
+    value.fill("z");
+    await Promise.all(calls);
+    expect(texts((await keyed.client.key(topic, "a").read()).records)).toEqual(["updated", "set"]);
+  });
+
+  it("holds only its own key while its function hangs, and only until it is aborted", async () => {
     await using table = keyed.client.table(await keyed.create({ "cleanup.policy": "compact" }));
-    const waiting = new AbortController();
-    const calls = codesOf([
-      table.update("a", async () => {
-        await table.set("b", 1);
-        waiting.abort();
-        return 1;
-      }),
-      table.set("a", 10, { signal: waiting.signal }),
-      table.update("a", (count) => count + 1),
+    const [hanging, waiting] = [new AbortController(), new AbortController()];
+    const hang = vi.fn(() => new Promise(() => {}));
+    const hung = codesOf([table.update("a", hang, { signal: hanging.signal })]);
+    const skipped = table.set("a", 10, { signal: waiting.signal }).catch(isDefinite);
+    const next = table.update("a", (count = 0) => count + 1);
+    await table.set("b", 1);
+    await expect.poll(() => hang).toHaveBeenCalled();
+    waiting.abort();
+    expect(await skipped).toBe(true);
+    hanging.abort();
+    expect([await hung, await next]).toEqual([["ABORTED"], 1]);
+  });
+
+  it("fails the calls behind it when the table's close runs out of time", async () => {
+    const table = keyed.client.table(await keyed.create({ "cleanup.policy": "compact" }));
+    const hanging = new AbortController();
+    const hung = codesOf([
+      table.update("a", () => new Promise(() => {}), { signal: hanging.signal }),
     ]);
-    expect([await calls, table.get("a")]).toEqual([["stored", "ABORTED", "stored"], 2]);
+    const waiting = codesOf([table.set("a", 10), table.update("a", () => 1)]);
+    await table.close({ timeoutMs: 20 });
+    expect(await waiting).toEqual(["CLOSED", "CLOSED"]);
+    hanging.abort();
+    await hung;
   });
 });

@@ -1,0 +1,81 @@
+// Stores a table's sets, deletes and updates, those of one row in the order of their calls.
+
+import type { Duration } from "@millrace/client-core";
+import { settlesWithin } from "@millrace/client-core/internal";
+import type {
+  CloseOptions,
+  Producer,
+  ProducerRecord,
+  RecordMetadata,
+} from "@millrace/client-producer";
+import { MillraceError } from "@millrace/protocol";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { closeBudget } from "../children.js";
+import type { TypedParts } from "../typed/typed-key.js";
+import { TypedProducer } from "../typed/typed-producer.js";
+import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
+import { RowOrder } from "./row-order.js";
+import { idOf } from "./rows.js";
+import { type RowUpdate, type UpdatedRow, updateRow } from "./update-row.js";
+
+export class RowWriter<Key, Value> {
+  readonly #parts: TypedParts<Key, unknown, Value | null, unknown>;
+  readonly #runtime: ClientRuntime;
+  readonly #createProducer: () => Producer;
+  readonly #order = new RowOrder();
+  #producer: TypedProducer<Key, Value | null> | undefined;
+
+  constructor(
+    parts: TypedParts<Key, unknown, Value | null, unknown>,
+    runtime: ClientRuntime,
+    createProducer: () => Producer,
+  ) {
+    this.#parts = parts;
+    this.#runtime = runtime;
+    this.#createProducer = createProducer;
+  }
+
+  /** The record is encoded at once, so a later change of its value does not reach it. */
+  send(
+    record: TypedProducerRecord<Key, Value | null, Duration>,
+    signal: AbortSignalLike | undefined,
+  ): Promise<RecordMetadata> {
+    const { ids, name, serdes } = this.#parts;
+    this.#producer ??= new TypedProducer(name, serdes, this.#createProducer(), ids);
+    const { untyped: producer } = this.#producer;
+    const serialized = serialize(name, serdes, record);
+    const id = idOf(serialized.key as Uint8Array | string);
+    const encoded = this.#order.isHeld(id) ? withCopiedBytes(serialized) : serialized;
+    const run = (): Promise<RecordMetadata> =>
+      ids.whenKnown(() => producer.send(ids.stamp(encoded), { signal }), signal);
+    return this.#order.run(id, { isUpdate: false, signal, run });
+  }
+
+  update<Out>(id: string, update: RowUpdate<Value, Out>): Promise<UpdatedRow<Value>> {
+    const run = (): Promise<UpdatedRow<Value>> => updateRow(this.#runtime, update);
+    return this.#order.run(id, { isUpdate: true, signal: update.signal, run });
+  }
+
+  /** Calls that still wait for an update after `timeoutMs` fail with `CLOSED`. */
+  async close(options: CloseOptions<Duration>): Promise<void> {
+    if (!this.#order.hasUnsent) {
+      return await this.#producer?.close(options);
+    }
+    const { clock } = this.#runtime;
+    const remaining = closeBudget(clock, options);
+    await settlesWithin(this.#order.ended(), clock, remaining().timeoutMs);
+    const message = `the table ${this.#parts.name} has closed before an earlier update of the key had ended`;
+    this.#order.failWaiting(new MillraceError("CLOSED", message));
+    await this.#producer?.close(remaining());
+  }
+}
+
+const copyOf = (part: Uint8Array | string | null): Uint8Array | string | null =>
+  part === null || typeof part === "string" ? part : new Uint8Array(part);
+
+/** A serde may return the caller's own array, which the caller is free to reuse after the call. */
+const withCopiedBytes = (record: ProducerRecord<Duration>): ProducerRecord<Duration> => ({
+  ...record,
+  key: copyOf(record.key ?? null),
+  value: copyOf(record.value),
+});
