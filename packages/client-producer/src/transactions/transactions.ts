@@ -63,8 +63,8 @@ export interface ReportingTransaction extends TransactionScope {
 
 /** The scope that `transaction()` passes. */
 export interface KeyedTransaction extends ReportingTransaction {
-  /** The delayed records whose ids the broker could not check. The list is filled as `duplicates` is. */
-  readonly unchecked: readonly { readonly topic: string; readonly recordId: string }[];
+  /** The delayed records whose ids the broker could not check; else absent. It is set before `transaction()` resolves. */
+  readonly unchecked?: readonly { readonly topic: string; readonly recordId: string }[] | undefined;
   /**
    * Adds records for a key from `client.key`. The transaction fails with `VERSION_CONFLICT` unless the
    * key has the expected version. A key that the transaction has already written needs `"any"`.
@@ -150,17 +150,22 @@ export class Transactions {
     }
     const held = new HeldRecords(this.#client.runtime, this.#aroundSend);
     const duplicates: TransactionDuplicate[] = [];
-    const unchecked: UncheckedRecord[] = [];
-    const onDuplicate: OnDuplicate = (found) =>
-      void ("differs" in found ? duplicates.push(found) : unchecked.push(found));
+    const { append, cancel, send } = held;
+    const scope: KeyedTransaction & { unchecked?: UncheckedRecord[] } = {
+      send,
+      append,
+      cancel,
+      duplicates,
+    };
+    const onDuplicate: OnDuplicate = (found) => {
+      if ("differs" in found) {
+        duplicates.push(found);
+      } else {
+        scope.unchecked ??= [];
+        scope.unchecked.push(found);
+      }
+    };
     try {
-      const scope = {
-        send: held.send,
-        append: held.append,
-        cancel: held.cancel,
-        duplicates,
-        unchecked,
-      };
       const result = await watchCallback(callback(scope), this.#client.runtime, CALLBACK);
       held.end();
       await held.whenWrapped();
