@@ -132,6 +132,11 @@ export class BatchCursor {
     return countedTo - offset - records;
   }
 
+  /** Whether the last read has brought the offset's batch. */
+  has(offset: Offset): boolean {
+    return this.#find(offset) !== undefined;
+  }
+
   /** Frees the memory if all of it lies before the offset. */
   dropBefore(offset: Offset): void {
     if ((this.#batches.at(-1)?.header.lastOffset ?? -1) < offset) {

@@ -201,6 +201,25 @@ it("keeps a key's order when a new leader learns of a later job from its worker"
     expect(crew.offsets).toEqual([0, 3, 7, 1, 2, 4, 5, 6]);
   }));
 
+it("counts no dropped duplicate when a new leader learns of a later job from its worker", () =>
+  simulated(async ({ client, sleep, world: { prod } }) => {
+    const queue = client.queue(defineQueue("reports"));
+    const stop = new AbortController();
+    const hang = () => new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
+    void queue.work(hang, { concurrency: 2 });
+    await queue.add("May", { id: "a" });
+    await sleep(1_500);
+    for (const id of ["a", "a", "a", "b"]) {
+      await queue.add("May", { id });
+    }
+    await sleep(20);
+    prod.host.hosts[0].crash({}, 500);
+    await sleep(5_000);
+    expect(await queue.counts()).toMatchObject({ running: 2, waiting: 0 });
+    expect(await queue.clear()).toBe(0);
+    stop.abort();
+  }));
+
 it("deletes a schedule by the id that it has returned, and none of another queue", async () => {
   const { client, queue } = await scene();
   const { id } = await queue.schedule("weekly", { cron: "0 8 * * 1" }, {});

@@ -20,6 +20,7 @@ import { type QueueDefaults, QueueSettings } from "../queue-settings.js";
 import { QueueStore } from "../queue-store.js";
 import { lengthOf, QueueWindow } from "../queue-window.js";
 import type { QueueBroker } from "../services.js";
+import { countGapsAmong, unreadOffsets } from "../unread-gaps.js";
 import { FigureReads } from "./figure-reads.js";
 
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
@@ -133,12 +134,15 @@ async function describe(
     .reduce((sum, range) => sum + lengthOf(range), parked.count - parked.countDue(nowMs));
   const removed = countRemoved(window, nowMs);
   const oldest = firstNotRemoved(window);
+  const unread = unreadOffsets(window, nowMs);
   const undelivered = await countUndelivered(broker, partition, next, isolation);
+  const gaps =
+    unread.length === 0 ? 0 : await countUnreadGaps(broker, partition, unread, isolation);
   return {
     ...nameOf(broker, partitionName),
     ...nothing,
     startOffset: Math.max(start, partition.logStartOffset),
-    waiting: Math.max(0, undelivered + releasedCount - delayed - removed.waiting),
+    waiting: Math.max(0, undelivered + releasedCount - gaps - delayed - removed.waiting),
     running: lockedCount - removed.running,
     delayed: delayed - removed.delayed,
     isFull: isFull || (arePagesFull && parked.heldBackKeys.size > 0),
@@ -189,6 +193,18 @@ async function countUndelivered(
   );
   // The workers' own reads report a log that cannot be read.
   return count - (await gaps.catch(() => 0));
+}
+
+function countUnreadGaps(
+  { figureReads, runtime: { compute } }: QueueBroker,
+  partition: Partition,
+  offsets: readonly number[],
+  isolation: Isolation,
+): Promise<number> {
+  const key = `${partition.topicId}/${partition.partition}/${isolation}/among ${offsets.join()}`;
+  return figureReads.counts
+    .get(key, () => countGapsAmong(partition, offsets, { compute, isolation }))
+    .catch(() => 0);
 }
 
 interface QueueState {

@@ -9,6 +9,7 @@ import type { JobEndings } from "../outcomes/job-endings.js";
 import type { QueueHolder } from "../queue-holder.js";
 import { UNCOMMITTED } from "../queue-settings.js";
 import { lengthOf, type Span } from "../queue-window.js";
+import { countGapsAmong, unreadOffsets } from "../unread-gaps.js";
 import { PENDING_REMOVALS_MAX } from "./removed-jobs.js";
 
 export interface NamedJob {
@@ -83,6 +84,7 @@ export class JobChanges {
     const removes = sweep.change === jobChanges.remove;
     const step = { from, end: Math.min(end, window.parked.endOfPages(from, SWEPT_PAGES_MAX)) };
     const pendingBefore = window.pendingRemovals().length;
+    const unread = removes && sweep.waiting ? unreadOffsets(window, this.#queue.nowMs()) : [];
     const spans = this.#sweepDelivered(sweep, step);
     const undelivered = { first: window.next, last: step.end - 1 };
     const takesUndelivered = removes && sweep.waiting && lengthOf(undelivered) > 0;
@@ -96,6 +98,7 @@ export class JobChanges {
       count -= pendingBefore - window.pendingRemovals().length;
       window.removed.addFinished(spans);
       this.#keepBound();
+      count -= await this.#countGapsAmong(unread.filter((it) => from <= it && it < step.end));
       count = Math.max(0, count - (takesUndelivered ? await this.#countGaps(undelivered) : 0));
       counts.removed += count;
     }
@@ -223,6 +226,12 @@ export class JobChanges {
     }
     const cursor = new BatchCursor(partition, runtime.compute, COUNTED_BYTES);
     return await cursor.countGaps(first, last + 1, this.#queue.isolation()).catch(() => 0);
+  }
+
+  #countGapsAmong(offsets: readonly Offset[]): Promise<number> {
+    const { partition, runtime } = this.#queue;
+    const options = { compute: runtime.compute, isolation: this.#queue.isolation() };
+    return countGapsAmong(partition, offsets, options).catch(() => 0);
   }
 
   #newCursor(): BatchCursor {
