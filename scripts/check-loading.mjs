@@ -11,7 +11,9 @@ import { bundlePage, bundleProblems, bundleSize } from "../tests/dist/harnesses/
 import { root, stageSdk } from "./packing.js";
 
 const FILES_MAX = 60;
-const PAGE_GZIP_BYTES_MAX = 100_000;
+const PAGE_GZIP_BYTES_MAX = 125_000;
+const LOADS_LATE =
+  "the page loads code late, which hangs under a top-level await with some bundlers";
 
 /** Prints the files that the import has loaded, and the names of the exports in both module formats. */
 const PROGRAM = `import { Session } from "node:inspector";
@@ -51,7 +53,11 @@ async function check(title, project) {
   );
   const output = join(project, "page");
   await bundlePage(project, output);
-  const { gzipBytes } = (await bundleSize(output, "index")).first;
+  const {
+    all,
+    first: { gzipBytes },
+  } = await bundleSize(output, "index");
+  assert.equal(gzipBytes, all.gzipBytes, LOADS_LATE);
   console.log(
     `${title}: the import loads ${files.length} files, and a reading page has ${gzipBytes} bytes in gzip`,
   );

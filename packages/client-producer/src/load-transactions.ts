@@ -1,23 +1,21 @@
-// The code of transactions is loaded at the first one, because most pages do not need it.
+// The entry points of transactions for the SDK's client.
 
 import type { Duration } from "@millrace/client-core";
 import type { ClusterPort } from "./cluster-port.js";
-import type { GroupReader, GroupResults } from "./transactions/group-results.js";
+import { type GroupReader, GroupResults } from "./transactions/group-results.js";
 import type { AroundSend } from "./transactions/held-records.js";
-import type {
-  KeyedTransaction,
-  TransactionOptions,
+import {
+  type KeyedTransaction,
+  type TransactionOptions,
   Transactions,
 } from "./transactions/transactions.js";
 
-/** Stands in for `Transactions`, whose code is loaded at its first use. */
+/** `Transactions` whose callbacks start only after `run` has returned. */
 export class LateTransactions {
   readonly #loaded: Promise<Transactions>;
 
   constructor(client: ClusterPort, aroundSend?: AroundSend) {
-    this.#loaded = import("./transactions/index.js").then(
-      (module) => new module.Transactions(client, aroundSend),
-    );
+    this.#loaded = Promise.resolve(new Transactions(client, aroundSend));
   }
 
   async run<T>(
@@ -38,6 +36,5 @@ export async function loadResults(
   reader: GroupReader,
   aroundSend?: AroundSend,
 ): Promise<GroupResults> {
-  const module = await import("./transactions/index.js");
-  return new module.GroupResults(client, reader, aroundSend);
+  return await Promise.resolve(new GroupResults(client, reader, aroundSend));
 }

@@ -5,7 +5,6 @@
 export { closeTimeoutOf } from "../children.js";
 export { Client } from "../client.js";
 export { keyOn } from "../keys/key-on.js";
-export { loadKeyRequests } from "../keys/late-keys.js";
 export {
   type PartSchema,
   SchemaNeeded,

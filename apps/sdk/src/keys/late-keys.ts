@@ -1,10 +1,10 @@
-// The state that the keys of one client share. The code that talks to brokers is loaded at its first use.
+// The state that the keys of one client share. Its parts are created at their first use.
 
 import type { ClusterClient } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import type { PendingWork } from "../pending-work.js";
 import type { SendTracer } from "../send-tracer.js";
-import type { KeyRequests } from "./requests/index.js";
+import { createKeyRequests, type KeyRequests } from "./requests/index.js";
 
 export interface LateKeysOptions {
   /** @throws MillraceError `CLOSED` */
@@ -14,14 +14,6 @@ export interface LateKeysOptions {
 }
 
 const ignore = (): void => {};
-
-let requests: Promise<typeof import("./requests/index.js")> | undefined;
-
-/** A simulation calls it first, because virtual time does not wait for an import. */
-export function loadKeyRequests(): NonNullable<typeof requests> {
-  requests ??= import("./requests/index.js");
-  return requests;
-}
 
 export class LateKeys {
   readonly warn: Warn;
@@ -36,9 +28,7 @@ export class LateKeys {
   /** @throws MillraceError `CLOSED` */
   load(): Promise<KeyRequests> {
     const cluster = this.#options.cluster();
-    this.#loaded ??= loadKeyRequests().then(({ createKeyRequests }) =>
-      createKeyRequests(cluster, this.#options.aroundSend),
-    );
+    this.#loaded ??= Promise.resolve(createKeyRequests(cluster, this.#options.aroundSend));
     return this.#loaded;
   }
 

@@ -1,11 +1,12 @@
 // CRC-32C in TypeScript, gzip by the Compression Streams of the platform, where it has them. The
-// other codecs are imported when they are first needed, so that a bundler can leave them out of the
-// page's first script; zstd only reads, since a compressor would be 240 KiB.
+// other codecs are JavaScript; zstd only reads, since a compressor would be 240 KiB.
 
 import { malformed, tooLarge } from "../codecs/codec-errors.js";
 import { atOnce } from "../codecs/steps.js";
+import { decompressZstd } from "../codecs/zstd-decompress.js";
 import { type CompressionCodec, type Compute, ComputeError } from "../compute.js";
 import { crc32c } from "../crc32c.js";
+import { compressBlocks, decompressBlocks } from "./block-codecs.js";
 
 const unsupported = (what: string): ComputeError =>
   new ComputeError("UNSUPPORTED_CODEC", `this browser has no codec ${what}`);
@@ -119,10 +120,8 @@ class BrowserCompute implements Compute {
         this.#assertGzip();
         return await pipe(new CompressionStream("gzip"), bytes, Number.POSITIVE_INFINITY);
       case "snappy":
-      case "lz4": {
-        const { compressBlocks } = await import("./block-codecs.js");
+      case "lz4":
         return compressBlocks(codec, bytes);
-      }
       case "zstd":
         throw unsupported("zstd, which only reads here: send with gzip, lz4 or snappy");
     }
@@ -143,14 +142,10 @@ class BrowserCompute implements Compute {
         this.#assertGzip();
         return await gunzip(bytes, maxBytes);
       case "snappy":
-      case "lz4": {
-        const { decompressBlocks } = await import("./block-codecs.js");
+      case "lz4":
         return decompressBlocks(codec, bytes, maxBytes);
-      }
-      case "zstd": {
-        const { decompressZstd } = await import("../codecs/zstd-decompress.js");
+      case "zstd":
         return atOnce(decompressZstd(bytes, maxBytes));
-      }
     }
   }
 

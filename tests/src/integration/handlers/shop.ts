@@ -27,8 +27,6 @@ export class Shop {
     { partitions = 1, records }: { readonly records: number; readonly partitions?: number },
     test: (shop: Shop) => Promise<void>,
   ): Promise<void> {
-    // Virtual time does not wait for an import.
-    await import("@millrace/client-producer/transactions");
     const simulation = new Simulation({ seed: 1, maxVirtualMs: 900_000 });
     await simulation.run(async () => {
       const shop = new Shop(simulation, await Site.start(simulation, "eu"));

@@ -3,13 +3,10 @@
 import { loadMirrors } from "@millrace/broker/internal";
 import { answerWithoutLog } from "@millrace/schema-registry";
 import { Simulation } from "@millrace/simulation";
-import { loadKeyRequests } from "millrace/internal";
 import { schemaWith } from "./applications/schemas.js";
 
 export async function loadModules(): Promise<void> {
   await loadMirrors();
-  await loadKeyRequests();
-  await import("@millrace/client-producer/transactions");
   const body = JSON.stringify({ schema: schemaWith("any") });
   await answerWithoutLog(
     { operation: "register", subject: "any", parameters: new Map(), body, may: () => true },
