@@ -1,6 +1,13 @@
 // A follower's fetch session on one connection: the leader's side of `ReplicaFetcher`. The session
 // watches each partition once, and looks only at those that changed: what it costs depends on the
 // records, not on the partitions.
+//
+// Invariants:
+//   1. A followed partition that is behind is due, served, or held by a throttle. Otherwise it would
+//      wait for a write that may never come. `#assertNoneIsForgotten` checks that.
+//   2. A batch that does not fit keeps its place among the due partitions. The first batch of a
+//      response may have any size, so each batch is sent in the end.
+//   3. Marks without records come before all records of a response. `ReplicaFetcher` relies on that.
 
 import {
   errorCode,
@@ -11,7 +18,7 @@ import {
   type WireErrorName,
   wireErrors,
 } from "@millrace/protocol";
-import { YoungSet } from "@millrace/runtime/internal";
+import { assertInvariant, YoungSet } from "@millrace/runtime/internal";
 import type { LogSlice } from "@millrace/storage";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
@@ -37,6 +44,8 @@ export const REPLICA_SESSION_ID = 1;
  * bring its marks along.
  */
 const STALE_MS_MAX = 100;
+/** The check of invariant 1 visits every partition, so it runs only this often. */
+const ASSERT_INTERVAL_MS = 5_000;
 
 /** The connection among all followers' that was accepted last. */
 export interface NewestSession {
@@ -49,15 +58,14 @@ interface Followed {
   /** Only a moving replica has one. */
   readonly gate: MoveGate | undefined;
   unwatch: (() => void) | undefined;
+  /** The log had records for it when it last reported a change. */
+  isBehind: boolean;
   /** It got records, and has not said yet what it wants next. */
   isServed: boolean;
 }
 
-/** One partition's part of a response. */
-interface Read {
-  readonly answer: Answer;
-  readonly slice?: LogSlice;
-}
+/** One partition's part of a response, or why it has none. */
+type Read = { readonly answer: Answer; readonly slice?: LogSlice } | "too large";
 
 export interface ReplicaAnswer {
   readonly partitions: readonly Answer[];
@@ -82,6 +90,7 @@ export class ReplicaSession implements FollowerSession {
   /** Their high watermark moved, which a later response reports. */
   readonly #stale = new YoungSet<Followed>();
   #staleToldMs = Number.NEGATIVE_INFINITY;
+  #assertedMs = Number.NEGATIVE_INFINITY;
   #epoch = 0;
   #endWait: (() => void) | undefined;
 
@@ -154,6 +163,7 @@ export class ReplicaSession implements FollowerSession {
   }
 
   async read(maxBytes: number, nowMs: number): Promise<ReplicaAnswer> {
+    this.#assertNoneIsForgotten(nowMs);
     const partitions: Answer[] = [];
     const slices: LogSlice[] = [];
     let bytesLeft = maxBytes;
@@ -163,37 +173,55 @@ export class ReplicaSession implements FollowerSession {
         break;
       }
       // An earlier wait for the disk may have seen it forgotten.
-      if (!this.#due.delete(followed)) {
+      if (!this.#due.has(followed)) {
         continue;
       }
       const reading = this.#readPartition(followed, bytesLeft, slices.length === 0);
-      const { answer, slice } = reading instanceof Promise ? await reading : reading;
-      partitions.push(answer);
-      if (slice !== undefined) {
-        slices.push(slice);
-        bytesLeft -= slice.sizeBytes;
-      }
-      if (slice?.sizeBytes === 0) {
+      const read = reading instanceof Promise ? await reading : reading;
+      if (read === "too large") {
         misfits.add({ partitionBytes: followed.wanted.maxBytes, roomBytes: bytesLeft });
-      }
-    }
-    if (slices.length === 0 || nowMs - this.#staleToldMs >= STALE_MS_MAX) {
-      this.#staleToldMs = nowMs;
-      for (const { leader } of this.#stale) {
-        if (leader !== undefined) {
-          partitions.push(marksOf(leader));
+      } else {
+        partitions.push(read.answer);
+        if (read.slice !== undefined) {
+          slices.push(read.slice);
+          bytesLeft -= read.slice.sizeBytes;
         }
       }
-      this.#stale.clear();
     }
     this.#newestAtAnswer = this.#newest.number;
-    return { partitions, slices };
+    const areMarksDue = slices.length === 0 || nowMs - this.#staleToldMs >= STALE_MS_MAX;
+    return {
+      partitions: areMarksDue ? this.#takeStaleMarks(nowMs).concat(partitions) : partitions,
+      slices,
+    };
   }
 
   /** The connection closed. */
   close(): void {
     this.#forgetAll();
     this.endWait();
+  }
+
+  #takeStaleMarks(nowMs: number): Answer[] {
+    const marks = this.#stale.toArray().flatMap(({ leader }) => (leader ? marksOf(leader) : []));
+    this.#stale.clear();
+    this.#staleToldMs = nowMs;
+    return marks;
+  }
+
+  #assertNoneIsForgotten(nowMs: number): void {
+    if (nowMs - this.#assertedMs < ASSERT_INTERVAL_MS) {
+      return;
+    }
+    this.#assertedMs = nowMs;
+    for (const followed of this.#followed.values()) {
+      const { gate, isBehind, isServed, wanted } = followed;
+      assertInvariant(
+        !isBehind || this.#due.has(followed) || isServed || gate?.isHolding === true,
+        "a followed partition that is behind is due, served or throttled",
+        wanted,
+      );
+    }
   }
 
   #forgetAll(): void {
@@ -224,7 +252,14 @@ export class ReplicaSession implements FollowerSession {
     this.#forget(wanted);
     const gate =
       leader && this.#partitions.moves?.gateFor(wanted, this.nodeId, leader.highWatermark);
-    const followed: Followed = { wanted, leader, gate, unwatch: undefined, isServed: false };
+    const followed: Followed = {
+      wanted,
+      leader,
+      gate,
+      unwatch: undefined,
+      isBehind: false,
+      isServed: false,
+    };
     followed.unwatch = leader?.watch(() => this.#changed(followed));
     this.#followed.set(wanted, followed);
     return followed;
@@ -257,15 +292,12 @@ export class ReplicaSession implements FollowerSession {
     if (leader === undefined || followed.isServed) {
       return;
     }
+    followed.isBehind = leader.log.writtenOffset > wanted.fetchOffset;
     if (followed.gate?.holds(wanted.fetchOffset, () => this.#changed(followed)) && !leader.isOver) {
       return;
     }
-    const { writtenOffset, logStartOffset } = leader.log;
-    if (
-      leader.isOver ||
-      writtenOffset > wanted.fetchOffset ||
-      logStartOffset > wanted.fetchOffset
-    ) {
+    if (leader.isOver || followed.isBehind || leader.log.logStartOffset > wanted.fetchOffset) {
+      this.#stale.delete(followed);
       this.#due.add(followed);
       this.endWait();
     } else {
@@ -298,21 +330,32 @@ export class ReplicaSession implements FollowerSession {
       });
       return slice instanceof Promise
         ? slice.then(
-            (fromDisk) => this.#serve(followed, marks, fromDisk),
+            (fromDisk) => this.#serve(followed, marks, fromDisk, isFirst),
             (error: unknown) => this.#refuse(marks, refusalFor(error)),
           )
-        : this.#serve(followed, marks, slice);
+        : this.#serve(followed, marks, slice, isFirst);
     } catch (error) {
       return this.#refuse(marks, refusalFor(error));
     }
   }
 
-  #serve(followed: Followed, marks: Marks, slice: LogSlice): Read {
+  #serve(followed: Followed, marks: Marks, slice: LogSlice, isFirst: boolean): Read {
+    if (slice.sizeBytes === 0) {
+      slice.release?.();
+      return isFirst ? this.#foundNothing(followed, marks) : "too large";
+    }
+    this.#due.delete(followed);
     this.#stale.delete(followed);
-    followed.isServed = slice.sizeBytes > 0;
+    followed.isServed = true;
     followed.gate?.passed(slice.sizeBytes, marks.highWatermark);
     marks.recordsLength = slice.sizeBytes;
     return { answer: marks, slice };
+  }
+
+  /** Not even a read without a size limit found a batch. The follower asks again after a pause. */
+  #foundNothing({ wanted }: Followed, marks: Marks): Read {
+    const message = `the leader could read no batch at offset ${wanted.fetchOffset}`;
+    return this.#refuse(marks, refusal("KAFKA_STORAGE_ERROR", message));
   }
 
   #refuse(marks: Marks, problem: Partial<Answer>): Read {

@@ -20,6 +20,11 @@ export class MoveGate {
     this.#isMoving = isMoving;
   }
 
+  /** Whether a transfer waits for its turn. */
+  get isHolding(): boolean {
+    return this.#state === "waiting";
+  }
+
   /** Returns whether the transfer from `offset` has to wait for a call of `resume`. */
   holds(offset: Offset, resume: () => void): boolean {
     if (this.#state !== "open" && !this.#isMoving()) {
@@ -29,7 +34,7 @@ export class MoveGate {
     if (this.#state === "idle" && offset < this.#goalOffset) {
       this.#state = this.#bandwidth.takeTurn(this.#onTurn) ? "has turn" : "waiting";
     }
-    return this.#state === "waiting";
+    return this.isHolding;
   }
 
   /** Counts a response. One with an error has the high watermark -1. */

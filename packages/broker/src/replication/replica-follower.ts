@@ -167,7 +167,7 @@ export class ReplicaFollower {
       }
       case "go on":
         this.#heard(answer);
-        this.isKeepingUp = true;
+        this.isKeepingUp ||= log.logEndOffset >= answer.highWatermark;
         return "wait";
     }
   }
@@ -207,8 +207,9 @@ export class ReplicaFollower {
     if (!outcome.ok) {
       return { refusal: new MillraceError(outcome.error, outcome.message) };
     }
-    // With more to come the leader would have filled the response.
-    this.isKeepingUp ||= records.length < FETCH_BYTES_MAX / 2;
+    // A short response alone proves nothing, because the next batch may not have fitted.
+    this.isKeepingUp ||=
+      records.length < FETCH_BYTES_MAX / 2 && log.logEndOffset >= answer.highWatermark;
     return "ask";
   }
 

@@ -12,6 +12,7 @@ import { MoveLimits } from "./move-limits.js";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica-fetcher.js";
 import { type LocalStart, ReplicaFollower } from "./replica-follower.js";
 import { ReplicaLeader } from "./replica-leader.js";
+import { WatermarkMonitor } from "./watermark-monitor.js";
 
 export interface ReplicationOptions {
   readonly runtime: Pick<ServerRuntime, "clock" | "compute" | "random" | "logger" | "stalls">;
@@ -28,6 +29,7 @@ export class Replication {
   readonly #options: ReplicationOptions;
   readonly #logger: Logger;
   readonly #isrChanges: IsrChanges;
+  readonly #watermarks: WatermarkMonitor;
   readonly #fetchers = new Map<string, ReplicaFetcher>();
   readonly #followers = new Set<ReplicaFollower>();
   #timer: Timer | undefined;
@@ -45,6 +47,7 @@ export class Replication {
       stalls,
       logger: this.#logger,
     });
+    this.#watermarks = new WatermarkMonitor({ clock, stalls });
   }
 
   get nodeId(): NodeId {
@@ -73,10 +76,14 @@ export class Replication {
       partition,
       highWatermark,
       minInsyncReplicas: minInsyncReplicas(controller.image, partition),
-      onMoved,
+      onMoved: () => {
+        this.#watermarks.moved(log);
+        onMoved();
+      },
       onIsrDue: (due) => this.#isrChanges.consider(due),
     });
     this.#isrChanges.add(leader);
+    this.#watermarks.add(leader);
     return leader;
   }
 
@@ -87,6 +94,7 @@ export class Replication {
 
   stopLeading(leader: ReplicaLeader): void {
     this.#isrChanges.remove(leader);
+    this.#watermarks.remove(leader);
     leader.end();
   }
 
@@ -121,6 +129,7 @@ export class Replication {
   close(): void {
     this.#timer?.cancel();
     this.#isrChanges.close();
+    this.#watermarks.close();
     for (const follower of [...this.#followers]) {
       this.stopFollowing(follower);
     }
