@@ -9,9 +9,9 @@ import {
   type TimestampMs,
   type TopicPartition,
 } from "@millrace/protocol";
+import { countsFor, type RecordReader, readers } from "@millrace/protocol/internal";
 import { ConsumerRecord } from "./consumer-record.js";
 import type { Expiry } from "./expiry.js";
-import { isSkippedReplay, type OwnReplays } from "./replay-target.js";
 
 /** Records that cannot be read: from `offset` to the end of their batch. */
 export interface CorruptRange extends TopicPartition {
@@ -23,7 +23,11 @@ export interface CorruptRange extends TopicPartition {
 export type OnCorrupt = (range: CorruptRange, cause: unknown) => void;
 
 /** The records that a batch leaves out. */
-export interface RecordFilter extends OwnReplays {
+export interface RecordFilter {
+  /** Default: a reader of all that is stored. */
+  readonly reader?: RecordReader | undefined;
+  /** Hears of each replay that a group leaves out because it has had it. */
+  readonly onOwnSkipped?: ((topic: string, offset: number) => void) | undefined;
   /** Undefined: expired records are handed out. */
   readonly expiry?: Expiry | undefined;
 }
@@ -111,7 +115,7 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
   readonly #batch: ConsumerBatch;
   readonly #walker: RecordWalker;
   readonly #onCorrupt: OnCorrupt;
-  readonly #replays: OwnReplays;
+  readonly #filter: RecordFilter;
   readonly #expiry: Expiry | undefined;
   #isSkipped = false;
 
@@ -124,7 +128,7 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
     this.#batch = batch;
     this.#walker = walker;
     this.#onCorrupt = onCorrupt;
-    this.#replays = filter;
+    this.#filter = filter;
     this.#expiry = filter.expiry;
   }
 
@@ -140,10 +144,7 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
         if (!walker.next() || walker.offset > batch.lastOffset) {
           break;
         }
-        if (
-          walker.offset >= batch.firstOffset &&
-          !isSkippedReplay(walker, batch.topic, this.#replays)
-        ) {
+        if (walker.offset >= batch.firstOffset && this.#counts(walker)) {
           const record = new ConsumerRecord(batch, walker);
           if (this.#expiry?.hasExpired(record) !== true) {
             return { done: false, value: record };
@@ -156,6 +157,18 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
       }
     }
     return { done: true, value: undefined };
+  }
+
+  #counts(record: RecordWalker): boolean {
+    const { onOwnSkipped, reader = readers.log } = this.#filter;
+    const { topic } = this.#batch;
+    if (countsFor(reader, record, topic)) {
+      return true;
+    }
+    if (reader.kind === "group" && countsFor({ ...reader, replaysFrom: 0 }, record, topic)) {
+      onOwnSkipped?.(topic, record.offset);
+    }
+    return false;
   }
 
   #rangeOf(error: unknown): CorruptRange {

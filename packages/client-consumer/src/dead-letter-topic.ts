@@ -4,13 +4,13 @@
 import type { ClusterClient } from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import { type Offset, RecordBatchBuilder } from "@millrace/protocol";
+import { replaySealHeader, replayTargetHeader } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Span, Spans } from "./dead-letter-marks.js";
 import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
 import { findRepeats, type Repeats } from "./dead-letter-repeats.js";
 import { type Entry, type FailedRecord, LetterSource, storyOf } from "./dead-letter-source.js";
 import { type DeadLetter, originalHeaders } from "./processing/dead-letters.js";
-import { replaySealHeader, replayTargetHeader } from "./replay-target.js";
 
 export type { FailedRecord };
 

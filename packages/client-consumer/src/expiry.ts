@@ -6,10 +6,9 @@ import {
   type TimestampMs,
   type TopicPartition,
 } from "@millrace/protocol";
-import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER, mayHaveHeader } from "@millrace/protocol/internal";
 import { type Clock, createTextDecoder } from "@millrace/runtime";
 import { ExpiryReports, type ReportingClient } from "./expiry-reports.js";
-import { mayHaveOwnHeader } from "./replay-target.js";
 
 /** A record that the consumer skipped, or sent to its dead-letter topic, because it had expired. */
 export interface ExpiredRecord extends TopicPartition {
@@ -30,7 +29,7 @@ export function expiryIn(
   end: number,
   offset: Offset,
 ): TimestampMs | undefined {
-  if (!mayHaveOwnHeader(bytes, start, end)) {
+  if (!mayHaveHeader(EXPIRY_HEADER, bytes, start, end)) {
     return undefined;
   }
   const headers = readRecordHeaders({ bytes, start, end, offset });

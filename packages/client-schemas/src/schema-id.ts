@@ -3,6 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import type { RecordHeader } from "@millrace/protocol";
+import { schemaIdHeaders } from "@millrace/protocol/internal";
 import { ByteReader } from "./encoding/byte-reader.js";
 import { ByteWriter } from "./encoding/byte-writer.js";
 import { DataError } from "./encoding/data-error.js";
@@ -23,8 +24,7 @@ const GUID_BYTES = 17;
 /** As the length of a path, this byte would mean a message that is nested four deep. */
 const SMALLEST_TAG = 8;
 
-export const idHeaderName = (part: RecordPart): string =>
-  part === "key" ? "__key_schema_id" : "__value_schema_id";
+export const idHeaderName = (part: RecordPart): string => schemaIdHeaders[part];
 
 /** The id that a key or a value carries. */
 export interface SchemaId {

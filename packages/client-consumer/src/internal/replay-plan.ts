@@ -3,10 +3,10 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import { isMillraceError, type NodeId } from "@millrace/protocol";
+import { REPLAY_SEAL_HEADER } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { FailedRecord } from "../dead-letter-source.js";
 import { originalOf } from "../dead-letter-topic.js";
-import { REPLAY_SEAL_HEADER } from "../replay-target.js";
 import { findGenuine, findOutdated, mayWritersRepeat, type Source } from "./replay-evidence.js";
 import { unprovenSource } from "./replay-sources.js";
 

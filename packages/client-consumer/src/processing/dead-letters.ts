@@ -3,10 +3,16 @@
 
 import { describeCauses, describeError } from "@millrace/client-core/internal";
 import { MillraceError, type RecordHeader } from "@millrace/protocol";
-import { EXPIRY_HEADER, headersOfCopy } from "@millrace/protocol/internal";
+import {
+  deadLetterHeaders,
+  EXPIRY_HEADER,
+  headersOfCopy,
+  REPLAY_ID_HEADER,
+  REPLAY_SEAL_HEADER,
+  REPLAY_TARGET_HEADER,
+} from "@millrace/protocol/internal";
 import { createTextEncoder } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
-import { REPLAY_SEAL_HEADER, REPLAY_TARGET_HEADER } from "../replay-target.js";
 import type { ResultsOutlet, TransactionalReader } from "./results-outlet.js";
 
 /** A record for a dead-letter topic. */
@@ -39,30 +45,11 @@ const cannotWrite = (): Promise<never> =>
 /** The dead-letter producer of a consumer that was given none. */
 export const noOutlet = { prepare: cannotWrite, send: cannotWrite, results: cannotWrite };
 
-/** Headers of a dead letter. All values are text. */
-export const deadLetterHeaders = {
-  topic: "__dlq.errors.topic",
-  partition: "__dlq.errors.partition",
-  offset: "__dlq.errors.offset",
-  /** The consumer group; absent without one. */
-  group: "__dlq.errors.group",
-  /** How often the record was tried. */
-  attempts: "__dlq.errors.delivery.count",
-  /** The error of the last attempt. */
-  message: "__dlq.errors.message",
-  /** The stack of that error, with its causes; absent if it has none. */
-  stack: "__dlq.errors.stack",
-  /** Milliseconds since 1970. */
-  failedAt: "__dlq.errors.timestamp",
-  /**
-   * That of the record. A dead letter has a new one: its topic's retention begins when it is
-   * written.
-   */
-  recordTimestamp: "__dlq.record.timestamp",
-} as const;
+export { deadLetterHeaders };
 
 const addedHeaders = new Set<string>([
   ...Object.values(deadLetterHeaders),
+  REPLAY_ID_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
   EXPIRY_HEADER,

@@ -13,11 +13,10 @@ import {
   type ResponseOf,
   readBatch,
 } from "@millrace/protocol";
-import { LASTING_PRODUCER_EPOCH, queueActions } from "@millrace/protocol/internal";
+import { countsFor, LASTING_PRODUCER_EPOCH, queueActions } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
-import { isForOtherGroup } from "../replay-target.js";
 import { QueueIsolation } from "./queue-isolation.js";
 import { groupBy, type QueueLink } from "./queue-link.js";
 import type { QueueLocks } from "./queue-locks.js";
@@ -389,7 +388,9 @@ export class QueueFetcher {
           logger,
         };
         const job = new Job(walker, delivery);
-        if (isForOtherGroup(walker, assignedPartition.topic, config.groupId)) {
+        if (
+          !countsFor({ kind: "group", groupId: config.groupId }, walker, assignedPartition.topic)
+        ) {
           job.settle(queueActions.accept);
         } else {
           this.#begin(job);

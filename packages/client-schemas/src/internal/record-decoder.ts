@@ -2,6 +2,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import { isMillraceError, type RecordHeader, reasonOf } from "@millrace/protocol";
+import { deadLetterHeaders } from "@millrace/protocol/internal";
 import { type Clock, createTextDecoder } from "@millrace/runtime";
 import { DataError } from "../encoding/data-error.js";
 import type { SchemaType } from "../schema.js";
@@ -34,7 +35,7 @@ function idOf(record: StoredRecord, part: RecordPart): SchemaId | undefined {
 }
 
 /** The header of a dead letter that names the topic whose schemas its data has. */
-const ORIGIN_HEADER = "__dlq.errors.topic";
+const ORIGIN_HEADER = deadLetterHeaders.topic;
 const decoder = createTextDecoder();
 
 export function subjectOf({ headers, topic }: StoredRecord, part: RecordPart): string {

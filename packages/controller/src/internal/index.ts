@@ -118,6 +118,7 @@ export {
   blankEntry,
   DELETED_ENTRIES_MAX,
   deletedMirroredTopics,
+  isTopicReplaced,
   type Mirror,
   type MirroredTopic,
   mirroredTopics,

@@ -200,6 +200,10 @@ export function readOnlyReason(image: MetadataImage, topicId: TopicId): string |
     : `topic ${name} is a read-only mirror; write to its source, or promote it: ${pasteable`millrace mirrors promote ${entry.mirror}`}`;
 }
 
+/** Returns whether a switch-over has moved the topic to another cluster, which may have newer records. */
+export const isTopicReplaced = (image: MetadataImage, topicId: TopicId): boolean =>
+  mirroredTopics(image).get(topicId)?.phase === "blocked";
+
 /** Returns whether the cluster's own transactions may still end in the topic. */
 export function takesMarkers(image: MetadataImage, topicId: TopicId): boolean {
   const phase = mirroredTopics(image).get(topicId)?.phase ?? "writable";

@@ -20,14 +20,35 @@ export {
   type FirstRecord,
 } from "../duplicates.js";
 export { checkRequestSliced, encodeResponseSliced, readRequestSliced } from "../frame.js";
+export {
+  APPEND_ID_HEADER,
+  deadLetterHeaders,
+  EXPIRY_HEADER,
+  JOB_ERROR_HEADER,
+  JOB_RECORD_HEADER,
+  JOB_TOKEN_HEADER,
+  LETTER_OFFSET_HEADER,
+  LETTER_STORE_HEADER,
+  MAX_DELAY_HEADER,
+  mayHaveHeader,
+  PLACED_BY_KEY_HEADER,
+  RECORD_COPY_HEADER,
+  RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
+  REPLAY_ID_HEADER,
+  REPLAY_SEAL_HEADER,
+  REPLAY_TARGET_HEADER,
+  SCHEDULE_ID_HEADER,
+  SCHEDULE_TIME_HEADER,
+  schemaIdHeaders,
+  TTL_HEADER,
+} from "../marks/control-headers.js";
+export { countsFor, type RecordReader, readers } from "../marks/counts-for.js";
 export { DEAD_LETTER_MARKS_PREFIX, deadLetterMarksGroup } from "../marks/dead-letter-marks.js";
 export { formatIdMark, type IdMark, parseIdMark } from "../marks/id-mark.js";
 export {
   asJobToken,
   delayedJobId,
-  JOB_ERROR_HEADER,
-  JOB_RECORD_HEADER,
-  JOB_TOKEN_HEADER,
   type JobRecord,
   jobIdAt,
   parseDelayedJobId,
@@ -36,7 +57,6 @@ export {
 } from "../marks/job-id.js";
 export {
   ANY_VERSION,
-  APPEND_ID_HEADER,
   expectationProblem,
   keyLimits,
   keyName,
@@ -50,26 +70,11 @@ export {
   BATCH_RECORD_IDS_MAX,
   contentChecksum,
   headersOfCopy,
-  RECORD_COPY_HEADER,
   RECORD_ID_BYTES_MAX,
-  RECORD_ID_HEADER,
-  RECORD_MARK_HEADER,
   recordIdProblem,
   withoutRecordId,
 } from "../marks/record-id.js";
-export {
-  isHiddenReplay,
-  isReplayForOthers,
-  isSealed,
-  mayHaveOwnHeader,
-  mayRepeatOldValue,
-  REPLAY_SEAL_HEADER,
-  REPLAY_TARGET_HEADER,
-  replayGroupIn,
-  replayGroupOf,
-  replaySealHeader,
-  replayTargetHeader,
-} from "../marks/replay-target.js";
+export { replayGroupIn, replaySealHeader, replayTargetHeader } from "../marks/replay-target.js";
 export {
   type CopyOrigin,
   copyKey,
@@ -93,6 +98,7 @@ export {
 export { GROUP_ID_LENGTH_MAX, type QueuePage } from "../messages/groups.js";
 export { branchKind, topicHistory } from "../messages/history.js";
 export { JOB_WAITS_MAX, READ_JOBS_MAX, WATCHED_JOBS_MAX } from "../messages/jobs.js";
+export { REPLACED_NOTE } from "../messages/keys.js";
 export { scheduleEnd, sourceCutPosition } from "../messages/mirror-cuts.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
@@ -137,7 +143,6 @@ export {
 export {
   appendName,
   keyedRecordNames,
-  LETTER_OFFSET_HEADER,
   nameKinds,
   type RecordNameCollector,
   recordNames,
@@ -151,9 +156,7 @@ export {
   labelOf,
   RECURRENCE_LENGTH_MAX,
   type Recurrence,
-  SCHEDULE_ID_HEADER,
   SCHEDULE_INTERVAL_MS_MIN,
-  SCHEDULE_TIME_HEADER,
   SKIPPED_PERIODS_MAX,
 } from "../stored/envelope-label.js";
 export { FIRST_FAILURE_PAGE, isFailurePage, withoutFailurePages } from "../stored/failure-pages.js";
@@ -164,13 +167,9 @@ export {
   dueTimeOf,
   ENVELOPE_KEY_BYTES,
   type Envelope,
-  EXPIRY_HEADER,
   encodeEnvelope,
   LASTING_PRODUCER_EPOCH,
-  MAX_DELAY_HEADER,
-  PLACED_BY_KEY_HEADER,
   SCHEDULED_TOPIC,
-  TTL_HEADER,
 } from "../stored/scheduled-record.js";
 export {
   decodePiece,

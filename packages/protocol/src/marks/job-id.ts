@@ -12,13 +12,6 @@ import { murmur2 } from "../bytes/murmur2.js";
 import type { Offset, TimestampMs } from "../ids.js";
 import type { ScheduleId } from "./schedule-id.js";
 
-/** Holds the id of a delayed job. The name is as long as that of a record id's header. */
-export const JOB_TOKEN_HEADER = "__job.token";
-/** The header of a result that names its job's record, in the form of `jobIdAt`. */
-export const JOB_RECORD_HEADER = "__job.record";
-/** Marks a record in a topic of results as the note of a failure, and holds the error's text. */
-export const JOB_ERROR_HEADER = "__job.error";
-
 /** The record of a job. With the timestamp, it is the same record in every copy of the topic. */
 export interface JobRecord {
   readonly topic: string;

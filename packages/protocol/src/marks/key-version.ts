@@ -14,8 +14,6 @@ import type { RecordWalker } from "../record-batch/record-walker.js";
 export const NO_VERSION = "none";
 /** The expectation that every version meets. */
 export const ANY_VERSION = "any";
-/** The header in which the last record of an append has the append's id. */
-export const APPEND_ID_HEADER = "__append.id";
 
 export const keyLimits = {
   keyBytes: 4_096,

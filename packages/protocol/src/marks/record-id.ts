@@ -2,19 +2,12 @@
 
 import { createTextEncoder } from "@millrace/runtime";
 import { murmur2 } from "../bytes/murmur2.js";
+import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "./control-headers.js";
 
-export const RECORD_ID_HEADER = "__record.id";
 /** The longest record id, in bytes of UTF-8. */
 export const RECORD_ID_BYTES_MAX = 256;
 /** The most record ids in one batch. */
 export const BATCH_RECORD_IDS_MAX = 100_000;
-/** Marks a record that has inherited its id from another record. It is never deduplicated. */
-export const RECORD_COPY_HEADER = "__record.copy";
-/**
- * Holds the mark of an id that the SDK or HTTP has stored. The name is as long as that of a copy's
- * header, so the broker can turn one into the other in place.
- */
-export const RECORD_MARK_HEADER = "__record.mark";
 
 const idHeaders = new Set([RECORD_ID_HEADER, RECORD_COPY_HEADER, RECORD_MARK_HEADER]);
 

@@ -60,8 +60,11 @@ export const readKeyResponse = withOptional(
     lastEpoch: int32,
     /** With `isLatest`: the key can have had a later record, which the log has lost. */
     mayBeOutdated: sparse<boolean | undefined>(boolean, undefined),
+    /** A switch-over has moved the topic to another cluster, which may have newer records. */
+    isReplaced: sparse<boolean | undefined>(boolean, undefined),
   }),
   "mayBeOutdated",
+  "isReplaced",
 );
 
 export const appendKeysRequest = map({
@@ -141,7 +144,7 @@ export const fetchKeysRequest = map({
       id: count,
       topicId,
       partition: count,
-      /** The place of its key in `keys`; -1: all of them. */
+      /** The place of its key in `keys`; -1: all of them, including their replays for one group. */
       keyIndex: int32,
       fetchOffset: safeInteger,
       /** The leader epoch of the record before `fetchOffset`; -1: unchecked. */
@@ -154,6 +157,8 @@ export const fetchKeysRequest = map({
   /** The ids of kept reads to end. */
   forgotten: array(count),
 });
+
+export const REPLACED_NOTE = "replaced";
 
 export const fetchKeysResponse = map({
   /** In the order of their bytes in `records`. */
@@ -170,6 +175,7 @@ export const fetchKeysResponse = map({
       isDiverging: boolean,
       highWatermark: safeInteger,
       logStartOffset: safeInteger,
+      /** Without an error: "replaced" if a switch-over has moved the topic to another cluster. */
       errorMessage,
     }),
   ),

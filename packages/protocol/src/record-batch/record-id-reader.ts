@@ -1,9 +1,13 @@
 // Finds the record id and its mark among a record's encoded headers, without decoding the other headers.
 
 import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
+import {
+  JOB_TOKEN_HEADER,
+  RECORD_COPY_HEADER,
+  RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
+} from "../marks/control-headers.js";
 import { type IdMark, parseIdMark } from "../marks/id-mark.js";
-import { JOB_TOKEN_HEADER } from "../marks/job-id.js";
-import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../marks/record-id.js";
 import { VarintReader } from "./varint.js";
 
 const idKey = createTextEncoder().encode(RECORD_ID_HEADER);

@@ -2,15 +2,17 @@
 
 import { createTextEncoder } from "@millrace/runtime";
 import { joined } from "../bytes/joined.js";
-import { JOB_TOKEN_HEADER } from "../marks/job-id.js";
-import { APPEND_ID_HEADER } from "../marks/key-version.js";
-import { RECORD_COPY_HEADER, RECORD_ID_HEADER, RECORD_MARK_HEADER } from "../marks/record-id.js";
+import {
+  APPEND_ID_HEADER,
+  JOB_TOKEN_HEADER,
+  LETTER_OFFSET_HEADER,
+  RECORD_COPY_HEADER,
+  RECORD_ID_HEADER,
+  RECORD_MARK_HEADER,
+} from "../marks/control-headers.js";
 import { type EncodedHeaders, isBehind, readIdMark, skipField } from "./record-id-reader.js";
 import type { RecordWalker } from "./record-walker.js";
 import { VarintReader } from "./varint.js";
-
-/** The header in which a dead letter has the offset of the record that failed. */
-export const LETTER_OFFSET_HEADER = "__dlq.errors.offset";
 
 /** Index files store these numbers. */
 export const nameKinds = {

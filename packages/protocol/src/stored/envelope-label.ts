@@ -15,10 +15,6 @@ import {
   withOptional,
 } from "../schema.js";
 
-/** The header with the id of the schedule that a record is a run of. */
-export const SCHEDULE_ID_HEADER = "__schedule.id";
-/** The header with the time at which a run was due, as decimal milliseconds since 1970. */
-export const SCHEDULE_TIME_HEADER = "__schedule.at";
 export const SCHEDULE_INTERVAL_MS_MIN = 100;
 /** The longest cron expression or name of a time zone. */
 export const RECURRENCE_LENGTH_MAX = 256;

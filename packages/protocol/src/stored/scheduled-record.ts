@@ -104,21 +104,6 @@ export const dueTimeOf = (
   appendedAtMs: TimestampMs,
 ): TimestampMs => (isDelay ? appendedAtMs + timeMs : timeMs);
 
-/** The header that holds a record's expiry, as decimal milliseconds since 1970. */
-export const EXPIRY_HEADER = "__expires.at";
-
-/**
- * The header of an envelope whose partition follows from its key or id. The broker places such a
- * record again if its topic gets partitions, and removes the header at the delivery.
- */
-export const PLACED_BY_KEY_HEADER = "__placed.by.key";
-
-/** The header of an envelope with its record's `ttlMs`, in decimal. The delivery turns it into the expiry. */
-export const TTL_HEADER = "__expires.after";
-
-/** The header of a replacement with its debounce's longest wait, in decimal milliseconds. The delivery removes it. */
-export const MAX_DELAY_HEADER = "__delay.max";
-
 /**
  * A producer that writes records under this epoch never expires by time. The broker delivers
  * delayed records with it, so that neither a long outage nor a jumping clock hides a repeated

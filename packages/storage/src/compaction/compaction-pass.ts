@@ -11,7 +11,7 @@ import {
   RecordWalker,
   rebaseTimestamps,
 } from "@millrace/protocol";
-import { isPlaceholder, mayRepeatOldValue } from "@millrace/protocol/internal";
+import { countsFor, isPlaceholder, readers } from "@millrace/protocol/internal";
 import type { LogWriter } from "../append/log-writer.js";
 import { CHUNK_BYTES } from "../files/files.js";
 import { isCompacted } from "../log-config.js";
@@ -170,7 +170,8 @@ export class CompactionPass {
     for (let count = 1; record.next(); count++) {
       const { offset } = record;
       // A replay for one group repeats an old value, which must not replace the key's newest one.
-      const isValue = record.keyLength >= 0 && !mayRepeatOldValue(record, this.#log.id.topic);
+      const isValue =
+        record.keyLength >= 0 && countsFor(readers.compaction, record, this.#log.id.topic);
       if (isValue && offset >= firstDirtyOffset && offset < endOffset) {
         key.start = record.keyStart;
         key.length = record.keyLength;

@@ -10,6 +10,7 @@ import {
 import { Backoff } from "@millrace/client-core";
 import { describeError } from "@millrace/client-core/internal";
 import type { TakenRecord } from "@millrace/client-producer/internal";
+import { LETTER_STORE_HEADER } from "@millrace/protocol/internal";
 import type { ClientRuntime, Clock } from "@millrace/runtime";
 import { type ConsumerRecord, deadLetterHeaders } from "millrace";
 import { FatalError } from "../state/fatal-error.js";
@@ -46,9 +47,6 @@ export interface OperatorFailure {
 }
 
 export type FailureListener = (failure: OperatorFailure) => void;
-
-/** The header that names the store in the dead letter of a window or a timer. */
-const STORE_HEADER = "__dlq.errors.store";
 
 /** Operators make no requests, so these codes are about the task's own input, state or output. */
 function isUnfit(error: unknown): boolean {
@@ -138,7 +136,7 @@ export class Failures {
     }
     const stack = letterStack(error);
     const headers = [
-      { key: STORE_HEADER, value: subject.store },
+      { key: LETTER_STORE_HEADER, value: subject.store },
       { key: deadLetterHeaders.group, value: group },
       { key: deadLetterHeaders.attempts, value: String(attempts) },
       { key: deadLetterHeaders.message, value: describeError(error, 1_000) },

@@ -9,7 +9,7 @@ import {
   MillraceError,
   RecordWalker,
 } from "@millrace/protocol";
-import { isHiddenReplay } from "@millrace/protocol/internal";
+import { countsFor, readers } from "@millrace/protocol/internal";
 import { inChunks } from "./chunks.js";
 import { ConfirmedEnds } from "./confirmed-ends.js";
 import type { Position } from "./cursor.js";
@@ -222,7 +222,7 @@ export class SharedReads {
           if (isFull()) {
             return { records, next, isAtEnd: false };
           }
-          if (record.offset >= from.offset && !isHiddenReplay(record, topic)) {
+          if (record.offset >= from.offset && countsFor(readers.history, record, topic)) {
             const line = this.#line(record, { topicId, at: next, encoding });
             next = { partition, offset: record.offset + 1, epoch };
             records.push({ ...line, next });

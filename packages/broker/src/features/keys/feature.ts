@@ -4,6 +4,7 @@ import { type FeatureContext, type RunningFeature, withServices } from "../featu
 import { KeyFeeds } from "./live/key-feeds.js";
 import { KeySessions } from "./live/key-sessions.js";
 import { KeyFigures } from "./log/key-target.js";
+import { TransactionWaits } from "./log/key-waits.js";
 import * as operations from "./operations.js";
 import { PlacementChecks } from "./placement-check.js";
 
@@ -15,7 +16,8 @@ export function keys(broker: FeatureContext): RunningFeature<keyof typeof operat
   const keySessions = new KeySessions({ ...broker, feeds, keyFigures });
   const checks = new PlacementChecks(broker);
   const unsubscribe = broker.controller.subscribe(() => checks.review());
-  const bound = withServices({ ...broker, keyFigures, keySessions }, operations);
+  const transactionWaits = new TransactionWaits(broker);
+  const bound = withServices({ ...broker, keyFigures, keySessions, transactionWaits }, operations);
   const maintain = (): void => {
     feeds.maintain();
     checks.review();

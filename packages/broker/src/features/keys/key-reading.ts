@@ -18,7 +18,7 @@ import {
 import type { Answer } from "../../handlers/base/handler.js";
 import { assertOpen, type Caller } from "../../requests/caller.js";
 import { Slots } from "../../util/slots.js";
-import { type BatchFacts, KeyRecords, KeySet } from "./log/key-records.js";
+import { type BatchFacts, eventsIn, KeyRecords, KeySet } from "./log/key-records.js";
 import { KeySearch } from "./log/key-search.js";
 import type { KeyTarget } from "./log/key-target.js";
 import { type LedLog, type OpenTransactions, PATIENCE_MS } from "./log/led-log.js";
@@ -66,7 +66,9 @@ export async function readCommitted(
     if (attempt !== undefined && "body" in attempt) {
       return attempt;
     }
-    await (attempt === undefined ? log.nextTurn() : log.whenEnded(attempt.header, PATIENCE_MS));
+    await (attempt === undefined
+      ? log.nextTurn()
+      : target.waits.whenEnded(log, attempt.header, PATIENCE_MS));
   }
 }
 
@@ -74,6 +76,7 @@ export async function readCommitted(
 class KeyReading {
   readonly #log: LedLog;
   readonly #origin: string;
+  readonly #isReplaced: boolean;
   readonly #search: KeySearch;
   /** The high watermark when the request began. Later transactions do not delay it. */
   readonly #firstEnd: Offset;
@@ -83,9 +86,10 @@ class KeyReading {
   #count = 0;
   #bytes = 0;
 
-  constructor({ log, origin }: KeyTarget, key: Uint8Array, firstEnd: Offset) {
+  constructor({ log, origin, replacement }: KeyTarget, key: Uint8Array, firstEnd: Offset) {
     this.#log = log;
     this.#origin = origin;
+    this.#isReplaced = replacement !== undefined;
     this.#search = new KeySearch(log, new KeySet([key]));
     this.#firstEnd = firstEnd;
     this.#view = { end: log.partition.highWatermark, open: new Map(log.openTransactions) };
@@ -101,12 +105,11 @@ class KeyReading {
   }
 
   async latest(): Promise<Attempt> {
-    const isLater = (batch: BatchFacts): boolean =>
-      this.#isOpen(batch) && batch.header.baseOffset >= this.#firstEnd;
-    const head = await this.#search.last(this.#view.end, isLater);
-    if (head !== undefined && this.#isOpen(head.batch)) {
-      return head.batch;
+    const open = await this.#search.firstOpen(this.#view.end, this.#view.open);
+    if (open !== undefined && open.header.baseOffset < this.#firstEnd) {
+      return open;
     }
+    const head = await this.#search.last(open?.header.baseOffset ?? this.#view.end);
     if (head !== undefined) {
       this.#found.push(new KeyRecords(head.batch, [head.record]));
     }
@@ -126,7 +129,7 @@ class KeyReading {
         return this.#answer({ hasMore: false, nextOffset: next }, start);
       }
       const { found, nextOffset } = await this.#search.step(next, this.#view.end);
-      const outcome = this.#takeAll(found, limit);
+      const outcome = this.#takeAll(eventsIn(found, this.#log.partition.topic), limit);
       if (outcome !== undefined) {
         return "header" in outcome ? outcome : this.#answer(outcome, start);
       }
@@ -188,6 +191,11 @@ class KeyReading {
         return { from: offset + 1, version: after };
       }
     }
+    if (this.#isReplaced) {
+      const message =
+        "this cluster does not have that version of the key, and the topic's mirror in another cluster took over. Read the key there";
+      throw new MillraceError("VERSION_LOST", message);
+    }
     throw lost(
       "the log has lost its record by a restore, a forced promotion or an unclean election, or a mirror has not copied it yet",
     );
@@ -219,6 +227,7 @@ class KeyReading {
       mayBeDeleted: start.from < partition.logStartOffset,
       mayBeCompacted,
       mayBeOutdated,
+      isReplaced: this.#isReplaced || undefined,
       nextOffset,
       lastEpoch: partition.wholeLog.epochAt(nextOffset - 1),
     };

@@ -10,7 +10,7 @@ import {
 } from "@millrace/protocol";
 import {
   asJobToken,
-  isReplayForOthers,
+  countsFor,
   JOB_PREVIEW_BYTES,
   JOB_TOKEN_HEADER,
   jobStates,
@@ -228,7 +228,7 @@ async function searchJobs(
   const nextOffset = await visitNamed(broker, query, (record) => {
     const status = statusOf(record, view);
     const isWanted = status !== undefined && (withFinished || status.state < DONE);
-    if (isWanted && !isReplayForOthers(record.headers, partition.topic, groupId)) {
+    if (isWanted && countsFor({ kind: "group", groupId }, record, partition.topic)) {
       jobs.push(jobOf(record, status));
     }
     return jobs.length === limit;

@@ -1,10 +1,12 @@
 // Schema ids in Confluent's wire format: the byte 0 and an int32, or the byte 1 and a GUID. An id
 // stands in a header, or else in front of its key or value.
 
+import { schemaIdHeaders } from "@millrace/protocol/internal";
+
 /** A number, or the 32 hexadecimal digits of a GUID. */
 export type SchemaId = number | string;
 
-export const idHeaders = { key: "__key_schema_id", value: "__value_schema_id" } as const;
+export const idHeaders = schemaIdHeaders;
 
 const hexDigits = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 

@@ -89,10 +89,11 @@ const mayMatchAgain = ({ expect, isRepeat }: SentAppend): boolean =>
 
 async function decide(
   { asker, broker }: AppendMeans,
-  { log, origin }: KeyTarget,
+  target: KeyTarget,
   append: SentAppend,
   verdict: Verdict,
 ): Promise<AppendResult | "store" | "check again"> {
+  const { log, origin } = target;
   const { appendId, isNamed, isRepeat, key } = append;
   if (verdict === "changed") {
     return "check again";
@@ -116,7 +117,7 @@ async function decide(
     throw new MillraceError("APPEND_OUTCOME_UNKNOWN", message);
   }
   if (verdict === "mismatch") {
-    throw conflictError(topic, append);
+    throw conflictError(target, append);
   }
   return "store";
 }

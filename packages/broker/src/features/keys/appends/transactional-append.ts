@@ -142,7 +142,7 @@ async function checkAll(
     if (verdict === "mismatch") {
       await confirmLeader(broker, target.log);
       broker.keyFigures.appends.conflict += 1;
-      throw conflictError(target.log.partition.topic, expectation);
+      throw conflictError(target, expectation);
     }
   }
   return true;

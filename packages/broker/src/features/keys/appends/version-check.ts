@@ -4,14 +4,17 @@
 import { type BatchHeader, MillraceError, type Offset } from "@millrace/protocol";
 import {
   ANY_VERSION,
+  countsFor,
   NO_VERSION,
   parseVersion,
+  readers,
   versionOfRecord,
 } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import { type BatchFacts, KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";
+import type { LedLog } from "../log/led-log.js";
 
 const SHOWN_KEY_BYTES = 100;
 
@@ -59,18 +62,23 @@ async function compare(
   asker: Asker,
   before: Offset,
 ): Promise<Verdict> {
-  const { log, origin } = target;
+  const { log, origin, waits } = target;
   const { expect, key } = expectation;
   const { highWatermark } = log.partition;
   const isOwn = ({ header }: BatchFacts): boolean =>
     header.producerId === asker.producerId && log.isOpen(header);
-  const head = await new KeySearch(log, new KeySet([key]), asker.patienceMs).last(before, isOwn);
-  if (head !== undefined && (log.isOpen(head.batch.header) || log.isAborted(head.batch))) {
-    await log.whenEnded(head.batch.header, asker.patienceFor(head.batch.header));
+  const search = new KeySearch(log, new KeySet([key]), asker.patienceMs);
+  const head = await search.last(before, isOwn);
+  const holder = head && (await holderOf(log, search, head.batch, asker));
+  if (holder !== undefined) {
+    await waits.whenEnded(log, holder.header, asker.patienceFor(holder.header));
     return "changed";
   }
   const version = head === undefined ? NO_VERSION : versionOfRecord(head.record, origin);
   if (expect === ANY_VERSION || expect === version) {
+    return "match";
+  }
+  if (await namesReplay(target, search, expect, head?.record.offset ?? -1)) {
     return "match";
   }
   if (head === undefined || head.record.offset < highWatermark) {
@@ -83,10 +91,53 @@ async function compare(
   return verdict === "mismatch" ? verdict : "changed";
 }
 
+/** Resolves to the batch of a transaction whose end can change the key's history up to its head. */
+async function holderOf(
+  log: LedLog,
+  search: KeySearch,
+  head: BatchFacts,
+  { producerId }: Asker,
+): Promise<BatchFacts | undefined> {
+  if (log.isOpen(head.header) || log.isAborted(head)) {
+    return head;
+  }
+  // A plain send does not wait, so it can lie behind an open transaction's record.
+  const { baseOffset } = head.header;
+  const earlier = [...log.openTransactions].filter(
+    ([id, { firstOffset }]) => id !== producerId && firstOffset < baseOffset,
+  );
+  return earlier.length === 0 ? undefined : await search.firstOpen(baseOffset, new Map(earlier));
+}
+
+/** Leaders of release 0.7.0 give a key the version of a replay. It holds until the key's next event. */
+async function namesReplay(
+  { log, origin }: KeyTarget,
+  search: KeySearch,
+  version: string,
+  lastEventOffset: Offset,
+): Promise<boolean> {
+  const { highWatermark, logStartOffset, topic } = log.partition;
+  const offset = parseVersion(version)?.offset ?? -1;
+  if (offset <= lastEventOffset || offset < logStartOffset || offset >= highWatermark) {
+    return false;
+  }
+  const record = (await search.at(offset)).records.find((each) => each.offset === offset);
+  return (
+    record !== undefined &&
+    versionOfRecord(record, origin) === version &&
+    !countsFor(readers.history, record, topic)
+  );
+}
+
+/** A replaced cluster does not know the key's version, so reading it again there would not help. */
 export function conflictError(
-  topic: string,
+  { log, replacement }: KeyTarget,
   { expect, key }: Pick<Expectation, "expect" | "key">,
 ): MillraceError {
+  if (replacement !== undefined) {
+    return new MillraceError("POLICY_VIOLATION", replacement);
+  }
+  const { topic } = log.partition;
   const name = JSON.stringify(decoder.decode(key.subarray(0, SHOWN_KEY_BYTES)));
   const problem =
     expect === NO_VERSION ? "already has records" : `no longer has the version ${expect}`;

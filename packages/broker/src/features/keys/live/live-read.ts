@@ -1,6 +1,7 @@
 // One reader's position in one partition. It searches up to its feed's end, and waits there until the
 // feed has a record for it. A read ends with its report, and the client then adds the next one.
 
+import { isTopicReplaced } from "@millrace/controller/internal";
 import {
   type BatchHeader,
   isMillraceError,
@@ -9,12 +10,13 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
+import { REPLACED_NOTE } from "@millrace/protocol/internal";
 import type { Needs } from "../../../broker-services.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { divergence } from "../../../replication/follower-step.js";
 import type { Access } from "../../../security/access.js";
 import { itemError } from "../../../util/wire-error.js";
-import type { KeySet } from "../log/key-records.js";
+import { eventsIn, type KeySet } from "../log/key-records.js";
 import { KeySearch, type SearchStep } from "../log/key-search.js";
 import type { KeyFigures } from "../log/key-target.js";
 import type { FeedReader, KeyFeed } from "./key-feed.js";
@@ -173,7 +175,10 @@ export class LiveRead implements FeedReader {
     return step;
   }
 
-  #take({ found, nextOffset, scannedBytes }: SearchStep, { log }: KeyFeed, reports: Reports): void {
+  #take(step: SearchStep, { log }: KeyFeed, reports: Reports): void {
+    const { nextOffset, scannedBytes } = step;
+    // A consumer reads all keys of its request, and decides itself which records count.
+    const found = this.wanted.keyIndex < 0 ? step.found : eventsIn(step.found, log.partition.topic);
     for (const records of found) {
       const { header } = records.batch;
       this.#position = Math.max(this.#position, header.baseOffset);
@@ -225,11 +230,20 @@ export class LiveRead implements FeedReader {
     }
   }
 
-  #progress({ highWatermark, logStartOffset, wholeLog }: Partition): Report {
+  #progress({ highWatermark, logStartOffset, topicId, wholeLog }: Partition): Report {
     const nextOffset = this.#position;
     const { fetchOffset, lastEpoch: known } = this.wanted;
     const lastEpoch = nextOffset === fetchOffset ? known : wholeLog.epochAt(nextOffset - 1);
-    return Object.assign(this.#nothing, { nextOffset, lastEpoch, highWatermark, logStartOffset });
+    const errorMessage = isTopicReplaced(this.#owner.broker.controller.image, topicId)
+      ? REPLACED_NOTE
+      : null;
+    return Object.assign(this.#nothing, {
+      nextOffset,
+      lastEpoch,
+      highWatermark,
+      logStartOffset,
+      errorMessage,
+    });
   }
 
   get #nothing(): Report {

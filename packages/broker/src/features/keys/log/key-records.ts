@@ -9,9 +9,11 @@ import {
 } from "@millrace/protocol";
 import {
   APPEND_ID_HEADER,
+  countsFor,
   cutBatch,
   keyLimits,
   keyName,
+  readers,
   type VersionedRecord,
 } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
@@ -20,6 +22,8 @@ import type { AbortedBatches } from "../../../partitions/whole-log.js";
 /** The place of a record's parts in `bytes`. */
 export interface PlacedRecord extends VersionedRecord {
   readonly start: number;
+  readonly valueStart: number;
+  readonly valueLength: number;
   readonly headersStart: number;
 }
 
@@ -35,6 +39,7 @@ export class KeyRecords {
   readonly batch: BatchFacts;
   readonly records: PlacedRecord[];
   #encoded: Uint8Array | undefined;
+  #events: KeyRecords | undefined;
 
   constructor(batch: BatchFacts, records: PlacedRecord[]) {
     this.batch = batch;
@@ -47,6 +52,16 @@ export class KeyRecords {
     return offset <= batch.header.baseOffset && records.length <= limit
       ? this
       : new KeyRecords(batch, records.filter((record) => record.offset >= offset).slice(0, limit));
+  }
+
+  /** Returns the records that belong to their keys' histories. Readers of the same key share the result. */
+  events(topic: string): KeyRecords {
+    if (this.#events === undefined) {
+      const events = this.records.filter((record) => countsFor(readers.history, record, topic));
+      this.#events =
+        events.length === this.records.length ? this : new KeyRecords(this.batch, events);
+    }
+    return this.#events;
   }
 
   /** Returns the batch with only these records. Readers of the same key share the result. */
@@ -62,6 +77,10 @@ export class KeyRecords {
     return this.#encoded;
   }
 }
+
+/** Returns the batches that have events, each with only those. */
+export const eventsIn = (found: readonly KeyRecords[], topic: string): KeyRecords[] =>
+  found.map((each) => each.events(topic)).filter(({ records }) => records.length > 0);
 
 /** The keys that a reader wants. */
 export class KeySet {
@@ -144,6 +163,8 @@ const placed = (record: RecordWalker, bytes: Uint8Array, shift: number): PlacedR
   start: record.start - shift,
   keyStart: record.keyStart - shift,
   keyLength: record.keyLength,
+  valueStart: record.valueStart - shift,
+  valueLength: record.valueLength,
   headersStart: record.valueStart + Math.max(0, record.valueLength) - shift,
   end: record.end - shift,
   offset: record.offset,

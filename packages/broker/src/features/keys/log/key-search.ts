@@ -1,12 +1,11 @@
 // Finds the records of keys. The name index gives offsets, and each is confirmed in the log, because
 // hashes collide and compaction removes records. Without `key.index` the log is scanned.
 
-import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
+import type { Offset } from "@millrace/protocol";
 import { appendName, lacksRecords, nameKinds } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import { Slots } from "../../../util/slots.js";
-import { within } from "../../../util/within.js";
 import {
   appendIdOf,
   type BatchFacts,
@@ -14,7 +13,8 @@ import {
   type KeySet,
   type PlacedRecord,
 } from "./key-records.js";
-import { type LedLog, PATIENCE_MS, SCAN_BYTES } from "./led-log.js";
+import { askIndex } from "./key-waits.js";
+import { type LedLog, type OpenTransactions, PATIENCE_MS, SCAN_BYTES } from "./led-log.js";
 
 /** One step asks the index for this many offsets of each key. */
 const PAGE_OFFSETS = 256;
@@ -63,7 +63,7 @@ export class KeySearch {
       : this.#scan(from, to);
   }
 
-  /** Resolves to the last record of the only key below `before`. It passes over aborted records. */
+  /** Resolves to the last event of the only key below `before`. It passes over aborted records. */
   async last(
     before: Offset,
     isSkipped?: (batch: BatchFacts) => boolean,
@@ -71,11 +71,11 @@ export class KeySearch {
     const { partition } = this.#log;
     const [hash = 0] = this.#hashes;
     for (let end = before; ; ) {
-      const offset = await this.#patiently(partition.names.index.findLast(hash, end));
+      const offset = await this.#askIndex(0, () => partition.names.index.findLast(hash, end));
       if (offset === undefined || offset < partition.logStartOffset) {
         return undefined;
       }
-      const { batch, records } = await this.at(offset);
+      const { batch, records } = (await this.at(offset)).events(partition.topic);
       const record = records.findLast(
         (each) => each.offset < end && each.offset >= partition.logStartOffset,
       );
@@ -83,6 +83,29 @@ export class KeySearch {
         return { batch, record };
       }
       end = Math.min(offset, batch.header.baseOffset);
+    }
+  }
+
+  /** Resolves to the first batch below `before` in which an open transaction has an event of the only key. */
+  async firstOpen(before: Offset, open: OpenTransactions): Promise<BatchFacts | undefined> {
+    const { logStartOffset, topic } = this.#log.partition;
+    const [hash = 0] = this.#hashes;
+    const spans = [...open.values()].sort((one, other) => one.firstOffset - other.firstOffset);
+    for (let from = logStartOffset; ; ) {
+      const span = spans.find(({ lastOffset }) => lastOffset >= from);
+      from = Math.max(from, span?.firstOffset ?? before);
+      const offset = from < before ? await this.#firstOffsetOf(hash, from) : undefined;
+      if (span === undefined || offset === undefined || offset >= before) {
+        return undefined;
+      }
+      from = offset;
+      if (offset <= span.lastOffset) {
+        const { batch, records } = (await this.at(offset)).events(topic);
+        if (records.length > 0 && this.#log.isOpen(batch.header, open)) {
+          return batch;
+        }
+        from = batch.header.lastOffset + 1;
+      }
     }
   }
 
@@ -146,7 +169,7 @@ export class KeySearch {
     const { index } = this.#log.partition.names;
     const query = { from, sinceMs: 0, limit: 1 };
     return index.mayHave([hash], query)
-      ? (await this.#patiently(index.find([hash], query))).get(0)?.[0]
+      ? (await this.#askIndex(from, () => index.find([hash], query))).get(0)?.[0]
       : undefined;
   }
 
@@ -157,7 +180,7 @@ export class KeySearch {
 
   async #lookUp(from: Offset, to: Offset): Promise<SearchStep> {
     const query = { from, sinceMs: 0, limit: PAGE_OFFSETS };
-    const matches = await this.#patiently(
+    const matches = await this.#askIndex(from, () =>
       this.#log.partition.names.index.find(this.#hashes, query),
     );
     const lists = [...matches.values()];
@@ -197,13 +220,9 @@ export class KeySearch {
     return { found: found.filter(hasRecords), nextOffset, scannedBytes };
   }
 
-  async #patiently<T>(lookUp: Promise<T>): Promise<T> {
+  async #askIndex<T>(from: Offset, lookUp: () => Promise<T>): Promise<T> {
     try {
-      return await within(this.#log.runtime.clock, this.#patienceMs, lookUp);
-    } catch (error) {
-      throw isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
-        ? new MillraceError("KEY_PENDING", "the leader is building the topic's key index")
-        : error;
+      return await askIndex(this.#log, { from, timeoutMs: this.#patienceMs }, lookUp);
     } finally {
       this.#log.assertCurrent();
     }

@@ -1,17 +1,23 @@
 // Finds the log of a key on this broker, and says why its topic cannot be used by key.
 
-import { keyCheckProblems, keyChecks } from "@millrace/controller/internal";
+import {
+  isTopicReplaced,
+  keyCheckProblems,
+  keyChecks,
+  readOnlyReason,
+} from "@millrace/controller/internal";
 import { isMillraceError, MillraceError, partitionForKey, type TopicId } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import type { Needs } from "../../../broker-services.js";
 import { shortId } from "../../../history/stamp.js";
 import { historyOf } from "../../../history/topic-history.js";
 import type { Partition } from "../../../partitions/partition.js";
+import type { TransactionWaits } from "./key-waits.js";
 import { LedLog } from "./led-log.js";
 
 export type TargetServices = Needs<
   "clusterId" | "controller" | "freshMetadata" | "leaderCheck" | "partitions" | "runtime"
->;
+> & { readonly transactionWaits: TransactionWaits };
 
 /** The counts behind the metrics. */
 export class KeyFigures {
@@ -24,6 +30,9 @@ export interface KeyTarget {
   readonly log: LedLog;
   /** The topic's part of its versions. */
   readonly origin: string;
+  readonly waits: TransactionWaits;
+  /** Says where to write, if a switch-over has moved the topic to another cluster. */
+  readonly replacement: string | undefined;
 }
 
 /** The last origin that was computed for a partition, with the id that it comes from. */
@@ -70,7 +79,12 @@ function presentTarget(broker: TargetServices, topicId: TopicId, key: Uint8Array
     const message = `topic ${partition.topic} has just got key.index, and its records are being checked`;
     throw new MillraceError("KEY_PENDING", message);
   }
-  return { log: new LedLog(partition, broker.runtime), origin: originOf(broker, partition) };
+  return {
+    log: new LedLog(partition, broker.runtime),
+    origin: originOf(broker, partition),
+    waits: broker.transactionWaits,
+    replacement: isTopicReplaced(image, topicId) ? readOnlyReason(image, topicId) : undefined,
+  };
 }
 
 /** A copy or a restored topic has the origin of the first topic in its history. */

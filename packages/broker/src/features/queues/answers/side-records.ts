@@ -9,6 +9,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import {
+  deadLetterHeaders,
   deadLetterMarksGroup,
   JOB_ERROR_HEADER,
   JOB_NOTE_BYTES_MAX,
@@ -130,25 +131,26 @@ function failureIn(
   { groupId, topicName }: QueueReader,
   found: Searched,
 ): Pick<Letter, "job" | "record"> | undefined {
-  const field = (name: string): string | undefined => headerOf(found, `__dlq.errors.${name}`);
+  const field = (name: keyof typeof deadLetterHeaders): string | undefined =>
+    headerOf(found, deadLetterHeaders[name]);
   const record = parseJobRecord(
     topicName,
     jobIdAt({
       topic: topicName,
       partition: Number(field("partition")),
       offset: Number(field("offset")),
-      timestamp: Number(headerOf(found, "__dlq.record.timestamp")),
+      timestamp: Number(headerOf(found, deadLetterHeaders.recordTimestamp)),
     }),
   );
   if (record === undefined || field("topic") !== topicName || field("group") !== groupId) {
     return undefined;
   }
-  const failedAt = Math.floor(Number(field("timestamp")));
+  const failedAt = Math.floor(Number(field("failedAt")));
   const job = {
     state: FAILED,
     offset: record.offset,
     timestamp: record.timestamp,
-    attempts: Math.max(0, Number(field("delivery.count")) | 0),
+    attempts: Math.max(0, Number(field("attempts")) | 0),
     memberId: null,
     retryAt: null,
     recordId: headerOf(found, RECORD_ID_HEADER) ?? null,

@@ -10,7 +10,7 @@ import {
 } from "@millrace/protocol";
 import {
   contentChecksum,
-  isReplayForOthers,
+  countsFor,
   jobStates,
   LISTED_JOBS_MAX,
   RECORD_COPY_HEADER,
@@ -203,7 +203,7 @@ class Reading {
       isStable ||
       !batch.header.isTransactional ||
       (await offsetOfRecordId(this.#broker, partition, name)) === offset;
-    return isCommitted && !isReplayForOthers(record.headers, partition.topic, groupId)
+    return isCommitted && countsFor({ kind: "group", groupId }, record, partition.topic)
       ? this.#jobOf(batch, record, withChecksum)
       : undefined;
   }

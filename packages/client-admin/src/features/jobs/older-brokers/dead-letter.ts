@@ -3,6 +3,7 @@
 
 import { decodeOffsetProgress, type ErrorName, isMillraceError } from "@millrace/protocol";
 import {
+  deadLetterHeaders,
   deadLetterMarksGroup,
   JOB_PREVIEW_BYTES,
   type JobRecord,
@@ -15,8 +16,6 @@ import type { QueueJob } from "../../queue-types.js";
 import type { JobQuery } from "../job-query.js";
 import { SKEW_MS } from "./find-job.js";
 import { type SearchedRecord, searchTopic } from "./search-records.js";
-
-const PREFIX = "__dlq.errors.";
 
 /** A look-up needs neither the right to read dead letters, nor a broker that can search them. */
 const tolerated: readonly ErrorName[] = [
@@ -41,19 +40,20 @@ export interface Letter {
 }
 
 function jobOf(jobId: string, { headers, key, value, valueBytes }: SearchedRecord): QueueJob {
-  const field = (name: string): string => headers.get(PREFIX + name) ?? "";
+  const field = (name: keyof typeof deadLetterHeaders): string =>
+    headers.get(deadLetterHeaders[name]) ?? "";
   const recordId = headers.get(RECORD_ID_HEADER);
   return {
     state: "failed",
     topic: field("topic"),
     partition: Number(field("partition")),
     offset: Number(field("offset")),
-    timestamp: Number(headers.get("__dlq.record.timestamp")),
+    timestamp: Number(headers.get(deadLetterHeaders.recordTimestamp)),
     jobId,
     ...(recordId !== undefined && { recordId }),
-    attempts: Number(field("delivery.count")),
+    attempts: Number(field("attempts")),
     error: field("message"),
-    failedAt: Number(field("timestamp")),
+    failedAt: Number(field("failedAt")),
     key,
     value,
     valueBytes,
@@ -74,14 +74,15 @@ export async function findLetter(
   const wanted = record && jobIdAt(record);
   const accepts = (letter: SearchedRecord): boolean => {
     const job = jobOf(jobId, letter);
-    const isOwn = job.topic === source && letter.headers.get(`${PREFIX}group`) === query.groupId;
+    const isOwn =
+      job.topic === source && letter.headers.get(deadLetterHeaders.group) === query.groupId;
     return isOwn && (wanted === undefined || jobIdAt(job) === wanted);
   };
   const found = await searchTopic(query, {
     topic,
     // The letter of a job without an id has no name.
     name: wanted === jobId ? null : jobId,
-    header: record ? { key: `${PREFIX}offset`, value: String(record.offset) } : null,
+    header: record ? { key: deadLetterHeaders.offset, value: String(record.offset) } : null,
     // A letter has the time of its worker's clock, which may be behind the sender's.
     sinceMs: record ? Math.max(-1, record.timestamp - SKEW_MS) : -1,
     wantsLast: record === undefined,
