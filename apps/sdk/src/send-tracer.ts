@@ -2,7 +2,7 @@
 // transactional runs.
 
 import { type Duration, onAbort } from "@millrace/client-core";
-import { CALLBACK_PATIENCE_MS, slowCallback } from "@millrace/client-core/internal";
+import { CALLBACK_PATIENCE_MS, slowCallback, warnerOf } from "@millrace/client-core/internal";
 import {
   Producer,
   type ProducerConstructorOptions,
@@ -11,6 +11,7 @@ import {
   type SendOptions,
   type SentRecords,
 } from "@millrace/client-producer";
+import { reasonOf } from "@millrace/protocol";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
 import type { RecordsToSend, TracedClient, Tracing } from "./tracing.js";
 
@@ -22,12 +23,13 @@ export type SendTracer = <T>(
   isDeadLetter?: boolean,
 ) => Promise<T>;
 
-/** The tracer warns if `traceSend` takes long before or after the send itself. */
+/** The tracer warns if `traceSend` takes long before or after the send itself. Its own error fails no send. */
 export function createSendTracer(
   tracing: Tracing,
   client: TracedClient,
   { clock, logger }: ClientRuntime,
 ): SendTracer {
+  const warnOnce = warnerOf(logger);
   let warnedAtMs = Number.NEGATIVE_INFINITY;
   const warn = (): void => {
     if (clock.monotonicMs() - warnedAtMs >= CALLBACK_PATIENCE_MS) {
@@ -37,15 +39,30 @@ export function createSendTracer(
   };
   return async (records, send, isDeadLetter = false) => {
     let timer: Timer | undefined = clock.setTimer(CALLBACK_PATIENCE_MS, warn);
+    let sent: ReturnType<typeof send> | undefined;
+    let hasFailed = false;
     const watchedSend: typeof send = (traced) => {
       timer?.cancel();
-      return send(traced).finally(() => {
-        timer?.cancel();
-        timer &&= clock.setTimer(CALLBACK_PATIENCE_MS, warn);
-      });
+      // After the tracer's failure the records have left without it.
+      sent =
+        (hasFailed ? sent : undefined) ??
+        send(traced).finally(() => {
+          timer?.cancel();
+          timer &&= clock.setTimer(CALLBACK_PATIENCE_MS, warn);
+        });
+      return sent;
     };
     try {
       return await tracing.traceSend(records, watchedSend, { ...client, isDeadLetter });
+    } catch (error) {
+      hasFailed = true;
+      // If the send itself has failed, the tracer has passed on that failure in its own way.
+      await sent?.catch(() => Promise.reject(error));
+      warnOnce(
+        `${CALLBACK.name} has failed: ${reasonOf(error)}`,
+        "the records are sent all the same",
+      );
+      return await watchedSend(records);
     } finally {
       timer?.cancel();
       timer = undefined;

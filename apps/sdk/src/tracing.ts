@@ -41,6 +41,7 @@ export interface Tracing {
   /**
    * Wraps each `send` of a producer or a transaction. `send` takes the final records, for example
    * with added trace headers. In a transaction it resolves at once, with an empty object.
+   * An error of the tracer itself is logged, and the records are sent all the same.
    */
   traceSend<T>(
     records: RecordsToSend,

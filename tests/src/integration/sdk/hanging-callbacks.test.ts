@@ -85,12 +85,12 @@ describe("traceSend", () => {
     });
   });
 
-  it("fails the transaction when it throws", () =>
+  it("fails no transaction when it throws", () =>
     withFarClient(
       tracedBy(() => Promise.reject(new Error("no exporter"))),
       async ({ far, sizesIn }) => {
-        await expect(far.transaction(({ send }) => send(record))).rejects.toThrow("no exporter");
-        expect(await sizesIn("out")).toEqual([]);
+        await far.transaction(({ send }) => send(record));
+        expect(await sizesIn("out")).toHaveLength(1);
       },
     ));
 });
