@@ -247,7 +247,9 @@ async function produceFrom(
     throw usageError(`--decimal-mark needs a schema of ${topic}; without one, fields stay text.`);
   }
   const { acks, compression } = options;
-  await using producer = createProducer({ client, acks, compression }, options);
+  // An exported record may have fitted its topic only because it was compressed.
+  const compressToFit = options.inputFormat === "records";
+  await using producer = createProducer({ client, acks, compression, compressToFit }, options);
   waiting.watch(watchDelivery(producer));
   // Records in flight are awaited, so that the count matches the stored records. The wait is
   // bounded, because a disk may stay full.
