@@ -141,6 +141,13 @@ const producerHints: OptionHints = {
 /** The options as they hold. */
 export type ProducerConfig = Omit<ConfigOf<typeof producerOptions>, keyof Dependent> & Dependent;
 
+/** The options that decide how a batch is compressed. */
+export interface Compression {
+  readonly compression: CompressionCodec;
+  readonly compressionLevel?: number | undefined;
+  readonly compressToFit: boolean;
+}
+
 /** Options whose default depends on others. */
 interface Dependent {
   readonly batchBytes: number;

@@ -49,6 +49,7 @@ import {
 } from "./producer-config.js";
 import { MetricsRecorder, type ProducerMetrics } from "./producer-metrics.js";
 import type { ProducerRecord, RecordMetadata } from "./producer-record.js";
+import { mayCompress } from "./sending/batch-compression.js";
 import type { ProducerHealth } from "./sending/delivery-health.js";
 import { Sender } from "./sending/sender.js";
 
@@ -148,7 +149,7 @@ export class Producer implements AsyncDisposable {
       maxWaitMs: Math.min(this.#config.maxBlockMs, this.#config.deliveryTimeoutMs),
       freezes: config.isIdleTimeout?.block ? freezes : undefined,
       cachedTopic: (name) => this.#client.metadata.cachedTopic(name),
-      mayCompress: config.compression !== "none" || config.compressToFit,
+      mayCompress: mayCompress(config),
       findTopic: (name, { signal, onFailure }) => this.#findTopic(name, signal, onFailure),
       lastError: () => this.#sender.lastError,
       onBuffered: () => {

@@ -109,7 +109,10 @@ describe("a transactional run", () => {
       (order, tx) => {
         const isLarge = order.text() === "7";
         tx.send({ topic: "invoices", value: order.text() });
-        tx.send({ topic: "small", value: isLarge ? "x".repeat(1_000) : "x" });
+        tx.send({
+          topic: "small",
+          value: isLarge ? crypto.getRandomValues(new Uint8Array(1_000)) : "x",
+        });
       },
       { ...options, deadLetter: "orders-dead" },
     );

@@ -233,18 +233,6 @@ export class ProducerBatch {
     return [first, second];
   }
 
-  /**
-   * Returns a new builder with the same records, since a builder builds once. `built` is its
-   * result.
-   */
-  copyBuilder(built: Uint8Array): RecordBatchBuilder {
-    const copy = new RecordBatchBuilder({ initialBytes: this.builder.sizeBytes });
-    for (const record of recordsOf(built, this.builder)) {
-      copy.append(record);
-    }
-    return copy;
-  }
-
   /** Fails the records whose time is late; the batch goes on for the others, and takes no more. */
   failLate(isLate: (sentMs: number) => boolean, error: MillraceError): void {
     const lateBefore = this.lateCount;
@@ -424,7 +412,10 @@ export class ProducerBatch {
 }
 
 /** Decodes the records of a built batch, so that they can be encoded again. */
-function* recordsOf(bytes: Uint8Array, { recordBytes }: RecordBatchBuilder): Iterable<RecordInput> {
+export function* recordsOf(
+  bytes: Uint8Array,
+  { recordBytes }: RecordBatchBuilder,
+): Iterable<RecordInput> {
   for (const record of decodeRecords(readBatchHeader(bytes), recordBytes)) {
     const { key, value, headers, timestamp } = record;
     yield { key, value, headers, timestamp };

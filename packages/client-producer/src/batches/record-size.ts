@@ -10,11 +10,13 @@ import {
 } from "@millrace/protocol";
 import { deliveryError } from "./delivery-errors.js";
 
+type Limit = Pick<TopicMetadata, "maxMessageBytes" | "name">;
+
 /** The broker's bound for a decompressed batch. */
 const EXPANDED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Returns the size of a batch with this record alone, if that exceeds the topic's limit. */
-export function excessiveBytes(record: RecordInput, topic: TopicMetadata): number | undefined {
+export function excessiveBytes(record: RecordInput, topic: Limit): number | undefined {
   const limit = topic.maxMessageBytes;
   if (limit <= 0 || RecordBatchBuilder.estimateBytes(record) + RECORD_BATCH_HEADER_BYTES <= limit) {
     return undefined;
@@ -28,7 +30,7 @@ export function excessiveBytes(record: RecordInput, topic: TopicMetadata): numbe
 /** Returns the error for a record that the topic refuses, however well it compresses. */
 export function sizeProblem(
   record: RecordInput,
-  topic: TopicMetadata,
+  topic: Limit,
   mayCompress: boolean,
 ): MillraceError | undefined {
   const bytes = excessiveBytes(record, topic);
@@ -41,6 +43,9 @@ export function sizeProblem(
   }
   const message = mayCompress
     ? `the record takes ${bytes} bytes before compression, and brokers decompress at most ${EXPANDED_BYTES_MAX}`
-    : `the record takes ${bytes} bytes, the topic takes ${limit} (max.message.bytes, or a smaller segment.bytes)`;
+    : tooLargeText(`${bytes} bytes`, limit);
   return deliveryError({ code: "RECORD_TOO_LARGE", message, definite: true, topic: topic.name });
 }
+
+export const tooLargeText = (size: string, limit: number): string =>
+  `the record takes ${size}, the topic takes ${limit} (max.message.bytes, or a smaller segment.bytes)`;

@@ -33,7 +33,7 @@ import { deliveryError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
 import { Confirmations, type Holder } from "./confirmations.js";
 import { choosePartition, isPlacedByKey, type Partitioner } from "./partitioner.js";
-import { dropMark } from "./record-id.js";
+import { dropMarks } from "./record-marks.js";
 import type { Schedule } from "./record-times.js";
 import { exceedsMetadata } from "./stale-metadata.js";
 import type { TakenRecord } from "./taken-record.js";
@@ -135,7 +135,7 @@ export class Envelopes {
     }
     const { name, partitions, topicId } = target.topic;
     this.#demandDelayLimit(record, target);
-    const partition = choosePartition(record, partitions.length, partitioner);
+    const partition = choosePartition(record, partitions, partitioner);
     // No batch of the topic fills, so records without a key would all stick to one partition.
     partitioner.onNewBatch?.(name, partitions.length, partition);
     const { length } = target.schedule.partitions;
@@ -310,7 +310,7 @@ function check(record: TakenRecord, target: Target): void {
   }
   const limit = Math.min(topic.maxMessageBytes, envelopeRoom(record, target));
   if (sizeOf(record) > limit) {
-    dropMark(record);
+    dropMarks(record);
   }
   if (sizeOf(record) > limit) {
     const message = `the delayed record takes ${sizeOf(record)} bytes uncompressed, and the limit is ${limit}`;

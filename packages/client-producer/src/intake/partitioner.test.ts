@@ -8,6 +8,8 @@ const random = {
   below: (n: number) => drawn++ % n,
 };
 
+const led = (length: number) => Array.from({ length }, () => ({ leaderId: 0 }));
+
 describe("partitioners", () => {
   it("sends a key, as text or as bytes, to the partition that Kafka's murmur2 names", () => {
     // murmur2("foobar") is -790332482 (Kafka's own test), without its sign bit 1357151166; mod 7 it is 4.
@@ -32,9 +34,9 @@ describe("partitioners", () => {
 
   it("prefers the record's own partition, and refuses one that does not exist", () => {
     const custom = createPartitioner(() => 2, random);
-    expect(choosePartition({ topic: "t", value: "v", partition: 1 }, 3, custom)).toBe(1);
-    expect(choosePartition({ topic: "t", value: "v" }, 3, custom)).toBe(2);
-    expect(() => choosePartition({ topic: "t", value: "v" }, 2, custom)).toThrow(
+    expect(choosePartition({ topic: "t", value: "v", partition: 1 }, led(3), custom)).toBe(1);
+    expect(choosePartition({ topic: "t", value: "v" }, led(3), custom)).toBe(2);
+    expect(() => choosePartition({ topic: "t", value: "v" }, led(2), custom)).toThrow(
       /partition: .*0 to 1.* 2/,
     );
   });

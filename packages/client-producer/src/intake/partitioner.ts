@@ -1,6 +1,7 @@
 // Which partition a record goes to. Keyed records follow Kafka's murmur2, so that the same key
 // lands on the same partition whichever client sends it. A record id stands in for a missing key.
 
+import type { TopicMetadata } from "@millrace/client-core";
 import { MillraceError, partitionForKey } from "@millrace/protocol";
 import { partitionForText } from "@millrace/protocol/internal";
 import type { Random } from "@millrace/runtime";
@@ -30,9 +31,15 @@ function byKey(key: Uint8Array | string, partitionCount: number): number {
     : partitionForKey(key, partitionCount);
 }
 
+type Partitions = readonly Pick<TopicMetadata["partitions"][number], "leaderId">[];
+
+const lacksLeader = (partitions: Partitions | undefined, partition: number): boolean =>
+  (partitions?.[partition]?.leaderId ?? 0) < 0;
+
 /**
  * The default. Keyed records by murmur2; those without a key stay on one partition until its batch
  * is full, then move to another at random (KIP-480): few, full batches instead of many small ones.
+ * They avoid partitions without a leader.
  */
 export class StickyPartitioner implements Partitioner {
   readonly #random: Random;
@@ -42,16 +49,21 @@ export class StickyPartitioner implements Partitioner {
     this.#random = random;
   }
 
-  partition(record: ProducerRecord, partitionCount: number): number {
+  partition(record: ProducerRecord, partitionCount: number, partitions?: Partitions): number {
     const key = record.key ?? record.recordId;
     if (key !== undefined) {
       return byKey(key, partitionCount);
     }
-    const current = this.#current.get(record.topic);
-    if (current !== undefined && current < partitionCount) {
+    const current = this.#current.get(record.topic) ?? partitionCount;
+    if (current < partitionCount && !lacksLeader(partitions, current)) {
       return current;
     }
-    const chosen = this.#random.below(partitionCount);
+    const led = partitions?.flatMap(({ leaderId }, index) => (leaderId < 0 ? [] : index)) ?? [];
+    if (led.length === 0 && current < partitionCount) {
+      return current;
+    }
+    const drawn = this.#random.below(led.length || partitionCount);
+    const chosen = led[drawn] ?? drawn;
     this.#current.set(record.topic, chosen);
     return chosen;
   }
@@ -67,20 +79,28 @@ export class StickyPartitioner implements Partitioner {
   }
 }
 
-/** Keyed records by murmur2; those without a key go to each partition in turn. */
+/** Keyed records by murmur2; those without a key go to each partition with a leader in turn. */
 export class RoundRobinPartitioner implements Partitioner {
   readonly #next = new Map<string, number>();
 
-  partition(record: ProducerRecord, partitionCount: number): number {
+  partition(record: ProducerRecord, partitionCount: number, partitions?: Partitions): number {
     const key = record.key ?? record.recordId;
     if (key !== undefined) {
       return byKey(key, partitionCount);
     }
-    const next = (this.#next.get(record.topic) ?? 0) % partitionCount;
+    let next = (this.#next.get(record.topic) ?? 0) % partitionCount;
+    for (let left = partitionCount; left > 0 && lacksLeader(partitions, next); left--) {
+      next = (next + 1) % partitionCount;
+    }
     this.#next.set(record.topic, next + 1);
     return next;
   }
 }
+
+const isBuiltIn = (
+  partitioner: Partitioner,
+): partitioner is StickyPartitioner | RoundRobinPartitioner =>
+  partitioner instanceof StickyPartitioner || partitioner instanceof RoundRobinPartitioner;
 
 export function createPartitioner(option: PartitionerOption, random: Random): Partitioner {
   if (option === "sticky") {
@@ -98,10 +118,15 @@ export function createPartitioner(option: PartitionerOption, random: Random): Pa
  */
 export function choosePartition(
   record: ProducerRecord,
-  partitionCount: number,
+  partitions: Partitions,
   partitioner: Partitioner,
 ): number {
-  const chosen = record.partition ?? partitioner.partition(record, partitionCount);
+  const partitionCount = partitions.length;
+  const chosen =
+    record.partition ??
+    (isBuiltIn(partitioner)
+      ? partitioner.partition(record, partitionCount, partitions)
+      : partitioner.partition(record, partitionCount));
   if (!Number.isInteger(chosen) || chosen < 0 || chosen >= partitionCount) {
     throw new MillraceError(
       "INVALID_ARGUMENT",
@@ -114,9 +139,9 @@ export function choosePartition(
 
 /** Whether Kafka's hash of the record's key or id chooses its partition. */
 export function isPlacedByKey(record: ProducerRecord, partitioner: Partitioner): boolean {
-  const hashesKeys =
-    partitioner instanceof StickyPartitioner || partitioner instanceof RoundRobinPartitioner;
-  return (
-    hashesKeys && record.partition === undefined && (record.key ?? record.recordId) !== undefined
-  );
+  return isBuiltIn(partitioner) && record.partition === undefined && !mayGoAnywhere(record);
 }
+
+/** Whether nothing in the record decides its partition. */
+export const mayGoAnywhere = ({ key, partition, recordId }: ProducerRecord): boolean =>
+  (partition ?? key ?? recordId) === undefined;

@@ -13,17 +13,10 @@ import {
   recordIdProblem,
   withoutRecordId,
 } from "@millrace/protocol/internal";
-import { createTextDecoder } from "@millrace/runtime";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 
 type Headers = NonNullable<RecordInput["headers"]>;
-
-interface Identified extends Pick<RecordInput, "headers"> {
-  readonly recordId?: string | undefined;
-}
-
-const decoder = createTextDecoder();
 
 /**
  * Returns the id that the sender has chosen. A row of a program from before record ids may have an
@@ -67,24 +60,3 @@ export function withInheritedId(headers: Headers, warn: Warn): Headers {
   }
   return marked;
 }
-
-/**
- * Removes the mark from a record that may fit its topic only without it. Returns false if the record
- * has no mark that it can do without. A Kafka client's copy of such a record counts as a duplicate.
- */
-export function dropMark({ headers, recordId }: Identified): boolean {
-  const mark = recordId === undefined ? undefined : formatIdMark(recordId, { rule: "once" });
-  const at = headers?.findIndex(
-    ({ key, value }) => key === RECORD_MARK_HEADER && isText(value, mark),
-  );
-  if (at === undefined || at < 0) {
-    return false;
-  }
-  // `withRecordId` has made this list.
-  (headers as Headers[number][]).splice(at, 1);
-  return true;
-}
-
-/** A transaction holds its headers as bytes. */
-const isText = (value: Headers[number]["value"], text: string | undefined): boolean =>
-  value !== null && (typeof value === "string" ? value : decoder.decode(value)) === text;

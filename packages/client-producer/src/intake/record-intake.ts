@@ -14,10 +14,9 @@ import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import type { Accumulator } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";
-import { sizeProblem } from "../batches/record-size.js";
 import { ANY_PARTITION, type BufferSpace, type SpaceWaiter } from "./buffer-space.js";
 import { choosePartition, isPlacedByKey, type Partitioner } from "./partitioner.js";
-import { dropMark } from "./record-id.js";
+import { makeFit } from "./record-marks.js";
 import { refuseAll, type SendCall, SingleCall } from "./send-calls.js";
 import { exceedsMetadata } from "./stale-metadata.js";
 import type { TakenRecord } from "./taken-record.js";
@@ -224,14 +223,12 @@ export class RecordIntake {
       const bytes = RecordBatchBuilder.estimateBytes(record);
       const problem =
         bytes + RECORD_BATCH_HEADER_BYTES > topic.maxMessageBytes
-          ? sizeProblem(record, topic, this.#options.mayCompress)
+          ? makeFit(record, topic, this.#options.mayCompress)
           : undefined;
       if (problem === undefined) {
         return bytes;
       }
-      if (!dropMark(record)) {
-        call.refused(problem);
-      }
+      call.refused(problem);
     }
     return undefined;
   }
@@ -241,7 +238,7 @@ export class RecordIntake {
     const record = call.record as TakenRecord;
     let usedBytes = 0;
     try {
-      const partition = choosePartition(record, topic.partitions.length, partitioner);
+      const partition = choosePartition(record, topic.partitions, partitioner);
       const { name, maxMessageBytes } = topic;
       const destination = { topic: name, partition, estimatedBytes: bytes, maxMessageBytes };
       const batch = accumulator.append(destination, record, sinceMs);

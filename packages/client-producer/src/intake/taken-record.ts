@@ -26,6 +26,8 @@ export interface TakenRecord extends RecordInput {
   readonly schedule?: Schedule | undefined;
   /** On the first record of a transaction's append: the version that its key must have. */
   readonly expect?: string | undefined;
+  /** On the last record of such an append: its id, if it has one. */
+  readonly appendId?: string | undefined;
 }
 
 type Header = NonNullable<ProducerRecord<Duration>["headers"]>[number];

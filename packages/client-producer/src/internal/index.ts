@@ -4,6 +4,10 @@
  */
 
 export { BrokerWarnings } from "../batches/broker-warnings.js";
+export { withCopiedBytes } from "../intake/copied-bytes.js";
 export { type TakenRecord, takeRecord } from "../intake/taken-record.js";
 export type { AroundSend } from "../transactions/held-records.js";
-export { type StoredPartition, TransactionStore } from "../transactions/transaction-store.js";
+export type { StoredPartition } from "../transactions/partition-writer.js";
+export { TO_FIT } from "../transactions/store-options.js";
+export { isOversized, oversizeProblem } from "../transactions/transaction-batches.js";
+export { TransactionStore } from "../transactions/transaction-store.js";

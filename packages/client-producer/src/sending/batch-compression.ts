@@ -1,8 +1,9 @@
-// Compresses a batch with the producer's codec, or with the one that makes it fit its topic.
+// Compresses a batch with its writer's codec, or with the one that makes it fit its topic.
 
+import { type BuildOptions, RecordBatchBuilder } from "@millrace/protocol";
 import type { CompressionCodec, Compute } from "@millrace/runtime";
-import type { ProducerBatch } from "../batches/producer-batch.js";
-import type { ProducerConfig } from "../producer-config.js";
+import { recordsOf } from "../batches/producer-batch.js";
+import type { Compression } from "../producer-config.js";
 
 interface Method {
   readonly codec: CompressionCodec;
@@ -22,40 +23,59 @@ const fittingMethods: readonly Method[] = [
 /** "Close to the limit" means at most this multiple of it. */
 const CLOSE_RATIO = 2;
 
-type Config = Pick<ProducerConfig, "compression" | "compressionLevel" | "compressToFit">;
-
-/** Whether the batch has to be compressed before it leaves. `maxBytes` is its topic's limit. */
-export function needsCompression(batch: ProducerBatch, config: Config, maxBytes: number): boolean {
-  return (
-    batch.bytes === undefined &&
-    (config.compression !== "none" || (config.compressToFit && batch.sizeBytes > maxBytes))
-  );
+export interface CompressOptions extends BuildOptions {
+  readonly compute: Compute;
+  /** The topic's limit. */
+  readonly maxBytes: number;
+  readonly allocate?: (sizeBytes: number) => Uint8Array;
 }
 
-/** Sets `batch.bytes` to the first result that fits, or else to the smallest. */
+export const mayCompress = ({ compression, compressToFit }: Compression): boolean =>
+  compression !== "none" || compressToFit;
+
+/** Whether the batch has to be compressed before it leaves. `maxBytes` is its topic's limit. */
+export const needsCompression = (
+  { sizeBytes }: RecordBatchBuilder,
+  { compression, compressToFit }: Compression,
+  maxBytes: number,
+): boolean => compression !== "none" || (compressToFit && sizeBytes > maxBytes);
+
+/** Builds the batch. Resolves to the first result that fits, or else to the smallest. */
 export async function compress(
-  batch: ProducerBatch,
-  config: Config,
-  { compute, maxBytes }: { readonly compute: Compute; readonly maxBytes: number },
-): Promise<void> {
-  const { sequence } = batch;
+  builder: RecordBatchBuilder,
+  config: Compression,
+  options: CompressOptions,
+): Promise<Uint8Array> {
+  const { compute, maxBytes } = options;
+  const fitsPlain = builder.sizeBytes <= maxBytes;
   const methods: readonly Method[] = [
     { codec: config.compression, level: config.compressionLevel },
-    ...(config.compressToFit ? fittingMethods : []),
+    ...(config.compressToFit && !fitsPlain ? fittingMethods : []),
   ].filter(({ codec }) => codec !== "none" && compute.codecs.includes(codec));
-  const allocate = (sizeBytes: number): Uint8Array => batch.allocateCompressed(sizeBytes);
   let best: Uint8Array | undefined;
   for (const { isSlow = false, ...method } of methods) {
     if (isSlow && best !== undefined && best.length > CLOSE_RATIO * maxBytes) {
       break;
     }
-    const builder = best === undefined ? batch.builder : batch.copyBuilder(best);
-    const bytes = await builder.buildCompressed({ compute, allocate, ...method, ...sequence });
+    const unbuilt = best === undefined ? builder : copyOf(builder, best);
+    const bytes = await unbuilt.buildCompressed({ ...options, ...method });
     best = best === undefined || bytes.length < best.length ? bytes : best;
     if (best.length <= maxBytes) {
-      break;
+      return best;
     }
   }
-  batch.bytes = best;
-  batch.builtFor = sequence;
+  if (best === undefined) {
+    return builder.build(options);
+  }
+  // Compression makes random bytes longer.
+  return fitsPlain ? copyOf(builder, best).build(options) : best;
+}
+
+/** Returns a new builder with the same records, since a builder builds once. `built` is its result. */
+function copyOf(builder: RecordBatchBuilder, built: Uint8Array): RecordBatchBuilder {
+  const copy = new RecordBatchBuilder({ initialBytes: builder.sizeBytes });
+  for (const record of recordsOf(built, builder)) {
+    copy.append(record);
+  }
+  return copy;
 }

@@ -4,22 +4,20 @@
 
 import {
   type ErrorName,
-  errorName,
   FRAME_OVERHEAD_BYTES,
   isMillraceError,
   MillraceError,
   type RequestOf,
-  type ResponseOf,
   rewriteProducer,
 } from "@millrace/protocol";
-import { decodeDuplicates } from "@millrace/protocol/internal";
-import { BrokerWarnings } from "../batches/broker-warnings.js";
 import type { ProducerBatch } from "../batches/producer-batch.js";
+import { tooLargeText } from "../batches/record-size.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerConfig } from "../producer-config.js";
 import type { MetricsRecorder } from "../producer-metrics.js";
 import type { BatchAcknowledgement } from "../producer-record.js";
-import { compress, needsCompression } from "./batch-compression.js";
+import { compress, mayCompress, needsCompression } from "./batch-compression.js";
+import { ProduceResponses } from "./produce-responses.js";
 
 export type BatchOutcome =
   | { readonly batch: ProducerBatch; readonly acknowledgement: BatchAcknowledgement }
@@ -37,7 +35,6 @@ export interface RequesterOptions {
   onOutcomes(outcomes: readonly BatchOutcome[]): void;
 }
 
-type ProduceEntry = ResponseOf<"produce">["partitions"][number];
 type RequestEntry = RequestOf<"produce">["partitions"][number];
 
 const NOTHING_PROMISED: BatchAcknowledgement = {
@@ -52,12 +49,13 @@ export class ProduceRequester {
   readonly #inFlight = new Map<number, number>();
   /** Requests to a node that wait for a batch being compressed. */
   readonly #preparing = new Map<number, Promise<void>>();
-  readonly #warnings = new BrokerWarnings();
+  readonly #responses: ProduceResponses;
   readonly #progressAtMs = new Map<number, number>();
   #totalInFlight = 0;
 
   constructor(options: RequesterOptions) {
     this.#options = options;
+    this.#responses = new ProduceResponses(options.client);
   }
 
   get totalInFlight(): number {
@@ -104,21 +102,34 @@ export class ProduceRequester {
     before: Promise<void> | undefined,
     batches: readonly ProducerBatch[],
   ): Promise<void> {
-    const { client, config } = this.#options;
-    const { compute } = client.runtime;
     // Compression may run beside what goes before; only the sending has to wait for it.
     await Promise.all([
       before,
       ...batches
         .filter((batch) => this.#needsCompression(batch))
-        .map((batch) => compress(batch, config, { compute, maxBytes: this.#limitOf(batch) })),
+        .map((batch) => this.#compress(batch)),
     ]);
+  }
+
+  async #compress(batch: ProducerBatch): Promise<void> {
+    const { client, config } = this.#options;
+    const { builder, sequence } = batch;
+    batch.bytes = await compress(builder, config, {
+      compute: client.runtime.compute,
+      maxBytes: this.#limitOf(batch),
+      allocate: (sizeBytes) => batch.allocateCompressed(sizeBytes),
+      ...sequence,
+    });
+    batch.builtFor = sequence;
   }
 
   #needsCompression(batch: ProducerBatch): boolean {
     const { config } = this.#options;
-    const mayCompress = config.compression !== "none" || config.compressToFit;
-    return mayCompress && needsCompression(batch, config, this.#limitOf(batch));
+    return (
+      mayCompress(config) &&
+      batch.bytes === undefined &&
+      needsCompression(batch.builder, config, this.#limitOf(batch))
+    );
   }
 
   #limitOf({ topic }: ProducerBatch): number {
@@ -133,7 +144,10 @@ export class ProduceRequester {
       batch.attempts === 1 &&
       Math.min(batch.sizeBytes, batch.builder.sizeBytes) > this.#limitOf(batch);
     const refused = batches.filter(isTooLarge).map((batch) => {
-      const message = `the record takes ${batch.sizeBytes} bytes after compression, the topic takes ${this.#limitOf(batch)} (max.message.bytes, or a smaller segment.bytes)`;
+      const message = tooLargeText(
+        `${batch.sizeBytes} bytes after compression`,
+        this.#limitOf(batch),
+      );
       return { batch, error: new MillraceError("RECORD_TOO_LARGE", message) };
     });
     if (refused.length === batches.length) {
@@ -195,20 +209,16 @@ export class ProduceRequester {
     }
     answer.then(
       ({ body }) => {
-        this.#learnLeaders(body.partitions);
-        this.#warnings.log(this.#options.client.runtime.logger, body.partitions);
-        this.#finish(nodeId, readAnswer(batches, partitions, body.partitions));
+        const outcomes = batches.map((batch, index): BatchOutcome => {
+          const result = this.#responses.read(body, partitions, index);
+          return isMillraceError(result)
+            ? { batch, error: result }
+            : { batch, acknowledgement: result };
+        });
+        this.#finish(nodeId, outcomes);
       },
       (error: unknown) => this.#finish(nodeId, failAll(batches, "UNKNOWN_SERVER_ERROR", error)),
     );
-  }
-
-  #learnLeaders(entries: readonly ProduceEntry[]): void {
-    for (const { topicId, partition, currentLeader } of entries) {
-      if (currentLeader !== null) {
-        this.#options.client.metadata.learnLeader(topicId, partition, currentLeader);
-      }
-    }
   }
 
   #bytesOf(batch: ProducerBatch): Uint8Array {
@@ -245,40 +255,4 @@ function failAll(
   const message = error instanceof Error ? error.message : undefined;
   const known = isMillraceError(error) ? error : new MillraceError(code, message, { cause: error });
   return batches.map((batch) => ({ batch, error: known }));
-}
-
-function readAnswer(
-  batches: readonly ProducerBatch[],
-  requested: readonly RequestEntry[],
-  answered: readonly ProduceEntry[],
-): BatchOutcome[] {
-  return batches.map((batch, index): BatchOutcome => {
-    const wanted = requested[index];
-    const matches = (entry: ProduceEntry | undefined): boolean =>
-      entry?.topicId === wanted?.topicId && entry?.partition === wanted?.partition;
-    const entry = matches(answered[index]) ? answered[index] : answered.find(matches);
-    if (entry === undefined) {
-      const message = "the broker's response does not mention the partition";
-      return { batch, error: new MillraceError("PROTOCOL_VIOLATION", message) };
-    }
-    if (entry.errorCode !== 0) {
-      return readError(batch, entry);
-    }
-    const { baseOffset, logAppendTime, replicas, fsynced } = entry;
-    const duplicates = entry.duplicates ? decodeDuplicates(entry.duplicates) : undefined;
-    return { batch, acknowledgement: { baseOffset, logAppendTime, replicas, fsynced, duplicates } };
-  });
-}
-
-function readError(batch: ProducerBatch, entry: ProduceEntry): BatchOutcome {
-  const code = errorName(entry.errorCode);
-  // The broker has the batch, but no longer knows where.
-  if (code === "DUPLICATE_SEQUENCE_NUMBER") {
-    const { replicas, fsynced } = entry;
-    return {
-      batch,
-      acknowledgement: { baseOffset: -1, logAppendTime: -1, replicas, fsynced },
-    };
-  }
-  return { batch, error: new MillraceError(code, entry.errorMessage ?? undefined) };
 }

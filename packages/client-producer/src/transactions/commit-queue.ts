@@ -1,5 +1,5 @@
 // Decides which transactions are committed together. Only those with the same topics and the same
-// timeout are, so a topic that is missing, forbidden or offline delays no transaction without it.
+// options are, so a topic that is missing, forbidden or offline delays no transaction without it.
 
 import { onAbort } from "@millrace/client-core";
 import type { Timer } from "@millrace/runtime";
@@ -7,6 +7,7 @@ import { hasExpectation, WrittenKeys } from "./key-appends.js";
 import {
   bytesOf,
   type CommitServices,
+  type Committed,
   commitAlone,
   commitTogether,
   type Member,
@@ -22,7 +23,7 @@ const EAGER_COMMITS = 2;
 const LINGER_MS = 10;
 /** A larger transaction gains little from sharing, and would be costly to send twice. */
 const MEMBER_BYTES_MAX = 64 * 1024;
-/** How long nothing is shared after a shared commit has failed, because its cause may last. */
+/** How long nothing is shared after a failure that no member has caused, because it may last. */
 const SUSPENSION_MS = { refused: 1_000, overdue: 10_000 } as const;
 
 /** Transactions with the same key may share a commit. Returns undefined for one that must not. */
@@ -42,7 +43,8 @@ function sharingKey({ bytes, options, records }: Prepared): string | undefined {
     }
     targets.add(schedule === undefined ? topic : `${topic} delayed`);
   }
-  return `${options.isIdleTimeout ? "default" : options.timeoutMs},${[...targets].sort().join()}`;
+  const { compression, isIdleTimeout, timeoutMs } = options;
+  return `${isIdleTimeout ? "default" : timeoutMs},${compression},${[...targets].sort().join()}`;
 }
 
 interface LaneServices extends CommitServices {
@@ -58,7 +60,7 @@ export class CommitQueue {
   }
 
   /** @throws MillraceError as `TransactionStore.store` */
-  commit(transaction: Prepared): Promise<void> {
+  commit(transaction: Prepared): Promise<Committed> {
     return new Promise((resolve, reject) => {
       const member: Member = { ...transaction, resolve, reject };
       if (rejectIfAborted(member)) {

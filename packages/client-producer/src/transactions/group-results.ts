@@ -3,7 +3,8 @@
 import { refusal } from "@millrace/client-core";
 import type { ClusterPort } from "../cluster-port.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
-import { type GroupOffsets, TransactionStore } from "./transaction-store.js";
+import { type GroupOffsets, TO_FIT } from "./store-options.js";
+import { TransactionStore } from "./transaction-store.js";
 
 /** The brokers roll back a transaction that makes no progress for this long. */
 const TIMEOUT_MS = 10_000;
@@ -81,14 +82,18 @@ export class GroupResults {
    *   another member has the partitions
    */
   async commit(results: readonly HeldRecords[], offsets: GroupOffsets): Promise<void> {
-    const records = results.flatMap((each) => each.records);
-    await this.#store.store(records, { ...this.#times(), offsets });
+    const writes = results.map((each) => each.records);
+    const result = await this.#store.store(writes, { ...this.#times(), offsets });
+    if ("error" in result) {
+      throw result.error;
+    }
   }
 
   /** The consumer itself tries again. */
   #times() {
     const { clock } = this.#client.runtime;
     return {
+      ...TO_FIT,
       timeoutMs: TIMEOUT_MS,
       isIdleTimeout: true,
       giveUpAtMs: clock.monotonicMs() + TIMEOUT_MS,

@@ -6,6 +6,7 @@ import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { ANY_VERSION, keyLimits } from "@millrace/protocol/internal";
 import { type ClientRuntime, type Clock, createTextEncoder } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
+import { copyOf, withCopiedBytes } from "../intake/copied-bytes.js";
 import { asReplacement, type TakenRecord, takeRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { prepareAppend, WrittenKeys } from "./key-appends.js";
@@ -19,13 +20,10 @@ const encoder = createTextEncoder();
  * As bytes, a text counts as what it takes. As a text it would count as the most that it could
  * take.
  */
-const encoded = <Content>(content: Content): Exclude<Content, string> | Uint8Array =>
-  typeof content === "string" ? encoder.encode(content) : (content as Exclude<Content, string>);
-
-function asBytes(taken: TakenRecord): TakenRecord {
-  const headers = taken.headers?.map(({ key, value }) => ({ key, value: encoded(value) }));
-  return { ...taken, key: encoded(taken.key), value: encoded(taken.value), headers };
-}
+const asBytes = (taken: TakenRecord): TakenRecord =>
+  withCopiedBytes(taken, (content) =>
+    typeof content === "string" ? encoder.encode(content) : copyOf(content),
+  );
 
 const nameOf = ({ recordId = "", topic }: TakenRecord): string => `${topic} ${recordId}`;
 

@@ -2,8 +2,8 @@
 // its leader, which checks it before it stores that record's batch.
 
 import type { Duration } from "@millrace/client-core";
-import type { RequestOf } from "@millrace/protocol";
-import { keyLimits, keyName } from "@millrace/protocol/internal";
+import type { RequestOf, ResponseOf } from "@millrace/protocol";
+import { ANY_VERSION, keyLimits, keyName } from "@millrace/protocol/internal";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { TakenRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
@@ -46,13 +46,61 @@ export function prepareAppend(target: unknown, records: unknown, options: unknow
 
 export const hasExpectation = ({ expect }: TakenRecord): boolean => expect !== undefined;
 
-/** A transaction holds its keys as bytes. */
-export const expectationsOf = (
-  records: readonly TakenRecord[],
-): RequestOf<"produceExpecting">["expectations"] =>
-  records
-    .filter(hasExpectation)
-    .map(({ expect, key }) => ({ key: key as Uint8Array, expect: expect as string }));
+export const hasAppendId = ({ appendId }: TakenRecord): boolean => appendId !== undefined;
+
+/** One append, as its leader checks it. */
+interface Condition {
+  readonly first: TakenRecord;
+  /** Its last record, if it has an id. */
+  named: TakenRecord | undefined;
+}
+
+interface Causes {
+  readonly records: readonly TakenRecord[];
+  readonly repeated: readonly TakenRecord[];
+  readonly isExact: true;
+}
+
+/** The conditions of one batch. */
+export interface Conditions {
+  readonly fields: Pick<RequestOf<"produceExpecting">, "appendIds" | "expectations">;
+  /** Returns the appends for which the leader has refused the batch, if it names any. */
+  causesIn(response: ResponseOf<"produceExpecting">): Causes | undefined;
+}
+
+/** Each batch asks for the ids of `all` records of its partition, because a refused batch is the last. */
+export function conditionsOf(
+  batch: readonly TakenRecord[],
+  all: readonly TakenRecord[],
+): Conditions | undefined {
+  const appends: Condition[] = [];
+  for (const record of all) {
+    if (hasExpectation(record)) {
+      appends.push({ first: record, named: undefined });
+    }
+    if (hasAppendId(record)) {
+      (appends.at(-1) as Condition).named = record;
+    }
+  }
+  if (appends.length === 0) {
+    return undefined;
+  }
+  const own = new Set(batch);
+  const asked = appends.filter(({ first, named }) => named !== undefined || own.has(first));
+  const expectations = asked.map(({ first }) => ({
+    // A transaction holds its keys as bytes.
+    key: first.key as Uint8Array,
+    expect: own.has(first) ? (first.expect as string) : ANY_VERSION,
+  }));
+  const ids = asked.map(({ named }) => named?.appendId ?? null);
+  const causesIn: Conditions["causesIn"] = (response) => {
+    const records = response.refused?.flatMap((index) => asked[index]?.first ?? []) ?? [];
+    const repeated = response.repeated?.flatMap((index) => asked[index]?.named ?? []) ?? [];
+    return records.length + repeated.length > 0 ? { records, repeated, isExact: true } : undefined;
+  };
+  const appendIds = ids.some((id) => id !== null) ? ids : undefined;
+  return asked.length === 0 ? undefined : { fields: { expectations, appendIds }, causesIn };
+}
 
 /**
  * The keys that a transaction writes. A leader's check leaves out the transaction's own records, so

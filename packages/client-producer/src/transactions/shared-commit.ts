@@ -1,13 +1,16 @@
 // Stores the transactions of several callers, its members, as one transaction of the brokers. If that
-// is certainly rolled back, each member is stored alone, and so gets its own result.
+// is certainly rolled back, its causes leave, and the other members share the next attempt.
 
 import { AbortSource, abortedError, linkSignals } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import type { TakenRecord } from "../intake/taken-record.js";
+import type { StoreOptions } from "./store-options.js";
 import type { OnDuplicate } from "./transaction-duplicates.js";
-import { nothingCommitted, type StoreOptions, type TransactionStore } from "./transaction-store.js";
+import { nothingCommitted } from "./transaction-errors.js";
+import type { StoreResult, TransactionStore } from "./transaction-store.js";
 import type { Turns } from "./turns.js";
+import { halvesOfSuspects, type Verdict } from "./verdicts.js";
 
 /** A shared transaction is rolled back if its records are not stored within this time. */
 export const SHARED_MS_MAX = 1_000;
@@ -19,8 +22,11 @@ export interface Prepared {
   readonly options: StoreOptions;
 }
 
+/** A duplicate has stored nothing, because all its append ids were stored before. */
+export type Committed = "stored" | "duplicate";
+
 export interface Member extends Prepared {
-  readonly resolve: () => void;
+  readonly resolve: (outcome: Committed) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -30,7 +36,7 @@ export interface CommitServices {
   readonly turns: Turns;
 }
 
-/** Either all members have their results, or they are being stored alone for this reason. */
+/** Either sharing has worked, or the members are being stored alone for this reason. */
 export type SharedOutcome = "settled" | "refused" | "overdue";
 
 export const bytesOf = (members: readonly Member[]): number =>
@@ -44,76 +50,116 @@ export function rejectIfAborted({ options: { signal }, reject }: Member): boolea
   return signal?.aborted === true;
 }
 
-/** Settles the member, and never rejects. */
-export function commitAlone(member: Member, { store, turns }: CommitServices): Promise<void> {
-  const { bytes, options, records, reject, resolve } = member;
-  return turns
-    .take(bytes, options.signal, () => store.store(records, options))
-    .then(resolve, reject);
+function settle({ reject, resolve }: Member, verdict: Verdict | undefined): void {
+  if (verdict === undefined) {
+    resolve("stored");
+  } else if (verdict.kind === "duplicate") {
+    resolve("duplicate");
+  } else if (verdict.kind === "refused") {
+    reject(verdict.error);
+  }
 }
 
-/** Never rejects. @param given members with the same timeout, the oldest first */
+/** Settles the member. Resolves when it has ended or has begun to wait for a partition, and never rejects. */
+export function commitAlone(member: Member, { store, turns }: CommitServices): Promise<void> {
+  const { bytes, options, records, reject } = member;
+  return new Promise((onLeft) => {
+    const turn = turns.create(bytes, options.signal, onLeft);
+    turn
+      .take()
+      .then(() => store.store([records], { ...options, turn }))
+      .finally(() => turn.leave())
+      .then(
+        (result) => settle(member, "verdicts" in result ? result.verdicts[0] : undefined),
+        reject,
+      );
+  });
+}
+
+/** Never rejects. @param given members with the same options, the oldest first */
 export async function commitTogether(
   given: readonly Member[],
   services: CommitServices,
 ): Promise<SharedOutcome> {
-  const limit = new TimeLimit(services.clock);
-  let members = given;
-  try {
-    while (members.length > 1) {
-      const failure = await attempt(members, limit, services);
-      if (failure === undefined || isFinal(failure.error, members[0] as Member, limit)) {
-        settleAll(members, failure);
+  let members = given.filter((member) => !rejectIfAborted(member));
+  while (members.length > 1) {
+    const limit = new TimeLimit(services.clock);
+    try {
+      members = afterResult(members, await attempt(members, limit, services), services);
+    } catch (error) {
+      if (isFinal(error, members[0] as Member, limit)) {
+        for (const { reject } of members) {
+          reject(error);
+        }
         return "settled";
       }
-      const remaining = members.filter((member) => !rejectIfAborted(member));
-      if (limit.signal.aborted || remaining.length === members.length) {
-        void Promise.all(remaining.map((member) => commitAlone(member, services)));
+      // If a member's signal was the cause, the others can still share.
+      if (limit.signal.aborted || !members.some(({ options }) => options.signal?.aborted)) {
+        separate(members, services);
         return limit.signal.aborted ? "overdue" : "refused";
       }
-      // A signal was the cause, so the others can still share.
-      members = remaining;
     }
-  } finally {
-    limit.cancel();
+    members = members.filter((member) => !rejectIfAborted(member));
   }
   await Promise.all(members.map((member) => commitAlone(member, services)));
   return "settled";
 }
 
-interface Failure {
-  readonly error: unknown;
+/** Settles the members whose outcome is known, and returns those that share the next attempt. */
+function afterResult(
+  members: readonly Member[],
+  result: StoreResult,
+  services: CommitServices,
+): Member[] {
+  const verdicts = "verdicts" in result ? result.verdicts : [];
+  for (const [index, member] of members.entries()) {
+    settle(member, verdicts[index]);
+  }
+  if (verdicts.length === 0) {
+    return [];
+  }
+  for (const half of halvesOfSuspects(members, verdicts)) {
+    void commitTogether(half, services);
+  }
+  return members.filter((_, index) => verdicts[index]?.kind === "unaffected");
+}
+
+/**
+ * Stores each member alone. They all start at once, on brokers that have just been slow, and may wait
+ * behind their own rollback. So one that then misses the default timeout gets a further attempt.
+ */
+function separate(members: readonly Member[], services: CommitServices): void {
+  for (const member of members.filter((each) => !rejectIfAborted(each))) {
+    const reject = (error: unknown): void => {
+      const isRolledBack = isMillraceError(error) && error.code === "TRANSACTION_ABORTABLE";
+      if (!(isRolledBack && member.options.isIdleTimeout)) {
+        member.reject(error);
+      } else if (!rejectIfAborted(member)) {
+        void commitAlone(member, services);
+      }
+    };
+    void commitAlone({ ...member, reject }, services);
+  }
 }
 
 async function attempt(
   members: readonly Member[],
   limit: TimeLimit,
   { store, turns }: CommitServices,
-): Promise<Failure | undefined> {
+): Promise<StoreResult> {
   const { signal, unlink } = linkSignals([limit.signal, ...members.map((it) => it.options.signal)]);
   const { options } = members[0] as Member;
-  const records = members.flatMap((member) => member.records);
+  const writes = members.map((member) => member.records);
+  const turn = turns.create(bytesOf(members), signal);
   try {
-    await turns.take(bytesOf(members), signal, () => {
-      limit.start();
-      const onDuplicate = toOwners(members);
-      return store.store(records, { ...options, signal, onDuplicate, isShared: true });
-    });
-    return undefined;
-  } catch (error) {
-    return { error };
+    await turn.take();
+    limit.start();
+    const onDuplicate = toOwners(members);
+    return await store.store(writes, { ...options, signal, onDuplicate, isShared: true });
   } finally {
+    limit.cancel();
+    turn.leave();
     unlink();
-  }
-}
-
-function settleAll(members: readonly Member[], failure: Failure | undefined): void {
-  for (const { reject, resolve } of members) {
-    if (failure === undefined) {
-      resolve();
-    } else {
-      reject(failure.error);
-    }
   }
 }
 
@@ -135,7 +181,7 @@ function toOwners(members: readonly Member[]): OnDuplicate {
   };
 }
 
-/** Aborts its signal `SHARED_MS_MAX` after the first attempt has got its turn. */
+/** Aborts its signal `SHARED_MS_MAX` after the attempt has got its turn. */
 class TimeLimit {
   readonly #clock: Clock;
   readonly #source = new AbortSource();
@@ -155,8 +201,8 @@ class TimeLimit {
   }
 
   start(): void {
-    this.#startMs ??= this.#clock.monotonicMs();
-    this.#timer ??= this.#clock.setTimer(SHARED_MS_MAX, () =>
+    this.#startMs = this.#clock.monotonicMs();
+    this.#timer = this.#clock.setTimer(SHARED_MS_MAX, () =>
       this.#source.abort(new MillraceError("TRANSACTION_ABORTABLE")),
     );
   }

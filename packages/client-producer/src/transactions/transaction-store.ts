@@ -1,514 +1,262 @@
-// How the records of one transaction get stored and committed: each partition's leader gets its
-// batches, then the coordinator decides. Producer ids are used again and again.
+// The steps of one commit: it waits until its partitions can be written, sends their batches, and asks
+// the coordinator to commit. After a rollback it starts again, or reports which writes are refused.
 
-import {
-  errorFromItem,
-  type TopicMetadata,
-  throwIfAborted,
-  underSignal,
-} from "@millrace/client-core";
-import { settlesWithin } from "@millrace/client-core/internal";
-import { isMillraceError, MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
-import { decodeDuplicates } from "@millrace/protocol/internal";
-import type { AbortSignalLike } from "@millrace/runtime";
-import { BrokerWarnings } from "../batches/broker-warnings.js";
-import { withTopicName } from "../batches/delivery-errors.js";
+import { abortedError, type TopicMetadata } from "@millrace/client-core";
+import type { MillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
-import { type Enclosed, Envelopes } from "../intake/envelopes.js";
-import { type Partitioner, StickyPartitioner } from "../intake/partitioner.js";
-import { exceedsMetadata } from "../intake/stale-metadata.js";
+import type { Enclosed } from "../intake/envelopes.js";
 import type { TakenRecord } from "../intake/taken-record.js";
-import { expectationsOf } from "./key-appends.js";
-import { type Identity, renewalOf } from "./renewal.js";
-import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-batches.js";
-import { type OnDuplicate, reportDuplicates, type StoredBatch } from "./transaction-duplicates.js";
-
-/** The time limit for retrying the end of a transaction, after which its outcome is unknown. */
-const END_TIMEOUT_MS = 120_000;
-/**
- * How long topics are waited for that the client does not know yet: as long as `send` does by its
- * defaults.
- */
-const TOPICS_TIMEOUT_MS = 60_000;
-
-/** Positions of a consumer group, committed with the records. */
-export type GroupOffsets = RequestOf<"offsetCommit">;
-
-export interface StoreOptions {
-  /** From the first record stored to the commit; then the brokers roll back. */
-  readonly timeoutMs: number;
-  /** The SDK has chosen `timeoutMs`, so it starts again while the records advance. */
-  readonly isIdleTimeout?: boolean | undefined;
-  /** By the monotonic clock: until then brokers are asked again that do not answer. */
-  readonly giveUpAtMs: number;
-  readonly signal?: AbortSignalLike | undefined;
-  /** With them the commit is asked for until its fate is known, however long that takes. */
-  readonly offsets?: GroupOffsets | undefined;
-  /** Receives the records that were dropped for their ids, or may yet be, after the commit. */
-  readonly onDuplicate?: OnDuplicate;
-  /** The records are those of several callers, so a failure is reported without long waits. */
-  readonly isShared?: boolean;
-}
-
-/** A partition that a transaction has written to. */
-export interface StoredPartition {
-  readonly topic: string;
-  readonly partition: number;
-  /** The offset after the transaction's last record; -1 when the broker did not report it. */
-  readonly endOffset: number;
-}
-
-interface WrittenPartition extends StoredPartition {
-  readonly batches: readonly StoredBatch[];
-}
-
-interface SendOptions extends StoreOptions {
-  /** Keeps the transaction open. */
-  readonly renew: (() => void) | undefined;
-}
+import { hasAppendId } from "./key-appends.js";
+import {
+  PartitionWriter,
+  type StoredPartition,
+  type WrittenPartition,
+} from "./partition-writer.js";
+import { ProducerIds } from "./producer-ids.js";
+import { renewalOf } from "./renewal.js";
+import type { RetryLimit, StoreOptions } from "./store-options.js";
+import { type PartitionRecords, place, type Write } from "./transaction-batches.js";
+import { reportDuplicates } from "./transaction-duplicates.js";
+import { nothingCommitted } from "./transaction-errors.js";
+import { isDelayed, TransactionIntake } from "./transaction-intake.js";
+import { type Failure, isCausedByRecord, type Refusal, verdictsOf } from "./verdicts.js";
 
 /**
  * For one transaction: all that are idle may be forgotten after an hour, and a new one when its
  * connection breaks before anything is written.
  */
 const PRODUCERS_MAX = 100;
-/** A caller whose signal has aborted waits this long for the rollback. */
-const ABORTED_ROLLBACK_MS = 1_000;
-/** The members of a shared transaction wait this long for its rollback. */
-const SHARED_ROLLBACK_MS = 250;
-/**
- * The producer id of a shared transaction is not used for this long after a rollback. Its next
- * transaction would wait for a marker in the partition that has held up the shared one.
- */
-const ID_REST_MS = 30_000;
-const CONFLICT_PAUSE_MS = 50;
-const CONFLICT_PAUSE_MS_MAX = 2_000;
+const RESTART_PAUSE_MS = 50;
+const RESTART_PAUSE_MS_MAX = 2_000;
 
-const isDelayed = ({ schedule }: TakenRecord): boolean => schedule !== undefined;
+export type StoreResult<Stored = StoredPartition> =
+  | { readonly stored: readonly Stored[] }
+  | Refusal;
+
+/** The outcome of one transaction of the brokers. With failures it is rolled back. */
+interface Attempt {
+  readonly stored: readonly WrittenPartition[];
+  readonly failures: readonly Failure[];
+}
 
 export class TransactionStore {
   readonly #client: ClusterPort;
-  readonly #partitioner: Partitioner;
-  readonly #envelopes: Envelopes;
-  readonly #warnings = new BrokerWarnings();
-  /** The group whose offsets the transactions commit; null for none. */
-  readonly #groupId: string | null;
-  /**
-   * Those that write none at the moment, the longest unused first: its partitions know best how its
-   * last one ended.
-   */
-  #idle: Identity[] = [];
-  #progressAtMs = Number.NEGATIVE_INFINITY;
+  readonly #intake: TransactionIntake;
+  readonly #ids: ProducerIds;
+  readonly #writer: PartitionWriter;
 
+  /** @param groupId the group whose offsets the transactions commit */
   constructor(client: ClusterPort, groupId: string | null = null) {
     this.#client = client;
-    this.#groupId = groupId;
-    this.#partitioner = new StickyPartitioner(client.runtime.random);
-    this.#envelopes = new Envelopes({
-      client,
-      partitioner: this.#partitioner,
-      timeoutMs: TOPICS_TIMEOUT_MS,
-      isIdleTimeout: true,
-    });
+    this.#intake = new TransactionIntake(client, this.#limit);
+    this.#ids = new ProducerIds(client, groupId, this.#limit);
+    this.#writer = new PartitionWriter(client, this.#limit);
   }
 
   /** When a slow upload last advanced, by the monotonic clock. */
   get progressAtMs(): number {
-    return this.#progressAtMs;
+    return this.#writer.progressAtMs;
   }
 
   /**
-   * Stores and commits the records, or nothing.
+   * Stores and commits all writes, or nothing. Resolves to a refusal if some of them are the cause.
    * @throws MillraceError `isDefinite(error)` returns whether the transaction is surely rolled back
    */
-  async store(
-    given: readonly TakenRecord[],
-    options: StoreOptions,
-  ): Promise<readonly StoredPartition[]> {
+  async store(given: readonly Write[], options: StoreOptions): Promise<StoreResult> {
+    const { envelopes } = this.#intake;
     const delayed = new Map<TakenRecord, Enclosed>();
-    const records = given.some(isDelayed) ? await this.#enclose(given, options, delayed) : given;
-    const written = await this.#commit(records, given, options);
-    if (given.some(({ recordId }) => recordId !== undefined)) {
-      const committed = { batches: written.flatMap(({ batches }) => batches), delayed };
-      const services = { envelopes: this.#envelopes, logger: this.#client.runtime.logger };
-      await reportDuplicates(committed, services, options.onDuplicate);
-    }
-    return written.map(({ endOffset, partition, topic }) => ({ topic, partition, endOffset }));
-  }
-
-  /** @param records the `given` ones, with envelopes in place of the delayed ones */
-  async #commit(
-    records: readonly TakenRecord[],
-    given: readonly TakenRecord[],
-    options: StoreOptions,
-  ): Promise<readonly WrittenPartition[]> {
-    const topics = await this.#topicsOf(records, options);
-    for (let forgotten = 0, conflicts = 0; ; ) {
-      const batches = batchesOf(records, topics, this.#partitioner);
-      const producer =
-        this.#takeKnown(options) ?? (await this.#newIdentity(options, given[0]?.topic));
-      try {
-        return await this.#storeAs(producer, batches, options);
-      } catch (error) {
-        for (const { topic } of given.filter(isDelayed)) {
-          this.#envelopes.doubt(topic);
-        }
-        if (isMillraceError(error) && heldByOther.has(error.code) && !options.isShared) {
-          await this.#yieldIds(error, conflicts++, options);
-        } else if (++forgotten === PRODUCERS_MAX || !isForgotten(error)) {
-          throw error;
+    const hasDelayed = given.some((write) => write.some(isDelayed));
+    const writes = hasDelayed ? await this.#intake.enclose(given, options, delayed) : given;
+    let result: StoreResult<WrittenPartition> | undefined;
+    try {
+      result = await this.#commit(writes, options, given[0]?.[0]?.topic);
+    } finally {
+      if (result === undefined || "error" in result) {
+        for (const { topic } of delayed.values()) {
+          envelopes.doubt(topic);
         }
       }
     }
+    const hasIds = given.some((write) => write.some(({ recordId }) => recordId !== undefined));
+    if ("stored" in result && hasIds && !options.isTrial) {
+      const committed = { batches: result.stored.flatMap(({ batches }) => batches), delayed };
+      const services = { envelopes, logger: this.#client.runtime.logger };
+      await reportDuplicates(committed, services, options.onDuplicate);
+    }
+    return result;
   }
 
   /**
    * @throws MillraceError why the records can never be stored: no such topic, no such partition,
    *   too large
    */
-  async check(given: readonly TakenRecord[], options: StoreOptions): Promise<void> {
-    const records = given.some(isDelayed) ? await this.#enclose(given, options) : given;
-    batchesOf(records, await this.#topicsOf(records, options), this.#partitioner);
-  }
-
-  /** Returns the records, with envelopes in place of the delayed ones. `delayed` gets those. */
-  async #enclose(
-    records: readonly TakenRecord[],
-    { signal }: StoreOptions,
-    delayed?: Map<TakenRecord, Enclosed>,
-  ): Promise<readonly TakenRecord[]> {
-    const enclosed = records.map(async (record) => {
-      if (record.schedule === undefined) {
-        return record;
-      }
-      const result = await this.#envelopes.enclose(record, record.schedule);
-      delayed?.set(result.envelope, result);
-      return result.envelope;
-    });
-    try {
-      return await underSignal(Promise.all(enclosed), signal);
-    } catch (error) {
-      throw nothingCommitted(error);
+  async check(write: Write, options: StoreOptions): Promise<void> {
+    const writes = write.some(isDelayed) ? await this.#intake.enclose([write], options) : [write];
+    const [failure] = (await this.#intake.inspect(writes, options)).failures;
+    if (failure !== undefined) {
+      throw failure.error;
     }
   }
 
-  async #storeAs(
-    producer: Identity,
-    batches: readonly PartitionBatches[],
+  /** @param topic one that the caller has named, for the text of errors */
+  async #commit(
+    writes: readonly Write[],
     options: StoreOptions,
-  ): Promise<readonly WrittenPartition[]> {
-    const stored: WrittenPartition[] = [];
+    topic: string | undefined,
+  ): Promise<StoreResult<WrittenPartition>> {
+    let hasSeenIds = false;
+    for (let forgotten = 0, restarts = 0; ; ) {
+      const { failures, stored } = await this.#attempt(writes, options, topic);
+      if (failures.length === 0) {
+        return { stored };
+      }
+      if (failures.some(isForgotten) && ++forgotten < PRODUCERS_MAX) {
+        continue;
+      }
+      const decisive = decisiveOf(failures, writes, options);
+      const [first] = decisive;
+      if (first === undefined) {
+        await this.#pause(
+          (failures.find((it) => it.startsAgain) as Failure).error,
+          restarts++,
+          options,
+        );
+        continue;
+      }
+      const verdicts = verdictsOf(writes, decisive);
+      const hasSomeIds =
+        writes.length === 1 && verdicts[0]?.kind === "refused" && decisive.some(hasRepeats);
+      if (hasSeenIds || !hasSomeIds) {
+        return { error: nothingCommitted(first.error), verdicts };
+      }
+      // The same transaction of another client may have committed between two of the checks.
+      hasSeenIds = true;
+    }
+  }
+
+  async #attempt(
+    writes: readonly Write[],
+    options: StoreOptions,
+    topic: string | undefined,
+  ): Promise<Attempt> {
+    const { failures: misfits, topics } = await this.#intake.inspect(writes, options);
+    if (misfits.length > 0) {
+      return { stored: [], failures: misfits };
+    }
+    let placed = place(writes, topics, this.#intake.partitioner);
+    const obstacles = this.#obstaclesOf(placed);
+    if (obstacles.length > 0 && options.isShared) {
+      return { stored: [], failures: obstacles };
+    }
+    if (obstacles.length > 0 || options.turn?.isHeld === false) {
+      placed = await this.#whenWritable(writes, topics, options);
+    }
+    const producer = this.#ids.takeIdle(options) ?? (await this.#ids.create(options, topic));
     const renew = options.isIdleTimeout ? renewalOf(this.#client, producer) : undefined;
-    try {
-      const sent = await Promise.allSettled(
-        batches.map((each) => this.#sendAll(each, producer, { ...options, renew })),
-      );
-      for (const outcome of sent) {
-        if (outcome.status === "rejected") {
-          throw outcome.reason;
-        }
-        stored.push(outcome.value);
-      }
-      throwIfAborted(options.signal);
-    } catch (error) {
-      await this.#rollBack(producer, options);
-      throw nothingCommitted(error);
-    }
-    const { offsets } = options;
-    await this.#end(producer, true, offsets ? { offsets } : { timeoutMs: END_TIMEOUT_MS });
-    return stored;
-  }
-
-  async #rollBack(producer: Identity, options: StoreOptions): Promise<void> {
-    if (options.isShared) {
-      // It goes on through a failover, because readers of the members' records wait behind it.
-      const ended = this.#end(producer, false, { timeoutMs: END_TIMEOUT_MS, restsId: true });
-      const { clock } = this.#client.runtime;
-      await settlesWithin(
-        ended.catch(() => undefined),
-        clock,
-        SHARED_ROLLBACK_MS,
-      );
-      return;
-    }
-    // It ends by its timeout if this cannot be said.
-    const limitMs = options.signal?.aborted ? ABORTED_ROLLBACK_MS : options.timeoutMs;
-    const timeoutMs = Math.min(limitMs, this.#patience(options).timeoutMs);
-    await this.#end(producer, false, { timeoutMs }).catch(() => undefined);
-  }
-
-  async #topicsOf(
-    records: readonly TakenRecord[],
-    options: StoreOptions,
-  ): Promise<ReadonlyMap<string, TopicMetadata>> {
-    const topics = await this.#lookUp(records, options);
-    const exceeding = records.filter((record) =>
-      exceedsMetadata(record, topics.get(record.topic) as TopicMetadata),
+    const results = await Promise.all(
+      placed.map((each) => this.#writer.write(each, { producer, options, renew })),
     );
-    if (exceeding.length === 0) {
-      return topics;
+    const failures = results.filter((result) => "error" in result);
+    const { isShared = false, isTrial, signal } = options;
+    if (signal?.aborted && failures.length === 0) {
+      failures.push({ error: abortedError(signal), records: [] });
     }
-    const names = [...new Set(exceeding.map(({ topic }) => topic))];
-    // The cached limits decide only if the cluster cannot be asked.
-    await this.#client.metadata.refresh(names, { signal: options.signal }).catch(() => undefined);
-    return this.#lookUp(records, options);
+    if (failures.length === 0 && !isTrial) {
+      await this.#ids.commit(producer, options);
+    } else {
+      const restsId = failures.some(({ isUnanswered }) => isUnanswered);
+      const isBrief = isShared || failures.some((it) => it.isUnanswered && it.startsAgain);
+      await this.#ids.rollBack(producer, options, { isBrief, restsId });
+    }
+    return { stored: results.filter((result) => "batches" in result), failures };
   }
 
-  async #lookUp(
-    records: readonly TakenRecord[],
-    options: StoreOptions,
-  ): Promise<ReadonlyMap<string, TopicMetadata>> {
-    const { metadata } = this.#client;
-    const patience = this.#patience(options);
-    const timeoutMs = Math.min(TOPICS_TIMEOUT_MS, patience.timeoutMs);
-    const names = new Set(records.map(({ topic }) => topic));
-    const found = [...names].map(async (name) => {
-      const topic = await this.#client.retry(
-        () => metadata.topic(name, { signal: options.signal }),
-        { ...patience, timeoutMs },
-      );
-      return [name, topic] as const;
+  #obstaclesOf(placed: readonly PartitionRecords[]): Failure[] {
+    return placed.flatMap((each) => {
+      const error = this.#writer.obstacleOf(each);
+      return error === undefined ? [] : { error, records: each.records, startsAgain: true };
     });
+  }
+
+  /** Waits without a turn and without an open transaction, so it holds up no writer and no reader. */
+  async #whenWritable(
+    writes: readonly Write[],
+    known: ReadonlyMap<string, TopicMetadata>,
+    options: StoreOptions,
+  ): Promise<PartitionRecords[]> {
+    const { signal, turn } = options;
+    const attempt = async (): Promise<PartitionRecords[]> => {
+      turn?.leave();
+      const found = await Promise.all(
+        [...known.keys()].map((name) => this.#client.metadata.topic(name, { signal })),
+      );
+      await turn?.take();
+      const placed = place(
+        writes,
+        new Map(found.map((topic) => [topic.name, topic])),
+        this.#intake.partitioner,
+      );
+      const [obstacle] = this.#obstaclesOf(placed);
+      if (obstacle !== undefined) {
+        turn?.leave();
+        throw obstacle.error;
+      }
+      return placed;
+    };
     try {
-      return new Map(await Promise.all(found));
+      return await this.#client.retry(attempt, this.#limit(options));
     } catch (error) {
       throw nothingCommitted(error);
     }
   }
 
   /** Pauses for a random time, in which another transaction with the same record ids or keys can end. */
-  async #yieldIds(error: MillraceError, conflicts: number, options: StoreOptions): Promise<void> {
+  async #pause(error: MillraceError, restarts: number, options: StoreOptions): Promise<void> {
     const { clock, random } = this.#client.runtime;
     const pauseMs =
-      1 + random.below(Math.min(CONFLICT_PAUSE_MS * 2 ** conflicts, CONFLICT_PAUSE_MS_MAX));
-    if (pauseMs >= this.#patience(options).timeoutMs) {
-      const { code, details, reason } = error;
-      throw new MillraceError(code, reason, { cause: error, details, fatal: false });
+      1 + random.below(Math.min(RESTART_PAUSE_MS * 2 ** restarts, RESTART_PAUSE_MS_MAX));
+    if (pauseMs >= this.#limit(options).timeoutMs) {
+      throw nothingCommitted(error);
     }
+    options.turn?.leave();
     // No connection may be open, and the caller waits for the outcome.
     await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve, { keepsAlive: true }));
   }
 
-  /** How long something may be tried again. */
-  #patience(options: StoreOptions) {
+  readonly #limit: RetryLimit = (options) => {
     const { giveUpAtMs, isIdleTimeout, signal } = options;
     const { clock } = this.#client.runtime;
-    const idleAtMs = isIdleTimeout ? this.#progressAtMs + options.timeoutMs : giveUpAtMs;
+    const idleAtMs = isIdleTimeout ? this.progressAtMs + options.timeoutMs : giveUpAtMs;
     const timeoutMs = Math.max(0, Math.max(giveUpAtMs, idleAtMs) - clock.monotonicMs());
     return { signal, timeoutMs, isIdleTimeout, operation: "storing a transaction" };
-  }
-
-  #takeKnown({ timeoutMs }: { readonly timeoutMs: number }): Identity | undefined {
-    const index = this.#idle.findIndex((each) => each.timeoutMs === timeoutMs);
-    return index < 0 ? undefined : this.#idle.splice(index, 1)[0];
-  }
-
-  /** @param topic one that is to be written, for the text of errors */
-  async #newIdentity(options: StoreOptions, topic: string | undefined): Promise<Identity> {
-    const { timeoutMs } = options;
-    const request = {
-      transactionalId: null,
-      producerId: -1,
-      producerEpoch: -1,
-      transactionTimeoutMs: timeoutMs,
-      groupId: this.#groupId,
-    };
-    try {
-      const { body } = await this.#client.retry(
-        () =>
-          this.#client.request("any", "initProducerId", request, {
-            signal: options.signal,
-            followedBy: "endTxn",
-          }),
-        this.#patience(options),
-      );
-      return { ...body, timeoutMs };
-    } catch (error) {
-      throw nothingCommitted(error, topic);
-    }
-  }
-
-  /** One after the other: the leader takes them in this order only. */
-  async #sendAll(
-    batches: PartitionBatches,
-    { producerEpoch, producerId }: Identity,
-    options: SendOptions,
-  ): Promise<WrittenPartition> {
-    const { compute } = this.#client.runtime;
-    const { builders, partition, records, topic } = batches;
-    const stored: StoredBatch[] = [];
-    let from = 0;
-    let endOffset = -1;
-    for (const bytes of encodeBatches(batches, { producerEpoch, producerId }, compute)) {
-      const count = builders[stored.length]?.recordCount ?? 0;
-      const own = records.slice(from, from + count);
-      const send = () => this.#sendOne({ ...batches, records: own }, bytes, options);
-      const outcome = await this.#client.retry(send, this.#patience(options));
-      options.renew?.();
-      stored.push({ ...outcome, records: own });
-      from += count;
-      endOffset = outcome.baseOffset < 0 ? -1 : outcome.baseOffset + count;
-    }
-    return { topic, partition, endOffset, batches: stored };
-  }
-
-  async #sendOne(
-    { hasRecordIds: deduplicate, partition, records, topic }: PartitionBatches,
-    bytes: Uint8Array,
-    { isIdleTimeout, renew, signal, timeoutMs }: SendOptions,
-  ): Promise<Omit<StoredBatch, "records">> {
-    const { metadata, runtime } = this.#client;
-    const onTransfer = (): void => {
-      this.#progressAtMs = runtime.clock.monotonicMs();
-      renew?.();
-    };
-    const { partitions, topicId } = await metadata.topic(topic, { signal });
-    const leaderId = partitions[partition]?.leaderId;
-    if (leaderId === undefined) {
-      const message = `${topic} was created again without partition ${partition}; run the transaction again`;
-      throw new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", message, { retriable: false });
-    }
-    if (leaderId < 0) {
-      throw new MillraceError("LEADER_NOT_AVAILABLE");
-    }
-    const leader = { nodeId: leaderId };
-    const followedBy = deduplicate ? "findRecord" : "endTxn";
-    const how = {
-      records: [bytes],
-      timeoutMs,
-      isIdleTimeout,
-      onTransfer,
-      signal,
-      followedBy,
-    } as const;
-    const expectations = expectationsOf(records);
-    const targets = [{ topicId, partition, recordsLength: bytes.length }];
-    const plain = {
-      acks: -1,
-      timeoutMs,
-      deduplicate,
-      knowsDiffers: deduplicate,
-      partitions: targets,
-    };
-    const conditional = { topicId, partition, timeoutMs, deduplicate, expectations };
-    const body =
-      expectations.length === 0
-        ? (await this.#client.request(leader, "produce", plain, how)).body
-        : (await this.#client.request(leader, "produceExpecting", conditional, how)).body.response;
-    const [entry] = body.partitions;
-    if (entry !== undefined && entry.currentLeader !== null) {
-      metadata.learnLeader(topicId, partition, entry.currentLeader);
-    }
-    if (entry === undefined) {
-      const message = "the broker's response does not mention the partition";
-      throw new MillraceError("PROTOCOL_VIOLATION", message);
-    }
-    if (entry.errorCode !== 0) {
-      const error = errorFromItem(entry, { topic, partition });
-      const { code, details } = error;
-      if (code === "UNKNOWN_TOPIC_ID") {
-        // Throws when it was deleted.
-        await metadata.refresh([topic], { signal });
-        await metadata.topic(topic, { signal });
-      }
-      if (heldByOther.has(code)) {
-        // Two transactions may each hold an id or a key that the other waits for, so `store` starts again.
-        throw new MillraceError(code, reasonOf(error), { retriable: false, details });
-      }
-      // A leader may learn of a new id a moment later than the client that got it.
-      throw code === "UNKNOWN_PRODUCER_ID" || code === "UNKNOWN_TOPIC_ID"
-        ? new MillraceError(code, reasonOf(error), { retriable: true, details })
-        : error;
-    }
-    this.#warnings.log(this.#client.runtime.logger, [entry]);
-    const duplicates = entry.duplicates ? decodeDuplicates(entry.duplicates) : undefined;
-    return { baseOffset: entry.baseOffset, duplicates };
-  }
-
-  /** Asks until the response is there: the epoch makes it safe. */
-  async #end(
-    producer: Identity,
-    committed: boolean,
-    { offsets, restsId, timeoutMs }: Partial<StoreOptions> & { readonly restsId?: boolean },
-  ): Promise<void> {
-    const { producerEpoch, producerId } = producer;
-    const request = { producerId, producerEpoch, committed, offsets: offsets ?? null };
-    try {
-      const { body } = await this.#client.retry(
-        (_, remainingMs) => {
-          // A commit's outcome is worth a whole request's wait. A rollback happens anyway.
-          const limits = committed ? {} : { timeoutMs: remainingMs };
-          return this.#client.request("any", "endTxn", request, limits);
-        },
-        { timeoutMs, isIdleTimeout: committed, operation: "ending a transaction" },
-      );
-      if (body.producerEpoch >= 0) {
-        const release = (): void =>
-          void this.#idle.push({ ...producer, producerEpoch: body.producerEpoch });
-        if (restsId) {
-          this.#client.runtime.clock.setTimer(ID_REST_MS, release);
-        } else {
-          release();
-        }
-      }
-    } catch (error) {
-      throw isMillraceError(error) && refusedCommits.has(error.code)
-        ? nothingCommitted(error)
-        : unknownEnd(error);
-    }
-  }
+  };
 }
 
 /**
  * The coordinator forgets a producer that wrote nothing for an hour, or has gone. Nothing was
  * stored: a new one takes its place.
  */
-const isForgotten = (error: unknown): boolean =>
-  isMillraceError(error) &&
-  error.code === "INVALID_PRODUCER_ID_MAPPING" &&
-  error.details["definite"] === true;
+const isForgotten = ({ error }: Failure): boolean => error.code === "INVALID_PRODUCER_ID_MAPPING";
 
-const heldByOther: ReadonlySet<string> = new Set(["KEY_PENDING", "RECORD_ID_PENDING"]);
-
-/** The group did not take the positions, or the transaction was rolled back before. */
-const refusedCommits: ReadonlySet<string> = new Set([
-  "TRANSACTION_ABORTABLE",
-  "FENCED_MEMBER_EPOCH",
-  "UNKNOWN_MEMBER_ID",
-  "UNKNOWN_TOPIC_ID",
-  "NON_EMPTY_GROUP",
-  "OFFSET_METADATA_TOO_LARGE",
-]);
-
-/** A batch that comes after the timeout meets the next epoch. */
-const endedEarly: ReadonlySet<string> = new Set([
-  "INVALID_PRODUCER_EPOCH",
-  "TRANSACTION_ABORTABLE",
-]);
+const hasRepeats = ({ repeated = [] }: Failure): boolean => repeated.length > 0;
 
 /**
- * The same error, now marked to show that the transaction is surely rolled back, or never began.
+ * Returns the failures by which the writes are judged; none if the commit has to start again.
+ * @throws MillraceError a failure that no single write has caused
  */
-export function nothingCommitted(error: unknown, topic = "NAME"): MillraceError {
-  const code = isMillraceError(error) ? error.code : "UNKNOWN_SERVER_ERROR";
-  const isLate = endedEarly.has(code);
-  return new MillraceError(
-    isLate ? "TRANSACTION_ABORTABLE" : code,
-    isLate
-      ? "the brokers rolled the transaction back: it took longer than timeoutMs, its client lost a connection, or an operator aborted it; run it again"
-      : `${withTopicName(reasonOf(error), topic)} (nothing is committed)`,
-    {
-      cause: error,
-      fatal: false,
-      retriable: isLate || (isMillraceError(error) && error.retriable),
-      details: { ...(isMillraceError(error) ? error.details : {}), definite: true },
-    },
-  );
+function decisiveOf(
+  failures: readonly Failure[],
+  writes: readonly Write[],
+  { isShared }: StoreOptions,
+): readonly Failure[] {
+  const general = failures.find((failure) => !failure.startsAgain && !isCausedByRecord(failure));
+  if (general !== undefined) {
+    throw nothingCommitted(general.error);
+  }
+  const refusals = failures.filter(isCausedByRecord);
+  if (isShared || refusals.length === failures.length) {
+    return failures;
+  }
+  // A partition that has given no verdict may have the append ids.
+  return writes.some((write) => write.some(hasAppendId)) ? [] : refusals;
 }
-
-const unknownEnd = (error: unknown): MillraceError =>
-  new MillraceError(
-    isMillraceError(error) ? error.code : "UNKNOWN_SERVER_ERROR",
-    `${reasonOf(error)} (the transaction may or may not be committed)`,
-    { cause: error, fatal: false, retriable: false, details: { definite: false } },
-  );

@@ -9,6 +9,7 @@ import {
   type OptionTable,
   optional,
   readOptions,
+  rule,
   withDefault,
 } from "@millrace/client-core";
 import {
@@ -20,19 +21,23 @@ import {
   watchCallback,
 } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
-import type { AbortSignalLike } from "@millrace/runtime";
+import type { AbortSignalLike, CompressionCodec } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
+import { codecOf } from "../intake/compression-option.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { CommitQueue } from "./commit-queue.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
 import type { AppendedRecord, AppendTarget, Expectation } from "./key-appends.js";
+import type { Committed } from "./shared-commit.js";
+import type { StoreOptions } from "./store-options.js";
 import type {
   OnDuplicate,
   TransactionDuplicate,
   UncheckedRecord,
 } from "./transaction-duplicates.js";
-import { nothingCommitted, type StoreOptions, TransactionStore } from "./transaction-store.js";
+import { nothingCommitted } from "./transaction-errors.js";
+import { TransactionStore } from "./transaction-store.js";
 import { Turns } from "./turns.js";
 
 /** The part of a transaction that sends. */
@@ -87,6 +92,8 @@ export interface TransactionOptions<Time = number> {
   readonly timeoutMs?: Time | undefined;
   /** Aborts the transaction, unless its commit has been requested. */
   readonly signal?: AbortSignalLike | undefined;
+  /** The compression codec, as for a producer. A topic's limit applies after compression. Default `"none"`. */
+  readonly compression?: CompressionCodec | undefined;
 }
 
 /** From the end of the callback on; the default of a producer's `deliveryTimeoutMs`. */
@@ -97,6 +104,7 @@ const CALLBACK = { name: "the callback of transaction()", consequence: "its reco
 const transactionOptions = {
   timeoutMs: withDefault(duration(integerFrom(1, 900_000)), 10_000),
   signal: optional(abortSignal),
+  compression: optional(rule<CompressionCodec>("a codec", () => true)),
 } satisfies OptionTable<TransactionOptions<Duration>>;
 
 const mayRepeat = (error: unknown): boolean =>
@@ -144,7 +152,12 @@ export class Transactions {
       throw argumentError("transaction: expected a function that gets the transaction, and sends");
     }
     const warn = warnerOf(this.#client.runtime.logger);
-    const { signal, timeoutMs } = readOptions(options, transactionOptions, {}, warn);
+    const {
+      compression: codec,
+      signal,
+      timeoutMs,
+    } = readOptions(options, transactionOptions, {}, warn);
+    const compression = codecOf(codec, this.#client.runtime.compute, warn);
     if (signal?.aborted) {
       throw nothingCommitted(abortedError(signal));
     }
@@ -171,7 +184,14 @@ export class Transactions {
       await held.whenWrapped();
       if (held.records.length > 0) {
         const isIdleTimeout = options.timeoutMs === undefined;
-        await this.#commit(held, { signal, timeoutMs, isIdleTimeout, onDuplicate });
+        await this.#commit(held, {
+          signal,
+          timeoutMs,
+          isIdleTimeout,
+          onDuplicate,
+          compression,
+          compressToFit: false,
+        });
       }
       return result;
     } finally {
@@ -180,7 +200,7 @@ export class Transactions {
   }
 
   /** Stores the records again if they were rolled back while the process was frozen. */
-  async #commit(held: HeldRecords, options: Omit<StoreOptions, "giveUpAtMs">): Promise<void> {
+  async #commit(held: HeldRecords, options: Omit<StoreOptions, "giveUpAtMs">): Promise<Committed> {
     const { clock } = this.#client.runtime;
     for (let leftMs = Math.max(PATIENCE_MS, options.timeoutMs); ; ) {
       const giveUpAtMs = clock.monotonicMs() + leftMs;

@@ -2,7 +2,7 @@
 
 import { abortedError, CreditQueue, onAbort } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { nothingCommitted } from "./transaction-store.js";
+import { nothingCommitted } from "./transaction-errors.js";
 
 /** More at a time are hardly faster, and on a busy broker the last of them would time out. */
 export const TURNS_MAX = 64;
@@ -13,6 +13,15 @@ interface Waiting {
   begin(): void;
 }
 
+/** One commit's place among those that are under way. */
+export interface Turn {
+  readonly isHeld: boolean;
+  /** Resolves when there is room. @throws MillraceError `ABORTED` */
+  take(): Promise<void>;
+  /** Makes room for others, when the commit has ended or has to wait. Calling it again is harmless. */
+  leave(): void;
+}
+
 export class Turns {
   readonly #queue = new CreditQueue<Waiting>();
 
@@ -20,16 +29,27 @@ export class Turns {
     this.#queue.open(LIMITS);
   }
 
-  /**
-   * Does `work` as soon as there is room for it.
-   * @throws what `work` throws; MillraceError `ABORTED` when `signal` aborts before
-   */
-  async take(
-    sizeBytes: number,
-    signal: AbortSignalLike | undefined,
-    work: () => Promise<unknown>,
-  ): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
+  create(sizeBytes: number, signal: AbortSignalLike | undefined, onLeft?: () => void): Turn {
+    const turn = {
+      isHeld: false,
+      take: async (): Promise<void> => {
+        await this.#whenFree(sizeBytes, signal);
+        turn.isHeld = true;
+      },
+      leave: (): void => {
+        if (turn.isHeld) {
+          turn.isHeld = false;
+          this.#queue.release(sizeBytes);
+          this.#beginNext();
+        }
+        onLeft?.();
+      },
+    };
+    return turn;
+  }
+
+  #whenFree(sizeBytes: number, signal: AbortSignalLike | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
       const waiting: Waiting = {
         sizeBytes,
         begin: () => {
@@ -45,12 +65,6 @@ export class Turns {
       this.#queue.add(waiting);
       this.#beginNext();
     });
-    try {
-      await work();
-    } finally {
-      this.#queue.release(sizeBytes);
-      this.#beginNext();
-    }
   }
 
   #beginNext(): void {

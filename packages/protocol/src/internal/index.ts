@@ -21,7 +21,15 @@ export {
 } from "../duplicates.js";
 export { checkRequestSliced, encodeResponseSliced, readRequestSliced } from "../frame.js";
 export {
+  hasCopiedAppendId,
+  isAppendHeader,
+  ownsAppendId,
+  transactionalAppendHeaders,
+  withCopiedAppendId,
+} from "../marks/append-mark.js";
+export {
   APPEND_ID_HEADER,
+  APPEND_MARK_HEADER,
   deadLetterHeaders,
   EXPIRY_HEADER,
   JOB_ERROR_HEADER,
@@ -86,6 +94,7 @@ export {
   sentKey,
   tokenOf,
 } from "../marks/schedule-id.js";
+export { conflictError } from "../marks/version-conflict.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export {
   type BrokerCondition,

@@ -16,6 +16,8 @@ export const RECORD_MARK_HEADER = "__record.mark";
 
 /** The header in which the last record of an append has the append's id. */
 export const APPEND_ID_HEADER = "__append.id";
+/** Says whether that id is the record's own, or a copy. */
+export const APPEND_MARK_HEADER = "__append.mark";
 
 // Jobs
 

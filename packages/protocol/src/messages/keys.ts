@@ -112,18 +112,41 @@ export const forwardAppendRequest = map({
 
 export const forwardAppendResponse = map({ response: appendKeysResponse });
 
-export const produceExpectingRequest = map({
-  topicId,
-  partition: count,
-  /** How long the broker may wait for the replicas. */
-  timeoutMs: milliseconds,
-  /** Whether the broker drops records whose ids it has. */
-  deduplicate: boolean,
-  /** The frame's batch, which belongs to a transaction, is stored only if each key has this version apart from that transaction's own records. */
-  expectations: array(tuple({ key, expect: version }), keyLimits.entriesPerRequest),
-});
+export const produceExpectingRequest = withOptional(
+  map({
+    topicId,
+    partition: count,
+    /** How long the broker may wait for the replicas. */
+    timeoutMs: milliseconds,
+    /** Whether the broker drops records whose ids it has. */
+    deduplicate: boolean,
+    /** The frame's batch, which belongs to a transaction, is stored only if each key has this version apart from that transaction's own records. */
+    expectations: array(tuple({ key, expect: version }), keyLimits.entriesPerRequest),
+    /** The append id of each expectation, or null. The batch is stored only if no key has its id. */
+    appendIds: sparse<readonly (string | null)[] | undefined>(
+      array(nullable(text(keyLimits.appendIdBytes)), keyLimits.entriesPerRequest),
+      undefined,
+    ),
+  }),
+  "appendIds",
+);
 
-export const produceExpectingResponse = map({ response: produceResponse });
+const expectationIndexes = sparse<readonly number[] | undefined>(
+  array(count, keyLimits.entriesPerRequest),
+  undefined,
+);
+
+export const produceExpectingResponse = withOptional(
+  map({
+    response: produceResponse,
+    /** The indexes of the expectations that have caused the error. Absent if it has another cause. */
+    refused: expectationIndexes,
+    /** The indexes of the expectations whose ids are committed; the error is then `VERSION_CONFLICT`. Absent if the request has no ids, or the broker ignores them. */
+    repeated: expectationIndexes,
+  }),
+  "refused",
+  "repeated",
+);
 
 export const fetchKeysRequest = map({
   /** Chosen by the client, for this connection. A request ends the wait of the session's previous one. 0: no session. */

@@ -29,8 +29,9 @@ import { checkPosition } from "./positions.js";
 import { TopicCatalog } from "./topic-catalog.js";
 
 const LIMIT = "max.message.bytes";
-/** A dead letter is larger than its record by its headers. */
-const LETTER_HEADER_BYTES = 16 * 1024;
+const LIMIT_MAX = 2 ** 31 - 1;
+/** A record grows by a dead letter's headers, or by its new key. */
+const GROWTH_BYTES = 16 * 1024;
 /** The application purges its `keyBy` topics itself, because event times may be old. */
 const KEEP = { "cleanup.policy": "delete", "retention.ms": -1, "retention.bytes": -1 };
 const COMPACT = { "cleanup.policy": "compact" };
@@ -70,6 +71,7 @@ export async function provision(
   for (const { topic } of graph.inputs.filter((input) => !isInternal(input))) {
     existing.set(topic, (await catalog.describe(topic)).partitions.length);
   }
+  const keyBySizes = sizesFor(Math.max(...catalog.settings(LIMIT).values()));
   await Promise.all([...graph.sinks.keys()].map((topic) => catalog.describe(topic)));
   const layout = layoutOf(graph, existing);
   const current = (): Manifest => manifestOf(graph, layout, catalog);
@@ -77,7 +79,7 @@ export async function provision(
 
   let stored = await readManifest(client, application, signal);
   if (stored === undefined) {
-    const inUse = await createInternalTopics(catalog, internal);
+    const inUse = await createInternalTopics(catalog, internal, keyBySizes);
     if (inUse.length === 0) {
       await catalog.ensure(topologyOf(application), 1, { ...KEEP, ...SIZES });
       await writeManifest(client, application, current(), signal);
@@ -99,9 +101,10 @@ export async function provision(
   checkEventTimes(internal, catalog);
   await checkEncodings(client, graph, stored, signal);
   await recordEdges(client, graph, stored, signal);
+  await raiseLimits(client, catalog, internal, keyBySizes);
 
   if (deadLetter !== undefined) {
-    const bytes = Math.max(...catalog.settings(LIMIT).values()) + LETTER_HEADER_BYTES;
+    const bytes = Math.max(...catalog.settings(LIMIT).values()) + GROWTH_BYTES;
     await catalog.ensure(deadLetter, 1, { "cleanup.policy": "delete", [LIMIT]: bytes });
   }
   return {
@@ -113,6 +116,33 @@ export async function provision(
     topics: [...catalog.found.values()],
     tombstoneMs: catalog.settings("delete.retention.ms").get(changelogOf(application)) as number,
   };
+}
+
+/** Returns the sizes of a `keyBy` topic, which takes whatever the inputs take. */
+function sizesFor(inputBytes: number): typeof SIZES {
+  const bytes = Math.max(SIZES[LIMIT], Math.min(inputBytes + GROWTH_BYTES, LIMIT_MAX));
+  return { "segment.bytes": Math.max(SIZES["segment.bytes"], bytes), [LIMIT]: bytes };
+}
+
+/** An input's limit may have risen since the first start. Smaller records still pass, so a failure stops no run. */
+async function raiseLimits(
+  { runtime }: ClusterClient,
+  catalog: TopicCatalog,
+  topics: readonly ManifestTopic[],
+  sizes: typeof SIZES,
+): Promise<void> {
+  const bytes = sizes[LIMIT];
+  for (const { name, role } of bytes > SIZES[LIMIT] ? topics : []) {
+    const raised = Object.entries(sizes).filter(
+      ([key]) => (catalog.settings(key).get(name) ?? 0) < bytes,
+    );
+    if (role === "keyBy" && raised.length > 0) {
+      await catalog.alter(name, Object.fromEntries(raised)).catch((error: unknown) => {
+        const message = `a keyBy topic takes smaller records than the application's inputs; set its ${LIMIT} to ${bytes}`;
+        runtime.logger.warn({ topic: name, reason: reasonOf(error) }, message);
+      });
+    }
+  }
 }
 
 /** Outputs may change between starts. Only the dashboard reads the edges, so a failure stops no run. */
@@ -193,10 +223,14 @@ function manifestOf(graph: Graph, layout: Layout, { found }: TopicCatalog): Mani
 async function createInternalTopics(
   catalog: TopicCatalog,
   topics: readonly ManifestTopic[],
+  keyBySizes: typeof SIZES,
 ): Promise<string[]> {
   const inUse: string[] = [];
   for (const { name, role, partitions: count } of topics) {
-    const config = { ...(role === "keyBy" ? KEEP : COMPACT), ...OWN_TIMES, ...SIZES };
+    const config =
+      role === "keyBy"
+        ? { ...KEEP, ...OWN_TIMES, ...keyBySizes }
+        : { ...COMPACT, ...OWN_TIMES, ...SIZES };
     const { partitions } = await catalog.ensure(name, count, config);
     if (partitions.length !== count || partitions.some(({ logEndOffset }) => logEndOffset > 0)) {
       inUse.push(name);

@@ -40,6 +40,11 @@ export class TopicCatalog {
     return existing ?? (await this.describe(name));
   }
 
+  async alter(name: string, set: Record<string, ConfigValue>): Promise<void> {
+    await this.#admin.alterConfig({ topic: name }, { set }, { signal: this.#signal });
+    await this.describe(name);
+  }
+
   /** Returns a numeric setting of each described topic. */
   settings(key: string): Map<string, number> {
     const valueIn = ({ config }: TopicDescription): number =>

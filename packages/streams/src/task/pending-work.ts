@@ -2,13 +2,14 @@
 // rolled back until the next one begins.
 
 import { textBytes } from "@millrace/client-core";
-import type { TakenRecord } from "@millrace/client-producer/internal";
+import { type TakenRecord, withCopiedBytes } from "@millrace/client-producer/internal";
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { headersOfCopy } from "@millrace/protocol/internal";
 import { type Changes, OperatorState, type StateJournal } from "../state/operator-state.js";
 import type { StateChanges, StateStore, StorePosition } from "../state/store.js";
+import { SizeTrials } from "./size-trials.js";
 
-/** The `max.message.bytes` of the internal topics. */
+/** The `max.message.bytes` of the changelog, and the least of a `keyBy` topic. */
 export const INTERNAL_MESSAGE_BYTES = 4 * 2 ** 20;
 /** Leaves room for the batch's header and the operator's name. */
 const ENTRY_BYTES_MAX = INTERNAL_MESSAGE_BYTES - 1024;
@@ -25,15 +26,16 @@ export interface PendingWorkOptions {
   readonly store: StateStore;
   readonly budget: Budget;
   /** Throws if a record's topic cannot take it, and returns false while that is unknown. */
-  readonly checkOutput?: (record: TakenRecord, bytes: number) => boolean;
+  readonly checkOutput?: (record: TakenRecord, trials: SizeTrials) => boolean;
 }
 
 export class PendingWork implements StateJournal {
   readonly store: StateJournal["store"];
-  /** The current step has sent a record whose topic or schema is still being looked up. */
+  /** The current step has sent a record whose topic, schema or compressed size is not known yet. */
   hasUncheckedOutput = false;
   readonly #options: PendingWorkOptions;
   readonly #states = new Map<string, OperatorState>();
+  readonly #trials = new SizeTrials();
   #records: TakenRecord[] = [];
   /** The number of records before the current step. */
   #keptRecords = 0;
@@ -84,9 +86,9 @@ export class PendingWork implements StateJournal {
       output.recordId === undefined
         ? output.headers && headersOfCopy(output.headers)
         : output.headers;
-    const record = headers === output.headers ? output : { ...output, headers };
+    const record = withCopiedBytes(headers === output.headers ? output : { ...output, headers });
     const bytes = RecordBatchBuilder.estimateBytes(record);
-    if (this.#options.checkOutput?.(record, bytes) === false) {
+    if (this.#options.checkOutput?.(record, this.#trials) === false) {
       this.hasUncheckedOutput = true;
       return;
     }
@@ -103,6 +105,7 @@ export class PendingWork implements StateJournal {
   keep(): void {
     this.#assertStoreWorks();
     this.hasUncheckedOutput = false;
+    this.#trials.clear();
     this.#keptRecords = this.#records.length;
     if (this.#undo.length > 0) {
       this.#undo = [];
@@ -112,6 +115,7 @@ export class PendingWork implements StateJournal {
   /** Removes the effects of the current step. */
   rollBack(): void {
     this.hasUncheckedOutput = false;
+    this.#trials.rewind();
     this.#records.length = this.#keptRecords;
     for (const [changes, key, previous] of this.#undo.splice(0).reverse()) {
       if (previous === undefined) {

@@ -2,7 +2,7 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import { describeError } from "@millrace/client-core/internal";
-import { type StoredPartition, TransactionStore } from "@millrace/client-producer/internal";
+import { type StoredPartition, TO_FIT, TransactionStore } from "@millrace/client-producer/internal";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { OwnedTask, TaskCommit } from "./owned-task.js";
@@ -72,15 +72,19 @@ export class Committer {
     if (memberId === undefined) {
       return { stored: [] };
     }
-    const records = ([] as TaskCommit["records"]).concat(...commits.map((each) => each.records));
+    const writes = commits.map((each) => each.records);
     try {
-      const stored = await this.#transactions.store(records, {
+      const result = await this.#transactions.store(writes, {
+        ...TO_FIT,
         timeoutMs: TIMEOUT_MS,
         isIdleTimeout: true,
         giveUpAtMs: client.runtime.clock.monotonicMs() + TIMEOUT_MS,
         offsets: { groupId, memberId, partitions: commits.flatMap(({ offsets }) => offsets) },
       });
-      return { stored };
+      if ("error" in result) {
+        throw result.error;
+      }
+      return result;
     } catch (error) {
       if (!isMillraceError(error) || error.code === "CLOSED") {
         throw error;

@@ -3,16 +3,23 @@
 
 import { Admin, type TopicDescription } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
-import type { TakenRecord } from "@millrace/client-producer/internal";
-import { MillraceError, RECORD_BATCH_HEADER_BYTES, RecordBatchBuilder } from "@millrace/protocol";
+import {
+  isOversized,
+  oversizeProblem,
+  type TakenRecord,
+  TO_FIT,
+} from "@millrace/client-producer/internal";
+import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import type { SizeTrial, SizeTrials } from "../task/size-trials.js";
 import { persist } from "./persist.js";
 
 /** A refusal rests on a description that is at most this old, because topics change. */
 const FRESH_MS = 1_000;
 
 interface Rules {
-  readonly maxBytes: number;
+  readonly name: string;
+  readonly maxMessageBytes: number;
   readonly partitionCount: number;
   readonly requiresKey: boolean;
   /** The limits of a timestamp around the broker's clock; infinite if the broker sets it. */
@@ -25,7 +32,7 @@ export interface OutputTopicsOptions {
   /** The topics that were described at the start. */
   readonly known: Iterable<TopicDescription>;
   readonly signal: AbortSignalLike;
-  /** Runs after a lookup, so that the tasks that wait for it continue. */
+  /** Runs after a lookup or a compression, so that the tasks that wait for it continue. */
   onDescribed(): void;
 }
 
@@ -44,15 +51,21 @@ export class OutputTopics {
   }
 
   /**
-   * Returns false while the record's topic is being described.
-   * @param bytes an upper bound of the record's size
+   * Returns false while the record's topic is being described, or the record is being compressed.
    * @throws MillraceError why the topic cannot take the record
    */
-  check(record: TakenRecord, bytes: number): boolean {
+  check(record: TakenRecord, trials: SizeTrials): boolean {
     const rules = this.#rules.get(record.topic);
+    const trial =
+      rules !== undefined && isOversized(record, rules)
+        ? trials.next(record, rules.maxMessageBytes, () => this.#compress(record, rules))
+        : undefined;
+    if (trial?.isDone === false) {
+      return false;
+    }
     const nowMs = this.#options.client.runtime.clock.nowMs();
     const problem =
-      rules && (problemOf(record, bytes, rules) ?? timeProblemOf(record, nowMs, rules));
+      rules && (trial?.problem ?? problemOf(record, rules) ?? timeProblemOf(record, nowMs, rules));
     if (rules !== undefined && problem === undefined) {
       return true;
     }
@@ -64,6 +77,17 @@ export class OutputTopics {
       void this.#describe(record.topic);
     }
     return false;
+  }
+
+  #compress(record: TakenRecord, rules: Rules): SizeTrial {
+    const { client, onDescribed } = this.#options;
+    const trial: SizeTrial = { isDone: false, problem: undefined };
+    const end = (problem: unknown): void => {
+      Object.assign(trial, { isDone: true, problem });
+      onDescribed();
+    };
+    oversizeProblem(record, rules, TO_FIT, client.runtime.compute).then(end, end);
+    return trial;
   }
 
   async #describe(name: string): Promise<void> {
@@ -96,7 +120,7 @@ export class OutputTopics {
   }
 }
 
-function rulesOf({ config, partitions }: TopicDescription): Rules {
+function rulesOf({ config, name, partitions }: TopicDescription): Rules {
   const setting = (key: string) => config.find((entry) => entry.key === key)?.value;
   const limit = (key: string): number => Number(setting(key) ?? Number.POSITIVE_INFINITY);
   const timeLimit = (side: "after" | "before"): number =>
@@ -106,19 +130,16 @@ function rulesOf({ config, partitions }: TopicDescription): Rules {
   return {
     afterMaxMs: timeLimit("after"),
     beforeMaxMs: timeLimit("before"),
-    maxBytes: Math.min(limit("max.message.bytes"), limit("segment.bytes")),
+    name,
+    maxMessageBytes: Math.min(limit("max.message.bytes"), limit("segment.bytes")),
     partitionCount: partitions.length,
     requiresKey: setting("cleanup.policy")?.includes("compact") === true,
   };
 }
 
-function problemOf(record: TakenRecord, bytes: number, rules: Rules): MillraceError | undefined {
+function problemOf(record: TakenRecord, rules: Rules): MillraceError | undefined {
   const { key, partition = 0, topic } = record;
-  const { maxBytes, partitionCount, requiresKey } = rules;
-  if (RECORD_BATCH_HEADER_BYTES + bytes > maxBytes && exactBytes(record) > maxBytes) {
-    const message = `a record for ${topic} exceeds its max.message.bytes or segment.bytes of ${maxBytes}`;
-    return new MillraceError("RECORD_TOO_LARGE", message, { fatal: false });
-  }
+  const { partitionCount, requiresKey } = rules;
   if (partition >= partitionCount) {
     const message = `a record names partition ${partition} of ${topic}; choose one from 0 to ${partitionCount - 1}`;
     return new MillraceError("INVALID_RECORD", message, { fatal: false });
@@ -141,10 +162,4 @@ function timeProblemOf(
   const key = `message.timestamp.${timestamp > nowMs ? "after" : "before"}.max.ms`;
   const message = `a record for ${topic} has the event time ${timestamp}, which is further from now than its ${key} allows`;
   return new MillraceError("INVALID_TIMESTAMP", message, { fatal: false });
-}
-
-function exactBytes(record: TakenRecord): number {
-  const builder = new RecordBatchBuilder({});
-  builder.append(record);
-  return builder.sizeBytes;
 }

@@ -117,7 +117,7 @@ export class Worker {
       mustYield: () => this.#mustYield(),
       inContext: contextsOf(client.runtime).capture(),
       budget: { bytes: BUDGET_BYTES },
-      checkOutput: (record, bytes) => outputs.check(record, bytes),
+      checkOutput: (record, trials) => outputs.check(record, trials),
     };
     this.#committer = new Committer({
       client,

@@ -155,7 +155,7 @@ it("dead-letters a record whose send cannot be stored, and keeps no state of it"
   const refused = [
     { topic: "missing", value: 1 },
     { topic: "no name", value: 1 },
-    { topic: "small", value: "x".repeat(2_000) },
+    { topic: "small", value: crypto.getRandomValues(new Uint8Array(2_000)) },
     { topic: "small", value: 1, partition: 99 },
     { topic: "table", value: 1 },
   ];

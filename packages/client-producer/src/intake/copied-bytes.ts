@@ -1,0 +1,21 @@
+// A call that gives its caller nothing to wait for copies the bytes, because the caller may reuse them.
+
+import type { RecordInput } from "@millrace/protocol";
+
+type Content = RecordInput["value"];
+
+interface Contents {
+  readonly key?: Content | undefined;
+  readonly value: Content;
+  readonly headers?: RecordInput["headers"];
+}
+
+/** A `Buffer`'s own `slice` would return a view. */
+export const copyOf = (content: Content): Content =>
+  content === null || typeof content === "string" ? content : new Uint8Array(content);
+
+/** Returns the record with its own key, value and headers. */
+export function withCopiedBytes<Given extends Contents>(record: Given, copy = copyOf): Given {
+  const headers = record.headers?.map(({ key, value }) => ({ key, value: copy(value) }));
+  return { ...record, key: copy(record.key ?? null), value: copy(record.value), headers };
+}
