@@ -1,20 +1,9 @@
 // The objects that a client creates, and closes with itself.
 
-import type { ReaderCloseOptions } from "@millrace/client-consumer";
-import { loopTimeoutOption } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
-import { readOptions } from "@millrace/client-core";
-import { type CloseOptions, closeOptions } from "@millrace/client-producer";
-import { MillraceError } from "@millrace/protocol";
-import type { Clock } from "@millrace/runtime";
+import type { CloseOptions } from "@millrace/client-producer";
 
-/** @internal */
-export const clientCloseOptions = { ...closeOptions, loopTimeoutMs: loopTimeoutOption };
-
-export const closedError = (): MillraceError =>
-  new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
-
-interface Child {
+export interface Child {
   close(options: CloseOptions<Duration>): Promise<void>;
 }
 
@@ -42,24 +31,4 @@ export class Children<Kind extends Child = Child> {
   list(): Kind[] {
     return [...this.#references].flatMap((reference) => reference.deref() ?? []);
   }
-
-  /** Closes all children, whatever happens to one. Resolves to their errors. */
-  async close(options: ReaderCloseOptions): Promise<unknown[]> {
-    const outcomes = await Promise.allSettled(this.list().map((child) => child.close(options)));
-    return outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason] : []));
-  }
-}
-
-/** Reads the time limit of a client's `close`, which a framework takes under another name. */
-export const closeTimeoutOf = (value: unknown, name: string): number =>
-  closeOptions.timeoutMs(value, name);
-
-/** Starts the time limit of a `close`. Returns a function that gives the time that is left. */
-export function closeBudget(
-  clock: Clock,
-  options: CloseOptions<Duration>,
-): () => { timeoutMs: number } {
-  const { timeoutMs } = readOptions(options, closeOptions);
-  const startMs = clock.monotonicMs();
-  return () => ({ timeoutMs: Math.max(0, timeoutMs - Math.round(clock.monotonicMs() - startMs)) });
 }

@@ -325,8 +325,10 @@ export abstract class Client implements AsyncDisposable {
         (({ record, ...attempt }, work) =>
           tracing.by.traceAttempt(record, work, { ...tracing.about, ...attempt })),
     };
-    const all = { ...options, ...surroundings, client: this.#shutdown.demandOpenForReaders() };
-    return this.#shutdown.readers.add(isQueue(all) ? new QueueConsumer(all) : new Consumer(all));
+    return this.#shutdown.openConsumer((client) => {
+      const all = { ...options, ...surroundings, client };
+      return isQueue(all) ? new QueueConsumer(all) : new Consumer(all);
+    });
   }
 
   /**
@@ -411,7 +413,7 @@ export abstract class Client implements AsyncDisposable {
     return this.#shutdown.tables.add(
       new Table<never, unknown, never, unknown>(
         this,
-        { cluster, keys: this.#keys, lookUps: this.#lookUps },
+        { cluster, keys: this.#keys, lookUps: this.#lookUps, readers: this.#shutdown.readers },
         name,
         all,
       ),
@@ -459,12 +461,13 @@ export abstract class Client implements AsyncDisposable {
   }
 
   /**
-   * Closes the consumers and waits for their running handlers, which may still send. Then flushes
-   * and closes producers, admin clients and connections. After `timeoutMs` (default 30,000) in all,
-   * handlers are aborted, and unsent records and transactions fail with `CLOSED`.
+   * Closes the consumers and waits for their running handlers, which may still use the client. Then
+   * flushes and closes producers, admin clients and connections. After `timeoutMs` in all, handlers are
+   * aborted, and unsent records and transactions fail with `CLOSED`. By default that is after 30,000,
+   * and handlers then get 3,000 more to react. `abortAfterMs` aborts them earlier.
    * The body of a `for await` loop gets `loopTimeoutMs` (default 3,000) of that time.
    * A silent broker can add three seconds, for the last commits and for closing the connections.
-   * Further calls return the first call's promise.
+   * A further call waits for the same shutdown, and its options can shorten it.
    * @example
    * ```ts
    * process.once("SIGTERM", () => void client.close());
@@ -513,7 +516,7 @@ export abstract class Client implements AsyncDisposable {
   #endHopelessWaits(closingGroup: string | undefined, closingSinceMs: number): void {
     for (const [name, parts] of this.#queueParts) {
       if (this.isClosed || name !== closingGroup) {
-        parts.endWaitsForClosedWorkers(closingSinceMs);
+        void parts.endWaitsForClosedWorkers(closingSinceMs);
       }
     }
   }

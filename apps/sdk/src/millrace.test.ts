@@ -159,9 +159,10 @@ describe("Millrace", () => {
       await sleep(50);
       await producer.send({ topic: next, value: "sent" });
       await client.transaction((it) => it.send({ topic: next, value: "committed" }));
-      expect(() => client.consumer({ topics })).toThrow("closed");
+      await client.consumer({ topics }).ready();
     });
     await closing;
+    expect(() => client.consumer({ topics })).toThrow("closed");
     await using reader = quiet(server.url);
     const records = await read(reader.consumer({ topics: next, from: "earliest" }), 2);
     expect(records.map((record) => record.text())).toEqual(["sent", "committed"]);

@@ -1,10 +1,9 @@
 // Work that must end before producers close: schema look-ups, behind which records wait, and appends to keys.
 
 import type { Duration } from "@millrace/client-core";
-import { settlesWithin } from "@millrace/client-core/internal";
+import { Closing } from "@millrace/client-core/internal";
 import type { CloseOptions } from "@millrace/client-producer";
 import type { Clock } from "@millrace/runtime";
-import { closeBudget } from "./children.js";
 
 export class PendingWork {
   readonly #clock: Clock;
@@ -29,10 +28,10 @@ export class PendingWork {
     await Promise.all(this.#pending);
   }
 
-  /** Waits within the time limit of a `close`, and returns the options with the remaining time. */
+  /** Waits within the time limit of a `close`, and returns its deadline for the next step. */
   async beforeClose(options: CloseOptions<Duration>): Promise<CloseOptions<Duration>> {
-    const remaining = closeBudget(this.#clock, options);
-    await settlesWithin(this.ended(), this.#clock, remaining().timeoutMs);
-    return remaining();
+    const closing = new Closing(this.#clock, "writer").begin(options);
+    await closing.wait(this.ended());
+    return closing;
   }
 }

@@ -1,5 +1,6 @@
 // Writes the records of a loop to a Node or web stream, without reading ahead.
 
+import { Supervisor } from "@millrace/client-consumer/internal";
 import {
   AbortSource,
   type OptionTable,
@@ -10,6 +11,7 @@ import {
   underSignal,
   withDefault,
 } from "@millrace/client-core";
+import { CALLBACK_PATIENCE_MS, slowCallback } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
@@ -56,6 +58,17 @@ interface Writer<Chunk> {
 }
 
 const pipeOptions = { end: withDefault(trueOrFalse, true) } satisfies OptionTable<PipeOptions>;
+
+const SINK = {
+  name: "a call of the sink of pipeRecords",
+  consequence: "no further record is read",
+};
+const DROPS_CALLBACKS =
+  "pipeRecords: the sink has taken a record, but its write has not called back, as under Express' middleware compression; exempt this response from it, or call write in a for await loop";
+
+/** A Node stream counts a chunk in `writableLength` until it calls back. Middleware replaces `write`. */
+const hasDroppedCallback = (sink: object): boolean =>
+  Object.hasOwn(sink, "write") && Object(sink).writableLength === 0;
 
 const hasMethod = (value: unknown, name: string | symbol): boolean =>
   typeof Object(value)[name] === "function";
@@ -161,15 +174,28 @@ export async function pipeRecords<Chunk>(
     ? source.records({ signal: failed.signal })
     : source[Symbol.asyncIterator]();
   const next = (): Promise<IteratorResult<Chunk>> => underSignal(records.next(), failed.signal);
+  const confirmed = async (step: Promise<void>, isWrite: boolean): Promise<void> => {
+    const runtime = Supervisor.runtimeOf(source);
+    const timer = runtime?.clock.setTimer(CALLBACK_PATIENCE_MS, () =>
+      isWrite && hasDroppedCallback(sink)
+        ? onFailed(new MillraceError("INVALID_ARGUMENT", DROPS_CALLBACKS, { fatal: false }))
+        : runtime.logger.warn({ callback: SINK.name }, slowCallback(SINK)),
+    );
+    try {
+      await underSignal(step, failed.signal);
+    } finally {
+      timer?.cancel();
+    }
+  };
   let isWriting = false;
   try {
     for (let step = await next(); step.done !== true; step = await next()) {
       isWriting = true;
-      await underSignal(writer.write(step.value), failed.signal);
+      await confirmed(writer.write(step.value), true);
       isWriting = false;
     }
     if (end) {
-      await underSignal(writer.end(), failed.signal);
+      await confirmed(writer.end(), false);
     }
   } catch (thrown) {
     const error = failed.signal.aborted ? failed.signal.reason : thrown;

@@ -7,7 +7,7 @@
 import "./async-dispose.js";
 
 import type { ConsumerOptions, ReaderCloseOptions } from "@millrace/client-consumer";
-import { GRACE_MS, LoopConsumer } from "@millrace/client-consumer/internal";
+import { LoopConsumer } from "@millrace/client-consumer/internal";
 import {
   ClusterClient,
   clusterClientHabits,
@@ -21,13 +21,13 @@ import {
 } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { createBrowserRuntime } from "@millrace/runtime/browser";
-import { Children, clientCloseOptions, closedError } from "./children.js";
 import type { MillraceOptions } from "./client.js";
 import { plainCodec } from "./keys/key-codec.js";
 import { KeyLog } from "./keys/key-log.js";
 import { LateKeys } from "./keys/late-keys.js";
 import { loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
+import { Shutdown } from "./shutdown.js";
 
 export type { ConsumerBatch, ConsumerOptions, ConsumerRecord } from "@millrace/client-consumer";
 export { isMillraceError, MillraceError } from "@millrace/protocol";
@@ -45,9 +45,8 @@ const readerOptions = {
 /** A client of one cluster that only reads. It uses the platform's own `WebSocket`. */
 export class MillraceReader implements AsyncDisposable {
   readonly #cluster: ClusterClient;
-  readonly #consumers = new Children();
+  readonly #shutdown: Shutdown;
   readonly #keys: LateKeys;
-  #closed: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
   constructor(options: string | readonly string[] | ReaderOptions<Duration>) {
@@ -69,9 +68,11 @@ export class MillraceReader implements AsyncDisposable {
       requestTimeoutMs: Object(options).requestTimeoutMs,
       runtime: logger ? { ...runtime, logger: loggerOf(logger, runtime.clock) } : runtime,
     });
+    const pending = new PendingWork(runtime.clock);
+    this.#shutdown = new Shutdown(this.#cluster, pending);
     this.#keys = new LateKeys({
-      cluster: () => this.#demandOpen(),
-      pending: new PendingWork(runtime.clock),
+      cluster: () => this.#shutdown.demandOpen(),
+      pending,
       aroundSend: undefined,
     });
     for (const warning of warnings) {
@@ -87,8 +88,8 @@ export class MillraceReader implements AsyncDisposable {
     if (Object(options).mode !== undefined) {
       throw refusal('mode: a reader cannot work on a queue; use Millrace from "millrace"');
     }
-    return this.#consumers.add(
-      new LoopConsumer({ ...copyOptions(options), client: this.#demandOpen() }),
+    return this.#shutdown.openConsumer(
+      (client) => new LoopConsumer({ ...copyOptions(options), client }),
     );
   }
 
@@ -105,32 +106,10 @@ export class MillraceReader implements AsyncDisposable {
 
   /** Closes the consumers, and then the connections. Calling it again is harmless. */
   async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
-    const limits = readOptions(
-      options,
-      clientCloseOptions,
-      {},
-      warnerOf(this.#cluster.runtime.logger),
-    );
-    this.#closed ??= this.#close(limits);
-    await this.#closed;
+    await this.#shutdown.run(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  #demandOpen(): ClusterClient {
-    if (this.#closed !== undefined) {
-      throw closedError();
-    }
-    return this.#cluster;
-  }
-
-  async #close({ loopTimeoutMs = GRACE_MS, timeoutMs }: ReaderCloseOptions): Promise<void> {
-    const errors = await this.#consumers.close({ loopTimeoutMs, timeoutMs });
-    await this.#cluster.close();
-    if (errors.length > 0) {
-      throw errors[0];
-    }
   }
 }

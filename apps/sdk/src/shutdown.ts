@@ -1,74 +1,123 @@
-// Closes what a client has created, in the order that lets running handlers finish their work.
+// The shutdown of a client. Its steps share the deadlines of one `Closing`:
+//
+// 1. Readers start no new work. Their running handlers and loop bodies finish, with every call of the
+//    client. What is left is aborted, and the readers commit.
+// 2. The readers that this work may have opened close in the same way.
+// 3. Tables store their writes. From here on the client refuses calls.
+// 4. Appends, producers and transactions finish, and the connections close.
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
-import { GRACE_MS } from "@millrace/client-consumer/internal";
-import { type ClusterClient, type Duration, readOptions } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
-import { Children, clientCloseOptions, closeBudget, closedError } from "./children.js";
+import { type RunningWork, Supervisor } from "@millrace/client-consumer/internal";
+import type { ClusterClient, Duration } from "@millrace/client-core";
+import { Closing, warnerOf } from "@millrace/client-core/internal";
+import { MillraceError } from "@millrace/protocol";
+import { type Child, Children } from "./children.js";
 import type { PendingWork } from "./pending-work.js";
-import { Table } from "./table/table.js";
+
+const closedError = (): MillraceError =>
+  new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
+
+const busyWorkOf = (readers: readonly Child[]): RunningWork[] =>
+  readers.map((reader) => Supervisor.workOf(reader)).filter(({ isBusy }) => isBusy);
+
+const oldestStartOf = (work: readonly RunningWork[]): number =>
+  work.reduce((oldest, { since }) => Math.min(oldest, since), Number.POSITIVE_INFINITY);
 
 export class Shutdown {
-  /** Consumers close first, because their handlers may still send, and use tables. */
+  /** Consumers, and the loops over tables' changes. */
   readonly readers: Children = new Children();
-  readonly tables: Children<Table<never, unknown, never, unknown>> = new Children();
+  readonly tables: Children = new Children();
   readonly others: Children = new Children();
   readonly #cluster: ClusterClient;
   readonly #lookUps: PendingWork;
-  #areReadersClosed = false;
+  readonly #closing: Closing;
+  readonly #errors: unknown[] = [];
+  #refusesCalls = false;
   #closed: Promise<void> | undefined;
 
   constructor(cluster: ClusterClient, lookUps: PendingWork) {
+    const { clock, logger } = cluster.runtime;
     this.#cluster = cluster;
     this.#lookUps = lookUps;
+    this.#closing = new Closing(clock, "client", warnerOf(logger));
   }
 
   get hasBegun(): boolean {
-    return this.#closed !== undefined;
+    return this.#closing.hasBegun;
   }
 
   /** @throws MillraceError `CLOSED` once no handler is left that could need the client */
   demandOpen(): ClusterClient {
-    if (this.#areReadersClosed) {
+    if (this.#refusesCalls) {
       throw closedError();
     }
     return this.#cluster;
   }
 
-  /** @throws MillraceError `CLOSED` once the shutdown has begun */
+  /** @throws MillraceError `CLOSED` during the shutdown, unless the caller may be running work */
   demandOpenForReaders(): ClusterClient {
-    if (this.hasBegun) {
+    if (this.hasBegun && busyWorkOf(this.readers.list()).length === 0) {
       throw closedError();
     }
-    return this.#cluster;
+    return this.demandOpen();
   }
 
-  /** Further calls return the first call's promise. */
+  /** @throws MillraceError `CLOSED` */
+  openConsumer<Reader extends Child>(create: (cluster: ClusterClient) => Reader): Reader {
+    const consumer = create(this.demandOpenForReaders());
+    Supervisor.workOf(consumer).isLate = this.hasBegun;
+    return this.readers.add(consumer);
+  }
+
+  /** Further calls return the first call's promise, and their options can shorten it. */
   run(options: ReaderCloseOptions<Duration>): Promise<void> {
-    const warn = warnerOf(this.#cluster.runtime.logger);
-    const given = readOptions(options, clientCloseOptions, {}, warn);
-    this.#closed ??= this.#close(given);
+    this.#closing.begin(options);
+    this.#closed ??= this.#close();
     return this.#closed;
   }
 
-  async #close({ loopTimeoutMs = GRACE_MS, timeoutMs }: ReaderCloseOptions): Promise<void> {
-    const remaining = closeBudget(this.#cluster.runtime.clock, { timeoutMs });
-    const errors: unknown[] = [];
+  async #close(): Promise<void> {
     if (!this.readers.isEmpty || !this.tables.isEmpty) {
-      const limits = { timeoutMs, loopTimeoutMs };
-      const loops = this.tables.list().map((table) => Table.endLoops(table, limits));
-      errors.push(...(await this.readers.close(limits)));
-      await Promise.all(loops);
-      errors.push(...(await this.tables.close(remaining())));
+      await this.#closeReaders();
+      this.#closing.extendForLastSends();
+      await this.#closeAll(this.tables.list());
     }
-    this.#areReadersClosed = true;
+    this.#refusesCalls = true;
     if (!this.#lookUps.isIdle) {
-      await this.#lookUps.beforeClose(remaining());
+      await this.#closing.wait(this.#lookUps.ended());
     }
-    errors.push(...(await this.others.close(remaining())));
+    await this.#closeAll(this.others.list());
     await this.#cluster.close();
-    if (errors.length > 0) {
-      throw errors[0];
+    if (this.#errors.length > 0) {
+      throw this.#errors[0];
     }
+  }
+
+  /** Each round closes at least the reader with the oldest running work. */
+  async #closeReaders(): Promise<void> {
+    const closed = new Set<Child>();
+    const abandoned: RunningWork[] = [];
+    let open = this.readers.list();
+    while (open.length > 0) {
+      const busySince = oldestStartOf(busyWorkOf(open));
+      const abandonedSince = oldestStartOf(abandoned);
+      const round = open.filter((reader) => !Supervisor.workOf(reader).mayBelongTo(busySince));
+      for (const reader of round) {
+        Supervisor.workOf(reader).cutOff(abandonedSince);
+        closed.add(reader);
+      }
+      // What still runs of this after the round has been given up on.
+      abandoned.push(...busyWorkOf(round));
+      await this.#closeAll(round);
+      open = this.readers.list().filter((reader) => !closed.has(reader));
+    }
+  }
+
+  /** Closes all of them, whatever happens to one. */
+  async #closeAll(children: readonly Child[]): Promise<void> {
+    const outcomes = await Promise.allSettled(children.map((child) => child.close(this.#closing)));
+    this.#errors.push(
+      ...outcomes.flatMap((each) => (each.status === "rejected" ? [each.reason] : [])),
+    );
   }
 }

@@ -83,7 +83,11 @@ export class ConsumerCore {
     this.#ownsClient = ownsClient;
     this.config = config;
     const { runtime } = this.client;
-    this.#supervisor = new Supervisor(runtime, config.onSlowClose);
+    this.#supervisor = new Supervisor(runtime, {
+      reader: owner,
+      isMember: config.group !== undefined,
+      onSlowClose: config.onSlowClose,
+    });
     const isReady = (): boolean => this.subscription.isReady;
     this.readiness = new Readiness({ clock: runtime.clock, isReady });
     this.events = new EventListeners(runtime, () => this.health());
@@ -110,6 +114,7 @@ export class ConsumerCore {
       reader: this.#reader,
       clock: runtime.clock,
       turns: this.#supervisor.turns,
+      work: this.#supervisor.work,
       onDemand: () => {
         this.group?.membership.readerCame();
         this.start();
@@ -176,9 +181,13 @@ export class ConsumerCore {
       return done;
     }
     this.#run = { run, done };
-    await done.finally(() => {
+    try {
+      await done;
+    } finally {
       this.#run = undefined;
-    });
+      await this.delivery.lastCommit;
+    }
+    this.#supervisor.work.throwIfCutOff({ isBounded: false });
   }
 
   seek({ topic, partition }: TopicPartition, start: StartPosition): void {
@@ -208,28 +217,33 @@ export class ConsumerCore {
     this.#run?.run.wake();
   }
 
-  close(options: ReaderCloseOptions): Promise<void> {
-    this.#closing ??= this.#close(options);
+  close(options: ReaderCloseOptions<Duration>): Promise<void> {
+    this.#supervisor.closing.begin(options);
+    if (this.#closing === undefined) {
+      let onCommitted = (): void => {};
+      const committed = new Promise<void>((resolve) => {
+        onCommitted = resolve;
+      });
+      // A program that commits by hand may do so after its loop.
+      this.delivery.close(this.config.group?.autoCommit === true ? committed : undefined);
+      this.#closing = this.#close(onCommitted).finally(onCommitted);
+    }
     return this.#closing;
   }
 
-  async #close(options: ReaderCloseOptions): Promise<void> {
+  async #close(onCommitted: () => void): Promise<void> {
     const supervisor = this.#supervisor;
-    supervisor.beginClose(options);
-    this.delivery.close();
     this.readiness.close();
     this.events.close();
     this.#run?.run.end();
     this.group?.retire();
     if (this.#run === undefined) {
-      await supervisor.awaitLoop(this.delivery.whenEnded(), {
-        isCommitting: this.group !== undefined,
-      });
+      await supervisor.awaitLoop(this.delivery.whenEnded());
     }
     // The caller of `run` is told what a handler threw.
     await supervisor.awaitHandlers(this.#run?.done, stopReasons.consumerClosed);
     this.#fetcher.close();
-    const requests = Promise.all([this.group?.close(), this.expiry?.reports.flush()]);
+    const requests = Promise.all([this.group?.close(onCommitted), this.expiry?.reports.flush()]);
     await supervisor.awaitLastRequests(requests);
     this.subscription.close();
     if (this.#ownsClient) {

@@ -56,6 +56,11 @@ export interface GroupOptions<Time = number> {
    */
   readonly rebalanceTimeoutMs?: Time | undefined;
   /**
+   * How long a handler may go on before its signal aborts, when its partition goes to another member.
+   * Set it above the time of a handler that must not run twice. Default 3,000.
+   */
+  readonly rebalanceGraceMs?: Time | undefined;
+  /**
    * Whether processed positions are committed in the background, when a partition goes to another
    * member, and at `close()`. Default true. Otherwise call `commit()`.
    */
@@ -89,6 +94,7 @@ export const groupOptions = {
   assignor: optional(oneOf("uniform", "sticky", "range", "roundrobin", "copartitioned")),
   sessionTimeoutMs: withDefault(duration(integerFrom(0, TIME_MAX)), 0),
   rebalanceTimeoutMs: withDefault(duration(integerFrom(1, REBALANCE_TIMEOUT_MAX_MS)), 300_000),
+  rebalanceGraceMs: optional(duration(integerFrom(0, REBALANCE_TIMEOUT_MAX_MS))),
   autoCommit: withDefault(trueOrFalse, true),
   commitIntervalMs: withDefault(duration(integerFrom(10, TIME_MAX)), 1_000),
   onAssigned: optional(listener),
@@ -158,6 +164,11 @@ export function readGroupConfig(
   }
   if (patterns.length > 1) {
     throw refusal(`topics: expected one pattern at most, got ${patterns.join(" and ")}`);
+  }
+  if ((rest.rebalanceGraceMs ?? 0) > rest.rebalanceTimeoutMs) {
+    throw refusal(
+      `rebalanceGraceMs: the group takes a partition away after rebalanceTimeoutMs, which is ${rest.rebalanceTimeoutMs} ms; raise that too`,
+    );
   }
   const isStartChosen = named.has("from");
   return { ...rest, id, instanceId, assignor, pattern: patterns[0] ?? null, isStartChosen };

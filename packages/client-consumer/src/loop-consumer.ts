@@ -3,7 +3,7 @@
 import type { Duration } from "@millrace/client-core";
 import { partitionPosition, warnerOf } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
-import { type ReaderCloseOptions, readCloseOptions } from "./attempts/close-options.js";
+import type { ReaderCloseOptions } from "./attempts/close-options.js";
 import type { ConsumerIterationOptions } from "./bounds/until.js";
 import type { ConsumerBatch } from "./consumer-batch.js";
 import type { ConsumerConstructorOptions } from "./consumer-config.js";
@@ -222,7 +222,7 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
    * which get two seconds even after the timeout. Calling it again is harmless.
    */
   close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
-    return this.#core.close(readCloseOptions(options, this.#core.client.runtime.logger));
+    return this.#core.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

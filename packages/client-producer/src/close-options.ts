@@ -1,8 +1,5 @@
 // The options of `close`, which a producer and a client share.
 
-import { type Duration, numberFrom, type OptionTable, withDefault } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
-
 /** For `close`. */
 export interface CloseOptions<Time = number> {
   /**
@@ -11,8 +8,3 @@ export interface CloseOptions<Time = number> {
    */
   readonly timeoutMs?: Time | undefined;
 }
-
-/** @internal */
-export const closeOptions = {
-  timeoutMs: withDefault(duration(numberFrom(0, 0x7fffffff)), 30_000),
-} satisfies OptionTable<CloseOptions<Duration>>;

@@ -12,7 +12,7 @@ import {
   readOptions,
   type TopicMetadata,
 } from "@millrace/client-core";
-import { settlesWithin, type Warn, warnerOf } from "@millrace/client-core/internal";
+import { Closing, type Warn, warnerOf } from "@millrace/client-core/internal";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, DiagnosticsChannel } from "@millrace/runtime";
 import { Accumulator } from "./batches/accumulator.js";
@@ -25,7 +25,7 @@ import {
 } from "./batches/delivery-errors.js";
 import { Freezes } from "./batches/freezes.js";
 import type { ProducerBatch } from "./batches/producer-batch.js";
-import { type CloseOptions, closeOptions } from "./close-options.js";
+import type { CloseOptions } from "./close-options.js";
 import type { ClusterPort } from "./cluster-port.js";
 import { BufferSpace } from "./intake/buffer-space.js";
 import { DelayedSends } from "./intake/delayed-sends.js";
@@ -105,6 +105,7 @@ export class Producer implements AsyncDisposable {
   /** Ends the look-ups of delayed records. */
   readonly #closed = new AbortSource();
   #flushes = 0;
+  #deadline: Closing | undefined;
   #closing: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
@@ -250,8 +251,9 @@ export class Producer implements AsyncDisposable {
    * (default 30,000) fail with `CLOSED`. Calling it again is harmless.
    */
   async close(options: CloseOptions<Duration> = {}): Promise<void> {
-    const { timeoutMs } = readOptions(options, closeOptions, {}, this.#warn);
-    this.#closing ??= this.#close(timeoutMs);
+    this.#deadline ??= new Closing(this.#client.runtime.clock, "writer", this.#warn);
+    this.#deadline.begin(options);
+    this.#closing ??= this.#close(this.#deadline);
     await this.#closing;
   }
 
@@ -259,8 +261,8 @@ export class Producer implements AsyncDisposable {
     return this.close();
   }
 
-  async #close(timeoutMs: number): Promise<void> {
-    await settlesWithin(this.flush(), this.#client.runtime.clock, timeoutMs);
+  async #close(deadline: Closing): Promise<void> {
+    await deadline.wait(this.flush());
     this.#delayed?.close((topic) => closedError(topic));
     this.#closed.abort("the producer is closed");
     this.#intake.close((topic) => closedError(topic));

@@ -2,7 +2,7 @@
 
 import type { OnApplicationBootstrap, OnApplicationShutdown } from "@nestjs/common";
 import { LazyModuleLoader, type ModulesContainer, NestApplicationContext } from "@nestjs/core";
-import type { Millrace } from "millrace";
+import type { Millrace, ReaderCloseOptions } from "millrace";
 import { logger } from "./create-client.js";
 import { type FoundHandler, findHandlers, warnOfUnfound } from "./discovery.js";
 import { type Application, type HandlerStart, lifetimeOf, type Member } from "./lifetime.js";
@@ -14,7 +14,7 @@ export class Handlers implements Member, OnApplicationBootstrap, OnApplicationSh
   readonly #client: Millrace;
   readonly #modules: ModulesContainer;
   readonly #when: HandlerStart | undefined;
-  readonly #closeTimeoutMs: number;
+  readonly #closeOptions: ReaderCloseOptions;
   #found: readonly FoundHandler[] = [];
   #isStarted = false;
 
@@ -22,9 +22,9 @@ export class Handlers implements Member, OnApplicationBootstrap, OnApplicationSh
     client: Millrace,
     modules: ModulesContainer,
     when: HandlerStart | undefined,
-    closeTimeoutMs: number,
+    closeOptions: ReaderCloseOptions,
   ) {
-    this.#closeTimeoutMs = closeTimeoutMs;
+    this.#closeOptions = closeOptions;
     this.#client = client;
     this.#modules = modules;
     this.#when = when;
@@ -56,7 +56,7 @@ export class Handlers implements Member, OnApplicationBootstrap, OnApplicationSh
 
   async stop(): Promise<void> {
     this.#isStarted = false;
-    await Promise.all(this.running.map((handler) => handler.close(this.#closeTimeoutMs)));
+    await Promise.all(this.running.map((handler) => handler.close(this.#closeOptions)));
   }
 
   #find(): FoundHandler[] {

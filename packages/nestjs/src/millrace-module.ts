@@ -6,7 +6,7 @@ import { type ClientOptions, checkedOptions, createClient } from "./create-clien
 import { Handlers } from "./handlers.js";
 import { checkedStart, type HandlerStart } from "./lifetime.js";
 import { MillraceHealth } from "./millrace-health.js";
-import { checkedCloseTimeout, type ShutdownOptions } from "./running-handler.js";
+import { closeOptionsOf, type ShutdownOptions } from "./running-handler.js";
 
 /** The client's options, and when the decorated handlers start and stop. */
 export interface MillraceModuleOptions extends ClientOptions, ShutdownOptions {
@@ -62,6 +62,7 @@ function moduleOf(
         useFactory: (options: MillraceModuleOptions) => {
           const {
             startHandlers: _start,
+            abortAfterMs: _abort,
             closeTimeoutMs: _close,
             ...clientOptions
           } = checkedOptions(options);
@@ -76,7 +77,7 @@ function moduleOf(
             client,
             modules,
             checkedStart(options.startHandlers),
-            checkedCloseTimeout(options),
+            closeOptionsOf(options),
           ),
       },
       {

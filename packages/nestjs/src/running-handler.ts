@@ -1,7 +1,7 @@
 // A consumer that runs in the background of an application.
 
-import type { Duration, RecordFailure, RecordPlace } from "millrace";
-import { closeTimeoutOf } from "millrace/internal";
+import type { Duration, ReaderCloseOptions, RecordFailure, RecordPlace } from "millrace";
+import { closeLimit, withClientDefaults } from "millrace/internal";
 import { logger } from "./create-client.js";
 import type { Started } from "./decorators.js";
 
@@ -9,14 +9,18 @@ import type { Started } from "./decorators.js";
 export interface ShutdownOptions {
   /**
    * The time that running handlers get at the shutdown. Afterwards their signals abort, and their
-   * records are delivered again. Default 30,000.
+   * records are delivered again. By default the signals abort after 30,000, and handlers get 3,000 more.
    */
   readonly closeTimeoutMs?: Duration | undefined;
+  /** Aborts the handlers' signals earlier, so that they have the rest of that time to react. */
+  readonly abortAfterMs?: Duration | undefined;
 }
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export const checkedCloseTimeout = (options: ShutdownOptions): number =>
-  closeTimeoutOf(options.closeTimeoutMs, "closeTimeoutMs");
+export const closeOptionsOf = (options: ShutdownOptions): ReaderCloseOptions => ({
+  timeoutMs: closeLimit(options.closeTimeoutMs, "closeTimeoutMs"),
+  abortAfterMs: closeLimit(options.abortAfterMs, "abortAfterMs"),
+});
 
 const placeOf = ({ offset, partition, topic }: RecordPlace): string =>
   `${topic}-${partition}@${offset}`;
@@ -74,7 +78,7 @@ export class RunningHandler {
     }
   }
 
-  close(timeoutMs: number): Promise<void> {
-    return this.#consumer.close({ timeoutMs });
+  close(options: ReaderCloseOptions): Promise<void> {
+    return this.#consumer.close(withClientDefaults(options));
   }
 }

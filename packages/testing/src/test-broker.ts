@@ -42,6 +42,8 @@ export interface RestartOptions {
 
 /** How long `close()` waits for clients whose broker is gone. */
 const ORPHANS_GRACE_MS = 500;
+/** A handler that waits for its signal must not outlast a test runner's time limit. */
+const ABORT_AFTER_MS = 3_000;
 
 /** The options that make a broker a member of a cluster. */
 export type ClusterMember = Pick<
@@ -308,7 +310,9 @@ export class TestBroker implements AsyncDisposable {
    * Producers send what they hold first. Records for a stopped broker cannot be delivered, though.
    */
   async #closeClients(): Promise<void> {
-    const closing = Promise.allSettled([...this.#clients].map((client) => client.close()));
+    const closing = Promise.allSettled(
+      [...this.#clients].map((client) => client.close({ abortAfterMs: ABORT_AFTER_MS })),
+    );
     const { clock } = this.#parts.runtime;
     if (this.isRunning) {
       await closing;

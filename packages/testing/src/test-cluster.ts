@@ -181,7 +181,9 @@ export class TestCluster implements AsyncDisposable {
 
   async #close(): Promise<void> {
     this.heal();
-    const closing = Promise.allSettled([...this.#clients].map((client) => client.close()));
+    const closing = Promise.allSettled(
+      [...this.#clients].map((client) => client.close({ abortAfterMs: CLIENTS_GRACE_MS })),
+    );
     // A client may still hold records for a broker that is down.
     await Promise.race([closing, pause(CLIENTS_GRACE_MS)]);
     // A controlled shutdown would time out, because no other broker takes over.

@@ -1,6 +1,7 @@
 // A worker of a defined queue.
 
 import type { JobQuery } from "@millrace/client-admin/internal";
+import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import {
   type ConsumerEvents,
   type ConsumerHealth,
@@ -21,7 +22,6 @@ import {
   underSignal,
 } from "@millrace/client-core";
 import { retryLog } from "@millrace/client-core/internal";
-import type { CloseOptions } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
@@ -167,7 +167,7 @@ export class JobWorker<Data, Result = unknown> {
    * Takes no more jobs, waits for the running ones, and stores their outcomes. After `timeoutMs`
    * (default: no limit) it aborts their signals, and gives them to other workers.
    */
-  close(options: CloseOptions<Duration> = {}): Promise<void> {
+  close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
     this.#closed.abort("the worker is closed");
     return this.#parts.consumer.close(options);
   }

@@ -2,8 +2,9 @@
 // run, and `close` must not wait for that handler after it has stopped them.
 
 import { QueueConsumer } from "@millrace/client-consumer";
-import { GRACE_MS } from "@millrace/client-consumer/internal";
+import { GRACE_MS } from "@millrace/client-core/internal";
 import type { Clock } from "@millrace/runtime";
+import { Children } from "../children.js";
 import { jobIdOf } from "./job-id.js";
 
 /** The time in which the result of a worker's last job reaches the callers that wait for it. */
@@ -12,6 +13,8 @@ const LAST_RESULT_MS = GRACE_MS / 2;
 export class LocalWorkers {
   readonly #clock: Clock;
   readonly #running = new Map<Promise<void>, QueueConsumer>();
+  /** A worker stays a member after its run, until it closes. */
+  readonly #members = new Children<QueueConsumer>();
   /** When a worker's run last ended, by the monotonic clock. */
   #endedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -21,6 +24,9 @@ export class LocalWorkers {
 
   /** Counts the worker until its run ends, and settles as that run does. */
   async track(worker: QueueConsumer, run: Promise<void>): Promise<void> {
+    if (!this.hasMember(QueueConsumer.memberIdOf(worker))) {
+      this.#members.add(worker);
+    }
     this.#running.set(run, worker);
     try {
       await run;
@@ -28,6 +34,10 @@ export class LocalWorkers {
       this.#running.delete(run);
       this.#endedAtMs = this.#clock.monotonicMs();
     }
+  }
+
+  hasMember(memberId: string): boolean {
+    return this.#members.list().some((worker) => QueueConsumer.memberIdOf(worker) === memberId);
   }
 
   /**

@@ -4,8 +4,9 @@ import type { Admin, CallOptions } from "@millrace/client-admin";
 import type { JobQuery } from "@millrace/client-admin/internal";
 import { stopReasons } from "@millrace/client-consumer/internal";
 import type { ClusterClient, Duration } from "@millrace/client-core";
-import { withIdleTimeouts } from "@millrace/client-core/internal";
+import { GRACE_MS, withIdleTimeouts } from "@millrace/client-core/internal";
 import type { Producer, ProducerOptions } from "@millrace/client-producer";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { PendingWork } from "../pending-work.js";
 import { LocalWorkers } from "./local-workers.js";
 import { ResultWaits } from "./result-waits.js";
@@ -79,11 +80,22 @@ export class QueueParts {
     }
   }
 
-  /** Ends the waits for jobs that this client would have run, had its workers not been closed. */
-  endWaitsForClosedWorkers(closingSinceMs: number): void {
+  /** Ends the waits for jobs that only this client's closed workers would have run. Never rejects. */
+  async endWaitsForClosedWorkers(closingSinceMs: number): Promise<void> {
+    const waits = this.#resultWaits;
     const running = this.workers.lastJobIds(closingSinceMs);
-    if (running !== undefined) {
-      this.#resultWaits?.endAllBut(running, stopReasons.awaitedWorkerClosed(this.#name));
+    if (waits !== undefined && running !== undefined && !(await this.#mayHaveOtherWorkers())) {
+      waits.endAllBut(running, stopReasons.awaitedWorkerClosed(this.#name));
+    }
+  }
+
+  /** A closing reader asks again after `GRACE_MS`, so only a refusal counts as "none". */
+  async #mayHaveOtherWorkers(): Promise<boolean> {
+    try {
+      const { members } = await this.admin.describeGroup(this.#name, { timeoutMs: GRACE_MS });
+      return members.some(({ memberId }) => !this.workers.hasMember(memberId));
+    } catch (error) {
+      return isMillraceError(error) && new MillraceError(error.code).retriable;
     }
   }
 

@@ -1,9 +1,11 @@
 // The changes for one reader. A reader that falls behind gets only the latest change of each key,
 // so its backlog never outgrows the keys.
 
-import type { Turns } from "@millrace/client-consumer/internal";
+import type { ReaderCloseOptions } from "@millrace/client-consumer";
+import { Supervisor, type Turns } from "@millrace/client-consumer/internal";
+import type { Duration } from "@millrace/client-core";
 import { onAbort } from "@millrace/client-core";
-import type { AbortSignalLike } from "@millrace/runtime";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 
 export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   readonly #pending = new Map<string, Change>();
@@ -12,12 +14,20 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   readonly #wakers: (() => void)[] = [];
   readonly #release: () => void;
   readonly #turns: Turns;
+  readonly #supervisor: Supervisor;
+  #closed: Promise<void> | undefined;
   #hasLoop = false;
   #onLoopEnded: (() => void) | undefined;
   #isEnded: boolean;
   #error: Error | undefined;
 
-  constructor(signal: AbortSignalLike | undefined, turns: Turns, onEnd: () => void) {
+  constructor(
+    signal: AbortSignalLike | undefined,
+    { runtime, turns }: { readonly runtime: ClientRuntime; readonly turns: Turns },
+    onEnd: () => void,
+  ) {
+    this.#supervisor = new Supervisor(runtime, { reader: this, isMember: false });
+    this.#supervisor.work.beginReading("loop");
     this.#turns = turns;
     const stopListening = onAbort(signal, () => void this.return());
     this.#isEnded = signal?.aborted === true;
@@ -45,18 +55,28 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
     this.#wake();
   }
 
-  /** Ends the feed. Returns a promise for the end of its loop, or undefined if none has begun. */
-  finish(): Promise<void> | undefined {
+  /** Ends the feed, and waits for its loop as `loopTimeoutMs` says. */
+  close(options: ReaderCloseOptions<Duration>): Promise<void> {
+    this.#supervisor.closing.begin(options);
+    this.#closed ??= this.#supervisor.awaitLoop(this.#finish());
+    return this.#closed;
+  }
+
+  async #finish(): Promise<void> {
+    if (this.#isEnded) {
+      return;
+    }
     this.end();
-    return this.#hasLoop
-      ? new Promise((resolve) => {
-          this.#onLoopEnded = resolve;
-        })
-      : undefined;
+    if (this.#hasLoop) {
+      await new Promise<void>((resolve) => {
+        this.#onLoopEnded = resolve;
+      });
+    }
   }
 
   async next(): Promise<IteratorResult<Change>> {
     this.#hasLoop = true;
+    this.#supervisor.work.endBody();
     while (this.#pending.size > 0 ? this.#turns.isSpent() : !this.#isEnded) {
       await (this.#pending.size > 0 ? this.#turns.next() : this.#news());
     }
@@ -64,6 +84,7 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
       this.#cursor ??= this.#pending.entries();
       const [id, value] = this.#cursor.next().value as [string, Change];
       this.#pending.delete(id);
+      this.#supervisor.work.beginBody();
       return { done: false, value };
     }
     this.#onLoopEnded?.();
@@ -74,6 +95,7 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   }
 
   return(): Promise<IteratorResult<Change>> {
+    this.#supervisor.work.endBody();
     this.#pending.clear();
     this.end();
     this.#onLoopEnded?.();

@@ -1,7 +1,7 @@
 // Stores a table's sets, deletes and updates, those of one row in the order of their calls.
 
 import type { Duration } from "@millrace/client-core";
-import { settlesWithin } from "@millrace/client-core/internal";
+import { Closing } from "@millrace/client-core/internal";
 import type {
   CloseOptions,
   Producer,
@@ -10,10 +10,10 @@ import type {
 } from "@millrace/client-producer";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { closeBudget } from "../children.js";
 import type { TypedParts } from "../typed/typed-key.js";
 import { TypedProducer } from "../typed/typed-producer.js";
 import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
+import { ChangeCall, type HeldRow } from "./change-call.js";
 import { RowOrder } from "./row-order.js";
 import { idOf } from "./rows.js";
 import { type RowUpdate, type UpdatedRow, updateRow } from "./update-row.js";
@@ -22,7 +22,7 @@ export class RowWriter<Key, Value> {
   readonly #parts: TypedParts<Key, unknown, Value | null, unknown>;
   readonly #runtime: ClientRuntime;
   readonly #createProducer: () => Producer;
-  readonly #order = new RowOrder();
+  readonly #order: RowOrder;
   #producer: TypedProducer<Key, Value | null> | undefined;
 
   constructor(
@@ -32,6 +32,7 @@ export class RowWriter<Key, Value> {
   ) {
     this.#parts = parts;
     this.#runtime = runtime;
+    this.#order = new RowOrder(runtime);
     this.#createProducer = createProducer;
   }
 
@@ -52,7 +53,11 @@ export class RowWriter<Key, Value> {
   }
 
   update<Out>(id: string, update: RowUpdate<Value, Out>): Promise<UpdatedRow<Value>> {
-    const run = (): Promise<UpdatedRow<Value>> => updateRow(this.#runtime, update);
+    const run = (row: HeldRow): Promise<UpdatedRow<Value>> =>
+      updateRow<Value, Out>(this.#runtime, {
+        ...update,
+        change: (value) => ChangeCall.run(this.#runtime, row, () => update.change(value)),
+      });
     return this.#order.run(id, { isUpdate: true, signal: update.signal, run });
   }
 
@@ -61,12 +66,11 @@ export class RowWriter<Key, Value> {
     if (!this.#order.hasUnsent) {
       return await this.#producer?.close(options);
     }
-    const { clock } = this.#runtime;
-    const remaining = closeBudget(clock, options);
-    await settlesWithin(this.#order.ended(), clock, remaining().timeoutMs);
+    const closing = new Closing(this.#runtime.clock, "writer").begin(options);
+    await closing.wait(this.#order.ended());
     const message = `the table ${this.#parts.name} has closed before an earlier update of the key had ended`;
     this.#order.failWaiting(new MillraceError("CLOSED", message));
-    await this.#producer?.close(remaining());
+    await this.#producer?.close(closing);
   }
 }
 

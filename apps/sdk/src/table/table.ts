@@ -2,7 +2,7 @@
 
 import type { ConsumerEvents, ConsumerHealth, ReaderCloseOptions } from "@millrace/client-consumer";
 import { Consumer } from "@millrace/client-consumer";
-import { EventListeners, loopTimeoutOption, Supervisor } from "@millrace/client-consumer/internal";
+import { EventListeners, Turns } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
 import {
   AbortSource,
@@ -17,10 +17,11 @@ import {
   textOf,
   underSignal,
 } from "@millrace/client-core";
-import { millisecondsOf } from "@millrace/client-core/internal";
+import { Closing, warnerOf } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import type { Children } from "../children.js";
 import { KeyLog } from "../keys/key-log.js";
 import type { LateKeys } from "../keys/late-keys.js";
 import { typedCodec } from "../keys/typed-key-codec.js";
@@ -104,7 +105,9 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #keys: ReadonlyMap<string, Uint8Array> | undefined;
   readonly #onInvalid: OnInvalid;
   readonly #onUnconfirmedEnd: "fail" | "accept" | undefined;
-  readonly #supervisor: Supervisor;
+  readonly #turns: Turns;
+  readonly #closing: Closing;
+  readonly #readers: Children;
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
   #reader: TableReader<KeyOut, ValueOut>;
   #content: TableContent<KeyOut, ValueOut> | undefined;
@@ -124,7 +127,13 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       cluster,
       keys: keyLogs,
       lookUps,
-    }: { readonly cluster: ClusterClient; readonly keys: LateKeys; readonly lookUps: PendingWork },
+      readers,
+    }: {
+      readonly readers: Children;
+      readonly cluster: ClusterClient;
+      readonly keys: LateKeys;
+      readonly lookUps: PendingWork;
+    },
     name: string,
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
   ) {
@@ -143,7 +152,9 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#cluster = cluster;
     this.#onInvalid = watchedOnInvalid(given.onInvalid, cluster.runtime);
     this.#onUnconfirmedEnd = given.onUnconfirmedEnd;
-    this.#supervisor = new Supervisor(cluster.runtime);
+    this.#turns = new Turns(cluster.runtime.clock);
+    this.#closing = new Closing(cluster.runtime.clock, "reader", warnerOf(cluster.runtime.logger));
+    this.#readers = readers;
     this.#events = new EventListeners<TableEvents>(cluster.runtime, () => this.health());
     this.#reader = this.#read();
     void warnUnlessCompacted(cluster, this.name, this.#stopped.signal);
@@ -205,11 +216,12 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   changes(options: TableWaitOptions = {}): AsyncIterableIterator<TableChange<KeyOut, ValueOut>> {
     const { signal } = readOptions(options, waitOptions);
     this.#assertRunning();
-    const feed = new ChangeFeed<TableChange<KeyOut, ValueOut>>(signal, this.#supervisor.turns, () =>
+    const surroundings = { runtime: this.#runtime, turns: this.#turns };
+    const feed = new ChangeFeed<TableChange<KeyOut, ValueOut>>(signal, surroundings, () =>
       this.#feeds.delete(feed),
     );
     if (!feed.isEnded) {
-      this.#feeds.add(feed);
+      this.#feeds.add(this.#readers.add(feed));
     }
     return feed;
   }
@@ -300,29 +312,17 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     return this.#events.add(name, listener);
   }
 
-  /** @internal Ends the loops over changes, and waits for their bodies. The table stays open. */
-  static async endLoops<KeyIn, KeyOut, ValueIn, ValueOut>(
-    table: Table<KeyIn, KeyOut, ValueIn, ValueOut>,
-    limits: ReaderCloseOptions,
-  ): Promise<void> {
-    const loops = [...table.#feeds].flatMap((feed) => feed.finish() ?? []);
-    table.#supervisor.beginClose(limits);
-    await table.#supervisor.awaitLoop(Promise.all(loops), { isCommitting: false });
-  }
-
   /** Sends the pending writes, stops reading and frees the entries. Idempotent. */
   async close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
-    const { loopTimeoutMs: given, ...others } = options;
-    const loopTimeoutMs = loopTimeoutOption(given, "loopTimeoutMs");
+    const closing = this.#closing.begin(options);
     this.#isUnopened = false;
     this.#events.close();
-    if (loopTimeoutMs !== undefined) {
-      const timeoutMs = millisecondsOf(others.timeoutMs, "timeoutMs");
-      await Table.endLoops(this, { loopTimeoutMs, timeoutMs });
+    if (closing.loopTimeoutMs !== undefined) {
+      await Promise.all([...this.#feeds].map((feed) => feed.close(closing)));
     }
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
-      this.#writer.close(others),
+      this.#writer.close(closing),
     ]);
   }
 

@@ -68,18 +68,18 @@ export class Attempt {
   readonly record: ConsumerRecord;
   readonly context: RecordTransactionScope;
   readonly #lease: AbortSignalLike;
-  readonly #abandoned: AbortSignalLike;
+  readonly #stopping: AbortSignalLike;
   /** Created when the handler takes its signal, which most handlers never do. */
   #controller: AbortControllerLike | undefined;
   #unlink: readonly (() => void)[] | undefined;
   #timeout: MillraceError | undefined;
   #isOver = false;
 
-  /** @param abandoned aborts when the reader waits no longer for its handlers */
-  constructor(options: AttemptOptions, abandoned: AbortSignalLike) {
+  /** @param stopping aborts when the reader's `close` tells its handlers to stop */
+  constructor(options: AttemptOptions, stopping: AbortSignalLike) {
     this.record = options.record;
     this.#lease = options.lease;
-    this.#abandoned = abandoned;
+    this.#stopping = stopping;
     this.context = new Proxy(new HandlerContext(this, options), copyable);
   }
 
@@ -90,7 +90,7 @@ export class Attempt {
 
   /** Whether the record has been taken away from the handler, which need not know that. */
   get isRevoked(): boolean {
-    return this.#abandoned.aborted || this.#lease.aborted;
+    return this.#stopping.aborted || this.#lease.aborted;
   }
 
   /** Whether the handler has taken its signal, and the signal has aborted before its end. */
@@ -125,7 +125,7 @@ export class Attempt {
 
   #createController(): AbortControllerLike {
     const controller = createAbortController();
-    const sources = this.#isOver ? [] : [this.#abandoned, this.#lease];
+    const sources = this.#isOver ? [] : [this.#stopping, this.#lease];
     const reason = this.#timeout ?? sources.find(({ aborted }) => aborted)?.reason;
     if (reason === undefined) {
       this.#unlink = sources.map((each) => onAbort(each, () => controller.abort(each.reason)));

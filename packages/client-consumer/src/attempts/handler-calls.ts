@@ -4,7 +4,7 @@
 //
 //   the handler  condition                                            the attempt has
 //   -----------  ---------------------------------------------------  ---------------
-//   threw        its partition or lock is gone, or `close` gave up    stopped
+//   threw        its partition or lock is gone, or `close` aborted    stopped
 //   threw        the reader is closing, and that caused the error     stopped
 //   either       `timeoutMs` had passed                               failed
 //   threw                                                             failed
@@ -18,10 +18,12 @@
 // share the event loop, and supervisor.ts says how long `close` waits.
 
 import { CALLBACK_PATIENCE_MS, isThenable, slowCallback } from "@millrace/client-core/internal";
+import { isMillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import { contextsOf, type InContext } from "@millrace/runtime/internal";
 import { Attempt, type AttemptOptions } from "./attempt.js";
 import type { AroundAttempt, RecordHandler } from "./record-handler.js";
+import type { Cohort } from "./running-work.js";
 import { isCausedByClose, stopReasons } from "./stop-reasons.js";
 import type { Supervisor } from "./supervisor.js";
 
@@ -36,12 +38,16 @@ export interface HandlerCallsOptions {
   readonly around: AroundAttempt | undefined;
 }
 
+const REPEATED =
+  "a handler returned after its signal had aborted, so its record is delivered again; if it had finished its work, give it more time with a group's rebalanceGraceMs, or with close({ timeoutMs })";
+
 const tracing = { name: "tracing.traceAttempt", consequence: "its record stays unfinished" };
 
 export class HandlerCalls {
   readonly #supervisor: Supervisor;
   readonly #options: HandlerCallsOptions;
   readonly #inContext: InContext;
+  #hasWarnedOfRepeat = false;
 
   /** Create it within the user's call of `run`: each handler starts in that async context. */
   constructor(supervisor: Supervisor, options: HandlerCallsOptions) {
@@ -51,7 +57,7 @@ export class HandlerCalls {
   }
 
   prepare(options: AttemptOptions): Attempt {
-    return new Attempt(options, this.#supervisor.abandoned);
+    return new Attempt(options, this.#supervisor.stopping);
   }
 
   /**
@@ -63,33 +69,49 @@ export class HandlerCalls {
     if (attempt.isRevoked) {
       throw new AttemptStopped();
     }
+    const cohort = this.#supervisor.work.beginHandler();
     let result: unknown;
     try {
       result = this.#inContext(() => this.#callTraced(attempt));
     } catch (error) {
-      return this.#threw(attempt, error);
+      return this.#threw(attempt, cohort, error);
     }
     return isThenable(result)
       ? result.then(
-          (value) => this.#returned(attempt, value),
-          (error: unknown) => this.#threw(attempt, error),
+          (value) => this.#returned(attempt, cohort, value),
+          (error: unknown) => this.#threw(attempt, cohort, error),
         )
-      : this.#returned(attempt, result);
+      : this.#returned(attempt, cohort, result);
   }
 
-  #returned(attempt: Attempt, value: unknown): unknown {
-    attempt.end();
+  #returned(attempt: Attempt, cohort: Cohort, value: unknown): unknown {
     if (attempt.timeout !== undefined) {
-      return this.#threw(attempt, attempt.timeout);
+      return this.#threw(attempt, cohort, attempt.timeout);
     }
+    attempt.end();
+    cohort.count -= 1;
     if (attempt.isCutShort) {
+      this.#warnOfRepeat(attempt);
       throw new AttemptStopped();
     }
     return value;
   }
 
-  #threw(attempt: Attempt, error: unknown): never {
+  /** `fetch` and `AbortSignal.any` watch a signal unseen, so no return after an abort is sure to be complete. */
+  #warnOfRepeat(attempt: Attempt): void {
+    const { reason } = attempt.takeSignal();
+    const event = isMillraceError(reason) ? reason.details["event"] : undefined;
+    if (!this.#hasWarnedOfRepeat && (event === "rebalance" || event === "close")) {
+      this.#hasWarnedOfRepeat = true;
+      const { offset, partition, topic } = attempt.record;
+      const fields = { group: this.#options.group, topic, partition, offset, event };
+      this.#supervisor.runtime.logger.warn(fields, REPEATED);
+    }
+  }
+
+  #threw(attempt: Attempt, cohort: Cohort, error: unknown): never {
     attempt.end();
+    cohort.count -= 1;
     const isStopped = attempt.isRevoked || (this.#supervisor.isClosing && isCausedByClose(error));
     throw isStopped ? new AttemptStopped() : error;
   }

@@ -2,14 +2,22 @@
 //
 // Measuring a handler's call is not enough. An async handler returns at its first `await`, and may
 // compute in a later microtask. Twenty handlers that start together would then compute in one turn.
-// So only the successor of the latest handler starts at once. Any other handler starts in a task of
-// its own, when the microtasks of the others have run.
+// So a handler starts in a task of its own, when the microtasks of the others have run, unless it is
+// the successor of the latest one.
+//
+// Handlers that have proved cheap start in one task, because libraries such as DataLoader join the
+// calls of one tick into one query. A few microtasks lie between these starts, so that the clock soon
+// shows if the handlers have begun to compute.
 
 import type { Clock } from "@millrace/runtime";
 import type { Turns } from "./turns.js";
 
-/** The additional handlers that start in one turn of the event loop. */
-const DEFERRED_STARTS_MAX = 256;
+/** The tasks that start handlers in one turn of the event loop. */
+const DEFERRED_STARTS_MAX = 4;
+/** The time of a cheap handler with its microtasks. Four dearer ones fill a slice. */
+const CHEAP_MS = 1;
+const MICROTASKS_BETWEEN_STARTS = 4;
+const resolved = Promise.resolve();
 
 export interface PacedRun {
   /** Returns how many handlers could start now, or more. */
@@ -26,6 +34,11 @@ export class Pacer {
   readonly #run: PacedRun;
   #deferredCount = 0;
   #latest: object | undefined;
+  #areCheap = false;
+  #isStartingTogether = false;
+  /** When the latest deferred task began, and how many handlers have started since. */
+  #taskStartMs = 0;
+  #startCount = 0;
 
   constructor(clock: Pick<Clock, "defer" | "monotonicMs">, turns: Turns, run: PacedRun) {
     this.#clock = clock;
@@ -40,19 +53,14 @@ export class Pacer {
 
   /** Starts one handler at once, and the others soon. Call it when no handler runs. */
   startNow(): void {
-    if (this.#run.countStartable() === 0) {
-      return;
+    if (
+      this.#startOne() &&
+      this.#areCheap &&
+      !this.#isStartingTogether &&
+      this.#run.countStartable() > 0
+    ) {
+      void this.#startTogether();
     }
-    const nowMs = this.#clock.monotonicMs();
-    if (!this.#turns.isSpentAt(nowMs)) {
-      const started = this.#run.startNext(nowMs);
-      if (started === undefined) {
-        return;
-      }
-      this.#latest = started;
-    }
-    // The deferred starts come after the end of this slice.
-    this.startSoon();
   }
 
   /** Starts a successor for a task or job that has ended. One response can end many at once. */
@@ -70,6 +78,7 @@ export class Pacer {
     const count = Math.min(this.#run.countStartable(), DEFERRED_STARTS_MAX);
     for (; this.#deferredCount < count; this.#deferredCount += 1) {
       this.#clock.defer(this.#startDeferred);
+      this.#clock.defer(this.#measure);
     }
   }
 
@@ -80,9 +89,48 @@ export class Pacer {
     } while (this.#turns.isSpentNow());
   }
 
+  /** Returns whether a handler has started. */
+  #startOne(): boolean {
+    if (this.#run.countStartable() === 0) {
+      return false;
+    }
+    const nowMs = this.#clock.monotonicMs();
+    const hasTime = !this.#turns.isSpentAt(nowMs);
+    if (hasTime) {
+      const started = this.#run.startNext(nowMs);
+      if (started === undefined) {
+        return false;
+      }
+      this.#latest = started;
+      this.#startCount += 1;
+    }
+    // The deferred starts come after the end of this slice.
+    this.startSoon();
+    return hasTime;
+  }
+
+  async #startTogether(): Promise<void> {
+    this.#isStartingTogether = true;
+    do {
+      for (let count = 0; count < MICROTASKS_BETWEEN_STARTS; count++) {
+        await resolved;
+      }
+    } while (this.#startOne());
+    this.#isStartingTogether = false;
+  }
+
   readonly #startDeferred = (): void => {
     this.#deferredCount -= 1;
+    this.#taskStartMs = this.#clock.monotonicMs();
+    this.#startCount = 0;
     this.startNow();
     this.#run.onCaughtUp?.();
+  };
+
+  /** Runs right after a deferred start and its microtasks. */
+  readonly #measure = (): void => {
+    if (this.#startCount > 0) {
+      this.#areCheap = this.#clock.monotonicMs() - this.#taskStartMs < CHEAP_MS * this.#startCount;
+    }
   };
 }

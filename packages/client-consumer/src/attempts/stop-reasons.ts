@@ -2,12 +2,6 @@
 
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
 
-/**
- * The time that work gets if the user has set no limit: a handler in a rebalance, and a loop's body
- * at `close`. With the last commit, it fits into the ten seconds that a stopping container has.
- */
-export const GRACE_MS = 3_000;
-
 /** A chain of causes can be a circle. */
 const CAUSES_MAX = 8;
 
@@ -36,9 +30,11 @@ export const stopReasons = {
       "the consumer is closing; close({ timeoutMs }) gives handlers more time",
     ),
   consumerClosed: (): MillraceError =>
-    reason("close", "ABORTED", "the consumer is closed, and waits no longer"),
+    reason("close", "ABORTED", "the consumer is closing, and the handler's time is over"),
   workerClosed: (): MillraceError =>
-    reason("close", "INVALID_RECORD_STATE", "the worker is closed, and waits no longer"),
+    reason("close", "INVALID_RECORD_STATE", "the worker is closing, and the job's time is over"),
+  cutOff: (): MillraceError =>
+    reason("close", "CLOSED", "the client closed before this reader had come to its end"),
   /** Ends a handler's wait for a job that this client will not run any more. */
   awaitedWorkerClosed: (queue: string): MillraceError =>
     reason("close", "CLOSED", `the worker of queue ${queue} closed before the job had ended`),
@@ -48,7 +44,7 @@ export const stopReasons = {
 export function isCausedByClose(error: unknown): boolean {
   let cause = error;
   for (let depth = 0; cause !== undefined && depth < CAUSES_MAX; depth++) {
-    if (isMillraceError(cause) && cause.details["event"] === "close") {
+    if (isMillraceError(cause) && (cause.code === "CLOSED" || cause.details["event"] === "close")) {
       return true;
     }
     cause = cause instanceof Error ? cause.cause : undefined;

@@ -3,17 +3,16 @@
 //
 //   `close` waits for   at most                               and then
 //   ------------------  ------------------------------------  --------------------------------
-//   handlers            `timeoutMs`                           aborts their signals
+//   handlers            as `Closing` says                     leaves their records unprocessed
 //   or a loop's body    `loopTimeoutMs`, within `timeoutMs`   leaves its record unprocessed
 //   the last requests   the rest of `timeoutMs`, or 2 s       warns that records may repeat
 
 import { AbortSource } from "@millrace/client-core";
-import { settlesWithin } from "@millrace/client-core/internal";
+import { Closing, GRACE_MS, warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Timer } from "@millrace/runtime";
-import type { ReaderCloseOptions } from "./close-options.js";
 import { OverdueHandlers } from "./overdue-handlers.js";
-import { GRACE_MS } from "./stop-reasons.js";
+import { RunningWork } from "./running-work.js";
 import { Turns } from "./turns.js";
 
 /** Handlers that take longer to finish are told in the log. */
@@ -34,19 +33,52 @@ export type OnSlowClose = (sinceMs: number) => void;
 
 type Runtime = Pick<ClientRuntime, "clock" | "contexts" | "logger">;
 
+export interface SupervisedReader {
+  /** The object that the client closes. */
+  readonly reader: object;
+  /** Whether it is in a group or a queue, where an unfinished record is delivered again. */
+  readonly isMember: boolean;
+  readonly onSlowClose?: OnSlowClose | undefined;
+}
+
+const byReader = new WeakMap<object, Supervisor>();
+let newestRuntime: WeakRef<Runtime> | undefined;
+
 export class Supervisor {
   readonly runtime: Runtime;
   readonly turns: Turns;
   readonly overdue: OverdueHandlers;
+  readonly closing: Closing;
+  readonly work: RunningWork;
+  readonly #stopping = new AbortSource();
   readonly #abandoned = new AbortSource();
+  readonly #isMember: boolean;
   readonly #onSlowClose: OnSlowClose | undefined;
-  #closing: (ReaderCloseOptions & { readonly sinceMs: number }) | undefined;
 
-  constructor(runtime: Runtime, onSlowClose?: OnSlowClose) {
+  constructor(runtime: Runtime, { isMember, onSlowClose, reader }: SupervisedReader) {
     this.runtime = runtime;
     this.turns = new Turns(runtime.clock);
     this.overdue = new OverdueHandlers(runtime);
+    this.closing = new Closing(runtime.clock, "reader", warnerOf(runtime.logger));
+    this.work = new RunningWork({ isMember });
+    this.#isMember = isMember;
     this.#onSlowClose = onSlowClose;
+    byReader.set(reader, this);
+    newestRuntime = new WeakRef(runtime);
+  }
+
+  static workOf(reader: object): RunningWork {
+    return (byReader.get(reader) as Supervisor).work;
+  }
+
+  /** Returns a reader's runtime. A user's generator hides its reader, so the newest one stands in. */
+  static runtimeOf(source: object): Runtime | undefined {
+    return byReader.get(source)?.runtime ?? newestRuntime?.deref();
+  }
+
+  /** Aborts when `close` tells handlers to stop. */
+  get stopping(): AbortSignalLike {
+    return this.#stopping.signal;
   }
 
   /** Aborts when `close` waits no longer for handlers. */
@@ -55,16 +87,7 @@ export class Supervisor {
   }
 
   get isClosing(): boolean {
-    return this.#closing !== undefined;
-  }
-
-  /** The time limit of the `close` that is under way; undefined without one. */
-  get closeTimeoutMs(): number | undefined {
-    return this.#closing?.timeoutMs;
-  }
-
-  beginClose(options: ReaderCloseOptions): void {
-    this.#closing ??= { ...options, sinceMs: this.runtime.clock.monotonicMs() };
+    return this.closing.hasBegun;
   }
 
   /** Waits until the run has ended, however it does. Then aborts the handlers that are left. */
@@ -78,9 +101,12 @@ export class Supervisor {
         this.#onSlowClose?.(sinceMs);
       });
     let reminder = this.#onSlowClose && remindLater();
-    await settlesWithin(Promise.allSettled([run]), clock, this.#remainingMs);
+    const abort = (): void => this.#stopping.abort(reason());
+    await this.closing.waitForHandlers(Promise.allSettled([run]), abort);
     patience.cancel();
     reminder?.cancel();
+    abort();
+    this.work.close();
     this.#abandoned.abort(reason());
     if (this.overdue.count > 0) {
       logger.warn({ overdueHandlers: this.overdue.count }, STILL_OVERDUE);
@@ -90,31 +116,22 @@ export class Supervisor {
   /**
    * Waits until a loop has asked for its next record. The default is short, because an abandoned
    * loop and a body that awaits `close` look like a slow body.
-   * @param isCommitting whether an unfinished record would be delivered again
    */
-  async awaitLoop(
-    ended: Promise<unknown>,
-    { isCommitting }: { readonly isCommitting: boolean },
-  ): Promise<void> {
-    const { clock, logger } = this.runtime;
-    const wantedMs = this.#closing?.loopTimeoutMs ?? (isCommitting ? GRACE_MS : 0);
-    const waitMs = Math.min(wantedMs, this.#remainingMs);
-    if (waitMs > 0 && !(await settlesWithin(ended, clock, waitMs, { keepsAlive: true }))) {
+  async awaitLoop(ended: Promise<unknown>): Promise<void> {
+    const { loopTimeoutMs = this.#isMember ? GRACE_MS : 0, timeoutMs = loopTimeoutMs } =
+      this.closing;
+    const maxMs = Math.min(loopTimeoutMs, timeoutMs);
+    if (maxMs > 0 && !(await this.closing.wait(ended, { maxMs, keepsAlive: true }))) {
       // It is no warning, because a program may have taken one record by `next()` on purpose.
-      logger.info({ waitedMs: Math.round(waitMs) }, BODY_UNFINISHED);
+      this.runtime.logger.info({ waitedMs: Math.round(maxMs) }, BODY_UNFINISHED);
     }
+    this.work.close();
   }
 
   /** Waits for the last commit and for leaving the group, but not for a broker that is silent. */
   async awaitLastRequests(requests: Promise<unknown>): Promise<void> {
-    const { clock, logger } = this.runtime;
-    if (!(await settlesWithin(requests, clock, Math.max(this.#remainingMs, LAST_REQUESTS_MS)))) {
-      logger.warn({}, NOT_ANSWERED);
+    if (!(await this.closing.wait(requests, { minMs: LAST_REQUESTS_MS }))) {
+      this.runtime.logger.warn({}, NOT_ANSWERED);
     }
-  }
-
-  get #remainingMs(): number {
-    const { sinceMs = 0, timeoutMs = Number.POSITIVE_INFINITY } = this.#closing ?? {};
-    return Math.max(0, Math.ceil(timeoutMs - (this.runtime.clock.monotonicMs() - sinceMs)));
   }
 }

@@ -2,9 +2,9 @@
 // known and committed. Partition ownership is tracked in member.ts.
 
 import { Backoff, type TopicMetadata } from "@millrace/client-core";
+import { GRACE_MS } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
-import { GRACE_MS } from "../attempts/stop-reasons.js";
 import type { Supervisor } from "../attempts/supervisor.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
@@ -113,6 +113,7 @@ export class Group implements PartitionSource {
       ...shared,
       clock: client.runtime.clock,
       rebalanceTimeoutMs: () => this.#member.settings.rebalanceTimeoutMs,
+      graceMs: group.rebalanceGraceMs,
       news: this.#news,
       release: (owned) => this.membership.release(owned),
       onChanged: () => {
@@ -247,7 +248,7 @@ export class Group implements PartitionSource {
     this.membership.retire();
     // A member with a name of its own comes back, and its partitions wait for it.
     if (this.#options.config.group.instanceId === null && this.#member.epoch > 0) {
-      this.#askForTime(this.#options.supervisor.closeTimeoutMs);
+      this.#askForTime(this.#options.supervisor.closing.handlersMs);
       this.membership.rest();
     }
   }
@@ -255,7 +256,8 @@ export class Group implements PartitionSource {
   /** The group must not take a partition away while `close` still waits for its handler. */
   #askForTime(closeTimeoutMs: number | undefined): void {
     if (closeTimeoutMs !== undefined) {
-      const neededMs = Math.min(Math.ceil(closeTimeoutMs) + GRACE_MS, REBALANCE_TIMEOUT_MAX_MS);
+      // One grace is for the reaction to the abort, and one for the commit.
+      const neededMs = Math.min(Math.ceil(closeTimeoutMs) + 2 * GRACE_MS, REBALANCE_TIMEOUT_MAX_MS);
       if (neededMs > this.#member.settings.rebalanceTimeoutMs) {
         this.#member.change({ rebalanceTimeoutMs: neededMs });
       }
@@ -263,10 +265,11 @@ export class Group implements PartitionSource {
   }
 
   /** Commits what was processed, and leaves. */
-  async close(): Promise<void> {
+  async close(onCommitted: () => void): Promise<void> {
     this.#isClosed = true;
     await this.#news.tell("onRevoked", [...this.#options.states()]);
     await this.positions.close();
+    onCommitted();
     const { instanceId } = this.#options.config.group;
     await this.membership.close(instanceId !== null);
   }

@@ -1,8 +1,8 @@
 // Gives up the partitions that go to other members of the group.
 
-import { settlesWithin } from "@millrace/client-core/internal";
+import { GRACE_MS, settlesWithin } from "@millrace/client-core/internal";
 import type { Clock } from "@millrace/runtime";
-import { GRACE_MS, stopReasons } from "../attempts/stop-reasons.js";
+import { stopReasons } from "../attempts/stop-reasons.js";
 import type { Supervisor } from "../attempts/supervisor.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
@@ -13,7 +13,9 @@ import type { TakenPartitions } from "./taken-partitions.js";
 
 export interface HandoverOptions extends Pick<PositionsOptions, "states"> {
   readonly clock: Clock;
-  readonly supervisor: Pick<Supervisor, "closeTimeoutMs" | "isClosing">;
+  readonly supervisor: Pick<Supervisor, "closing">;
+  /** The option `rebalanceGraceMs`. */
+  readonly graceMs: number | undefined;
   rebalanceTimeoutMs(): number;
   readonly delivery: Pick<Delivery, "isBusy" | "whenLeft">;
   readonly positions: Positions;
@@ -67,9 +69,9 @@ export class Handover {
 
   /** False: a record took so long that the group gives its partition to another member. */
   async #areLeft(states: readonly PartitionState[]): Promise<boolean> {
-    const { clock, delivery } = this.#options;
+    const { clock, delivery, graceMs } = this.#options;
     const timeoutMs = this.#options.rebalanceTimeoutMs();
-    const grace = clock.setTimer(Math.min(GRACE_MS, timeoutMs / 2), () =>
+    const grace = clock.setTimer(graceMs ?? Math.min(GRACE_MS, timeoutMs / 2), () =>
       this.#stopHandlers(states),
     );
     const areLeft = await settlesWithin(delivery.whenLeft(states), clock, timeoutMs);
@@ -79,8 +81,8 @@ export class Handover {
 
   /** A `close` with a timeout gives handlers all of it, and aborts their signals itself. */
   #stopHandlers(states: readonly PartitionState[]): void {
-    const { closeTimeoutMs, isClosing } = this.#options.supervisor;
-    for (const state of closeTimeoutMs === undefined ? states : []) {
+    const { handlersMs, hasBegun: isClosing } = this.#options.supervisor.closing;
+    for (const state of handlersMs === undefined ? states : []) {
       state.leave(isClosing ? stopReasons.consumerClosing() : stopReasons.rebalance());
     }
   }

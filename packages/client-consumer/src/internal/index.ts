@@ -2,8 +2,8 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
-export { loopTimeoutOption } from "../attempts/close-options.js";
-export { GRACE_MS, stopReasons } from "../attempts/stop-reasons.js";
+export type { RunningWork } from "../attempts/running-work.js";
+export { stopReasons } from "../attempts/stop-reasons.js";
 export { Supervisor } from "../attempts/supervisor.js";
 export { Turns } from "../attempts/turns.js";
 export { EventListeners } from "../event-listeners.js";

@@ -68,6 +68,7 @@ const namedTopics = ({ partitions, topics }: ConsumerConfig): readonly string[] 
 ];
 
 export class Run implements LoopOwner {
+  readonly kind = "run";
   readonly advice: RunAdvice;
   readonly #context: RunContext;
   readonly #calls: HandlerCalls;

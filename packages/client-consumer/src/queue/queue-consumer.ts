@@ -6,7 +6,7 @@ import { readOptions } from "@millrace/client-core";
 import { settlesWithin, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import { contextsOf } from "@millrace/runtime/internal";
-import { type ReaderCloseOptions, readCloseOptions } from "../attempts/close-options.js";
+import type { ReaderCloseOptions } from "../attempts/close-options.js";
 import { stopReasons } from "../attempts/stop-reasons.js";
 import { warnIfStreamed } from "../attempts/stream-warning.js";
 import { Supervisor } from "../attempts/supervisor.js";
@@ -73,7 +73,11 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     const expiry = new Expiry(link.client, (record) => events.tell("expired", record));
     this.#context = {
       link,
-      supervisor: new Supervisor(runtime, config.onSlowClose),
+      supervisor: new Supervisor(runtime, {
+        reader: this,
+        isMember: true,
+        onSlowClose: config.onSlowClose,
+      }),
       fetcher,
       locks: this.#locks,
       events,
@@ -108,6 +112,11 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     consumer.#context.results = results;
   }
 
+  /** @internal */
+  static memberIdOf(consumer: QueueConsumer): string {
+    return consumer.#context.link.name.memberId;
+  }
+
   /** @internal Returns the records that a closing worker still works on; undefined while it is open. */
   static lastRecordsOf(consumer: QueueConsumer): QueueRecord[] | undefined {
     return consumer.#context.supervisor.isClosing
@@ -137,7 +146,12 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     if (this.#begin(run)) {
       this.#running = run.execute().finally(() => this.#end());
       await this.#running;
+      if (Number.isFinite(this.#context.supervisor.work.since)) {
+        // `close` has given up on handlers, and their jobs must go back before the program exits.
+        await this.#closing;
+      }
     }
+    this.#context.supervisor.work.throwIfCutOff({ isBounded: false });
   }
 
   /**
@@ -157,6 +171,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
         await this.#end();
       }
     }
+    this.#context.supervisor.work.throwIfCutOff({ isBounded: false });
   }
 
   /**
@@ -242,8 +257,8 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    * A silent broker can add two seconds. Idempotent.
    */
   close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
-    const limits = readCloseOptions(options, this.#context.link.client.runtime.logger);
-    this.#closing ??= this.#close(limits);
+    this.#context.supervisor.closing.begin(options);
+    this.#closing ??= this.#close();
     return this.#closing;
   }
 
@@ -251,15 +266,14 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     return this.close();
   }
 
-  async #close(options: ReaderCloseOptions): Promise<void> {
+  async #close(): Promise<void> {
     const { events, link, supervisor } = this.#context;
     const reader = this.#reader;
-    supervisor.beginClose(options);
     this.#joined.close();
     events.close();
     reader?.end();
     if (reader instanceof QueueLoop) {
-      await supervisor.awaitLoop(reader.bodyEnded, { isCommitting: true });
+      await supervisor.awaitLoop(reader.bodyEnded);
     }
     await supervisor.awaitHandlers(
       this.#running ?? this.#locks.whenSent(),
@@ -303,10 +317,12 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     }
     this.#start();
     this.#reader = this.#closing === undefined ? reader : undefined;
+    this.#context.supervisor.work.beginReading(reader instanceof QueueRun ? "run" : "loop");
     return this.#reader !== undefined;
   }
 
   async #end(): Promise<void> {
+    this.#context.supervisor.work.endReading();
     await this.#locks.whenSent();
     this.#context.failures.flush();
     this.#reader = undefined;

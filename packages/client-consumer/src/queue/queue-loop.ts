@@ -61,7 +61,7 @@ export class QueueLoop implements JobSink {
   async *records(
     signal: AbortSignalLike | undefined,
   ): AsyncGenerator<QueueRecord, void, undefined> {
-    const { expiry, fetcher } = this.#context;
+    const { expiry, fetcher, supervisor } = this.#context;
     const stopListening = onAbort(signal, () => this.end());
     let job: Job | undefined;
     try {
@@ -75,7 +75,9 @@ export class QueueLoop implements JobSink {
           expiry.report(job.record);
           job.settle(queueActions.reject);
         } else if (job !== undefined) {
+          supervisor.work.beginBody();
           yield job.record;
+          supervisor.work.endBody();
           job.settle(queueActions.accept);
         }
         this.#onBodyEnded?.();

@@ -5,6 +5,7 @@
 import { abortSignal, onAbort, optional } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import type { RunningWork } from "../attempts/running-work.js";
 import type { Turns } from "../attempts/turns.js";
 import type { PartitionActivity } from "../partitions/consumer-health.js";
 import type { PartitionState } from "../partitions/partition-state.js";
@@ -26,6 +27,7 @@ const TURN_BYTES = 1024 * 1024;
 
 /** A loop or a run: what has the records that were handed out. */
 export interface LoopOwner {
+  readonly kind: "loop" | "run";
   /** Whether it is at work on a record of this partition. */
   holds(state: PartitionState): boolean;
   /** Marks the current record as processed. Absent: only the owner knows that. */
@@ -50,6 +52,7 @@ export interface DeliveryOptions {
   readonly reader: BatchReader;
   readonly clock: Pick<Clock, "defer">;
   readonly turns: Turns;
+  readonly work: RunningWork;
   /** An iteration begins: records are wanted. */
   onDemand(): void;
   /** Pauses the partitions when other members may own them, because this process was suspended. */
@@ -62,6 +65,8 @@ export interface DeliveryOptions {
 
 export class Delivery {
   readonly turns: Turns;
+  readonly work: RunningWork;
+  #lastCommit: Promise<void> | undefined;
   readonly #options: DeliveryOptions;
   #owner: LoopOwner | undefined;
   #bound: LoopBound | undefined;
@@ -76,6 +81,7 @@ export class Delivery {
   constructor(options: DeliveryOptions) {
     this.#options = options;
     this.turns = options.turns;
+    this.work = options.work;
   }
 
   /** An iteration is under way. */
@@ -86,6 +92,11 @@ export class Delivery {
   /** The bound of the running loop. */
   get bound(): LoopBound | undefined {
     return this.#bound;
+  }
+
+  /** The commit of a `close`. Loops and runs end after it, because their program may then exit. */
+  get lastCommit(): Promise<void> | undefined {
+    return this.#lastCommit;
   }
 
   get isClosed(): boolean {
@@ -105,6 +116,7 @@ export class Delivery {
       );
     }
     this.#owner = owner;
+    this.work.beginReading(owner.kind);
     this.#bound = this.#isClosed ? undefined : createBound?.();
     this.#options.onDemand();
   }
@@ -113,6 +125,7 @@ export class Delivery {
   end(owner: LoopOwner): void {
     if (this.#owner === owner) {
       this.#owner = undefined;
+      this.work.endReading();
       this.#liftBound();
       this.notify();
       this.checkLeavers();
@@ -186,7 +199,8 @@ export class Delivery {
     this.#error = undefined;
   }
 
-  close(): void {
+  close(lastCommit: Promise<void> | undefined): void {
+    this.#lastCommit = lastCommit;
     this.#isClosed = true;
     this.#liftBound();
     this.notify();
@@ -203,6 +217,7 @@ export class Delivery {
     owner: LoopOwner,
     signal: AbortSignalLike | undefined,
   ): Promise<OpenBatch | undefined> {
+    this.work.endBody();
     this.checkLeavers();
     const isOver = (): boolean =>
       this.#isClosed || this.#owner !== owner || signal?.aborted === true;

@@ -20,6 +20,7 @@ export interface LoopOptions extends IterationOptions {
  * Keeps calls of `next` that do not wait for each other in order, and the iteration's end final.
  */
 abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
+  readonly kind = "loop";
   readonly #delivery: Delivery;
   readonly #signal: AbortSignalLike | undefined;
   readonly #createBound: LoopOptions["createBound"];
@@ -58,9 +59,10 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   }
 
   /** Called by `break` and by a throw in the loop's body. */
-  return(): Promise<IteratorResult<T, undefined>> {
+  async return(): Promise<IteratorResult<T, undefined>> {
     this.#end();
-    return Promise.resolve({ done: true, value: undefined });
+    await this.#delivery.lastCommit;
+    return { done: true, value: undefined };
   }
 
   settle(): void {
@@ -85,7 +87,11 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
       return undefined;
     }
     this.#delivery.checkSession();
-    return this.take();
+    const value = this.take();
+    if (value !== undefined) {
+      this.#delivery.work.beginBody();
+    }
+    return value;
   }
 
   /** Waits for a batch, after the calls of `next` that came before. */
@@ -122,8 +128,12 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     } finally {
       this.#waitingCount--;
     }
-    this.#end();
-    return { done: true, value: undefined };
+    const wasLeft = this.#isDone || this.#signal?.aborted === true;
+    const end = await this.return();
+    if (!wasLeft) {
+      this.#delivery.work.throwIfCutOff({ isBounded: this.#createBound !== undefined });
+    }
+    return end;
   }
 
   #end(): void {

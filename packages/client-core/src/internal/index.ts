@@ -17,6 +17,7 @@ export { printableName } from "../options/wording.js";
 export { ownRecordId } from "../producer-record.js";
 export { LASTING_MS, logRetry, type RetriedWork, retryLog } from "../retry-log.js";
 export { formatMoment, type ImpliedDay } from "./calendar-time.js";
+export { Closing, closeLimit, GRACE_MS, readCloseOptions, withClientDefaults } from "./closing.js";
 export { isBareNumber, parseDuration, tryParseDuration } from "./duration.js";
 export { asOption, duration, millisecondsOf } from "./duration-rule.js";
 export { InputError, quoteInput } from "./input-error.js";

@@ -13,10 +13,9 @@ import {
   withDefault,
 } from "@millrace/client-core";
 import {
+  Closing,
   duration,
   IdleTimer,
-  millisecondsOf,
-  settlesWithin,
   warnerOf,
   watchCallback,
 } from "@millrace/client-core/internal";
@@ -220,12 +219,8 @@ export class Transactions {
   }
 
   /** Waits until those that run are over, for at most `timeoutMs`. */
-  async close({
-    timeoutMs = 30_000,
-  }: {
-    readonly timeoutMs?: Duration | undefined;
-  } = {}): Promise<void> {
-    const waitMs = millisecondsOf(timeoutMs, "timeoutMs");
-    await settlesWithin(Promise.allSettled(this.#running), this.#client.runtime.clock, waitMs);
+  async close(options: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
+    const closing = new Closing(this.#client.runtime.clock, "transactions").begin(options);
+    await closing.wait(Promise.allSettled(this.#running));
   }
 }

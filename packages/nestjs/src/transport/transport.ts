@@ -11,9 +11,11 @@ import type {
   ConsumerRecord,
   Duration,
   Millrace,
+  ReaderCloseOptions,
   RecordContext,
   RunOptions,
 } from "millrace";
+import { withClientDefaults } from "millrace/internal";
 import { isObservable, lastValueFrom } from "rxjs";
 import { type ClientOptions, createClient, logger } from "../create-client.js";
 import { assertGroup, type GroupHandlerOptions } from "../decorators.js";
@@ -27,7 +29,7 @@ import {
   type Member,
 } from "../lifetime.js";
 import { MillraceHealth } from "../millrace-health.js";
-import { checkedCloseTimeout, RunningHandler, type ShutdownOptions } from "../running-handler.js";
+import { closeOptionsOf, RunningHandler, type ShutdownOptions } from "../running-handler.js";
 import { MillraceContext, type ParsedMessage } from "./context.js";
 import { errorOf, retriesEndlessly, retryOf } from "./failures.js";
 import { messageOf } from "./payloads.js";
@@ -65,6 +67,7 @@ const OPTION_NAMES: readonly string[] = [
   "parser",
   "tags",
   "startHandlers",
+  "abortAfterMs",
   "closeTimeoutMs",
 ];
 
@@ -77,7 +80,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   readonly health: MillraceHealth;
   readonly #options: MillraceTransportOptions;
   readonly #client: Millrace;
-  readonly #closeTimeoutMs: number;
+  readonly #closeOptions: ReaderCloseOptions;
   readonly #parser: KafkaParser;
   readonly #running: RunningHandler[] = [];
   readonly #expressions = new Map<string, RegExp>();
@@ -111,7 +114,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
       );
     }
     checkedStart(options.startHandlers);
-    this.#closeTimeoutMs = checkedCloseTimeout(options);
+    this.#closeOptions = closeOptionsOf(options);
     if (options.tags !== undefined) {
       if (!Array.isArray(options.tags)) {
         throw new TypeError("tags: expected a list of symbols");
@@ -149,7 +152,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
 
   /** Waits for the running handlers, and leaves the group. */
   async close(): Promise<void> {
-    await this.#client.close({ timeoutMs: this.#closeTimeoutMs });
+    await this.#client.close(this.#closeOptions);
     this._status$.next("disconnected");
   }
 
@@ -228,7 +231,7 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   #leave(): Promise<void> {
     this.#isRunning = false;
     if (this.#consumer !== undefined) {
-      this.#left = this.#consumer.close({ timeoutMs: this.#closeTimeoutMs });
+      this.#left = this.#consumer.close(withClientDefaults(this.#closeOptions));
       this.#consumer = undefined;
     }
     return this.#left;

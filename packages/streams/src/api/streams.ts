@@ -5,14 +5,13 @@ import type { Duration } from "@millrace/client-core";
 import {
   AbortSource,
   abortSignal,
-  numberFrom,
   onAbort,
   optional,
   readOptions,
   refusal,
   trueOrFalse,
 } from "@millrace/client-core";
-import { duration } from "@millrace/client-core/internal";
+import { readCloseOptions } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import {
@@ -71,8 +70,6 @@ export interface StreamsRunOptions {
 
 const sourceTypes = { key: typeOption, value: typeOption };
 const tableOptions = { ...sourceTypes, repartition: optional(trueOrFalse) };
-
-const closeOptions = { timeoutMs: optional(duration(numberFrom(0, 0x7fffffff))) };
 
 const serdesOf = (types: SourceTypes<unknown, unknown>, otherKey: TopicSerde) => ({
   key: types.key ? topicSerde(types.key, "key") : otherKey,
@@ -253,7 +250,7 @@ export class Streams implements AsyncDisposable {
    * resolves at once. The client stays open. Idempotent.
    */
   async close(options: CloseOptions<Duration> = {}): Promise<void> {
-    const { timeoutMs } = readOptions(options, closeOptions);
+    const { timeoutMs } = readCloseOptions(options, "writer");
     this.#closed.abort("the application is closed");
     this.#events?.close();
     const running = this.#running;

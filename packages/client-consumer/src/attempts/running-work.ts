@@ -1,0 +1,110 @@
+// Tells a client's shutdown which readers may belong to a running handler or loop body. Such a reader
+// must stay open, because that work would take the end of its loop for the end of its records.
+//
+// An async context could name a reader's opener, but browsers have none, and up to Node 22 it slows
+// down every promise. So the order decides: work can have opened only what began after it.
+
+import { stopReasons } from "./stop-reasons.js";
+
+/** Counts the readers and loops that have begun in this process. It serves as a logical clock. */
+let now = 0;
+
+/** The running handlers that began at one logical time. */
+export interface Cohort {
+  readonly since: number;
+  count: number;
+}
+
+export class RunningWork {
+  /** Whether the reader was created during its client's shutdown. */
+  isLate = false;
+  /** Which loops throw when the reader has closed. */
+  #cutOff: "all" | "bounded" | undefined;
+  #openedAt = ++now;
+  /** The run of a member is a service, which a shutdown stops at once. */
+  #reading: "loop" | "run" | undefined;
+  #bodySince: number | undefined;
+  /** The oldest comes first. */
+  #cohorts: Cohort[] = [];
+  #isClosed = false;
+  /** An idle member of a group or a queue must not keep its partitions from the others. */
+  readonly #isMember: boolean;
+
+  constructor({ isMember }: { readonly isMember: boolean }) {
+    this.#isMember = isMember;
+  }
+
+  /** When the oldest running handler or body began; infinite without one. */
+  get since(): number {
+    const since = this.#bodySince ?? this.#cohorts.find(({ count }) => count > 0)?.since;
+    return since ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a handler or body runs that `close` would still wait for. */
+  get isBusy(): boolean {
+    return !this.#isClosed && Number.isFinite(this.since);
+  }
+
+  /** Returns whether work that began at this time may be using the reader, or may yet begin to. */
+  mayBelongTo(workSince: number): boolean {
+    if (this.#reading === undefined && !this.#isMember) {
+      return workSince < this.since;
+    }
+    const isService = this.#isMember && this.#reading === "run" && !this.isLate;
+    return workSince < Math.min(this.#openedAt, this.since) && !isService;
+  }
+
+  beginReading(reading: "loop" | "run"): void {
+    this.#openedAt = ++now;
+    this.#reading = reading;
+  }
+
+  endReading(): void {
+    this.#reading = undefined;
+    this.endBody();
+  }
+
+  beginBody(): void {
+    this.#bodySince = now;
+  }
+
+  endBody(): void {
+    this.#bodySince = undefined;
+  }
+
+  /** The caller lowers the cohort's count when the handler has ended. */
+  beginHandler(): Cohort {
+    let cohort = this.#cohorts.at(-1);
+    if (cohort?.since !== now) {
+      cohort = { since: now, count: 0 };
+      this.#cohorts = [...this.#cohorts.filter(({ count }) => count > 0), cohort];
+    }
+    cohort.count += 1;
+    return cohort;
+  }
+
+  /**
+   * The client is about to close the reader. An endless loop that began before the shutdown may as well
+   * be the program's own, so it ends normally. Its possible opener can commit nothing any more.
+   * @param abandonedSince when the oldest work began that the shutdown has given up on
+   */
+  cutOff(abandonedSince: number): void {
+    if (this.isLate) {
+      this.#cutOff = "all";
+    } else if (this.mayBelongTo(abandonedSince)) {
+      this.#cutOff = "bounded";
+    }
+  }
+
+  /** @throws MillraceError `CLOSED` if the end of a loop or run must not look like a normal one */
+  throwIfCutOff({ isBounded }: { readonly isBounded: boolean }): void {
+    if (this.#cutOff === "all" || (this.#cutOff === "bounded" && isBounded)) {
+      throw stopReasons.cutOff();
+    }
+  }
+
+  /** The reader's `close` waits no longer. */
+  close(): void {
+    this.#isClosed = true;
+  }
+}
