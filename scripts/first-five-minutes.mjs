@@ -172,6 +172,12 @@ async function compileAndBundle(shell, program) {
       "stored at 0: paid",
     );
   }
+  const split = "--bundle --platform=node --format=esm --splitting --out-extension:.js=.mjs";
+  await type(
+    shell,
+    `npx --no-install esbuild main=${program} ${split} --outdir=../split && node ../split/main.mjs`,
+    "stored at 0: paid",
+  );
 }
 
 /** Reads the flights with the SDK's own tarball. @param {string} url the broker's */

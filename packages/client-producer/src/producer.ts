@@ -147,6 +147,7 @@ export class Producer implements AsyncDisposable {
       accumulator: this.#accumulator,
       space: this.#space,
       partitioner: this.#partitioner,
+      contexts: typeof config.partitioner === "string" ? undefined : runtime.contexts,
       maxWaitMs: Math.min(this.#config.maxBlockMs, this.#config.deliveryTimeoutMs),
       freezes: config.isIdleTimeout?.block ? freezes : undefined,
       cachedTopic: (name) => this.#client.metadata.cachedTopic(name),

@@ -21,6 +21,7 @@ import { Closing, warnerOf } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { contextsOf, type InContext } from "@millrace/runtime/internal";
 import type { Children } from "../children.js";
 import { KeyLog } from "../keys/key-log.js";
 import type { LateKeys } from "../keys/late-keys.js";
@@ -105,6 +106,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #keys: ReadonlyMap<string, Uint8Array> | undefined;
   readonly #onInvalid: OnInvalid;
   readonly #onUnconfirmedEnd: "fail" | "accept" | undefined;
+  /** The codecs and `onInvalid` run in the context that has opened the table, whoever causes a reload. */
+  readonly #inContext: InContext;
   readonly #turns: Turns;
   readonly #closing: Closing;
   readonly #readers: Children;
@@ -143,7 +146,15 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.name = readArgument(name, "name", textOf("a topic's name"));
     this.#types = tableTypes(given, registry);
     const { schemas } = this.#types;
-    this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
+    this.#ids = new SchemaIds({
+      topic: this.name,
+      schemas,
+      register,
+      idIn,
+      registry,
+      lookUps,
+      runtime: cluster.runtime,
+    });
     const keys = serializedKeys(this.#parts, given.keys);
     this.#keys = keys && new Map(keys.map((key) => [idOf(key), key]));
     this.#keyLogs = keyLogs;
@@ -152,6 +163,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#cluster = cluster;
     this.#onInvalid = watchedOnInvalid(given.onInvalid, cluster.runtime);
     this.#onUnconfirmedEnd = given.onUnconfirmedEnd;
+    this.#inContext = contextsOf(cluster.runtime).capture();
     this.#turns = new Turns(cluster.runtime.clock);
     this.#closing = new Closing(cluster.runtime.clock, "reader", warnerOf(cluster.runtime.logger));
     this.#readers = readers;
@@ -376,6 +388,10 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   #read(): TableReader<KeyOut, ValueOut> {
+    return this.#inContext(() => this.#createReader());
+  }
+
+  #createReader(): TableReader<KeyOut, ValueOut> {
     // The table closes this consumer itself, because handlers may use the table during a shutdown.
     const consumer = new Consumer({
       client: this.#cluster,

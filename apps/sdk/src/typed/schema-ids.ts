@@ -13,7 +13,8 @@ import type { ProducerRecord } from "@millrace/client-producer";
 import type { IdPlace, SchemaRegistry, SchemaVersion } from "@millrace/client-schemas";
 import { findVersion, SchemaLease, SchemaStamp } from "@millrace/client-schemas/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
-import type { AbortSignalLike } from "@millrace/runtime";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { contextsOf } from "@millrace/runtime/internal";
 import type { PendingWork } from "../pending-work.js";
 import type { PartSchema, TopicPart } from "./registered-serde.js";
 
@@ -59,6 +60,7 @@ export interface SchemaIdsOptions {
   readonly registry: SchemaRegistry;
   /** The client's look-ups, for which its `close` waits. */
   readonly lookUps: PendingWork;
+  readonly runtime: Pick<ClientRuntime, "contexts">;
 }
 
 interface Waiter {
@@ -126,11 +128,12 @@ export class SchemaIds {
     if (signal?.aborted === true) {
       return Promise.reject(this.#unsent(abortedError(signal)));
     }
+    const inContext = contextsOf(this.#options.runtime).capture();
     return new Promise((resolve, reject) => {
       const waiter: Waiter = {
         start() {
           stopListening();
-          resolve((async () => work())());
+          resolve(inContext(async () => work()));
         },
         fail: (error) => {
           stopListening();

@@ -155,7 +155,15 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     const values = topicPart(value, { part: "value", register });
     const schemas = schemasOf([keys, values], { register, idIn });
     this.#serdes = { key: keys.serde, value: values.serde, registry };
-    this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
+    this.#ids = new SchemaIds({
+      topic: this.name,
+      schemas,
+      register,
+      idIn,
+      registry,
+      lookUps,
+      runtime,
+    });
   }
 
   /** @internal */

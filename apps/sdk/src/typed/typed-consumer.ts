@@ -51,7 +51,8 @@ export type OnInvalid =
 export interface TypedConsumerOptions<Time = number>
   extends Omit<ConsumerOptions<Time>, "keys" | "topics" | "partitions"> {
   /** Reads only the records with this key, or with one of a list. The topic's `key` codec checks them. */
-  readonly keys?: unknown;
+  // biome-ignore lint/suspicious/noExplicitAny: with `unknown`, these options would not fit a plain consumer.
+  readonly keys?: any;
   /** Default: all partitions, also those added later. */
   readonly partitions?: readonly number[] | undefined;
   /** Default `"fail"`. */

@@ -19,14 +19,16 @@ export async function showRemoval(
   return plan;
 }
 
-/** Shows the plan, and asks on a terminal if records would go. Scripts run such a command without `--yes`. */
+/** Shows the plan, and asks if records would go and a person sees the question. Scripts run such a command without `--yes`. */
 export async function isRemovalAccepted(
   context: CommandContext,
   client: ClusterClient,
   removal: Removal,
-  options: { readonly yes?: boolean; readonly dryRun?: boolean },
+  options: { readonly yes?: boolean; readonly dryRun?: boolean; readonly json?: boolean },
 ): Promise<boolean> {
   const { losesRecords } = await showRemoval(context, client, removal);
-  const asks = losesRecords && context.terminal.isInteractive && options.dryRun !== true;
+  const { isInteractive, streams } = context.terminal;
+  const isAttended = isInteractive && streams.stderr.isTTY === true && options.json !== true;
+  const asks = losesRecords && isAttended && options.dryRun !== true;
   return !asks || (await isConfirmed(context, options, "Continue?", "changed"));
 }

@@ -44,16 +44,17 @@ const REPEATED =
 const tracing = { name: "tracing.traceAttempt", consequence: "its record stays unfinished" };
 
 export class HandlerCalls {
+  /** The context of the call of `run`, also for the functions of its option `retry`. */
+  readonly inContext: InContext;
   readonly #supervisor: Supervisor;
   readonly #options: HandlerCallsOptions;
-  readonly #inContext: InContext;
   #hasWarnedOfRepeat = false;
 
   /** Create it within the user's call of `run`: each handler starts in that async context. */
   constructor(supervisor: Supervisor, options: HandlerCallsOptions) {
     this.#supervisor = supervisor;
     this.#options = options;
-    this.#inContext = contextsOf(supervisor.runtime).capture();
+    this.inContext = contextsOf(supervisor.runtime).capture();
   }
 
   prepare(options: AttemptOptions): Attempt {
@@ -72,7 +73,7 @@ export class HandlerCalls {
     const cohort = this.#supervisor.work.beginHandler();
     let result: unknown;
     try {
-      result = this.#inContext(() => this.#callTraced(attempt));
+      result = this.inContext(() => this.#callTraced(attempt));
     } catch (error) {
       return this.#threw(attempt, cohort, error);
     }

@@ -389,7 +389,7 @@ export class Run implements LoopOwner {
       isUnfit: isUnfit(error, record),
       holdsPartition: true,
     } as const;
-    const fate = fateOf(outcome, attempts, this.#policy);
+    const fate = this.#calls.inContext(() => fateOf(outcome, attempts, this.#policy));
     this.#context.onFailed(this.#failures.report({ record, attempts, error, fate }));
     if (fate.kind === "retry") {
       this.#tryAgain(task, fate.delayMs);

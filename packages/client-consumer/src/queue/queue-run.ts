@@ -295,7 +295,7 @@ export class QueueRun implements JobSink {
     // A handler that has settled its job by hand has chosen its fate.
     const fate: Fate = job.isSettled
       ? { kind: "done" }
-      : fateOf(outcome, chargedAttempts, this.#policy);
+      : this.#calls.inContext(() => fateOf(outcome, chargedAttempts, this.#policy));
     reportJob(this.#context, job, error, fate);
     if (fate.kind === "retry") {
       job.settle(queueActions.release, Math.ceil(fate.delayMs));

@@ -2,6 +2,8 @@
 // buffer. With all at hand it is one synchronous step; else the call waits in line, first come,
 // first served within its partition.
 
+import type { InContext } from "@millrace/runtime/internal";
+import type { ClientRuntime } from "@millrace/runtime";
 import { AbortSource, type TopicMetadata } from "@millrace/client-core";
 import {
   isMillraceError,
@@ -31,6 +33,8 @@ export interface IntakeOptions {
   readonly accumulator: Accumulator;
   readonly space: BufferSpace;
   readonly partitioner: Partitioner;
+  /** Given for a user's partitioner, which runs in the context of its send even after a wait. */
+  readonly contexts?: ClientRuntime["contexts"];
   /** How long a record may wait, for metadata and room together. */
   readonly maxWaitMs: number;
   /** The times that `maxWaitMs` leaves out. */
@@ -77,6 +81,7 @@ export class RecordIntake {
   /** All who wait, in either line: the one that has waited longest comes first. */
   readonly #waiting = new Map<SendCall, Waiting>();
   readonly #flushes = new Set<{ readonly pending: Set<SendCall>; readonly done: () => void }>();
+  readonly #contextOf = new WeakMap<SendCall, InContext>();
   #timer: Timer | undefined;
   #closedError: ((topic: string) => MillraceError) | undefined;
 
@@ -238,7 +243,7 @@ export class RecordIntake {
     const record = call.record as TakenRecord;
     let usedBytes = 0;
     try {
-      const partition = choosePartition(record, topic.partitions, partitioner);
+      const partition = this.#options.contexts === undefined ? choosePartition(record, topic.partitions, partitioner) : this.#chooseInContext(call, topic);
       const { name, maxMessageBytes } = topic;
       const destination = { topic: name, partition, estimatedBytes: bytes, maxMessageBytes };
       const batch = accumulator.append(destination, record, sinceMs);
@@ -252,6 +257,11 @@ export class RecordIntake {
       // Releases the excess of the estimate, or all of it if the record was not added.
       space.release(bytes - usedBytes);
     }
+  }
+
+  #chooseInContext(call: SendCall, { partitions }: TopicMetadata): number {
+    const choose = (): number => choosePartition(call.record as TakenRecord, partitions, this.#options.partitioner);
+    return this.#contextOf.get(call)?.(choose) ?? choose();
   }
 
   #waitForRoom(call: SendCall, topic: TopicMetadata, bytes: number): void {
@@ -300,6 +310,10 @@ export class RecordIntake {
 
   /** A call that changes from one line to the other keeps its time. */
   #wait(call: SendCall, waiting: Omit<Waiting, "sinceMs">): void {
+    const { contexts } = this.#options;
+    if (contexts !== undefined && !this.#contextOf.has(call)) {
+      this.#contextOf.set(call, contexts.capture());
+    }
     this.#waiting.set(call, { ...waiting, sinceMs: this.#sinceMs(call) });
     if (this.#waiting.size > WAITING_SENDS_MAX) {
       this.withdraw(call);

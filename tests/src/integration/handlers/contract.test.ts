@@ -115,6 +115,37 @@ each(runs)("%s", (_, start) => {
       expect(await leftFor(start, shop)).toEqual(["1#1"]);
     }));
 
+  it("waits for a handler's reaction to the abort of the default close", () =>
+    Shop.run({ records: 1 }, async (shop) => {
+      const app = shop.app();
+      const steps = [];
+      const { close } = await start(app, async (_, { signal }) => {
+        steps.push("begun");
+        await aborted(signal);
+        await app.process.sleep(2_500);
+        steps.push("cleaned up");
+      });
+      await shop.until(() => steps.length > 0);
+      await close();
+      expect(steps).toEqual(["begun", "cleaned up"]);
+    }));
+
+  it("stops starting handlers together when cheap ones begin to compute", () =>
+    Shop.run({ records: 40 }, async (shop) => {
+      const app = shop.app();
+      let count = 0;
+      const handle = async () => {
+        await Promise.resolve();
+        if (++count > 10) {
+          app.process.compute(100);
+        }
+        await app.process.sleep(5_000);
+      };
+      await start(app, handle, { concurrency: 40 });
+      await shop.until(() => count === 40);
+      expect(app.process.longestStallMs).toBe(100);
+    }));
+
   it("counts a return at timeoutMs as a failed attempt", () =>
     Shop.run({ records: 1 }, async (shop) => {
       const app = shop.app();

@@ -62,46 +62,71 @@ describe("a group", () => {
     }));
 });
 
-describe("a callback that never ends", () => {
-  const refusing = { serialize: () => "", deserialize: () => json().deserialize(Buffer.from("{")) };
-  const hangingTracer = (traceAttempt) => ({ tracing: { traceSend: never, traceAttempt } });
-  const read = (client) => client.consumer(group).run(async () => undefined);
+describe("a shutdown", () => {
+  const loopOver = async (records, body = () => undefined) => {
+    for await (const record of records) {
+      await body(record);
+    }
+  };
 
-  it.each([
-    ["onAssigned", {}, (client) => client.consumer({ ...group, onAssigned: never }).run(never)],
-    [
-      "onRevoked",
-      {},
-      (client) => {
-        const consumer = client.consumer({ ...group, onRevoked: never });
-        return consumer.run(() => void consumer.close());
-      },
-    ],
-    [
-      "onInvalid",
-      {},
-      (client) =>
-        client
-          .topic("orders", { value: refusing })
-          .consumer({ from: "earliest", onInvalid: never })
-          .run(never),
-    ],
-    [
-      "onInvalid",
-      {},
-      (client) => client.table("orders", { value: refusing, onInvalid: never }).ready(),
-    ],
-    ["tracing.traceAttempt", hangingTracer(never), read],
-    ["tracing.traceAttempt", hangingTracer((_, work) => work().then(never)), read],
-  ])("is named in the log: %s", (name, options, use) =>
+  it("lets a program commit and send right after its loop", () =>
+    Shop.run({ records: 2 }, async (shop) => {
+      const client = clientOf(shop);
+      const consumer = client.consumer(group);
+      await loopOver(consumer, () => void client.close());
+      await consumer.commit();
+      await client.producer().send({ topic: "invoices", value: "summary" });
+      expect(await shop.site.admin.listGroupOffsets("billing")).toMatchObject([{ offset: 1 }]);
+    }));
+
+  it("ends the program's own later loop normally beside a handler that hangs", () =>
     Shop.run({ records: 1 }, async (shop) => {
-      const app = shop.app(options);
-      void use(new Millrace(app.options));
-      await shop.sleep(20_000);
-      expect(app.process.warnings.filter((text) => text.startsWith(name))).toHaveLength(1);
-    }),
-  );
+      const client = clientOf(shop);
+      void client.consumer(group).run(never);
+      await shop.sleep(10_000);
+      const own = loopOver(client.consumer({ topics: "invoices" }));
+      const closed = client.close({ timeoutMs: 1_000 });
+      const late = loopOver(client.consumer({ topics: "invoices" })).catch(({ code }) => code);
+      await closed;
+      expect([await own, await late]).toEqual([undefined, "CLOSED"]);
+    }));
+
+  it("lets a handler wait for a table's change", () =>
+    Shop.run({ records: 1 }, async (shop) => {
+      const client = clientOf(shop);
+      const table = client.table("invoices");
+      const seen = [];
+      await client.consumer(group).run(async () => {
+        const next = table.changes().next();
+        void client.close();
+        await shop.site.write("invoices", ["paid=1"]);
+        seen.push((await next).value);
+      });
+      expect(seen).toEqual([{ key: "paid", value: 1 }]);
+    }));
+
+  it("ends a producer's longer close at the client's timeout", () =>
+    Shop.run({ records: 1 }, async (shop) => {
+      const client = clientOf(shop);
+      const producer = client.producer();
+      shop.site.retire();
+      const sent = producer.send({ topic: "invoices", value: "paid" }).catch(({ code }) => code);
+      const sinceMs = shop.simulation.nowMs;
+      await Promise.all([producer.close({ timeoutMs: "1m" }), client.close({ timeoutMs: "1s" })]);
+      expect(await sent).toBe("CLOSED");
+      expect(shop.simulation.nowMs - sinceMs).toBeLessThan(2_500);
+    }));
 });
+
+it("names a tracer that hangs after its handler", () =>
+  Shop.run({ records: 1 }, async (shop) => {
+    const app = shop.app({
+      tracing: { traceSend: never, traceAttempt: (_, work) => work().then(never) },
+    });
+    void new Millrace(app.options).consumer(group).run(async () => undefined);
+    await shop.sleep(20_000);
+    expect(app.process.warnings.filter((text) => text.startsWith("tracing"))).toHaveLength(1);
+  }));
 
 describe("a queue", () => {
   const [books, pages] = ["books", "pages"].map((name) =>
@@ -145,6 +170,16 @@ describe("a queue", () => {
       expect(await next.result(book.jobId)).toBe("attempt 1");
     }),
   );
+
+  it("lets a job await another that a second process runs at close", () =>
+    Shop.run({ records: 1 }, async (shop) => {
+      const { client, jobId } = await startBook(shop, { pageCount: 2, pageMs: 2_000 });
+      void clientOf(shop)
+        .queue(pages)
+        .work(({ data }) => shop.sleep(10_000).then(() => data));
+      await client.close();
+      expect(await clientOf(shop).queue(books).job(jobId)).toMatchObject({ state: "done" });
+    }));
 
   it("lets a job await another that is still running at close", () =>
     Shop.run({ records: 1 }, async (shop) => {

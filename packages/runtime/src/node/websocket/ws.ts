@@ -6,8 +6,12 @@ import { removeTemporaryRequire } from "./temporary-require.js";
 
 // This comment keeps the import sorter from moving `ws` up.
 
-import { WebSocket, WebSocketServer } from "#ws";
+import { WebSocketServer as Server, WebSocket as Socket } from "#ws";
 
 removeTemporaryRequire();
 
-export { WebSocket, WebSocketServer };
+// With a re-export, esbuild's `splitting` links importers to `ws` directly, and loads it first.
+export const WebSocket: typeof Socket = Socket;
+export type WebSocket = Socket;
+export const WebSocketServer: typeof Server = Server;
+export type WebSocketServer = Server;

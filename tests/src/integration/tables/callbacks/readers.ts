@@ -1,0 +1,102 @@
+// The rows of handlers and loops.
+
+import type { RecordContext, RunOptions } from "millrace";
+import type { Row } from "../table.js";
+import { rowOf } from "./columns.js";
+import {
+  committingCells,
+  groupHandlerCells,
+  handlerCells,
+  type Read,
+  type Reading,
+  type ReadOptions,
+  sharedCells,
+} from "./reader-cells.js";
+
+type Open<Reader> = (
+  on: Parameters<Read>[0],
+  options?: ReadOptions["group"],
+) => Reading["reader"] & Reader;
+interface Runner {
+  run(
+    handler: (record: unknown, context: RecordContext) => unknown,
+    options: RunOptions,
+  ): Promise<void>;
+}
+type OpenConsumer = Open<Runner & AsyncIterable<unknown>>;
+
+const member = { group: "billing", from: "earliest" } as const;
+const worker = { ...member, mode: "queue" } as const;
+const typed = ({ client, sdk }: Parameters<Read>[0]) =>
+  client.topic("orders", { value: sdk.json() });
+
+const group: OpenConsumer = ({ client }, options) =>
+  client.consumer({ ...member, ...options, topics: "orders" });
+const typedGroup: OpenConsumer = (on, options) => typed(on).consumer({ ...member, ...options });
+const queue: OpenConsumer = ({ client }) => client.consumer({ ...worker, topics: "orders" });
+const typedQueue: OpenConsumer = (on) => typed(on).consumer(worker);
+const alone: OpenConsumer = ({ client }) => client.consumer({ topics: "orders", from: "earliest" });
+
+const running =
+  (open: Open<Runner>, fixed: RunOptions = {}): Read =>
+  (on, handle, { concurrency = 1, group: options } = {}) => {
+    const reader = open(on, options);
+    return {
+      reader,
+      ended: reader.run((_, context) => handle(context), { ...fixed, concurrency }),
+    };
+  };
+
+const looping =
+  <Reader>(open: Open<Reader>, iterate: (reader: Reader) => AsyncIterable<unknown>): Read =>
+  (on, handle) => {
+    const reader = open(on);
+    const loop = async (): Promise<void> => {
+      for await (const _ of iterate(reader)) {
+        await (handle as () => unknown)();
+      }
+    };
+    return { reader, ended: loop() };
+  };
+const itself = <T>(reader: T): T => reader;
+
+const ofGroup = (covers: string[], open: Open<Runner>, options: RunOptions = {}): Row =>
+  rowOf(covers, groupHandlerCells(running(open, { ...options, orderBy: "key" })), "");
+const ofQueue = (covers: string[], open: Open<Runner>): Row =>
+  rowOf(covers, handlerCells(running(open)), "A job stays with its worker when others join.");
+const ofLoop = (covers: string[], read: Read): Row =>
+  rowOf(covers, committingCells(read), "A loop's body runs alone, and has no signal or attempt.");
+const ofUncommitted = (covers: string[], read: Read): Row =>
+  rowOf(covers, sharedCells(read), "This loop commits nothing, runs alone, and has no signal.");
+
+export const readerRows: Record<string, Row> = {
+  "a group's run": ofGroup(["Consumer.run", "Consumer.close", "Millrace.close"], group),
+  "a transactional run": ofGroup(["Consumer.run"], group, { transactional: true }),
+  "a typed run": ofGroup(["TypedConsumer.run", "TypedConsumer.close"], typedGroup),
+  "a run in queue mode": ofQueue(["QueueConsumer.run", "QueueConsumer.close"], queue),
+  "a typed run in queue mode": ofQueue(
+    ["TypedQueueConsumer.run", "TypedQueueConsumer.close"],
+    typedQueue,
+  ),
+  "a defined queue's worker": ofQueue(
+    ["JobWorker.run", "JobWorker.close", "Queue.work"],
+    ({ client, sdk }) => client.queue(sdk.defineQueue("orders")).worker(),
+  ),
+  "a group's loop": ofLoop(["Consumer.records"], looping(group, itself)),
+  "a typed loop over batches": ofLoop(
+    ["Consumer.batches", "TypedConsumer.batches"],
+    looping(
+      (on) => typed(on).consumer(member),
+      (consumer) => consumer.batches(),
+    ),
+  ),
+  "a queue's loop": ofLoop(["QueueConsumer.records"], looping(queue, itself)),
+  "a loop without a group": ofUncommitted(["Consumer.records"], looping(alone, itself)),
+  "a table's changes": ofUncommitted(
+    ["Table.changes", "Table.close"],
+    looping(
+      ({ client }) => client.table("orders"),
+      (table) => table.changes(),
+    ),
+  ),
+};
