@@ -44,7 +44,7 @@ const REPEATED =
 const tracing = { name: "tracing.traceAttempt", consequence: "its record stays unfinished" };
 
 export class HandlerCalls {
-  /** The context of the call of `run`, also for the functions of its option `retry`. */
+  /** The context of the call of `run`, also for the functions of `retry`, and a result's codec. */
   readonly inContext: InContext;
   readonly #supervisor: Supervisor;
   readonly #options: HandlerCallsOptions;

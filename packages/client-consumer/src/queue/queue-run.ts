@@ -244,7 +244,7 @@ export class QueueRun implements JobSink {
         job.attempt = this.#calls.prepare({ record, number: record.attempt, lease: job.signal });
         const value = await this.#calls.call(job.attempt);
         if (results !== undefined) {
-          await results.finish(job, value);
+          await this.#calls.inContext(() => results.finish(job, value));
         }
         job.settle(queueActions.accept);
       }

@@ -36,7 +36,7 @@ export function captureTerminal(
   const streams = {
     stdin: Object.assign(stdin, { isTTY }),
     stdout: output("stdout"),
-    stderr: output("stderr"),
+    stderr: Object.assign(output("stderr"), { isTTY }),
   };
   return { terminal: new Terminal(streams, env), written };
 }

@@ -21,7 +21,12 @@ export class PortableZstd implements Codec {
   #inputBytes = 0;
 
   async compress(bytes: Uint8Array, level = ZSTD_LEVEL_DEFAULT): Promise<Uint8Array> {
-    return (await this.#load()).compress(bytes, level);
+    const library = await this.#load().catch((error: unknown) => {
+      // Its file may be missing only for a moment, as during an install.
+      this.#library = undefined;
+      throw error;
+    });
+    return library.compress(bytes, level);
   }
 
   async decompress(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
