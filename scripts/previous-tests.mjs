@@ -10,22 +10,19 @@ import { execFileSync, spawnSync } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
-  realpathSync,
   renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { entrySources, selectTests } from "./previous-selection.js";
 import { toolCommand } from "./programs.js";
-import { planOf, versions } from "./release-plans.js";
+import { extract, planOf, versions } from "./release-plans.js";
 
 /**
  * @typedef {import("./release-plans.js").Difference} Difference
@@ -52,20 +49,6 @@ const { positionals, values: flags } = parseArgs({
   },
 });
 const checkout = resolve(flags.checkout);
-
-/**
- * Returns a temporary folder with the files of a commit.
- * @param {string} commit
- * @returns {string}
- */
-function extract(commit) {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), "millrace-previous-")));
-  process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-  const archive = join(folder, "release.tar");
-  execFileSync("git", ["archive", "--output", archive, commit], { cwd: root });
-  execFileSync("tar", ["-xf", archive], { cwd: folder });
-  return folder;
-}
 
 /**
  * Puts today's packages in the place of the release's, also behind the source file of each entry.

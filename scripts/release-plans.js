@@ -1,6 +1,9 @@
 // The releases whose own tests and manual can run against today's build.
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 
 /**
  * @typedef {{ file: string, test: string, reason: string }} Difference
@@ -23,4 +26,20 @@ export const versions = readdirSync(releases)
  */
 export function planOf(version) {
   return JSON.parse(readFileSync(new URL(`${version}/tests.json`, releases), "utf8"));
+}
+
+/**
+ * Returns a temporary folder with the files of a commit.
+ * @param {string} commit
+ * @returns {string}
+ */
+export function extract(commit) {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "millrace-previous-")));
+  process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+  const archive = join(folder, "release.tar");
+  execFileSync("git", ["archive", "--output", archive, commit], {
+    cwd: new URL("..", import.meta.url),
+  });
+  execFileSync("tar", ["-xf", archive], { cwd: folder });
+  return folder;
 }

@@ -52,8 +52,9 @@ export function testTable(table: Table): void {
   describe.each([...new Set(checks.map(({ row }) => row))])("%s", (name) => {
     for (const { column, expected, run } of checks.filter(({ row }) => row === name)) {
       it(column, async ({ task }) => {
+        // `npm run test:behaviour` compares these notes between two releases.
+        Object.assign(task.meta, { row: name });
         const seen = await run(await load(root, "apps/sdk"));
-        // `npm run test:behaviour` compares this between two releases.
         Object.assign(task.meta, { seen });
         expect(seen).toEqual(expected);
       });

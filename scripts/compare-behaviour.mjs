@@ -1,0 +1,131 @@
+// npm run test:behaviour -- [TABLE...] [--release VERSION] [--released FOLDER] [--checkout FOLDER]
+//
+// Runs the tables of tests/src/integration/tables with a release's SDK and with today's, and compares
+// what a program can see. A difference is a break, unless the release's behaviour.json explains it.
+// The default is the newest release, which is built from git unless `--released` names a built checkout.
+// `--checkout` takes another built checkout in the place of today's.
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { isDeepStrictEqual, parseArgs } from "node:util";
+import { npmCommand, toolCommand } from "./programs.js";
+import { extract, planOf, versions } from "./release-plans.js";
+
+/**
+ * @typedef {{ table: string, row: string, column: string, isRight: boolean, seen: unknown }} Cell
+ * @typedef {{ table: string, rows: string[], columns: string[], corrects?: string, adds?: string }} Entry
+ */
+
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const { positionals, values: flags } = parseArgs({
+  allowPositionals: true,
+  options: {
+    checkout: { type: "string", default: root },
+    release: { type: "string", default: versions.at(-1) },
+    released: { type: "string" },
+  },
+});
+const tables = positionals.length > 0 ? positionals : ["reads", "waits", "writes", "callbacks"];
+const scratch = mkdtempSync(join(tmpdir(), "millrace-behaviour-"));
+process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
+
+/** @returns {string} a folder with the release's built SDK */
+function buildRelease() {
+  const cwd = extract(planOf(flags.release).commit);
+  for (const parameters of [
+    ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit"],
+    ["run", "build", "--", "--filter=millrace"],
+  ]) {
+    execFileSync(...npmCommand(parameters), { cwd, encoding: "utf8" });
+  }
+  return cwd;
+}
+
+/**
+ * @param {string} checkout whose SDK runs the cells
+ * @returns {Map<string, Cell>} by their names
+ */
+function observe(checkout) {
+  const report = join(mkdtempSync(join(scratch, "run-")), "report.json");
+  const files = tables.map((table) => `tests/src/integration/tables/${table}.test.ts`);
+  spawnSync(
+    ...toolCommand("vitest", "vitest", [
+      "run",
+      "--reporter=json",
+      `--outputFile=${report}`,
+      ...files,
+    ]),
+    {
+      cwd: root,
+      env: { ...process.env, MILLRACE_TABLES_SDK: resolve(checkout) },
+      stdio: ["ignore", "ignore", "inherit"],
+    },
+  );
+  const { testResults } = JSON.parse(readFileSync(report, "utf8"));
+  /** @type {Cell[]} */
+  const cells = testResults.flatMap(({ assertionResults, name }) =>
+    assertionResults
+      .filter(({ meta }) => meta.row !== undefined)
+      .map(({ failureMessages, meta, status, title }) => ({
+        table: basename(name, ".test.ts"),
+        row: meta.row,
+        column: title,
+        isRight: status === "passed",
+        seen: meta.seen ?? failureMessages[0]?.split("\n")[0],
+      })),
+  );
+  for (const table of tables) {
+    if (!cells.some((cell) => cell.table === table && cell.isRight)) {
+      throw new Error(
+        `no cell of the table ${table} passes with ${checkout}; is that checkout built?`,
+      );
+    }
+  }
+  return new Map(cells.map((cell) => [`${cell.table} | ${cell.row} | ${cell.column}`, cell]));
+}
+
+/** @param {Entry} entry @param {Cell} cell */
+const explains = ({ adds, columns, corrects, rows, table }, cell) =>
+  Boolean(corrects ?? adds) &&
+  cell.isRight &&
+  table === cell.table &&
+  rows.includes(cell.row) &&
+  columns.includes(cell.column);
+
+const list = join("tests", "releases", flags.release, "behaviour.json");
+/** @type {Entry[]} */
+const entries = existsSync(join(root, list))
+  ? JSON.parse(readFileSync(join(root, list), "utf8"))
+  : [];
+const released = observe(flags.released ?? buildRelease());
+const today = observe(flags.checkout);
+// Two results that both keep the rule differ only where it allows that, as in a message's wording.
+const differences = [...today].filter(([name, { isRight, seen }]) => {
+  const earlier = released.get(name);
+  return !(isRight && earlier?.isRight) && !isDeepStrictEqual(seen, earlier?.seen);
+});
+
+let problemCount = 0;
+for (const entry of entries.filter(({ table }) => tables.includes(table))) {
+  const { length } = differences.filter(([, cell]) => explains(entry, cell));
+  const reason =
+    entry.corrects === undefined ? `adds: ${entry.adds}` : `corrects: ${entry.corrects}`;
+  console.log(`${length === 0 ? "UNUSED " : ""}${entry.table}, ${length} cells, ${reason}`);
+  problemCount += length === 0 ? 1 : 0;
+}
+for (const [name, cell] of differences) {
+  if (!entries.some((entry) => explains(entry, cell))) {
+    problemCount += 1;
+    console.log(`DIFFERS ${name}`);
+    console.log(`  ${flags.release}: ${JSON.stringify(released.get(name)?.seen)}`);
+    console.log(`  today: ${JSON.stringify(cell.seen)}`);
+  }
+}
+console.log(`${differences.length} of ${today.size} cells differ from ${flags.release}.`);
+if (problemCount > 0) {
+  console.error(`${problemCount} problems: restore the released behaviour, or correct ${list}.`);
+  process.exitCode = 1;
+}
