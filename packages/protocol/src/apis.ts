@@ -264,6 +264,7 @@ export const apis = {
   changeJob: forClients(1172, jobs.changeJobRequest, jobs.changeJobResponse),
   sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
   countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
+  recallChange: forNodes(1177, jobs.recallChangeRequest, jobs.recallChangeResponse),
   readJobs: forNodes(1175, jobs.readJobsRequest, jobs.readJobsResponse),
   claimQueueTopic: forClients(
     1176,

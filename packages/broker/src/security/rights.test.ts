@@ -92,6 +92,7 @@ type NodeApi =
   | "probeBroker"
   | "leaderEpochs"
   | "checkKeys"
+  | "recallChange"
   | "describeDisk"
   | "mirrorProgress"
   | "uploadPartitions"

@@ -119,20 +119,31 @@ export const changeJobRequest = withOptional(
     change: integer(0, 1),
     /** A random text that all attempts of one call share. Together they make at most one delayed job due. */
     callId: sparse<string | undefined>(text(16), undefined),
+    /** A random text, which stays the same until the client gets a response. */
+    requestId: sparse<string | undefined>(text(16), undefined),
+    /** The client has sent this `requestId` before. If a broker remembers the response, nothing changes again. */
+    isRepeat: sparse(boolean, false),
   }),
   "callId",
+  "requestId",
+  "isRepeat",
 );
 
-export const changeJobResponse = map({
-  /** The jobs that have changed, also if an error has ended the work. */
-  count: integer(0),
-  /** The id's newest job was removed before this request. */
-  wasRemoved: boolean,
-  /** The error came during a change, which may have taken effect. */
-  isInDoubt: boolean,
-  errorCode: errorNumber,
-  errorMessage,
-});
+export const changeJobResponse = withOptional(
+  map({
+    /** The jobs that have changed, also if an error has ended the work. */
+    count: integer(0),
+    /** The id's newest job was removed before this request. */
+    wasRemoved: boolean,
+    /** The error came during a change, which may have taken effect. */
+    isInDoubt: boolean,
+    errorCode: errorNumber,
+    errorMessage,
+    /** This is the response to an earlier request with the same `requestId`. */
+    isRecalled: sparse(boolean, false),
+  }),
+  "isRecalled",
+);
 
 /** The place at which a sweep goes on. Only the broker reads it. */
 export const sweepCursor = tuple({
@@ -142,26 +153,47 @@ export const sweepCursor = tuple({
   rest: nullable(tuple({ from: safeInteger, end: safeInteger })),
 });
 
-export const sweepJobsRequest = map({
-  groupId,
-  /** null: all topics of the queue. */
-  topic: nullable(topicName),
-  /** 0 makes jobs due. 1 removes them. */
-  change: integer(0, 1),
-  delayed: boolean,
-  waiting: boolean,
-  retrying: boolean,
-  /** That of the last response; null at first. */
-  cursor: nullable(sweepCursor),
-});
+export const sweepJobsRequest = withOptional(
+  map({
+    groupId,
+    /** null: all topics of the queue. */
+    topic: nullable(topicName),
+    /** 0 makes jobs due. 1 removes them. */
+    change: integer(0, 1),
+    delayed: boolean,
+    waiting: boolean,
+    retrying: boolean,
+    /** That of the last response; null at first. */
+    cursor: nullable(sweepCursor),
+    /** A random text, which stays the same until the client gets a response. */
+    requestId: sparse<string | undefined>(text(16), undefined),
+    /** The client has sent this `requestId` before. If a broker remembers the response, nothing changes again. */
+    isRepeat: sparse(boolean, false),
+  }),
+  "requestId",
+  "isRepeat",
+);
 
-export const sweepJobsResponse = map({
-  /** The jobs that have changed, also if an error has ended the work. */
-  count: integer(0),
-  /** null at the end. */
-  cursor: nullable(sweepCursor),
-  errorCode: errorNumber,
-  errorMessage,
+export const sweepJobsResponse = withOptional(
+  map({
+    /** The jobs that have changed, also if an error has ended the work. */
+    count: integer(0),
+    /** null at the end. */
+    cursor: nullable(sweepCursor),
+    errorCode: errorNumber,
+    errorMessage,
+    /** This is the response to an earlier request with the same `requestId`. */
+    isRecalled: sparse(boolean, false),
+  }),
+  "isRecalled",
+);
+
+export const recallChangeRequest = map({ groupId, requestId: text(16) });
+
+export const recallChangeResponse = map({
+  /** The node's response to such a request; null if it has had none. */
+  changeJob: nullable(changeJobResponse),
+  sweepJobs: nullable(sweepJobsResponse),
 });
 
 export const countJobsRequest = map({ groupId, topic: topicName });

@@ -13,6 +13,7 @@ import { limitCheck } from "./limits/single-partition.js";
 import * as operations from "./operations.js";
 import { QueueSettings } from "./queue-settings.js";
 import { Queues } from "./queues.js";
+import { RecentChanges } from "./recent-changes.js";
 import type { QueueBroker } from "./services.js";
 import { SESSION_IDLE_MS, WaitSessions } from "./waits/wait-sessions.js";
 
@@ -37,6 +38,7 @@ export function queues(
     ...core,
     queues: new Queues(core),
     waits: new WaitSessions(core),
+    recentChanges: new RecentChanges(core),
     rateLimits: new RateLimits(core),
     figureReads: newFigureReads(core.runtime.clock),
   };

@@ -29,7 +29,7 @@ import { QueueSettings } from "./queue-settings.js";
 import { endRemovedJobs, type Refused, verifyRemovals } from "./removal/running-jobs.js";
 import type { QueueBroker } from "./services.js";
 
-export { changeJob, countJobs, findJob, sweepJobs } from "./answers/operations.js";
+export { changeJob, countJobs, findJob, recallChange, sweepJobs } from "./answers/operations.js";
 export { createQueue } from "./control/create-queue.js";
 export { alterQueueSettings, describeQueueSettings, queuePermits } from "./control/operations.js";
 export { claimQueueTopic } from "./control/queue-object.js";

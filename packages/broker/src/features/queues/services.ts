@@ -4,6 +4,7 @@ import type { Needs } from "../../broker-services.js";
 import type { RateLimits } from "./control/rate-limits.js";
 import type { FigureReads } from "./figures/figure-reads.js";
 import type { Queues } from "./queues.js";
+import type { RecentChanges } from "./recent-changes.js";
 
 export type QueueBroker = Needs<
   | "advertisedUrl"
@@ -24,6 +25,7 @@ export type QueueBroker = Needs<
   readonly queues: Queues;
   /** The rate limits of the share groups that this node coordinates. */
   readonly rateLimits: RateLimits;
+  readonly recentChanges: RecentChanges;
   /** The reads behind `describeQueue`. Counts have their own, since a count may be left out. */
   readonly figureReads: { readonly counts: FigureReads; readonly timestamps: FigureReads };
 };

@@ -1,14 +1,35 @@
 // Asks any broker to retry or remove the jobs of an id, or all jobs of a queue.
 
 import { type Duration, errorFromItem } from "@millrace/client-core";
-import type { RequestOf } from "@millrace/protocol";
+import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { jobChanges } from "@millrace/protocol/internal";
-import { type CallOptions, call } from "../../calls/call.js";
+import { type Attempt, type CallOptions, call } from "../../calls/call.js";
 import type { ClearQueueOptions, JobIdentifier } from "../queue-types.js";
 import { newCallId } from "../scheduled-changes.js";
 import { answerOr, askBroker } from "./job-query.js";
 import type { JobChange } from "./listed-changes.js";
 import { changeFoundJobs, sweepEachPartition } from "./older-brokers/job-changes.js";
+
+const NOT_RECALLED =
+  "a request to remove jobs got no response, and no broker remembers it, so it was made again. If a broker had stopped during it, jobs that were added meanwhile are removed too, and the count lacks the earlier ones";
+
+/** Returns a function that sends a call's requests. One that has got no response keeps its id. */
+function repeatable<Api extends "changeJob" | "sweepJobs">(
+  context: ReturnType<JobChange["newContext"]>,
+  api: Api,
+): (request: RequestOf<Api>, attempt: Attempt) => Promise<ResponseOf<Api>> {
+  let requestId: string | undefined;
+  return async (request, attempt) => {
+    const isRepeat = requestId !== undefined && attempt.isRepeated;
+    requestId = isRepeat ? requestId : newCallId(context);
+    const body = await askBroker(context, api, { ...request, requestId, isRepeat }, attempt);
+    requestId = undefined;
+    if (isRepeat && !body.isRecalled && request.change === jobChanges.remove) {
+      context.client.runtime.logger.warn({ queue: request.groupId }, NOT_RECALLED);
+    }
+    return body;
+  };
+}
 
 /** Changes every unfinished job of an id, delayed or not. */
 export function changeJobsOfId(
@@ -19,12 +40,15 @@ export function changeJobsOfId(
   const { change, groupId, newContext, tally } = jobChange;
   const context = newContext();
   const request = { groupId, ...name, change: jobChanges[change], callId: newCallId(context) };
+  const ask = repeatable(context, "changeJob");
   let isInDoubt = false;
   const answer = call(context, options, async (attempt) => {
-    const body = await askBroker(context, "changeJob", request, attempt);
+    const body = await ask(request, attempt);
     // An attempt whose outcome is unknown may have removed the job.
     const isOwnRemoval =
-      change === "remove" && body.wasRemoved && (isInDoubt || attempt.isRepeated);
+      change === "remove" &&
+      body.wasRemoved &&
+      (isInDoubt || (attempt.isRepeated && !body.isRecalled));
     tally.count += body.count || Number(isOwnRemoval);
     isInDoubt ||= body.isInDoubt;
     if (body.errorCode !== 0) {
@@ -52,8 +76,9 @@ export function sweepJobs(jobChange: JobChange, given: ClearQueueOptions<Duratio
     let cursor: RequestOf<"sweepJobs">["cursor"] = null;
     do {
       const context = newContext();
+      const ask = repeatable(context, "sweepJobs");
       await call(context, options, async (attempt) => {
-        const body = await askBroker(context, "sweepJobs", { ...request, cursor }, attempt);
+        const body = await ask({ ...request, cursor }, attempt);
         tally.count += body.count;
         cursor = body.cursor;
         if (body.errorCode !== 0) {

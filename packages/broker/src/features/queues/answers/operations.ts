@@ -63,7 +63,8 @@ export const changeJob: NativeOperation<"changeJob", QueueBroker> = {
   async handle(broker, request, { access }) {
     checkedId(request.jobId);
     await prepare(broker);
-    return { body: await changeJobsOfId(new QueueReader(broker, request, access), request) };
+    const work = () => changeJobsOfId(new QueueReader(broker, request, access), request);
+    return { body: await broker.recentChanges.once("changeJob", request, work) };
   },
 };
 
@@ -78,8 +79,16 @@ export const sweepJobs: NativeOperation<"sweepJobs", QueueBroker> = {
   quota: "time",
   async handle(broker, request, { access }) {
     await prepare(broker);
-    return { body: await new JobSweep(broker, request, access).run() };
+    const work = () => new JobSweep(broker, request, access).run();
+    return { body: await broker.recentChanges.once("sweepJobs", request, work) };
   },
+};
+
+export const recallChange: NativeOperation<"recallChange", QueueBroker> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, request) => ({ body: await broker.recentChanges.recall(request) }),
 };
 
 export const countJobs: NativeOperation<"countJobs", QueueBroker> = {
