@@ -1,6 +1,7 @@
 // The commands that set the marks of features.
 
 import {
+  appendIdsMark,
   type FeatureMark,
   failurePagesMark,
   hasMark,
@@ -32,6 +33,9 @@ export const enableRemovedJobs = (image: MetadataImage, _request: Empty) =>
 
 export const enableFailurePages = (image: MetadataImage, _request: Empty) =>
   enable(image, [queuesMark, failurePagesMark]);
+
+export const enableAppendIds = (image: MetadataImage, _request: Empty) =>
+  enable(image, [appendIdsMark]);
 
 export const enableSchedules = (image: MetadataImage, request: { readonly replaces?: boolean }) =>
   enable(image, request.replaces === true ? [schedulesMark, replacementsMark] : [schedulesMark]);

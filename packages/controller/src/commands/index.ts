@@ -18,6 +18,7 @@ import { registerBroker } from "./brokers/register-broker.js";
 import { unregisterBroker } from "./brokers/unregister-broker.js";
 import type { CommandHandler } from "./command.js";
 import {
+  enableAppendIds,
   enableFailurePages,
   enableParkedJobs,
   enableQueuesAndStreams,
@@ -78,6 +79,7 @@ export const commands = {
   enableFailurePages,
   enableQueuesAndStreams,
   enableRecordIds,
+  enableAppendIds,
   indexTopic,
   endKeyCheck,
   alterQueue,

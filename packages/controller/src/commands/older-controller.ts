@@ -17,6 +17,7 @@ const raisingCommands: ReadonlySet<CommandName> = new Set([
   "beginRestore",
   "createToken",
   "createTopics",
+  "enableAppendIds",
   "enableFailurePages",
   "enableSchedules",
   "enableParkedJobs",

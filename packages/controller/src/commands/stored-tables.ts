@@ -5,6 +5,7 @@ import { backupCopies, backupRoundsTable } from "../backups/backup-entries.js";
 import { restoreParts, restores } from "../backups/restore-entries.js";
 import { clusterSettings } from "../image/cluster-settings.js";
 import {
+  appendIdsMark,
   failurePagesMark,
   parkedJobsMark,
   queuesMark,
@@ -58,6 +59,7 @@ const tables: readonly DeclaredTable[] = [
   parkedJobsMark,
   removedJobsMark,
   failurePagesMark,
+  appendIdsMark,
   schemaIds,
   strandedReplicas,
   tightDisks,

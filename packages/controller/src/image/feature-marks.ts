@@ -48,5 +48,11 @@ export const replacementsMark = mark("replacements", {
   subject: "a delayed record with replace",
 });
 
+/** An older release would take these ids for copies, and store a repeated append again. */
+export const appendIdsMark = mark("transactional-append-ids", {
+  needs: "transactionalAppendIds",
+  subject: "appendId in a transaction",
+});
+
 export const hasMark = (image: MetadataImage, feature: FeatureMark): boolean =>
   feature.has(image, MARK_KEY);

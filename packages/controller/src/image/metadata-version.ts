@@ -80,11 +80,13 @@ export const versionOf = {
   failurePages: 15,
   /** Topics may have `key.index`, and tokens the right `readKeys`. */
   keys: 16,
+  /** The appends of a transaction may have ids. */
+  transactionalAppendIds: 17,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;
 
-export const NEWEST_KNOWN = 16;
+export const NEWEST_KNOWN = 17;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.

@@ -54,6 +54,7 @@ export {
   withDepartures,
 } from "../image/cluster-settings.js";
 export {
+  appendIdsMark,
   failurePagesMark,
   hasMark,
   parkedJobsMark,

@@ -21,6 +21,7 @@ export {
 } from "../duplicates.js";
 export { checkRequestSliced, encodeResponseSliced, readRequestSliced } from "../frame.js";
 export {
+  COPY_MARK_BYTES,
   hasCopiedAppendId,
   isAppendHeader,
   ownsAppendId,
@@ -94,6 +95,7 @@ export {
   sentKey,
   tokenOf,
 } from "../marks/schedule-id.js";
+export { withoutSteering } from "../marks/steering-headers.js";
 export { conflictError } from "../marks/version-conflict.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export {

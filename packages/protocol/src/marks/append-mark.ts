@@ -13,6 +13,8 @@ import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
 import { APPEND_ID_HEADER, APPEND_MARK_HEADER } from "./control-headers.js";
 
 const COPY = "copy";
+/** The bytes that the mark of a copy adds to a record, with the lengths that may grow. */
+export const COPY_MARK_BYTES: number = APPEND_MARK_HEADER.length + COPY.length + 4;
 /** All marks have one length, so a record's size is known before its producer is. */
 const PRODUCER_DIGITS = 11;
 

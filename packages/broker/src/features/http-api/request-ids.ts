@@ -5,12 +5,14 @@ import { base64Of } from "@millrace/client-core/internal";
 import { brokerWithout } from "@millrace/controller/internal";
 import { encodeCbor, MillraceError, type RecordHeader } from "@millrace/protocol";
 import {
+  COPY_MARK_BYTES,
   formatIdMark,
   headersOfCopy,
   type IdMark,
   RECORD_ID_BYTES_MAX,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
+  withCopiedAppendId,
   withoutRecordId,
 } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
@@ -54,7 +56,15 @@ export class RequestIds {
   }
 
   /** @throws MillraceError `POLICY_VIOLATION` */
-  identify({ headers, line, recordId }: SentRecord): Identified {
+  identify(record: SentRecord): Identified {
+    const identified = this.#withRecordId(record);
+    const headers = withCopiedAppendId(identified.headers);
+    return headers === identified.headers
+      ? identified
+      : { ...identified, headers, addedBytes: identified.addedBytes + COPY_MARK_BYTES };
+  }
+
+  #withRecordId({ headers, line, recordId }: SentRecord): Identified {
     if (recordId !== undefined) {
       if (this.#obstacle !== undefined) {
         const message = `a record cannot have a recordId, because ${this.#obstacle}`;

@@ -18,6 +18,7 @@ import {
   keyLimits,
   pasteable,
   utf8Of,
+  withoutSteering,
 } from "@millrace/protocol/internal";
 import type { Log, LogConfig } from "@millrace/storage";
 import type { Answer } from "../../../handlers/base/handler.js";
@@ -134,7 +135,7 @@ function recordsOf(
   return [...decodeRecords(header, batch.subarray(RECORD_BATCH_HEADER_BYTES))];
 }
 
-/** Gives the records their key, and the last one the id. An id that they have from a read is removed. */
+/** Gives the records their key, and the last one the id. They inherit nothing that steered another record. */
 function storedForm(
   given: readonly DecodedRecord[],
   key: Uint8Array,
@@ -144,7 +145,7 @@ function storedForm(
     throw new MillraceError("INVALID_REQUEST", "an append needs an id");
   }
   return given.map(({ headers: all, timestamp, value }, index) => {
-    const headers = all.filter((header) => header.key !== APPEND_ID_HEADER);
+    const headers = withoutSteering(all);
     if (index === given.length - 1) {
       headers.push({ key: APPEND_ID_HEADER, value: appendId });
     }

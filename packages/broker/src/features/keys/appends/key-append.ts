@@ -6,25 +6,20 @@
 //      recognizes a repeat, and gives it the first answer.
 //   3. A conflict comes from a confirmed leader, and only after the search for the id.
 
-import { MillraceError, type Offset, type RecordInput } from "@millrace/protocol";
+import type { RecordInput } from "@millrace/protocol";
 import {
   ANY_VERSION,
   appendName,
   NO_VERSION,
   nameKinds,
-  parseVersion,
   versionOfRecord,
 } from "@millrace/protocol/internal";
-import { isCompacted } from "@millrace/storage";
 import { KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
-import type { LedLog } from "../log/led-log.js";
 import type { AppendWriter, StoredAppend } from "./append-writer.js";
-import { type Asker, checkVersion, conflictError, type Verdict } from "./version-check.js";
-
-/** A client repeats an append for two minutes, and its clock may differ. */
-const REPEAT_WINDOW_MS = 300_000;
+import { demandNeverStored, findCommitted } from "./earlier-append.js";
+import { type Asker, checkVersion, mismatchError, type Verdict } from "./version-check.js";
 
 export interface SentAppend {
   readonly key: Uint8Array;
@@ -94,57 +89,27 @@ async function decide(
   verdict: Verdict,
 ): Promise<AppendResult | "store" | "check again"> {
   const { log, origin } = target;
-  const { appendId, isNamed, isRepeat, key } = append;
+  const { expect, isNamed, isRepeat, key, records } = append;
   if (verdict === "changed") {
     return "check again";
   }
-  const { highWatermark, topic } = log.partition;
   const search = new KeySearch(log, new KeySet([key]), asker.patienceMs);
-  const first = await search.appended(key, appendId);
-  if (first !== undefined && first.offset < highWatermark) {
-    return { version: versionOfRecord(first, origin), warning: null, isDuplicate: true };
+  const first = await findCommitted(target, search, append, asker);
+  if (first === "changed") {
+    return "check again";
   }
   if (first !== undefined) {
-    await log.whenSettled(first.offset);
-    return "check again";
+    return { version: versionOfRecord(first, origin), warning: null, isDuplicate: true };
   }
   if (verdict === "mismatch") {
     await confirmLeader(broker, log);
   }
-  const isInDoubt = verdict === "mismatch" ? isRepeat || isNamed : mayMatchAgain(append);
-  if (isInDoubt && (await mayBeRemoved(log, search, append, verdict))) {
-    const message = `an earlier attempt of this append may have been stored, because topic ${topic} may have removed recent records. Read the key to see its state, and give the topic a longer min.compaction.lag.ms or retention`;
-    throw new MillraceError("APPEND_OUTCOME_UNKNOWN", message);
+  if (verdict === "mismatch" ? isRepeat || isNamed : mayMatchAgain(append)) {
+    const timestamp = records.at(-1)?.timestamp ?? 0;
+    await demandNeverStored(log, search, { expect, isRepeat, timestamp }, verdict);
   }
   if (verdict === "mismatch") {
-    throw conflictError(target, append);
+    throw mismatchError(target, append);
   }
   return "store";
-}
-
-/** Whether the log lacks records at offsets where an earlier attempt could have been stored. */
-async function mayBeRemoved(
-  { partition, runtime }: LedLog,
-  search: KeySearch,
-  { expect, isRepeat, records }: SentAppend,
-  verdict: Verdict,
-): Promise<boolean> {
-  const { log, names } = partition;
-  const nowMs = runtime.clock.nowMs();
-  const sinceMs = Math.min(nowMs, records.at(-1)?.timestamp ?? 0) - REPEAT_WINDOW_MS;
-  // Compaction removes all records of a key only when its tombstone has expired.
-  const isKeyEmpty = verdict === "match" && expect === NO_VERSION;
-  const keptMs = Math.max(
-    log.config.minCompactionLagMs,
-    isKeyEmpty ? log.config.deleteRetentionMs : 0,
-  );
-  const isSpared = isCompacted(log.config) && keptMs > nowMs - sinceMs;
-  const lacksFrom = async (offset: Offset): Promise<boolean> =>
-    (isRepeat && offset < partition.logStartOffset) ||
-    (!isSpared && (await search.mayHaveMissed(offset)));
-  const earliest = (parseVersion(expect)?.offset ?? -1) + 1;
-  return (
-    search.hasMetGap ||
-    ((await lacksFrom(earliest)) && (await lacksFrom(await names.earlierEnds.at(sinceMs))))
-  );
 }

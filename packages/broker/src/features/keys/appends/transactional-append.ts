@@ -1,11 +1,8 @@
 // Stores a transaction's batch if its keys have their expected versions. Until the transaction ends,
 // its records make other appends of those keys wait.
-//
-// Two transactions can each hold a key that the other needs. So only the one with the lower producer
-// id waits for long. The other gets `KEY_PENDING`, and its client rolls it back and stores it again.
 
+import { appendIdsMark, brokerWithout, hasMark } from "@millrace/controller/internal";
 import {
-  type BatchHeader,
   errorCode,
   isMillraceError,
   MillraceError,
@@ -13,18 +10,15 @@ import {
   type ResponseOf,
   readBatchHeader,
 } from "@millrace/protocol";
-import { ANY_VERSION, nameKinds } from "@millrace/protocol/internal";
+import { ANY_VERSION, appendName, nameKinds, utf8Of } from "@millrace/protocol/internal";
 import type { Answer } from "../../../handlers/base/handler.js";
 import { appendBatches, refuse } from "../../../handlers/records/produce.js";
 import type { Call } from "../../../requests/operation.js";
 import { wireErrorOf } from "../../../util/wire-error.js";
-import { confirmLeader, type KeyTarget, targetOf } from "../log/key-target.js";
-import { PATIENCE_MS } from "../log/led-log.js";
+import { type KeyTarget, targetOf } from "../log/key-target.js";
 import { type AppendServices, demandExpectation, retentionWarning } from "./append-request.js";
-import { checkVersion, conflictError, type Expectation } from "./version-check.js";
+import { type Causes, type Condition, checkConditions } from "./batch-conditions.js";
 
-/** Even the higher id waits this long, because the holder is often about to commit. */
-const YIELD_AFTER_MS = 50;
 const ALL_REPLICAS = -1;
 
 type Request = RequestOf<"produceExpecting">;
@@ -35,20 +29,22 @@ export async function appendInTransaction(
   request: Request,
   call: Call,
 ): Promise<Answer<"produceExpecting">> {
-  const produced = await checkAndAppend(broker, request, call).catch((error: unknown) => {
+  const causes: Causes = { refused: undefined, repeated: request.appendIds && [] };
+  const produced = await checkAndAppend(broker, request, call, causes).catch((error: unknown) => {
     if (!isMillraceError(error)) {
       throw error;
     }
     const { error: name, message } = wireErrorOf(error);
     return refuse({ ...request, recordsLength: 0 }, name, message);
   });
-  return { body: { response: { partitions: [produced] } } };
+  return { body: { response: { partitions: [produced] }, ...causes } };
 }
 
 async function checkAndAppend(
   broker: AppendServices,
   request: Request,
   call: Call,
+  causes: Causes,
 ): Promise<ResponseOf<"produce">["partitions"][number]> {
   const { deduplicate, partition, timeoutMs, topicId } = request;
   const target = await targetOfAll(broker, request, call);
@@ -60,22 +56,22 @@ async function checkAndAppend(
     );
   }
   const { log, names } = target.log.partition;
-  const expectations = request.expectations.map(({ expect, key }) => ({
-    key,
-    expect,
-    hash: names.hashOf(key, nameKinds.key),
-  }));
+  const conditions = conditionsOf(request, target);
+  if (request.appendIds !== undefined && !hasMark(broker.controller.image, appendIdsMark)) {
+    await enableIds(broker);
+  }
   const partitions = [{ topicId, partition, recordsLength: call.records.length }];
   const produce = { acks: ALL_REPLICAS, timeoutMs, partitions, deduplicate, knowsDiffers: true };
   // The log answers a repeated or fenced batch by its sequence number, and stores nothing.
   const isDecided = (): boolean => log.producers.check(header).kind !== "in order";
   for (;;) {
     target.log.assertCurrent();
-    const observations = expectations
-      .filter(({ expect }) => expect !== ANY_VERSION)
-      .map(({ hash }) => names.heads.observe(hash));
+    const observations = conditions.flatMap(({ observedHash }) =>
+      observedHash === undefined ? [] : names.heads.observe(observedHash),
+    );
     try {
-      const areMet = !isDecided() && (await checkAll(broker, target, expectations, header));
+      const areMet =
+        !isDecided() && (await checkConditions({ broker, target, header }, conditions, causes));
       if (!areMet && !isDecided()) {
         continue;
       }
@@ -89,7 +85,7 @@ async function checkAndAppend(
       };
       const [produced] = (await appendBatches(broker, produce, attempt)).body.partitions;
       if (produced?.errorCode === 0) {
-        broker.keyFigures.appends[areMet ? "stored" : "repeated"] += expectations.length;
+        broker.keyFigures.appends[areMet ? "stored" : "repeated"] += conditions.length;
         const errorMessage = produced.errorMessage ?? retentionWarning(log);
         return { ...produced, errorMessage };
       }
@@ -124,26 +120,32 @@ async function targetOfAll(
   return targets[0];
 }
 
-/** Resolves to false if the check must begin again. */
-async function checkAll(
-  broker: AppendServices,
-  target: KeyTarget,
-  expectations: readonly Expectation[],
-  { producerId }: BatchHeader,
-): Promise<boolean> {
-  const patienceFor = (holder: BatchHeader): number =>
-    producerId < holder.producerId ? PATIENCE_MS : YIELD_AFTER_MS;
-  const asker = { producerId, patienceMs: PATIENCE_MS, patienceFor };
-  for (const expectation of expectations) {
-    const verdict = await checkVersion(target, expectation, asker);
-    if (verdict === "changed") {
-      return false;
-    }
-    if (verdict === "mismatch") {
-      await confirmLeader(broker, target.log);
-      broker.keyFigures.appends.conflict += 1;
-      throw conflictError(target, expectation);
-    }
+/** Raises `metadata.version` before the first id. */
+async function enableIds({ controller }: AppendServices): Promise<void> {
+  const older = brokerWithout(controller.image, "transactionalAppendIds");
+  if (older !== undefined) {
+    const message = `appendId in a transaction needs a newer release than broker ${older.nodeId} runs: upgrade all brokers first`;
+    throw new MillraceError("POLICY_VIOLATION", message);
   }
-  return true;
+  await controller.submit("enableAppendIds", {});
+}
+
+function conditionsOf({ appendIds, expectations }: Request, { log }: KeyTarget): Condition[] {
+  if (
+    appendIds !== undefined &&
+    (appendIds.length !== expectations.length || appendIds.includes(""))
+  ) {
+    throw new MillraceError(
+      "INVALID_REQUEST",
+      "appendIds needs an id or null for each expectation",
+    );
+  }
+  const { names } = log.partition;
+  return expectations.map(({ expect, key }, index) => {
+    const id = appendIds?.[index] ?? undefined;
+    const appendId = id === undefined ? undefined : utf8Of(id);
+    const hash = names.hashOf(key, nameKinds.key);
+    const idHash = appendId && names.hashOf(appendName(key, appendId), nameKinds.append);
+    return { key, expect, hash, appendId, observedHash: expect === ANY_VERSION ? idHash : hash };
+  });
 }

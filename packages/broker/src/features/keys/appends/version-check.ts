@@ -4,21 +4,17 @@
 import { type BatchHeader, MillraceError, type Offset } from "@millrace/protocol";
 import {
   ANY_VERSION,
+  conflictError,
   countsFor,
   NO_VERSION,
   parseVersion,
   readers,
   versionOfRecord,
 } from "@millrace/protocol/internal";
-import { createTextDecoder } from "@millrace/runtime";
 import { type BatchFacts, KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";
 import type { LedLog } from "../log/led-log.js";
-
-const SHOWN_KEY_BYTES = 100;
-
-const decoder = createTextDecoder();
 
 export interface Expectation {
   readonly key: Uint8Array;
@@ -130,19 +126,10 @@ async function namesReplay(
 }
 
 /** A replaced cluster does not know the key's version, so reading it again there would not help. */
-export function conflictError(
+export const mismatchError = (
   { log, replacement }: KeyTarget,
-  { expect, key }: Pick<Expectation, "expect" | "key">,
-): MillraceError {
-  if (replacement !== undefined) {
-    return new MillraceError("POLICY_VIOLATION", replacement);
-  }
-  const { topic } = log.partition;
-  const name = JSON.stringify(decoder.decode(key.subarray(0, SHOWN_KEY_BYTES)));
-  const problem =
-    expect === NO_VERSION ? "already has records" : `no longer has the version ${expect}`;
-  return new MillraceError(
-    "VERSION_CONFLICT",
-    `the key ${name} in topic ${topic} ${problem}; read it again`,
-  );
-}
+  expectation: Pick<Expectation, "expect" | "key">,
+): MillraceError =>
+  replacement === undefined
+    ? conflictError(log.partition.topic, expectation)
+    : new MillraceError("POLICY_VIOLATION", replacement);

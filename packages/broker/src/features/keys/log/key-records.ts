@@ -13,6 +13,7 @@ import {
   cutBatch,
   keyLimits,
   keyName,
+  ownsAppendId,
   readers,
   type VersionedRecord,
 } from "@millrace/protocol/internal";
@@ -141,14 +142,14 @@ export function groupByKey(
   return groups;
 }
 
-export function appendIdOf({
-  bytes,
-  end,
-  headersStart: start,
-  offset,
-}: PlacedRecord): Uint8Array | undefined {
+/** Returns the record's own append id, and undefined for a copy. */
+export function appendIdOf(
+  { bytes, end, headersStart: start, offset }: PlacedRecord,
+  { header }: BatchFacts,
+): Uint8Array | undefined {
   const headers = readRecordHeaders({ bytes, start, end, offset });
-  return headers.findLast(({ key }) => key === APPEND_ID_HEADER)?.value ?? undefined;
+  const id = headers.findLast(({ key }) => key === APPEND_ID_HEADER)?.value ?? undefined;
+  return ownsAppendId(headers, header) ? id : undefined;
 }
 
 /** Returns undefined for a key that no request can ask for. */

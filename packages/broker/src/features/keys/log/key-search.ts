@@ -109,8 +109,8 @@ export class KeySearch {
     }
   }
 
-  /** Resolves to the last record of the first append with this key and id. */
-  async appended(key: Uint8Array, appendId: Uint8Array): Promise<PlacedRecord | undefined> {
+  /** Resolves to the last record of the first append with this key and id. Its transaction may be open. */
+  async appended(key: Uint8Array, appendId: Uint8Array): Promise<Head | undefined> {
     const { names } = this.#log.partition;
     const hash = names.hashOf(appendName(key, appendId), nameKinds.append);
     for (let from = 0; ; ) {
@@ -120,10 +120,9 @@ export class KeySearch {
       }
       const { batch, records } = await this.at(offset);
       const record = records.find((each) => each.offset === offset);
-      const stored = record && appendIdOf(record);
-      // A transaction has the header only as a copy, which may yet be rolled back.
-      if (stored !== undefined && sameBytes(stored, appendId) && !batch.header.isTransactional) {
-        return record;
+      const stored = record && appendIdOf(record, batch);
+      if (record && stored && sameBytes(stored, appendId) && !this.#log.isAborted(batch)) {
+        return { batch, record };
       }
       from = offset + 1;
     }

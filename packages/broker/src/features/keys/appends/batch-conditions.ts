@@ -1,0 +1,123 @@
+// Checks the versions and the append ids of a transaction's batch. It names all appends that fail, so
+// that a client whose callers share the transaction can store the others in one further attempt.
+//
+// Two transactions can each hold a key that the other needs. So only the one with the lower producer
+// id waits for long. The other gets `KEY_PENDING`, and its client rolls it back and stores it again.
+
+import { type BatchHeader, MillraceError } from "@millrace/protocol";
+import { KeySet } from "../log/key-records.js";
+import { KeySearch } from "../log/key-search.js";
+import { confirmLeader, type KeyTarget } from "../log/key-target.js";
+import { PATIENCE_MS } from "../log/led-log.js";
+import type { AppendServices } from "./append-request.js";
+import { demandNeverStored, findCommitted } from "./earlier-append.js";
+import {
+  type Asker,
+  checkVersion,
+  type Expectation,
+  mismatchError,
+  type Verdict,
+} from "./version-check.js";
+
+/** Even the higher id waits this long, because the holder is often about to commit. */
+const YIELD_AFTER_MS = 50;
+
+export interface Condition extends Expectation {
+  readonly appendId: Uint8Array | undefined;
+  /** The name of which a new record makes the check obsolete. */
+  readonly observedHash: number | undefined;
+}
+
+/** Indexes of conditions, as the response reports them. */
+export interface Causes {
+  refused: number[] | undefined;
+  repeated: number[] | undefined;
+}
+
+interface CheckedBatch {
+  readonly broker: AppendServices;
+  readonly target: KeyTarget;
+  readonly header: BatchHeader;
+}
+
+type Outcome = Verdict | "repeated";
+
+/**
+ * Resolves to false if the check must begin again.
+ * @throws MillraceError `VERSION_CONFLICT`, `KEY_PENDING` or `APPEND_OUTCOME_UNKNOWN`, after it has set `causes`
+ */
+export async function checkConditions(
+  batch: CheckedBatch,
+  conditions: readonly Condition[],
+  causes: Causes,
+): Promise<boolean> {
+  const { broker, target } = batch;
+  const outcomes = await outcomesOf(batch, conditions, causes);
+  if (outcomes === undefined || outcomes.every((outcome) => outcome === "match")) {
+    return outcomes !== undefined;
+  }
+  await confirmLeader(broker, target.log);
+  const indexesOf = (wanted: Outcome): number[] =>
+    outcomes.flatMap((outcome, index) => (outcome === wanted ? index : []));
+  causes.refused = indexesOf("mismatch");
+  causes.repeated &&= indexesOf("repeated");
+  broker.keyFigures.appends.conflict += causes.refused.length;
+  broker.keyFigures.appends.repeated += causes.repeated?.length ?? 0;
+  const first = conditions[outcomes.indexOf("mismatch")];
+  throw first === undefined
+    ? new MillraceError("VERSION_CONFLICT", "an append with this id is stored already")
+    : mismatchError(target, first);
+}
+
+/** The ids are looked up after all versions, so an append that has caused a mismatch is found. */
+async function outcomesOf(
+  batch: CheckedBatch,
+  conditions: readonly Condition[],
+  causes: Causes,
+): Promise<Outcome[] | undefined> {
+  const { producerId } = batch.header;
+  const patienceFor = (holder: BatchHeader): number =>
+    producerId < holder.producerId ? PATIENCE_MS : YIELD_AFTER_MS;
+  const asker = { producerId, patienceMs: PATIENCE_MS, patienceFor };
+  const outcomes: Outcome[] = [];
+  const steps = [
+    (condition: Condition) => checkVersion(batch.target, condition, asker),
+    (condition: Condition, index: number) =>
+      checkId(batch, condition, outcomes[index] as Verdict, asker),
+  ];
+  for (const step of steps) {
+    for (const [index, condition] of conditions.entries()) {
+      try {
+        outcomes[index] = await step(condition, index);
+      } catch (error) {
+        causes.refused = [index];
+        throw error;
+      }
+      if (outcomes[index] === "changed") {
+        return undefined;
+      }
+    }
+  }
+  return outcomes;
+}
+
+async function checkId(
+  { header, target }: CheckedBatch,
+  { appendId, expect, key }: Condition,
+  verdict: Verdict,
+  asker: Asker,
+): Promise<Outcome> {
+  if (appendId === undefined) {
+    return verdict;
+  }
+  const search = new KeySearch(target.log, new KeySet([key]), asker.patienceMs);
+  const first = await findCommitted(target, search, { appendId, key }, asker);
+  if (first !== undefined) {
+    return first === "changed" ? first : "repeated";
+  }
+  if (verdict === "mismatch") {
+    const attempt = { expect, isRepeat: false, timestamp: header.maxTimestamp };
+    await demandNeverStored(target.log, search, attempt, verdict);
+  }
+  return verdict;
+}
