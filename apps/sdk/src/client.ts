@@ -45,7 +45,7 @@ import { createOutlet } from "./dead-letter-outlet.js";
 import { plainCodec } from "./keys/key-codec.js";
 import { KeyLog } from "./keys/key-log.js";
 import { LateKeys } from "./keys/late-keys.js";
-import { typedCodec } from "./keys/typed-key-codec.js";
+import { typedCodec, warnOfFieldOrder } from "./keys/typed-key-codec.js";
 import { type ConsoleLike, type LineLogger, loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
 import { Queue } from "./queue/queue.js";
@@ -361,6 +361,9 @@ export abstract class Client implements AsyncDisposable {
   key(topic: string | object, key: unknown): object {
     const codec =
       topic instanceof Topic ? typedCodec(Topic.partsOf(topic), key) : plainCodec(topic, key);
+    if (topic instanceof Topic) {
+      warnOfFieldOrder(Topic.codecsOf(topic).key, key, this.#keys.warn);
+    }
     return new KeyLog<unknown, unknown>(this.#keys, codec);
   }
 

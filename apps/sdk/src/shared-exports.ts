@@ -148,6 +148,7 @@ export {
   type Gap,
   type GroupOptions,
   type IterationOptions,
+  type KeyedRecordTransaction,
   kindOfFailure,
   originalOf,
   type PartitionActivity,
@@ -201,6 +202,7 @@ export {
   type SentRecords,
   type StalledDelivery,
   type Transaction,
+  type TransactionAppendOptions,
   type TransactionDuplicate,
   type TransactionOptions,
   type TransactionScope,
@@ -280,6 +282,7 @@ export { cbor } from "./typed/cbor-serde.js";
 export type { RegistryOptions } from "./typed/schema-ids.js";
 export {
   bytes,
+  checkedText,
   InvalidDataError,
   json,
   nullable,

@@ -142,6 +142,7 @@ export const createTopicOptions = { ...createTopicsOptions, ...topicSettings };
 
 /** Names of kafkajs. */
 export const topicHints: OptionHints = {
+  retentionMs: 'write config: { "retention.ms": ... }',
   topic: "write name",
   topics: "write createTopics([{ name, partitions }])",
   numPartitions: "write partitions",

@@ -2,8 +2,8 @@
 
 import type { Duration } from "@millrace/client-core";
 import type {
+  KeyedRecordTransaction,
   RecordHandler,
-  RecordTransactionScope,
   TransactionHandler,
 } from "./attempts/record-handler.js";
 import { LoopConsumer } from "./loop-consumer.js";
@@ -38,12 +38,12 @@ export class Consumer extends LoopConsumer {
    * ```
    */
   run(
-    handler: TransactionHandler<RecordTransactionScope>,
+    handler: TransactionHandler<KeyedRecordTransaction>,
     options: TransactionalRunOptions<Duration>,
   ): Promise<void>;
   run(handler: RecordHandler, options?: RunOptions<Duration>): Promise<void>;
   async run(
-    handler: RecordHandler | TransactionHandler<RecordTransactionScope>,
+    handler: RecordHandler | TransactionHandler<KeyedRecordTransaction>,
     options: RunOptions<Duration> = {},
   ): Promise<void> {
     await LoopConsumer.coreOf(this).run(

@@ -5,6 +5,7 @@
 export type { ReaderCloseOptions } from "./attempts/close-options.js";
 export type {
   AroundAttempt,
+  KeyedRecordTransaction,
   PlatformAbortSignal,
   RecordContext,
   RecordHandler,

@@ -12,6 +12,12 @@ export {
   throwIfAborted,
   underSignal,
 } from "./abort.js";
+export type {
+  AppendedRecord,
+  AppendTarget,
+  Expectation,
+  TransactionAppendOptions,
+} from "./appended-record.js";
 // Logging in
 export { BEARER_MECHANISM } from "./auth/bearer-login.js";
 export {

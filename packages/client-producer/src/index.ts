@@ -3,6 +3,12 @@
  * @packageDocumentation
  */
 
+export type {
+  AppendedRecord,
+  AppendTarget,
+  Expectation,
+  TransactionAppendOptions,
+} from "@millrace/client-core";
 export { isDefinite } from "./batches/delivery-errors.js";
 export type { CloseOptions } from "./close-options.js";
 export type { ClusterPort } from "./cluster-port.js";
@@ -22,7 +28,6 @@ export type {
 export type { ProducerMetrics } from "./producer-metrics.js";
 export type { ProducerRecord, RecordMetadata } from "./producer-record.js";
 export type { ProducerHealth, StalledDelivery } from "./sending/delivery-health.js";
-export type { AppendedRecord, AppendTarget, Expectation } from "./transactions/key-appends.js";
 export type { TransactionDuplicate } from "./transactions/transaction-duplicates.js";
 export type {
   KeyedTransaction,

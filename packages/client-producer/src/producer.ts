@@ -12,7 +12,7 @@ import {
   readOptions,
   type TopicMetadata,
 } from "@millrace/client-core";
-import { Closing, type Warn, warnerOf } from "@millrace/client-core/internal";
+import { Closing, demandGuarantees, type Warn, warnerOf } from "@millrace/client-core/internal";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, DiagnosticsChannel } from "@millrace/runtime";
 import { Accumulator } from "./batches/accumulator.js";
@@ -431,6 +431,7 @@ const sendHints: OptionHints = {
 
 function signalOf(options: SendOptions, warn: Warn): AbortSignalLike | undefined {
   try {
+    demandGuarantees(options);
     return readOptions(options, sendOptions, sendHints, warn).signal;
   } catch (error) {
     throw argumentError(reasonOf(error), error);

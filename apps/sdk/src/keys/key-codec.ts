@@ -14,6 +14,7 @@ export interface KeyCodec<Record> {
   /** Absent without types. */
   readonly decode?: (record: ConsumerRecord) => Promise<Record>;
   readonly ids: {
+    readonly areKnown: boolean;
     stamp(record: ProducerRecord<Duration>): ProducerRecord<Duration>;
     whenKnown<T>(work: () => Promise<T>, signal?: AbortSignalLike): Promise<T>;
   };
@@ -21,6 +22,7 @@ export interface KeyCodec<Record> {
 
 const topicRule = textOf("a topic's name");
 const noSchemas: KeyCodec<unknown>["ids"] = {
+  areKnown: true,
   stamp: (record) => record,
   whenKnown: (work) => work(),
 };

@@ -1,22 +1,23 @@
 // One key of a topic as a log of its own: `client.key("accounts", "acct-17")`.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import { AbortSource, type Duration, linkSignals, readOptions } from "@millrace/client-core";
+import { AbortSource, linkSignals, readOptions } from "@millrace/client-core";
+import { demandGuarantees } from "@millrace/client-core/internal";
 import type {
   AppendedRecord,
   AppendTarget,
-  Expectation,
-  ProducerRecord,
+  TransactionAppendOptions,
 } from "@millrace/client-producer";
+import type { PreparedAppend } from "@millrace/client-producer/internal";
 import type { KeyCodec } from "./key-codec.js";
 import {
   appendedList,
+  appendHints,
   appendOptions,
   callOptions,
   checkAppendId,
   checkedAfter,
   checkedExpect,
-  expectInTransaction,
   type KeyAppended,
   type KeyAppendOptions,
   type KeyCallOptions,
@@ -24,6 +25,7 @@ import {
   type KeyLatest,
   type KeyReadOptions,
   type KeyWatchOptions,
+  optionsInTransaction,
   readKeyOptions,
   type Versioned,
   watchOptions,
@@ -96,12 +98,13 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     options: KeyAppendOptions,
   ): Promise<KeyAppended> {
     const codec = this.#codec;
+    demandGuarantees(options, { expect: options?.expect });
     const {
       appendId,
       expect: given,
       signal,
       timeoutMs,
-    } = readOptions(options ?? {}, appendOptions, {}, this.#keys.warn);
+    } = readOptions(options ?? {}, appendOptions, appendHints, this.#keys.warn);
     const expect = checkedExpect(given, codec.key);
     checkAppendId(appendId);
     const encoded = appendedList(records).map(codec.encode);
@@ -137,13 +140,17 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
   }
 
   /** @internal A transaction's `append` calls it. */
-  prepareAppend(
-    records: unknown,
-    options: Expectation | undefined,
-  ): { records: ProducerRecord<Duration>[]; expect: string } {
+  prepareAppend(records: unknown, options: TransactionAppendOptions | undefined): PreparedAppend {
     const { encode, ids, key } = this.#codec;
-    const expect = expectInTransaction(options, key, this.#keys.warn);
-    return { expect, records: appendedList(records).map((record) => ids.stamp(encode(record))) };
+    const checked = optionsInTransaction(options, key, this.#keys.warn);
+    const encoded = appendedList(records).map(encode);
+    return ids.areKnown
+      ? { ...checked, records: encoded.map((record) => ids.stamp(record)) }
+      : {
+          ...checked,
+          records: encoded,
+          stamp: (record) => ids.whenKnown(async () => ids.stamp(record)),
+        };
   }
 
   async *#watch(

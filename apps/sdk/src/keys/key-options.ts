@@ -9,8 +9,12 @@ import {
   rule,
   withDefault,
 } from "@millrace/client-core";
-import { duration, type Warn } from "@millrace/client-core/internal";
-import type { Expectation, ProducerRecord } from "@millrace/client-producer";
+import { duration, later, type Warn, writeHints } from "@millrace/client-core/internal";
+import type {
+  Expectation,
+  ProducerRecord,
+  TransactionAppendOptions,
+} from "@millrace/client-producer";
 import { MillraceError } from "@millrace/protocol";
 import {
   expectationProblem,
@@ -140,18 +144,24 @@ export function checkedExpect(expect: unknown, key: Uint8Array): string {
   return expect as string;
 }
 
-/** Returns the expected version among the options of a transaction's append. */
-export function expectInTransaction(
-  options: Expectation | undefined,
+const transactionAppendOptions = { expect: checkedLater, appendId: later(optional(text)) };
+
+/** Options of neighbouring calls, each with what to do instead. */
+export const appendHints = { ...writeHints, ...refusedFields };
+
+export function optionsInTransaction(
+  options: TransactionAppendOptions | undefined,
   key: Uint8Array,
   warn: Warn,
-): string {
-  if (Object(options).appendId !== undefined) {
-    throw invalidArgument(
-      "appendId: only an append outside a transaction takes it; look for your id among the records that you have read",
-    );
-  }
-  return checkedExpect(readOptions(options ?? {}, { expect: checkedLater }, {}, warn).expect, key);
+): TransactionAppendOptions {
+  const { appendId, expect } = readOptions(
+    options ?? {},
+    transactionAppendOptions,
+    appendHints,
+    warn,
+  );
+  checkAppendId(appendId);
+  return { appendId, expect: checkedExpect(expect, key) };
 }
 
 export function checkAppendId(appendId: string | undefined): void {
@@ -171,7 +181,9 @@ export function appendedList(given: unknown): ProducerRecord<Duration>[] {
   }
   return [...list].map((item, index) => {
     if (typeof item !== "object" || item === null || !("value" in item)) {
-      throw invalidArgument(`records[${index}]: expected { value }`);
+      throw invalidArgument(
+        `records[${index}]: expected { value }; write append({ value: event }, ...)`,
+      );
     }
     const record = item as ProducerRecord<Duration>;
     if ("offset" in record) {

@@ -1,6 +1,8 @@
 // The codec for a key of a typed topic.
 
 import type { Duration } from "@millrace/client-core";
+import type { Warn } from "@millrace/client-core/internal";
+import { type SerdeLike, toSerde } from "../typed/serde.js";
 import { readTyped } from "../typed/typed-consumer.js";
 import { serializedKey, type TypedParts } from "../typed/typed-key.js";
 import { serialize, type TypedProducerRecord, type TypedRecord } from "../typed/typed-record.js";
@@ -26,4 +28,30 @@ export function typedCodec<KeyIn, KeyOut, ValueIn, ValueOut>(
     decode: async (record) =>
       (await readTyped(record, { serdes, onInvalid: "fail" })) as TypedRecord<KeyOut, ValueOut>,
   };
+}
+
+/** Whether the value has an object whose fields can come in more than one order. */
+function hasFieldOrder(value: unknown): boolean {
+  const parts =
+    typeof value === "object" && value !== null && !("toJSON" in value) ? Object.values(value) : [];
+  return (parts.length > 1 && !Array.isArray(value)) || parts.some(hasFieldOrder);
+}
+
+/** @param key one that its codec has accepted */
+export function warnOfFieldOrder(
+  codec: SerdeLike<never, unknown> | undefined,
+  key: unknown,
+  warn: Warn,
+): void {
+  if (
+    typeof key === "object" &&
+    codec &&
+    toSerde(codec).encoding === "json" &&
+    hasFieldOrder(key)
+  ) {
+    warn(
+      "key: an object as a JSON key is another key if its fields come in another order; for a new topic, join the fields to a text() key, or use an array",
+      "the stored keys stay as they are",
+    );
+  }
 }

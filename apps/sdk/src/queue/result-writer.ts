@@ -5,6 +5,7 @@ import { findJob, resultOf } from "@millrace/client-admin/internal";
 import type { HeldJob, ResultKeeper } from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
+import { withCopiedBytes } from "@millrace/client-producer/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import {
   JOB_ERROR_HEADER,
@@ -124,7 +125,7 @@ export class ResultWriter<Result> implements ResultKeeper {
     }
     const { cluster, resultProducer } = this.#parts;
     const { clock } = cluster.runtime;
-    const record = this.#recordOf(job, this.#encode(value));
+    const record = withCopiedBytes(this.#recordOf(job, this.#encode(value)));
     const startMs = clock.monotonicMs();
     let giveUpAtMs = Number.POSITIVE_INFINITY;
     do {

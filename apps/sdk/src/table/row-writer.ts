@@ -2,12 +2,8 @@
 
 import type { Duration } from "@millrace/client-core";
 import { Closing } from "@millrace/client-core/internal";
-import type {
-  CloseOptions,
-  Producer,
-  ProducerRecord,
-  RecordMetadata,
-} from "@millrace/client-producer";
+import type { CloseOptions, Producer, RecordMetadata } from "@millrace/client-producer";
+import { withCopiedBytes } from "@millrace/client-producer/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { TypedParts } from "../typed/typed-key.js";
@@ -73,13 +69,3 @@ export class RowWriter<Key, Value> {
     await this.#producer?.close(closing);
   }
 }
-
-const copyOf = (part: Uint8Array | string | null): Uint8Array | string | null =>
-  part === null || typeof part === "string" ? part : new Uint8Array(part);
-
-/** A serde may return the caller's own array, which the caller is free to reuse after the call. */
-const withCopiedBytes = (record: ProducerRecord<Duration>): ProducerRecord<Duration> => ({
-  ...record,
-  key: copyOf(record.key ?? null),
-  value: copyOf(record.value),
-});

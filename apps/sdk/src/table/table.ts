@@ -17,7 +17,7 @@ import {
   textOf,
   underSignal,
 } from "@millrace/client-core";
-import { Closing, warnerOf } from "@millrace/client-core/internal";
+import { Closing, demandGuarantees, warnerOf, writeHints } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
@@ -263,7 +263,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     change: (value: ValueOut | undefined) => ValueIn | Promise<ValueIn>,
     options: TableWaitOptions = {},
   ): Promise<ValueIn> {
-    const { signal } = readOptions(options, waitOptions);
+    demandGuarantees(options);
+    const { signal } = readOptions(options, waitOptions, writeHints);
     readArgument(change, "change", changeRule);
     this.#assertRunning();
     const codec = typedCodec(this.#parts, key);
@@ -346,7 +347,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     record: TypedProducerRecord<KeyIn, ValueIn | null, Duration>,
     options: TableWaitOptions,
   ): Promise<void> {
-    const { signal } = readOptions(options, waitOptions);
+    demandGuarantees(options);
+    const { signal } = readOptions(options, waitOptions, writeHints);
     this.#assertRunning();
     if (this.#keys !== undefined) {
       this.#idOf(record.key as KeyIn);

@@ -1,6 +1,7 @@
 // The serdes of keys and values whose schemas are in the registry. They write the data alone;
 // `SchemaIds` adds the id.
 
+import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
 import {
   DataError,
@@ -129,9 +130,9 @@ function bareSerde<In, Out>(codec: SchemaCodec<In, Out>): Serde<In, Out> {
 /** Returns the serde of a key or a value, and the schema that its records refer to. */
 export function topicPart<In, Out>(
   like: SerdeLike<In, Out>,
-  options: { readonly part: RecordPart; readonly register: boolean },
+  options: { readonly part: RecordPart; readonly register: boolean; readonly warn?: Warn },
 ): TopicPart<In, Out> {
-  const { part, register } = options;
+  const { part, register, warn = warnerOf() } = options;
   const inner = innerOfNullable(like);
   if (inner !== undefined) {
     const { bare, serde, schema } = topicPart(inner, options);
@@ -167,7 +168,12 @@ export function topicPart<In, Out>(
   const json = checkedJson(like, (sent) => closed?.refuseUndeclared(sent));
   return {
     serde: {
-      serialize: (data) => json.serialize(data),
+      serialize(data) {
+        if (part === "key" && typeof data === "string") {
+          warn(QUOTED_KEY, "the stored keys stay as they are");
+        }
+        return json.serialize(data);
+      },
       deserialize: (bytes) => json.deserialize(withoutPrefix(present(bytes))),
     },
     schema: closed && {
@@ -177,3 +183,6 @@ export function topicPart<In, Out>(
     },
   };
 }
+
+const QUOTED_KEY =
+  "key: a validator stores a string as JSON, with its quotes, so text(), HTTP and the command line name another key; for a new topic, write key: checkedText(validator)";

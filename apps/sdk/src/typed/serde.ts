@@ -1,7 +1,7 @@
 // How keys and values become bytes and bytes become keys and values. A serde is synchronous, so
 // that records keep the order of their `send` calls.
 
-import { isBytes, kindOf, rule } from "@millrace/client-core";
+import { isBytes, kindOf, readArgument, rule } from "@millrace/client-core";
 import { synchronous } from "@millrace/client-core/internal";
 import type { SchemaSerde } from "@millrace/client-schemas";
 import { createTextDecoder } from "@millrace/runtime";
@@ -74,6 +74,27 @@ export const text = (): Serde<string> => ({
   deserialize: (bytes) => decode(present(bytes)),
   encoding: "text",
 });
+
+/** UTF-8 text that a Standard Schema validator checks. A bare validator would store JSON, with quotes. */
+export function checkedText<In extends string, Out>(
+  schema: StandardSchema<In, Out>,
+): Serde<In, Out> {
+  readArgument(schema, "schema", validatorRule);
+  const plain = text();
+  return {
+    encoding: "text",
+    serialize(data) {
+      validate(schema, data);
+      return plain.serialize(data);
+    },
+    deserialize: (bytes) => validate(schema, plain.deserialize(bytes)),
+  };
+}
+
+const validatorRule = rule<StandardSchema>(
+  "a Standard Schema validator, such as z.string()",
+  (value) => typeof Object(value)["~standard"]?.validate === "function",
+);
 
 /** Bytes as they are; what is read is a view. */
 export const bytes = (): Serde<Uint8Array> => ({

@@ -17,6 +17,7 @@ import {
   rule,
   textOf,
 } from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
 import type {
   Producer,
   ProducerOptions,
@@ -151,7 +152,11 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     this.#codecs = { key, value, register, idIn } as TopicCodecs;
     this.#producerOptions = producer;
     const registry = client.schemas;
-    const keys = topicPart(key ?? (anyKey as Serde<KeyIn, KeyOut>), { part: "key", register });
+    const keys = topicPart(key ?? (anyKey as Serde<KeyIn, KeyOut>), {
+      part: "key",
+      register,
+      warn: warnerOf(runtime.logger),
+    });
     const values = topicPart(value, { part: "value", register });
     const schemas = schemasOf([keys, values], { register, idIn });
     this.#serdes = { key: keys.serde, value: values.serde, registry };

@@ -10,11 +10,11 @@ import type {
   ConsumerOptions,
   ConsumerRecord,
   EndOffset,
+  KeyedRecordTransaction,
   PartitionLag,
   PartitionOffset,
   ReaderCloseOptions,
   RecordContext,
-  RecordTransactionScope,
   RunOptions,
   StartPosition,
   TransactionalRunOptions,
@@ -162,7 +162,7 @@ export class TypedConsumer<Key, Value>
    * decides whether a record that does not fit its schema fails or is skipped.
    */
   run(
-    handler: (record: TypedRecord<Key, Value>, tx: RecordTransactionScope) => unknown,
+    handler: (record: TypedRecord<Key, Value>, tx: KeyedRecordTransaction) => unknown,
     options: TransactionalRunOptions<Duration>,
   ): Promise<void>;
   run(
@@ -170,7 +170,7 @@ export class TypedConsumer<Key, Value>
     options?: RunOptions<Duration>,
   ): Promise<void>;
   run(
-    handler: (record: TypedRecord<Key, Value>, context: RecordTransactionScope) => unknown,
+    handler: (record: TypedRecord<Key, Value>, context: KeyedRecordTransaction) => unknown,
     options?: RunOptions<Duration>,
   ): Promise<void> {
     if (typeof handler !== "function") {
@@ -181,7 +181,7 @@ export class TypedConsumer<Key, Value>
       const typed = await readTyped(record, this.#how);
       if (typed !== undefined) {
         // It has a `send` in each run, which throws where there is no transaction.
-        await handler(typed, context as RecordTransactionScope);
+        await handler(typed, context as KeyedRecordTransaction);
       }
     };
     return this.untyped.run(work, options);

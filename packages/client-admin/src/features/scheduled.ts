@@ -10,6 +10,7 @@ import {
   textOf,
   withDefault,
 } from "@millrace/client-core";
+import { demandGuarantees } from "@millrace/client-core/internal";
 import type { NodeId, ResponseOf, TimestampMs } from "@millrace/protocol";
 import {
   LISTED_SCHEDULED_MAX,
@@ -221,6 +222,7 @@ export class ScheduledAdmin {
    *   `REQUEST_TIMED_OUT` if a response was lost and the record is gone, so that its fate is unknown
    */
   async cancel(id: ScheduledName | string, options: CallOptions<Duration> = {}): Promise<boolean> {
+    demandGuarantees(options);
     const change = { record: readRecord(id), time: null };
     const context = this.#context();
     return await changeRecord(context, change, readCallOptions(context, options, callOptions));

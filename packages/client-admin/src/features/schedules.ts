@@ -16,7 +16,7 @@ import {
   textOf,
   withDefault,
 } from "@millrace/client-core";
-import { duration, zoneDoubt } from "@millrace/client-core/internal";
+import { demandGuarantees, duration, zoneDoubt } from "@millrace/client-core/internal";
 import {
   MillraceError,
   type RequestOf,
@@ -28,6 +28,7 @@ import {
   RECURRENCE_LENGTH_MAX,
   SCHEDULE_INTERVAL_MS_MIN,
   TTL_HEADER,
+  withCopiedAppendId,
 } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
 import { type AdminContext, type CallOptions, call, currentTopic } from "../calls/call.js";
@@ -126,7 +127,10 @@ function readSchedule(
     },
     key: bytesOf(key),
     value: bytesOf(value),
-    headers: [...headers, ...ttl].map((each) => ({ key: each.key, value: bytesOf(each.value) })),
+    headers: [...withCopiedAppendId(headers), ...ttl].map((each) => ({
+      key: each.key,
+      value: bytesOf(each.value),
+    })),
   };
 }
 
@@ -152,6 +156,7 @@ export class ScheduleAdmin {
     schedule: NewSchedule<Duration>,
     options: CallOptions<Duration> = {},
   ): Promise<ScheduleListing> {
+    demandGuarantees(options);
     const { topic, ...definition } = readSchedule(schedule);
     const context = this.#context();
     const { client } = context;

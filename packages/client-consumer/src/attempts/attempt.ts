@@ -9,9 +9,10 @@ import {
 } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type {
+  Append,
   Cancel,
+  KeyedRecordTransaction,
   PlatformAbortSignal,
-  RecordTransactionScope,
   Send,
 } from "./record-handler.js";
 
@@ -22,24 +23,27 @@ export interface AttemptOptions {
   /** Aborts when the right to work on the record ends: its partition moves, or its lock is lost. */
   readonly lease: AbortSignalLike;
   readonly send?: Send | undefined;
+  readonly append?: Append | undefined;
   readonly cancel?: Cancel | undefined;
 }
 
 const noTransaction = (): never => {
-  const message = "send and cancel are for run(handler, { transactional: true })";
+  const message = "send, append and cancel are for run(handler, { transactional: true })";
   throw new MillraceError("INVALID_ARGUMENT", message, { fatal: false });
 };
 
 /** The handler's second argument. */
-class HandlerContext implements RecordTransactionScope {
+class HandlerContext implements KeyedRecordTransaction {
   readonly attempt: number;
+  readonly append: Append;
   readonly cancel: Cancel;
   readonly send: Send;
   readonly #owner: Attempt;
 
-  constructor(owner: Attempt, { cancel, number, send }: AttemptOptions) {
+  constructor(owner: Attempt, { append, cancel, number, send }: AttemptOptions) {
     this.#owner = owner;
     this.attempt = number;
+    this.append = append ?? noTransaction;
     this.cancel = cancel ?? noTransaction;
     this.send = send ?? noTransaction;
   }
@@ -66,7 +70,7 @@ const copyable: ProxyHandler<HandlerContext> = {
 
 export class Attempt {
   readonly record: ConsumerRecord;
-  readonly context: RecordTransactionScope;
+  readonly context: KeyedRecordTransaction;
   readonly #lease: AbortSignalLike;
   readonly #stopping: AbortSignalLike;
   /** Created when the handler takes its signal, which most handlers never do. */

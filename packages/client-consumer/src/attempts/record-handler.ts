@@ -1,6 +1,11 @@
 // The handler that `run` calls for each record, and its context.
 
-import type { Duration } from "@millrace/client-core";
+import type {
+  AppendedRecord,
+  AppendTarget,
+  Duration,
+  TransactionAppendOptions,
+} from "@millrace/client-core";
 import { type ProducerRecord, rule } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
@@ -43,6 +48,22 @@ export interface RecordTransactionScope extends RecordTransaction {
    */
   readonly cancel: Cancel;
 }
+
+/** The second argument of a handler in a transactional run, with all that it can do. */
+export interface KeyedRecordTransaction extends RecordTransactionScope {
+  /**
+   * Adds records for a key from `client.key`. The handler's record is finished only with their commit,
+   * and a `VERSION_CONFLICT` fails this attempt. If all its `appendId`s are stored, its output is dropped.
+   * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_RECORD`, `BUFFER_FULL`
+   */
+  readonly append: Append;
+}
+
+export type Append = <Value, Given extends Value>(
+  key: AppendTarget<Value>,
+  records: AppendedRecord<Given> | readonly AppendedRecord<Given>[],
+  options: TransactionAppendOptions,
+) => void;
 export type Cancel = (record: { readonly topic: string; readonly recordId: string }) => void;
 export type Send = (record: ProducerRecord<Duration>) => void;
 

@@ -13,7 +13,7 @@ import { type FirstPass, firstPassOf, withFirstPass } from "@millrace/protocol/i
 import { Mutex } from "@millrace/runtime/internal";
 import type { Result } from "../partitions/held-results.js";
 import { partitionKey } from "../partitions/partition-state.js";
-import type { ResultsOutlet } from "../processing/results-outlet.js";
+import { ResultsChanged, type ResultsOutlet } from "../processing/results-outlet.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import type { Member, OwnedPartition } from "./member.js";
 
@@ -118,7 +118,17 @@ export class Committer {
    *   The others are stored.
    */
   commit(commits: () => readonly Commit[]): Promise<void> {
-    return this.#mutex.run(() => this.#send(commits().map((each) => this.#asStored(each))));
+    return this.#mutex.run(async () => {
+      for (;;) {
+        try {
+          return await this.#send(commits().map((each) => this.#asStored(each)));
+        } catch (error) {
+          if (!(error instanceof ResultsChanged)) {
+            throw error;
+          }
+        }
+      }
+    });
   }
 
   #asStored(commit: Commit): Commit {

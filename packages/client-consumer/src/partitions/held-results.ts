@@ -5,6 +5,8 @@
 export interface Result {
   /** In memory, by estimate. */
   readonly bytes: number;
+  /** A leader has to check a version or an id, which may well fail. */
+  readonly hasAppends?: boolean;
 }
 
 /** The result of a record that sends nothing. */
@@ -26,6 +28,12 @@ export class HeldResults {
   add(result: Result): void {
     this.#items.push(result);
     this.#bytes += result.bytes;
+  }
+
+  /** Only a commit that has failed may call it, because a running one counts on its results' places. */
+  remove(result: Result): void {
+    this.#items.splice(this.#items.indexOf(result), 1);
+    this.#bytes -= result.bytes;
   }
 
   /** The oldest `count` are committed. */

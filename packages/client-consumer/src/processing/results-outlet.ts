@@ -1,8 +1,8 @@
-// The interface that stores the output of a transactional run. Types only: the client that makes
+// The interface that stores the output of a transactional run. The client that makes
 // the consumer provides it.
 
-import type { RequestOf } from "@millrace/protocol";
-import type { Cancel, Send } from "../attempts/record-handler.js";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
+import type { Append, Cancel, Send } from "../attempts/record-handler.js";
 import type { Result } from "../partitions/held-results.js";
 
 /** The consumer that requests a commit. The outlet throws if its runs cannot be transactional. */
@@ -11,6 +11,8 @@ export interface TransactionalReader {
   readonly groupId: string | undefined;
   readonly autoCommit: boolean | undefined;
   readonly isolation: "committed" | "uncommitted";
+  /** The run's option, which the outlet checks. */
+  readonly compression?: unknown;
 }
 
 /** Stores what handlers send together with the positions of their records. */
@@ -22,7 +24,7 @@ export interface ResultsOutlet {
    * why that can never be stored
    */
   collect(
-    work: (send: Send, cancel?: Cancel) => unknown,
+    work: (send: Send, cancel?: Cancel, append?: Append) => unknown,
     about?: { readonly isDeadLetter: boolean },
   ): Promise<Result>;
   /**
@@ -30,4 +32,19 @@ export interface ResultsOutlet {
    * false when the outcome is unknown
    */
   commit(results: readonly Result[], offsets: RequestOf<"offsetCommit">): Promise<void>;
+  /** As `commit`, but resolves to the results that are in the way. With any of them, nothing is stored. */
+  tryCommit?(
+    results: readonly Result[],
+    offsets: RequestOf<"offsetCommit">,
+  ): Promise<ReadonlyMap<Result, Obstacle>>;
+}
+
+/** The broker's refusal of a result. A duplicate has been stored before, and `later` asks for the next commit. */
+export type Obstacle = MillraceError | "duplicate" | "later";
+
+/** Some results have left a commit, which is to be made again from the present positions. */
+export class ResultsChanged extends MillraceError {
+  constructor() {
+    super("TRANSACTION_ABORTABLE", undefined, { details: { definite: true } });
+  }
 }

@@ -16,8 +16,8 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { duration, type Warn } from "@millrace/client-core/internal";
-import type { AbortSignalLike } from "@millrace/runtime";
+import { duration, later, type Warn } from "@millrace/client-core/internal";
+import type { AbortSignalLike, CompressionCodec } from "@millrace/runtime";
 import { signalOption } from "../reading/delivery.js";
 
 /**
@@ -86,6 +86,8 @@ export interface RunOptions<Time = number> {
    * record has its output exactly once. It needs a group. Default false.
    */
   readonly transactional?: boolean | undefined;
+  /** The codec for the output of a transactional run. Default: `"none"`, except for a record that would not fit its topic. */
+  readonly compression?: CompressionCodec | undefined;
   /**
    * Ends the run: no handler starts any more, and `run` resolves when the running ones are done and their
    * results are stored. `close({ timeoutMs })` limits that wait.
@@ -152,6 +154,7 @@ export const runOptions = {
   timeoutMs: optional(duration(integerFrom(1, TIME_MAX))),
   holdAfterTimeout: withDefault(trueOrFalse, false),
   transactional: withDefault(trueOrFalse, false),
+  compression: later(optional(rule<CompressionCodec>("a codec", () => true))),
   signal: signalOption,
 } satisfies OptionTable<RunOptions<Duration>>;
 
@@ -196,6 +199,9 @@ export function readRunOptions(options: RunOptions<Duration>, warn?: Warn): RunC
   }
   if (config.holdAfterTimeout && config.timeoutMs === undefined) {
     warn?.("holdAfterTimeout: needs a time limit; add timeoutMs");
+  }
+  if (config.compression !== undefined && !config.transactional) {
+    warn?.("compression: needs output to compress; add transactional: true");
   }
   const retry = config.retry && readOptions(config.retry, retryTable);
   const warning = retry && backoffWarning(retry);

@@ -28,6 +28,7 @@ interface Task {
   readonly record: { readonly offset: Offset };
   readonly attempts: number;
   readonly state: string;
+  readonly isCommitting?: boolean;
 }
 
 /** The previous owner's progress. */
@@ -143,9 +144,9 @@ function factsOf(tasks: readonly Task[]): Fact[] {
       from = undefined;
     }
   };
-  for (const { attempts, record, state } of tasks) {
+  for (const { attempts, isCommitting, record, state } of tasks) {
     const { offset } = record;
-    if (state === "done") {
+    if (state === "done" || isCommitting) {
       from ??= offset;
       to = offset + 1;
       continue;

@@ -14,6 +14,8 @@ export interface RunTask {
   /** How often it was tried without success. */
   attempts: number;
   state: "waiting" | "running" | "resting" | "setAside" | "done";
+  /** Its output waits for a commit, which therefore reports the record as done. */
+  isCommitting?: boolean;
   /** When its handler was called, by the monotonic clock. */
   startedAtMs: number;
 }

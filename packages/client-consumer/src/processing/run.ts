@@ -10,6 +10,7 @@ import { jobClock } from "@millrace/runtime/internal";
 import { AttemptStopped, HandlerCalls } from "../attempts/handler-calls.js";
 import { Pacer } from "../attempts/pacer.js";
 import {
+  type Append,
   type Cancel,
   handlerOption,
   type RecordHandler,
@@ -107,8 +108,11 @@ export class Run implements LoopOwner {
     if (namedTopics(context.config).includes(this.#config.deadLetter ?? "")) {
       throw refusal("deadLetter: expected another topic than those that are read");
     }
-    const { concurrency, orderBy, retry, transactional } = this.#config;
-    this.#results = transactional ? new RunResults(context) : undefined;
+    const { compression, concurrency, deadLetter, orderBy, retry, transactional } = this.#config;
+    const bury = deadLetter === undefined ? undefined : this.#buryRefused.bind(this, deadLetter);
+    this.#results = transactional
+      ? new RunResults(context, { compression, bury, signal: this.#stop.signal })
+      : undefined;
     this.#schedule = new RunSchedule({
       concurrency,
       orderBy,
@@ -315,9 +319,9 @@ export class Run implements LoopOwner {
       }
       const number = task.attempts + (isCareful ? 0 : 1);
       const lease = partitionState.signal;
-      const work = (send?: Send, cancel?: Cancel): unknown =>
-        this.#calls.call(this.#calls.prepare({ record, number, lease, send, cancel }));
-      this.#finish(task, await (this.#results?.collect(work) ?? work()));
+      const work = (send?: Send, cancel?: Cancel, append?: Append): unknown =>
+        this.#calls.call(this.#calls.prepare({ record, number, lease, send, cancel, append }));
+      this.#finish(task, await (this.#results?.collect(task, work) ?? work()));
       if (isCareful) {
         // Otherwise it would run, and be counted, once more when the next one ends the process.
         await this.#context.journal?.store(partitionState);
@@ -416,6 +420,18 @@ export class Run implements LoopOwner {
     this.#finish(task, buried.sent);
     // At once: otherwise the record would fail again after a crash, and have two dead letters.
     await this.#context.journal?.store(task.partitionState);
+  }
+
+  /** A broker has refused the output of a finished record. Later records have run, so it gets no retry. */
+  async #buryRefused(topic: string, task: RunTask, error: unknown): Promise<Result | undefined> {
+    const { record } = task;
+    const fate = { kind: "dead", cause: error } as const;
+    this.#context.onFailed(
+      this.#failures.report({ record, attempts: ++task.attempts, error, fate }),
+    );
+    return this.#isBuriedElsewhere(task, topic)
+      ? NO_RESULT
+      : ((await this.#deadLetters.bury(topic, task, error))?.sent as Result | undefined);
   }
 
   /**

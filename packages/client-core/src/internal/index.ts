@@ -6,6 +6,7 @@
 export { LINK_MECHANISM, LinkLogin, splitLink } from "../auth/link-login.js";
 export { describeCauses, describeError } from "../error-text.js";
 export { FROZEN_FROM_MS, IdleTimer, isIdleTimeout, withIdleTimeouts } from "../idle-timeout.js";
+export { later } from "../options/options.js";
 export {
   checkUnknown,
   nearMissOf,
@@ -14,6 +15,14 @@ export {
   warnOfUnknown,
 } from "../options/unknown-options.js";
 export { printableName } from "../options/wording.js";
+export {
+  demandGuarantees,
+  droppedGuarantee,
+  type Guarantees,
+  guaranteeProblem,
+  TRANSACTION_SEND,
+  writeHints,
+} from "../options/write-guarantees.js";
 export { ownRecordId } from "../producer-record.js";
 export { LASTING_MS, logRetry, type RetriedWork, retryLog } from "../retry-log.js";
 export { formatMoment, type ImpliedDay } from "./calendar-time.js";

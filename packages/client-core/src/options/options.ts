@@ -59,6 +59,14 @@ export function objectOf<T extends object>(
   };
 }
 
+const laterRules = new WeakSet<object>();
+
+/** Marks an option that only this table has gained since a release. It then counts among `laterNames`. */
+export function later<Given extends AnyTable[string]>(rule: Given): Given {
+  laterRules.add(rule);
+  return rule;
+}
+
 interface Shape<Table> {
   readonly table: Table;
   readonly hints: OptionHints;
@@ -79,7 +87,8 @@ function readMembers<Table extends AnyTable>(
   let warnings: readonly string[] = [];
   let name = "options";
   try {
-    warnings = checkUnknown(given, { names, hints, path, isItem: path.endsWith("].") });
+    const isLater = (known: string): boolean => laterRules.has(table[known] as object);
+    warnings = checkUnknown(given, { names, hints, path, isLater, isItem: path.endsWith("].") });
     for (name of names) {
       config[name] = table[name]?.(given[name], path + name, warn);
     }

@@ -43,6 +43,8 @@ export interface KnownNames {
   readonly names: readonly string[];
   /** Other clients' names, each with the advice what to write instead. */
   readonly hints?: Readonly<Record<string, string>> | undefined;
+  /** Whether the name is new here, although another call has had it before. */
+  readonly isLater?: (name: string) => boolean;
   /** The object's place in the caller's argument, such as `topics[1].`. */
   readonly path?: string | undefined;
   /**
@@ -69,7 +71,7 @@ export function checkUnknown(given: object, known: KnownNames): string[] {
     // Other clients have longer names for some options: `groupId`, `fromBeginning`.
     const isLongerName = hint !== undefined && missing.some((each) => name.startsWith(each));
     const problem = `${path}${printableName(name)}: unknown option`;
-    if (meant !== undefined && laterNames.has(meant)) {
+    if (meant !== undefined && (laterNames.has(meant) || known.isLater?.(meant))) {
       warnings.push(`${problem}; did you mean ${meant}?`);
       continue;
     }

@@ -1,6 +1,9 @@
 // A call that gives its caller nothing to wait for copies the bytes, because the caller may reuse them.
 
+import type { Duration } from "@millrace/client-core";
 import type { RecordInput } from "@millrace/protocol";
+import type { ProducerRecord } from "../producer-record.js";
+import { optionalFields } from "./record-fields.js";
 
 type Content = RecordInput["value"];
 
@@ -18,4 +21,15 @@ export const copyOf = (content: Content): Content =>
 export function withCopiedBytes<Given extends Contents>(record: Given, copy = copyOf): Given {
   const headers = record.headers?.map(({ key, value }) => ({ key, value: copy(value) }));
   return { ...record, key: copy(record.key ?? null), value: copy(record.value), headers };
+}
+
+/** Returns a copy of a valid record as its sender wrote it, for code that reads it later. */
+export function snapshotOf(input: ProducerRecord<Duration>): ProducerRecord<Duration> {
+  // The fields of a record that was read are getters, which a spread leaves out.
+  const names = (["topic", "value", ...optionalFields] as const).filter(
+    (name) => input[name] !== undefined,
+  );
+  const fieldsOf = (record: typeof input): object =>
+    Object.fromEntries(names.map((name) => [name, record[name]]));
+  return { ...input, ...fieldsOf(withCopiedBytes({ ...input, ...fieldsOf(input) })) };
 }

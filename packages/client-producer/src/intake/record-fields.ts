@@ -2,7 +2,15 @@
 // is ignored with one warning.
 
 import type { Duration } from "@millrace/client-core";
-import { nearMissOf, printableName, type Warn } from "@millrace/client-core/internal";
+import {
+  droppedGuarantee,
+  type Guarantees,
+  guaranteeProblem,
+  nearMissOf,
+  printableName,
+  type Warn,
+  writeHints,
+} from "@millrace/client-core/internal";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 
@@ -28,8 +36,9 @@ const ofRetention = "a record stays for its topic's retention.ms";
 const ofRecordId = "an id is a field of the record: send({ topic, value, recordId })";
 const noPriorities = "use one topic for each priority, and give the worker priority: true";
 
-/** The job options of BullMQ, each with the advice what to do instead. */
+/** The options of neighbouring calls and of BullMQ's jobs, each with the advice what to do instead. */
 export const jobHints: Readonly<Record<string, string>> = {
+  ...writeHints,
   recordId: ofRecordId,
   jobId: ofRecordId,
   deduplication: `${ofRecordId}; add delayMs and replace: true to debounce`,
@@ -42,8 +51,8 @@ export const jobHints: Readonly<Record<string, string>> = {
   repeat: "a schedule repeats a record: admin.schedules.upsert({ id, topic, cron, value })",
 };
 
-/** @throws Misfit for a near miss of a field that is not given */
-export function checkFields(input: ProducerRecord<Duration>, warn: Warn): void {
+/** @throws Misfit for a near miss of a field that is not given, and for a guarantee beyond `kept` */
+export function checkFields(input: ProducerRecord<Duration>, warn: Warn, kept?: Guarantees): void {
   for (const name in input) {
     switch (name) {
       case "topic":
@@ -58,6 +67,10 @@ export function checkFields(input: ProducerRecord<Duration>, warn: Warn): void {
       case "recordId":
       case "replace":
         continue;
+    }
+    const dropped = droppedGuarantee(input, kept);
+    if (dropped !== undefined) {
+      throw new Misfit(dropped, guaranteeProblem(dropped));
     }
     const missing = optionalFields.filter((field) => input[field] === undefined);
     const meant = nearMissOf(name, missing);

@@ -3,9 +3,9 @@
 
 import type { Duration } from "@millrace/client-core";
 import { isBytes, kindOf } from "@millrace/client-core";
-import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import { type Guarantees, type Warn, warnerOf } from "@millrace/client-core/internal";
 import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@millrace/protocol";
-import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER, withCopiedAppendId, withoutSteering } from "@millrace/protocol/internal";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
@@ -30,6 +30,9 @@ export interface TakenRecord extends RecordInput {
   readonly appendId?: string | undefined;
 }
 
+/** A record with this property is part of a copied history, so its append id stays its own. */
+export const IMPORTED: unique symbol = Symbol("imported");
+
 type Header = NonNullable<ProducerRecord<Duration>["headers"]>[number];
 
 const warnOnConsole = warnerOf();
@@ -48,40 +51,72 @@ export function takeRecord(
   index?: number,
 ): TakenRecord {
   try {
-    if (typeof input !== "object" || input === null) {
-      throw mismatch("", "{ topic, value }", input);
-    }
-    const { topic, key = null, value, partition, headers, timestamp = nowMs } = input;
-    if (typeof topic !== "string") {
-      throw mismatch("topic", "a topic's name", topic);
-    }
-    if (!isContent(key)) {
-      throw mismatch("key", CONTENT, key);
-    }
-    if (!isContent(value)) {
-      throw mismatch("value", CONTENT, value, hintFor(input, value));
-    }
-    if (partition !== undefined && typeof partition !== "number") {
-      throw mismatch("partition", "a number", partition);
-    }
-    if (!Number.isSafeInteger(timestamp) || timestamp < NO_TIMESTAMP) {
-      const got = typeof timestamp === "number" ? timestamp : kindOf(timestamp);
-      throw new Misfit("timestamp", `expected whole milliseconds since 1970, got ${got}`);
-    }
-    checkFields(input, warn);
-    const taken = headers === undefined ? undefined : takeHeaders(headers);
-    const recordId = chosenIdOf(input, warn);
-    const all =
-      recordId === undefined
-        ? taken && withInheritedId(taken, warn)
-        : withRecordId(taken ?? [], recordId, { rule: "once" });
-    const record = { topic, key, value, partition, headers: all, timestamp, recordId };
-    const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
-    const timed = isTimed ? withTimes(record, input, nowMs) : record;
-    return input.replace === undefined ? timed : withReplace(timed, input.replace, warn);
+    return take(input, nowMs, warn, undefined);
   } catch (error) {
     throw refusal(error, index);
   }
+}
+
+/** A transaction or an append, which gives more guarantees than a plain send. */
+export interface GuardedWrite extends Guarantees {
+  readonly nowMs: number;
+  readonly warn: Warn;
+}
+
+/** As `takeRecord`. With `expect` the record belongs to an append, and inherits no header that steers. */
+export function takeGuarded(
+  input: ProducerRecord<Duration>,
+  write: GuardedWrite,
+  index?: number,
+): TakenRecord {
+  try {
+    const record = take(input, write.nowMs, write.warn, write);
+    return write.expect === undefined || record.headers === undefined
+      ? record
+      : { ...record, headers: withoutSteering(record.headers) };
+  } catch (error) {
+    throw refusal(error, index);
+  }
+}
+
+function take(
+  input: ProducerRecord<Duration>,
+  nowMs: number,
+  warn: Warn,
+  kept: Guarantees | undefined,
+): TakenRecord {
+  if (typeof input !== "object" || input === null) {
+    throw mismatch("", "{ topic, value }", input);
+  }
+  const { topic, key = null, value, partition, headers, timestamp = nowMs } = input;
+  if (typeof topic !== "string") {
+    throw mismatch("topic", "a topic's name", topic);
+  }
+  if (!isContent(key)) {
+    throw mismatch("key", CONTENT, key);
+  }
+  if (!isContent(value)) {
+    throw mismatch("value", CONTENT, value, hintFor(input, value));
+  }
+  if (partition !== undefined && typeof partition !== "number") {
+    throw mismatch("partition", "a number", partition);
+  }
+  if (!Number.isSafeInteger(timestamp) || timestamp < NO_TIMESTAMP) {
+    const got = typeof timestamp === "number" ? timestamp : kindOf(timestamp);
+    throw new Misfit("timestamp", `expected whole milliseconds since 1970, got ${got}`);
+  }
+  checkFields(input, warn, kept);
+  const given = headers === undefined ? undefined : takeHeaders(headers);
+  const taken = given === undefined || IMPORTED in input ? given : withCopiedAppendId(given);
+  const recordId = chosenIdOf(input, warn);
+  const all =
+    recordId === undefined
+      ? taken && withInheritedId(taken, warn)
+      : withRecordId(taken ?? [], recordId, { rule: "once" });
+  const record = { topic, key, value, partition, headers: all, timestamp, recordId };
+  const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
+  const timed = isTimed ? withTimes(record, input, nowMs) : record;
+  return input.replace === undefined ? timed : withReplace(timed, input.replace, warn);
 }
 
 function withTimes(

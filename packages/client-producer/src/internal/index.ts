@@ -5,8 +5,9 @@
 
 export { BrokerWarnings } from "../batches/broker-warnings.js";
 export { withCopiedBytes } from "../intake/copied-bytes.js";
-export { type TakenRecord, takeRecord } from "../intake/taken-record.js";
+export { IMPORTED, type TakenRecord, takeGuarded, takeRecord } from "../intake/taken-record.js";
 export type { AroundSend } from "../transactions/held-records.js";
+export type { PreparedAppend } from "../transactions/key-appends.js";
 export type { StoredPartition } from "../transactions/partition-writer.js";
 export { TO_FIT } from "../transactions/store-options.js";
 export { isOversized, oversizeProblem } from "../transactions/transaction-batches.js";

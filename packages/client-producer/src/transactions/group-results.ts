@@ -1,10 +1,16 @@
 // The output of a consumer group's members, which is committed together with their offsets.
 
 import { refusal } from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
+import type { MillraceError } from "@millrace/protocol";
+import type { CompressionCodec } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
+import { codecOf } from "../intake/compression-option.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
-import { type GroupOffsets, TO_FIT } from "./store-options.js";
-import { TransactionStore } from "./transaction-store.js";
+import { WrittenKeys } from "./key-appends.js";
+import { type GroupOffsets, type StoreOptions, TO_FIT } from "./store-options.js";
+import { type StoreResult, TransactionStore } from "./transaction-store.js";
+import { halvesOfSuspects, type Refusal } from "./verdicts.js";
 
 /** The brokers roll back a transaction that makes no progress for this long. */
 const TIMEOUT_MS = 10_000;
@@ -14,10 +20,20 @@ export interface GroupReader {
   readonly groupId: string | undefined;
   readonly autoCommit: boolean | undefined;
   readonly isolation: string;
+  /** The run's option, which has not been checked. */
+  readonly compression?: unknown;
 }
+
+/**
+ * The results that have kept a commit from being stored, each with the broker's refusal.
+ * - `duplicate`: all its append ids are stored already.
+ * - `later`: it appends to a key that an earlier result writes, so it needs the next commit.
+ */
+export type Obstacles = Map<HeldRecords, MillraceError | "duplicate" | "later">;
 
 export class GroupResults {
   readonly #client: ClusterPort;
+  readonly #compression: CompressionCodec;
   readonly #store: TransactionStore;
   readonly #aroundSend: AroundSend | undefined;
 
@@ -26,7 +42,7 @@ export class GroupResults {
    */
   constructor(
     client: ClusterPort,
-    { autoCommit, groupId, isolation }: GroupReader,
+    { autoCommit, compression, groupId, isolation }: GroupReader,
     aroundSend?: AroundSend,
   ) {
     const problem =
@@ -41,6 +57,11 @@ export class GroupResults {
       throw refusal(`transactional: ${problem}`);
     }
     this.#client = client;
+    this.#compression = codecOf(
+      compression,
+      client.runtime.compute,
+      warnerOf(client.runtime.logger),
+    );
     this.#aroundSend = aroundSend;
     this.#store = new TransactionStore(client, groupId);
   }
@@ -56,7 +77,11 @@ export class GroupResults {
    *   partition, too large
    */
   async collect(
-    work: (send: HeldRecords["send"], cancel: HeldRecords["cancel"]) => unknown,
+    work: (
+      send: HeldRecords["send"],
+      cancel: HeldRecords["cancel"],
+      append: HeldRecords["append"],
+    ) => unknown,
     { isDeadLetter = false } = {},
   ): Promise<HeldRecords> {
     const around = this.#aroundSend;
@@ -65,13 +90,13 @@ export class GroupResults {
       around && ((record, send) => around(record, send, isDeadLetter)),
     );
     try {
-      await work(held.send, held.cancel);
+      await work(held.send, held.cancel, held.append);
     } finally {
       held.end();
     }
     if (held.records.length > 0) {
       await held.whenWrapped();
-      await this.#store.check(held.records, this.#times());
+      await this.#store.check(held.records, this.#options());
     }
     return held;
   }
@@ -82,18 +107,72 @@ export class GroupResults {
    *   another member has the partitions
    */
   async commit(results: readonly HeldRecords[], offsets: GroupOffsets): Promise<void> {
-    const writes = results.map((each) => each.records);
-    const result = await this.#store.store(writes, { ...this.#times(), offsets });
+    const result = await this.#storeAll(results, { offsets });
     if ("error" in result) {
       throw result.error;
     }
   }
 
+  /** As `commit`, but resolves to the results that are in the way. With any of them, nothing is stored. */
+  async tryCommit(results: readonly HeldRecords[], offsets: GroupOffsets): Promise<Obstacles> {
+    const obstacles: Obstacles = new Map();
+    const keys = new WrittenKeys();
+    for (const held of results.some(({ hasAppends }) => hasAppends) ? results : []) {
+      if (!keys.admit(held.records) && held.hasAppends) {
+        obstacles.set(held, "later");
+      }
+    }
+    if (obstacles.size > 0) {
+      return obstacles;
+    }
+    const result = await this.#storeAll(results, { offsets });
+    if ("error" in result) {
+      await this.#trace(results, result, obstacles);
+      if (obstacles.size === 0) {
+        throw result.error;
+      }
+    }
+    return obstacles;
+  }
+
+  /** A leader refuses a batch as a whole, so the suspects are tried in halves, which are rolled back. */
+  async #trace(
+    results: readonly HeldRecords[],
+    { verdicts }: Refusal,
+    obstacles: Obstacles,
+  ): Promise<void> {
+    for (const [index, verdict] of verdicts.entries()) {
+      if (verdict.kind === "duplicate" || verdict.kind === "refused") {
+        obstacles.set(
+          results[index] as HeldRecords,
+          verdict.kind === "refused" ? verdict.error : verdict.kind,
+        );
+      }
+    }
+    for (const half of halvesOfSuspects(results, verdicts).filter(({ length }) => length > 0)) {
+      const trial = await this.#storeAll(half, { isTrial: true });
+      if ("error" in trial) {
+        await this.#trace(half, trial, obstacles);
+      }
+    }
+  }
+
+  #storeAll(
+    results: readonly HeldRecords[],
+    end: Pick<StoreOptions, "isTrial" | "offsets">,
+  ): Promise<StoreResult> {
+    return this.#store.store(
+      results.map((each) => each.records),
+      { ...this.#options(), ...end },
+    );
+  }
+
   /** The consumer itself tries again. */
-  #times() {
+  #options() {
     const { clock } = this.#client.runtime;
     return {
       ...TO_FIT,
+      compression: this.#compression,
       timeoutMs: TIMEOUT_MS,
       isIdleTimeout: true,
       giveUpAtMs: clock.monotonicMs() + TIMEOUT_MS,

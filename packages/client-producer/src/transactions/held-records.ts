@@ -1,15 +1,26 @@
 // Buffers the records that a transaction's callback or a handler sends, until it returns.
 
 import type { Duration } from "@millrace/client-core";
-import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import {
+  demandGuarantees,
+  TRANSACTION_SEND,
+  type Warn,
+  warnerOf,
+} from "@millrace/client-core/internal";
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { ANY_VERSION, keyLimits } from "@millrace/protocol/internal";
 import { type ClientRuntime, type Clock, createTextEncoder } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
-import { copyOf, withCopiedBytes } from "../intake/copied-bytes.js";
-import { asReplacement, type TakenRecord, takeRecord } from "../intake/taken-record.js";
+import { copyOf, snapshotOf, withCopiedBytes } from "../intake/copied-bytes.js";
+import {
+  asReplacement,
+  type GuardedWrite,
+  type TakenRecord,
+  takeGuarded,
+  takeRecord,
+} from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
-import { prepareAppend, WrittenKeys } from "./key-appends.js";
+import { nameOfKey, type PreparedAppend, prepareAppend, WrittenKeys } from "./key-appends.js";
 
 /** The maximum buffered bytes of one callback or handler. */
 const BYTES_MAX = 16 * 1024 * 1024;
@@ -56,10 +67,16 @@ export class HeldRecords {
     this.#aroundSend = aroundSend;
     this.#clock = clock;
     this.#warn = warnerOf(logger);
+    (this.send as { [TRANSACTION_SEND]?: true })[TRANSACTION_SEND] = true;
   }
 
   get records(): TakenRecord[] {
     return this.#records;
+  }
+
+  /** Whether a leader has to check a version or an id, which may well fail. */
+  get hasAppends(): boolean {
+    return this.#appendCount > 0;
   }
 
   /** By estimate. */
@@ -70,64 +87,87 @@ export class HeldRecords {
   /** A function of its own, so that users may take it out of its object. */
   readonly send = (input: ProducerRecord<Duration>, options?: unknown): void => {
     this.#demandOpen("send");
+    const write = { send: this.send, nowMs: this.#clock.nowMs(), warn: this.#warn };
     // `records.forEach(send)` passes an index here.
     for (const name of typeof options === "object" ? Object.keys(options ?? {}) : []) {
+      demandGuarantees(options, write);
       this.#warn(
         `${name}: a transaction's send has no options; write a record's fields in the record, as in send({ topic, value, delayMs })`,
       );
     }
-    const nowMs = this.#clock.nowMs();
-    this.#add(input, takeRecord(input, nowMs, this.#warn), nowMs);
+    this.#add(input, asBytes(takeGuarded(input, write)), write);
   };
 
   readonly append = (key: unknown, given: unknown, options: unknown): void => {
     this.#demandOpen("append");
-    const { expect, records } = prepareAppend(key, given, options);
-    if (++this.#appendCount > keyLimits.entriesPerRequest) {
-      throw argumentError(`append: a transaction takes ${keyLimits.entriesPerRequest} appends`);
-    }
+    const { appendId, expect, records, stamp } = prepareAppend(key, given, options);
+    const write = { send: this.send, expect, nowMs: this.#clock.nowMs(), warn: this.#warn };
+    demandGuarantees(options, write);
     // All records are checked first, so a callback that catches the error commits none of them.
-    const nowMs = this.#clock.nowMs();
-    const taken = records.map((record, index) =>
-      asBytes(takeRecord(record, nowMs, this.#warn, index)),
-    );
+    const taken = records.map((record, index) => ({
+      ...asBytes(takeGuarded(record, write, index)),
+      expect: index === 0 ? expect : undefined,
+      appendId: index === records.length - 1 ? appendId : undefined,
+    }));
     this.#demandRoom(
       taken.reduce((sum, record) => sum + RecordBatchBuilder.estimateBytes(record), 0),
     );
-    if (expect !== ANY_VERSION && this.#hasWritten(taken[0] as TakenRecord)) {
-      throw argumentError(
-        'append: this transaction has already written the key, so the expected version is outdated; pass all its records in one append, or expect "any" in the later one',
-      );
-    }
+    this.#admitAppend(taken[0] as TakenRecord, appendId);
     for (const [index, record] of records.entries()) {
-      this.#add(
-        record,
-        { ...(taken[index] as TakenRecord), expect: index === 0 ? expect : undefined },
-        nowMs,
-      );
+      this.#add(record, taken[index] as TakenRecord, write, stamp);
     }
   };
 
-  #add(input: ProducerRecord<Duration>, taken: TakenRecord, nowMs: number): void {
+  #admitAppend(first: TakenRecord, appendId: string | undefined): void {
+    if (this.#appendCount >= keyLimits.entriesPerRequest) {
+      throw argumentError(`append: a transaction takes ${keyLimits.entriesPerRequest} appends`);
+    }
+    if (this.#records.length > 0 && this.#hasWritten(first)) {
+      if (first.expect !== ANY_VERSION) {
+        throw argumentError(
+          'append: this transaction has already written the key, so the expected version is outdated; pass all its records in one append, or expect "any" in the later one',
+        );
+      }
+      const isSame = (each: TakenRecord): boolean =>
+        each.appendId === appendId && nameOfKey(each) === nameOfKey(first);
+      if (appendId !== undefined && this.#records.some(isSame)) {
+        throw argumentError(
+          "appendId: this transaction has already used the id for this key; pass all its records in one append",
+        );
+      }
+    }
+    this.#appendCount += 1;
+  }
+
+  #add(
+    input: ProducerRecord<Duration>,
+    taken: TakenRecord,
+    write: GuardedWrite,
+    stamp?: PreparedAppend["stamp"],
+  ): void {
     const followsCancel = taken.schedule !== undefined && this.#cancelled.delete(nameOf(taken));
     const inPlace = (record: TakenRecord): TakenRecord =>
-      followsCancel ? asReplacement(record, "follow cancel") : record;
+      followsCancel ? asBytes(asReplacement(record, "follow cancel")) : record;
     // The record is checked and has its place in the order, whatever the wrapper does.
     const held = this.#hold(inPlace(taken));
-    const wrapping = this.#aroundSend?.(input, async (records) => {
-      const { expect } = taken;
+    if (this.#aroundSend === undefined && stamp === undefined) {
+      return;
+    }
+    const replace = async (records: Records): Promise<object> => {
+      const { appendId, expect } = taken;
       const finals = [records]
         .flat()
-        .map((each) => ({ ...takeRecord(each, nowMs, this.#warn), expect }));
+        .map((each) => inPlace({ ...asBytes(takeGuarded(each, write)), expect, appendId }));
       this.#wrapped ??= new Map();
-      this.#wrapped.set(held, finals.map(inPlace).map(asBytes));
+      this.#wrapped.set(held, finals);
       return {};
-    });
-    if (wrapping !== undefined) {
-      // `whenWrapped` reports the failure, unless the callback throws first.
-      wrapping.catch(() => undefined);
-      this.#wrapping.push(wrapping);
-    }
+    };
+    const wrap = (record: ProducerRecord<Duration>): Promise<unknown> =>
+      this.#aroundSend?.(record, replace) ?? replace(record);
+    const wrapping = stamp?.(snapshotOf(input)).then(wrap) ?? wrap(snapshotOf(input));
+    // `whenWrapped` reports the failure, unless the callback throws first.
+    wrapping.catch(() => undefined);
+    this.#wrapping.push(wrapping);
   }
 
   readonly cancel = (name: { readonly topic: string; readonly recordId: string }): void => {
@@ -137,7 +177,7 @@ export class HeldRecords {
       throw argumentError("cancel: expected { topic, recordId } of a delayed record");
     }
     const taken = takeRecord({ topic, recordId, value: null }, this.#clock.nowMs(), this.#warn);
-    this.#hold({ ...taken, schedule: { isDelay: true, timeMs: 0, effect: "cancel" } });
+    this.#hold({ ...asBytes(taken), schedule: { isDelay: true, timeMs: 0, effect: "cancel" } });
     this.#cancelled.add(nameOf(taken));
   };
 
@@ -156,8 +196,7 @@ export class HeldRecords {
     }
   }
 
-  #hold(taken: TakenRecord): TakenRecord {
-    const record = asBytes(taken);
+  #hold(record: TakenRecord): TakenRecord {
     const bytes = RecordBatchBuilder.estimateBytes(record);
     this.#demandRoom(bytes);
     this.#bytes += bytes;

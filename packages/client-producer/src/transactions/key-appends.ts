@@ -1,35 +1,19 @@
 // The conditional appends of a transaction. The first record of each carries the expected version to
 // its leader, which checks it before it stores that record's batch.
 
-import type { Duration } from "@millrace/client-core";
+import type { Duration, TransactionAppendOptions } from "@millrace/client-core";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { ANY_VERSION, keyLimits, keyName } from "@millrace/protocol/internal";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { TakenRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
 
-/** A record for a key's log, which supplies the topic and the key. */
-export interface AppendedRecord<Value> extends Pick<ProducerRecord, "headers" | "timestamp"> {
-  readonly value: Value;
-}
-
-/** The condition of an append. */
-export interface Expectation {
-  /** The version that the key must have: one from a read or an append, `"none"`, or `"any"` for no check. */
-  readonly expect: string;
-}
-
-/** The result of `client.key`, as a transaction takes it. */
-export interface AppendTarget<Value> {
-  /** The key's own append, from which a transaction takes the type of its values. */
-  append(
-    records: AppendedRecord<Value> | readonly AppendedRecord<Value>[],
-    options: Expectation,
-  ): Promise<unknown>;
-}
-
-export interface PreparedAppend extends Expectation {
+export interface PreparedAppend extends TransactionAppendOptions {
   readonly records: readonly ProducerRecord<Duration>[];
+  /** Present if the records still lack their schema ids. It adds them to one record. */
+  readonly stamp?:
+    | ((record: ProducerRecord<Duration>) => Promise<ProducerRecord<Duration>>)
+    | undefined;
 }
 
 /** Lets the key check and serialize the records. */
@@ -111,7 +95,7 @@ export class WrittenKeys {
   #expectations = 0;
 
   has(record: TakenRecord): boolean {
-    return this.#names.has(nameOf(record));
+    return this.#names.has(nameOfKey(record));
   }
 
   /** Adds the records of the next member, and returns whether it may share the transaction. */
@@ -120,12 +104,12 @@ export class WrittenKeys {
     const isSeparate = conditional.every((record) => !this.has(record));
     // A delayed record reaches its key only later.
     for (const record of records.filter(({ schedule }) => schedule === undefined)) {
-      this.#names.add(nameOf(record));
+      this.#names.add(nameOfKey(record));
     }
     this.#expectations += conditional.length;
     return isSeparate && this.#expectations <= keyLimits.entriesPerRequest;
   }
 }
 
-const nameOf = ({ key, topic }: TakenRecord): string =>
+export const nameOfKey = ({ key, topic }: TakenRecord): string =>
   key === null ? topic : `${topic} ${keyName((key as Uint8Array).subarray(0, keyLimits.keyBytes))}`;

@@ -206,6 +206,12 @@ export class PartitionWriter {
       throw new MillraceError(code, reasonOf(error), { retriable: true });
     }
     const failure = { error: located(error, placed), records };
+    if (code === "MESSAGE_TOO_LARGE") {
+      // The topic's limit may have changed since the batches were cut.
+      await this.#client.metadata.refresh([placed.topic.name], { signal });
+      const { maxMessageBytes } = await this.#client.metadata.topic(placed.topic.name, { signal });
+      return { ...failure, startsAgain: maxMessageBytes < placed.topic.maxMessageBytes };
+    }
     if (code === "CONCURRENT_TRANSACTIONS") {
       // The producer's last transaction waits for some other partition, so another id takes over.
       return { ...failure, isUnanswered: true, startsAgain: true };

@@ -2,6 +2,8 @@
 // transaction is open for milliseconds, and a callback that throws leaves nothing behind.
 
 import {
+  type AppendedRecord,
+  type AppendTarget,
   abortedError,
   abortSignal,
   type Duration,
@@ -10,12 +12,15 @@ import {
   optional,
   readOptions,
   rule,
+  type TransactionAppendOptions,
   withDefault,
 } from "@millrace/client-core";
 import {
   Closing,
+  demandGuarantees,
   duration,
   IdleTimer,
+  later,
   warnerOf,
   watchCallback,
 } from "@millrace/client-core/internal";
@@ -27,7 +32,6 @@ import { codecOf } from "../intake/compression-option.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { CommitQueue } from "./commit-queue.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
-import type { AppendedRecord, AppendTarget, Expectation } from "./key-appends.js";
 import type { Committed } from "./shared-commit.js";
 import type { StoreOptions } from "./store-options.js";
 import type {
@@ -67,6 +71,8 @@ export interface ReportingTransaction extends TransactionScope {
 
 /** The scope that `transaction()` passes. */
 export interface KeyedTransaction extends ReportingTransaction {
+  /** True if the keys had all its `appendId`s, so that nothing was stored; else absent. It is set before `transaction()` resolves. */
+  readonly duplicate?: boolean | undefined;
   /** The delayed records whose ids the broker could not check; else absent. It is set before `transaction()` resolves. */
   readonly unchecked?: readonly { readonly topic: string; readonly recordId: string }[] | undefined;
   /**
@@ -77,7 +83,7 @@ export interface KeyedTransaction extends ReportingTransaction {
   append<Value, Given extends Value>(
     key: AppendTarget<Value>,
     records: AppendedRecord<Given> | readonly AppendedRecord<Given>[],
-    options: Expectation,
+    options: TransactionAppendOptions,
   ): void;
 }
 
@@ -103,7 +109,7 @@ const CALLBACK = { name: "the callback of transaction()", consequence: "its reco
 const transactionOptions = {
   timeoutMs: withDefault(duration(integerFrom(1, 900_000)), 10_000),
   signal: optional(abortSignal),
-  compression: optional(rule<CompressionCodec>("a codec", () => true)),
+  compression: later(optional(rule<CompressionCodec>("a codec", () => true))),
 } satisfies OptionTable<TransactionOptions<Duration>>;
 
 const mayRepeat = (error: unknown): boolean =>
@@ -150,6 +156,7 @@ export class Transactions {
     if (typeof callback !== "function") {
       throw argumentError("transaction: expected a function that gets the transaction, and sends");
     }
+    demandGuarantees(options);
     const warn = warnerOf(this.#client.runtime.logger);
     const {
       compression: codec,
@@ -163,7 +170,7 @@ export class Transactions {
     const held = new HeldRecords(this.#client.runtime, this.#aroundSend);
     const duplicates: TransactionDuplicate[] = [];
     const { append, cancel, send } = held;
-    const scope: KeyedTransaction & { unchecked?: UncheckedRecord[] } = {
+    const scope: KeyedTransaction & { duplicate?: boolean; unchecked?: UncheckedRecord[] } = {
       send,
       append,
       cancel,
@@ -183,7 +190,7 @@ export class Transactions {
       await held.whenWrapped();
       if (held.records.length > 0) {
         const isIdleTimeout = options.timeoutMs === undefined;
-        await this.#commit(held, {
+        const outcome = await this.#commit(held, {
           signal,
           timeoutMs,
           isIdleTimeout,
@@ -191,6 +198,9 @@ export class Transactions {
           compression,
           compressToFit: false,
         });
+        if (outcome === "duplicate") {
+          scope.duplicate = true;
+        }
       }
       return result;
     } finally {

@@ -49,7 +49,8 @@ const ofRecord: ReadonlySet<string> = new Set([
   "VERSION_CONFLICT",
 ]);
 
-export const isCausedByRecord = ({ error }: Failure): boolean => ofRecord.has(error.code);
+export const isCausedByRecord = ({ error, startsAgain }: Failure): boolean =>
+  !startsAgain && ofRecord.has(error.code);
 
 const isConflict = ({ error }: Failure): boolean => error.code === "VERSION_CONFLICT";
 

@@ -1,5 +1,5 @@
 import { BaseRpcContext } from "@nestjs/microservices";
-import type { ConsumerRecord, RecordContext, RecordTransactionScope } from "millrace";
+import type { ConsumerRecord, KeyedRecordTransaction, RecordContext } from "millrace";
 
 /** A record in the form of NestJS' Kafka transport: text, or an object for JSON. */
 export interface ParsedMessage {
@@ -33,8 +33,8 @@ export class MillraceContext extends BaseRpcContext<[ConsumerRecord, ParsedMessa
   }
 
   /** Returns the record's transaction. Its `send` needs `run: { transactional: true }`. */
-  getTransaction(): RecordTransactionScope {
-    return this.#attempt as RecordTransactionScope;
+  getTransaction(): KeyedRecordTransaction {
+    return this.#attempt as KeyedRecordTransaction;
   }
 
   /** Returns the record, with its key, headers and offset. */

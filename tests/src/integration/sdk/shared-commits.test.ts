@@ -208,3 +208,12 @@ test("a commit whose outcome is unknown is not repeated", () =>
     expect(await codesOf([commit("a"), commit("b")])).toEqual([unknown, unknown]);
     expect(requests.filter((api) => api === "produce")).toHaveLength(1);
   }));
+
+test("a member that is rolled back after its shared commit gets a further attempt", () =>
+  inShop(async ({ clock, commit, stored, watched }) => {
+    const delaysMs = { produce: [2_000], commit: [11_000] };
+    watched.before = (api, body, signal) =>
+      clock.sleep(delaysMs[body.committed ? "commit" : api]?.pop() ?? 0, signal);
+    expect(await codesOf([commit("a"), commit("b")])).toEqual(["ok", "ok"]);
+    expect(await stored()).toEqual(["a", "b"]);
+  }));

@@ -11,7 +11,7 @@ import {
 } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
-import { BrokerWarnings, takeRecord } from "@millrace/client-producer/internal";
+import { BrokerWarnings, takeGuarded } from "@millrace/client-producer/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -101,9 +101,9 @@ export class KeyAppends {
     call: AppendCall,
   ): Promise<KeyAppended> {
     const cluster = this.#cluster;
-    const nowMs = cluster.runtime.clock.nowMs();
+    const write = { expect: call.expect, nowMs: cluster.runtime.clock.nowMs(), warn: this.#warn };
     const records = given.map((record, index) => {
-      const { headers, timestamp, value } = takeRecord(record, nowMs, this.#warn, index);
+      const { headers, timestamp, value } = takeGuarded(record, write, index);
       return { key: null, value, headers, timestamp };
     });
     const { key } = named;
@@ -255,7 +255,8 @@ function withOutcome(
     code === "MESSAGE_TOO_LARGE"
       ? "; all records of an append must fit into one batch of its topic"
       : "";
-  const message = `${reason}${advice} (${definite ? "nothing was stored" : "the append may or may not be stored"})`;
+  const subject = code === "VERSION_CONFLICT" ? "" : `${topic}: `;
+  const message = `${subject}${reason}${advice} (${definite ? "nothing was stored" : "the append may or may not be stored"})`;
   return new MillraceError(code, message, {
     cause: error.cause,
     retriable,

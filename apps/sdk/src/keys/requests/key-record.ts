@@ -9,7 +9,7 @@ import {
   type RecordHeader,
   RecordWalker,
 } from "@millrace/protocol";
-import { APPEND_ID_HEADER, versionOfRecord } from "@millrace/protocol/internal";
+import { isAppendHeader, versionOfRecord } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 
 export interface RecordSource {
@@ -27,7 +27,7 @@ export class KeyRecord extends ConsumerRecord {
   }
 
   override get headers(): readonly RecordHeader[] {
-    return super.headers.filter(({ key }) => key !== APPEND_ID_HEADER);
+    return super.headers.filter((header) => !isAppendHeader(header));
   }
 
   override toJSON(): object {

@@ -7,6 +7,7 @@ import {
   InputError,
   parseRecordLine,
 } from "@millrace/client-core/internal";
+import { IMPORTED } from "@millrace/client-producer/internal";
 import {
   REPLAY_TARGET_HEADER,
   replayGroupIn,
@@ -62,7 +63,8 @@ export async function* readRecordLines(
       const record = decode(line, bytes, topic);
       const partition = options.partition ?? (repartition ? undefined : record.partition);
       const headers = [...common, ...record.headers];
-      yield { line, record: { ...record, topic, partition, headers } };
+      const imported = { ...record, topic, partition, headers, [IMPORTED]: true };
+      yield { line, record: imported };
     }
   }
 }
