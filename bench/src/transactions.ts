@@ -3,6 +3,7 @@
 // The rate of concurrent transactions, against plain sends of the same records. Each caller awaits
 // one call after the other, with two keyed records of 200 bytes for a topic of 12 partitions on one
 // broker. All ways take turns. With --against, the SDK of another built checkout takes part.
+// A second comparison has transactions with one append each, of which none or 1 % meet a conflict.
 
 import { parseArgs } from "node:util";
 import { Millrace, type ProducerRecord } from "millrace";
@@ -48,7 +49,23 @@ const ways = new Map<string, Call>([
 ]);
 if (other !== undefined) {
   ways.set(`transactions of ${options.against}`, transactionsOf(other));
+  const otherProducer = other.producer();
+  ways.set(`plain sends of ${options.against}`, (records) => otherProducer.send(records));
 }
+
+await client
+  .admin()
+  .createTopic("accounts", { partitions: 12, config: { "key.index": "true", "retention.ms": -1 } });
+await client.key("accounts", "taken").append({ value }, { expect: "none" });
+let accounts = 0;
+
+async function openAccount(isTaken: boolean): Promise<void> {
+  const account = client.key("accounts", isTaken ? "taken" : `account-${accounts++}`);
+  await client
+    .transaction((tx) => tx.append(account, { value }, { expect: "none" }))
+    .catch((error: unknown) => (isTaken ? undefined : Promise.reject(error)));
+}
+
 for (const callers of options.callers.split(",").map(Number)) {
   const sides = [...ways].map(([name, call]) => ({
     name,
@@ -59,4 +76,17 @@ for (const callers of options.callers.split(",").map(Number)) {
       }),
   }));
   await printRatios(`calls a second, ${callers} at a time`, sides, Number(options.rounds));
+  const appends = [0, 1].map((percent) => ({
+    name: `${percent} % of conflicts`,
+    measure: () =>
+      callsPerSecond((number) => openAccount(number % 100 < percent), {
+        callers,
+        seconds: Number(options.seconds),
+      }),
+  }));
+  await printRatios(
+    `appends in transactions a second, ${callers} at a time`,
+    appends,
+    Number(options.rounds),
+  );
 }

@@ -2,12 +2,18 @@
 
 import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
+import { reusingEncoder } from "../../support/reused-buffer.js";
 
+const encode = reusingEncoder();
 const client = new Millrace({ bootstrap: process.argv[2] ?? "", logger: silentLogger });
 await client
   .consumer({ group: "billing", topics: "orders", from: "earliest" })
-  .run((order, tx) => tx.send({ topic: "invoices", key: order.key, value: order.text() }), {
-    transactional: true,
-    concurrency: 8,
-    orderBy: "key",
-  });
+  .run(
+    (order, tx) =>
+      tx.send({ topic: "invoices", key: order.key, value: encode(order.text() ?? "") }),
+    {
+      transactional: true,
+      concurrency: 8,
+      orderBy: "key",
+    },
+  );

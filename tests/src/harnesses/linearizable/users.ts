@@ -2,6 +2,7 @@
 
 import { randomInt, randomUUID } from "node:crypto";
 import { isDefinite, isMillraceError, type Millrace } from "millrace";
+import { reusingEncoder } from "../../support/reused-buffer.js";
 import { type Call, type Histories, microseconds } from "./history.js";
 
 export const TOPIC = "keys";
@@ -80,10 +81,16 @@ export class User {
       expect: side.value,
       value: booking(at === 0 ? -amount : amount, balanceOf(side)),
     }));
+    const encode = reusingEncoder();
+    const appendId = randomInt(2) === 0 ? randomUUID() : undefined;
     await this.#note(writes, () =>
       this.client.transaction((tx) => {
         for (const { key, value, version } of writes) {
-          tx.append(this.client.key(TOPIC, key), { value }, { expect: version });
+          tx.append(
+            this.client.key(TOPIC, key),
+            { value: encode(value) },
+            { expect: version, appendId },
+          );
         }
       }),
     );

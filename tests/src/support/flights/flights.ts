@@ -10,6 +10,7 @@ import {
   type WindowResult,
 } from "@millrace/streams";
 import { json, type ProducerRecord } from "millrace";
+import { reusingEncoder } from "../reused-buffer.js";
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
@@ -100,9 +101,11 @@ export function describeFlightsApp(app: Streams): Streams {
     .filter(({ value }) => value.origin !== END);
   const departures = flights.keyBy("by-origin", ({ value }) => value.origin);
   const arrivals = flights.keyBy("by-destination", ({ value }) => value.destination);
+  const encode = reusingEncoder();
   const report = (name: string, results: Stream<string, WindowResult<number>>): void =>
     results
       .map(({ key, value }) => [name, key, value.start, value.end, value.result].join())
+      .map(({ value }) => encode(JSON.stringify(value)))
       .to("results");
   const delays = departures.map(({ value }) => value.delay);
 

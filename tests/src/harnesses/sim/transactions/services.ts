@@ -5,6 +5,8 @@ import type { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { GroupResults } from "@millrace/client-producer/transactions";
 import type { SimNode, Simulation } from "@millrace/simulation";
+import { keyOn } from "millrace/internal";
+import { reusingEncoder } from "../../../support/reused-buffer.js";
 
 export const groupId = "billing";
 
@@ -14,6 +16,8 @@ export interface ServicesOptions {
   readonly Client: typeof ClusterClient;
   /** Each invoice comes with a record in "reminders" that has this delay. Default: none. */
   readonly reminderDelayMs?: number;
+  /** Some invoices are refused by the broker, and some are appends to a few keys of "bookings". */
+  readonly hasRefusals?: boolean;
 }
 
 interface Service {
@@ -26,6 +30,9 @@ const LEAVE_EVERY_MS = 4_000;
 /** Attempts that fail, and orders that always do. */
 const FAILING_SHARE = 0.05;
 const HOPELESS = /7$/;
+const REFUSED = /[05]3$/;
+const BOOKED = /[12]$/;
+const FAR_FUTURE_MS = 9e12;
 
 export class Services {
   /** What ended a member that should have gone on. */
@@ -73,9 +80,10 @@ export class Services {
   }
 
   #join(machine: SimNode): void {
-    const { bootstrap, Client, reminderDelayMs, simulation } = this.#options;
+    const { bootstrap, Client, hasRefusals, reminderDelayMs, simulation } = this.#options;
     const { random } = simulation;
     const client = new Client({ runtime: machine.runtime(), bootstrap });
+    const encode = reusingEncoder();
     const producer = new Producer({ client });
     const consumer = new Consumer({
       client,
@@ -94,7 +102,14 @@ export class Services {
       .run(
         async (order, tx) => {
           const value = order.text() ?? "";
-          tx.send({ topic: "invoices", key: order.key, value });
+          if (hasRefusals && BOOKED.test(value)) {
+            const book = keyOn(client, "bookings", `book ${random.below(2)}`);
+            const { version } = await book.latest();
+            tx.append(book, { value: encode(value) }, { expect: version });
+          } else {
+            const timestamp = hasRefusals && REFUSED.test(value) ? FAR_FUTURE_MS : undefined;
+            tx.send({ topic: "invoices", key: order.key, value: encode(value), timestamp });
+          }
           if (reminderDelayMs !== undefined) {
             tx.send({ topic: "reminders", value, delayMs: reminderDelayMs });
           }

@@ -10,7 +10,7 @@ import { type FaultOptions, type Simulation, swarmFaults } from "@millrace/simul
 import { ClusterHost } from "../cluster/cluster-host.js";
 import { describeSchedule, drawSchedule, type Fault } from "../cluster/faults.js";
 import type { Planted } from "../cluster/planted-bugs.js";
-import { Callers, TRANSFERS } from "./callers.js";
+import { ACCOUNTS, Callers, TRANSFERS } from "./callers.js";
 import { groupId, Services } from "./services.js";
 
 export const STORM_MS = 15_000;
@@ -29,7 +29,7 @@ const kinds = [
 /** Ids are used up after 32,766: a few transactions are enough here. */
 const FIRST_EPOCH = 32_762;
 
-const RESULTS = ["invoices", "orders-dead"] as const;
+const RESULTS = ["bookings", "invoices", "orders-dead"] as const;
 
 export interface Plan {
   readonly nodes: number;
@@ -106,8 +106,8 @@ export class World {
     while ((await admin.describeCluster()).brokers.length < nodes) {
       await simulation.sleep(50);
     }
-    const config = { "min.insync.replicas": Math.min(2, nodes) };
-    for (const name of ["orders", TRANSFERS, ...RESULTS]) {
+    const config = { "min.insync.replicas": Math.min(2, nodes), "key.index": "true" };
+    for (const name of ["orders", ACCOUNTS, TRANSFERS, ...RESULTS]) {
       await admin.createTopic(name, { partitions, replicationFactor: nodes, config });
     }
     this.#phase = "stormy";
@@ -116,6 +116,7 @@ export class World {
       simulation,
       bootstrap: host.urls,
       Client: this.#options.Client,
+      hasRefusals: true,
     });
     const callers = new Callers(simulation, new this.#options.Client(cluster));
     const calling = callers.run(STORM_MS);
@@ -142,7 +143,10 @@ export class World {
     while ((await admin.transactions.list()).length > 0) {
       await simulation.sleep(1_000);
     }
-    const transfers = await this.#valuesOf(TRANSFERS, admin, cluster);
+    const transfers = [
+      ...(await this.#valuesOf(TRANSFERS, admin, cluster)),
+      ...(await this.#valuesOf(ACCOUNTS, admin, cluster)),
+    ];
     await admin.close();
     return services.problem ?? differences(orders, results) ?? callers.problemWith(transfers);
   }
