@@ -39,7 +39,7 @@ export interface TransactionalRun {
 }
 
 function refusedOutput(
-  { partition, topic }: PartitionState,
+  { isLeaving, partition, topic }: PartitionState,
   offset: Offset,
   obstacle: Obstacle,
 ): MillraceError {
@@ -50,7 +50,8 @@ function refusedOutput(
     {
       cause,
       fatal: false,
-      retriable: false,
+      // The next owner meets the refusal again, so it must not end this run.
+      retriable: isLeaving,
       details: { ...cause.details, input: { topic, partition, offset }, definite: true },
     },
   );

@@ -429,9 +429,12 @@ export class Run implements LoopOwner {
     this.#context.onFailed(
       this.#failures.report({ record, attempts: ++task.attempts, error, fate }),
     );
+    // The commit is fenced, so the letter can also join the last one of a partition that is leaving.
+    const partitionState = { deadLetters: task.partitionState.deadLetters, isLeaving: false };
+    const failed = { ...task, partitionState };
     return this.#isBuriedElsewhere(task, topic)
       ? NO_RESULT
-      : ((await this.#deadLetters.bury(topic, task, error))?.sent as Result | undefined);
+      : ((await this.#deadLetters.bury(topic, failed, error))?.sent as Result | undefined);
   }
 
   /**

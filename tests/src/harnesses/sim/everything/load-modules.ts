@@ -7,9 +7,11 @@ import { schemaWith } from "./applications/schemas.js";
 
 export async function loadModules(): Promise<void> {
   await loadMirrors();
-  const body = JSON.stringify({ schema: schemaWith("any") });
-  await answerWithoutLog(
-    { operation: "register", subject: "any", parameters: new Map(), body, may: () => true },
-    new Simulation({ seed: 1 }).node("any").runtime(),
-  );
+  for (const source of [{ schema: schemaWith("any") }, { schema: "{}", schemaType: "JSON" }]) {
+    const body = JSON.stringify(source);
+    await answerWithoutLog(
+      { operation: "register", subject: "any", parameters: new Map(), body, may: () => true },
+      new Simulation({ seed: 1 }).node("any").runtime(),
+    );
+  }
 }

@@ -106,8 +106,9 @@ export class World {
     while ((await admin.describeCluster()).brokers.length < nodes) {
       await simulation.sleep(50);
     }
-    const config = { "min.insync.replicas": Math.min(2, nodes), "key.index": "true" };
     for (const name of ["orders", ACCOUNTS, TRANSFERS, ...RESULTS]) {
+      const hasKeys = name === ACCOUNTS || name === "bookings";
+      const config = { "min.insync.replicas": Math.min(2, nodes), "key.index": hasKeys };
       await admin.createTopic(name, { partitions, replicationFactor: nodes, config });
     }
     this.#phase = "stormy";

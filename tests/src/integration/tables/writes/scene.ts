@@ -7,6 +7,8 @@ import { loadModules } from "../../../harnesses/sim/everything/load-modules.js";
 import { World } from "../../backups/world.js";
 import type { Sdk } from "../table.js";
 
+await loadModules();
+
 export const OUT = "out";
 
 export interface Scene {
@@ -43,7 +45,6 @@ export async function inScene<T>(
     await using client = new sdk.Millrace(options);
     return await body({ sdk, client, options, warnings, settle: () => Promise.resolve() });
   }
-  await loadModules();
   let result: T | undefined;
   await World.run(
     async (world) => {
