@@ -32,12 +32,12 @@ const tables = positionals.length > 0 ? positionals : ["reads", "waits", "writes
 const scratch = mkdtempSync(join(tmpdir(), "millrace-behaviour-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
 
-/** @returns {string} a folder with the release's built SDK */
+/** @returns {string} a folder with the release's built SDK, and the packages that bring their own */
 function buildRelease() {
   const cwd = extract(planOf(flags.release).commit);
   for (const parameters of [
     ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit"],
-    ["run", "build", "--", "--filter=millrace"],
+    ["run", "build", "--", "--filter=@millrace/streams", "--filter=@millrace/nestjs"],
   ]) {
     execFileSync(...npmCommand(parameters), { cwd, encoding: "utf8" });
   }
