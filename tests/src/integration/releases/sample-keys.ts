@@ -28,6 +28,15 @@ export async function writeKeys(cluster: SampleCluster, client: Millrace): Promi
     tx.append(client.key(topic, "user-2/cash"), { value: "received" }, { expect: "none" });
   });
   await producer.send({ topic, key: "user-1/savings", value: "opened", recordId: "opening" });
+  // The batch loses its duplicate, and gets the attribute for that.
+  await producer.send(
+    ["opening", "first-rate"].map((recordId) => ({
+      topic,
+      key: "user-1/savings",
+      value: "opened",
+      recordId,
+    })),
+  );
   await producer.send({ topic, key: "filler", value: "x".repeat(BYTES_FOR_AN_INDEX_FILE) });
   await cluster.clientRuntime.clock.sleep(10_000);
   await producer.send({ topic, key: OWN_KEY, value: "plain" });
@@ -35,6 +44,10 @@ export async function writeKeys(cluster: SampleCluster, client: Millrace): Promi
   await admin.createTopic(INDEXED_LATER, { partitions: 3 });
   await producer.send({ topic: INDEXED_LATER, key: OWN_KEY, value: "before the index" });
   await admin.alterConfig({ topic: INDEXED_LATER }, { set: { "key.index": "true" } });
+  // The schedule stores why it has dropped the second one.
+  const reminder = { topic, key: "filler", value: "due", recordId: "reminder", delayMs: "1d" };
+  await producer.send(reminder);
+  await producer.send(reminder);
 }
 
 /** A broker builds a missing index again, so no fact would show that a sample has none. */

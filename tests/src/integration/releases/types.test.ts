@@ -12,7 +12,7 @@ import { type TypeChange, typeChanges } from "./type-changes.js";
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "millrace-types-")));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const { exceptions, mayGrow, superseded } = JSON.parse(
+const { exceptions, mayGrow } = JSON.parse(
   readFileSync(join(recordsFolder, "type-changes.json"), "utf8"),
 );
 const growing: string[] = Object.values(mayGrow).flat();
@@ -21,7 +21,6 @@ const textOf = ({ place, problem }: TypeChange) => `${place} ${problem}`;
 function isAccepted(change: TypeChange, release: string): boolean {
   const [type] = change.place.split(/\W/);
   return (
-    superseded[release]?.includes(type) ||
     (change.isGrowth && growing.includes(type)) ||
     exceptions.some(
       ({ changes, releases = [release] }) =>
