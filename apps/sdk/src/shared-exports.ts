@@ -122,7 +122,7 @@ export {
   type UserAdmin,
   type UserListing,
 } from "@millrace/client-admin";
-export type { ReaderCloseOptions } from "@millrace/client-consumer";
+export type { PollOptions, ReaderCloseOptions } from "@millrace/client-consumer";
 // Consumer
 export {
   type AssignedPartition,

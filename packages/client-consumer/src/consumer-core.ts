@@ -38,6 +38,7 @@ import { Readiness } from "./readiness.js";
 import { BatchReader } from "./reading/batch-reader.js";
 import { Delivery, signalOption } from "./reading/delivery.js";
 import type { LoopOptions } from "./reading/iterators.js";
+import { Poller } from "./reading/poller.js";
 import { TombstoneWatch } from "./reading/tombstone-watch.js";
 
 const loopOptions = {
@@ -72,6 +73,7 @@ export class ConsumerCore {
   /** Called when compaction may have removed tombstones before the consumer has read them. */
   onMissedTombstones: (() => void) | undefined;
   #hasSkippedReplay = false;
+  #poller: Poller | undefined;
   #hasStarted = false;
   #closing: Promise<void> | undefined;
 
@@ -161,6 +163,16 @@ export class ConsumerCore {
         }
       },
     };
+  }
+
+  get poller(): Poller {
+    this.#poller ??= new Poller({
+      delivery: this.delivery,
+      runtime: this.client.runtime,
+      maxBytes: this.config.maxPrefetchBytes,
+      isInListener: () => this.group?.isInListener === true,
+    });
+    return this.#poller;
   }
 
   async run(createRun: (context: RunContext) => Run): Promise<void> {

@@ -67,4 +67,5 @@ export { QueueRecord } from "./queue/queue-record.js";
 export type { QueueHandler } from "./queue/queue-run.js";
 export { readDeadLetters } from "./read-dead-letters.js";
 export type { IterationOptions } from "./reading/delivery.js";
+export type { PollOptions } from "./reading/poller.js";
 export { type RecordPlace, recordTimes } from "./record-times.js";

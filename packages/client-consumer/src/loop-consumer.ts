@@ -23,6 +23,7 @@ import {
 import type { PartitionState } from "./partitions/partition-state.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import { BatchIteration, RecordIteration } from "./reading/iterators.js";
+import type { PollOptions } from "./reading/poller.js";
 
 /** A consumer without `run`: it has the loops and the positions, and leaves a page's bundle smaller. */
 export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable {
@@ -67,6 +68,21 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
   /** Iterates over the batches as producers wrote them, which is cheaper for many records. */
   batches(options: ConsumerIterationOptions<Duration> = {}): AsyncIterableIterator<ConsumerBatch> {
     return new BatchIteration(this.#core.delivery, this.#core.readLoopOptions(options));
+  }
+
+  /**
+   * Resolves with up to `maxRecords` records as soon as there are any, or with none after `timeoutMs`.
+   * They count as processed at the next `poll` or at `commit()`, and never by a `close` or a rebalance.
+   * So after a failure, try the same list again or close the consumer.
+   * @throws MillraceError what ends a loop; `CLOSED` once a closed consumer has given an empty list
+   * @example
+   * ```ts
+   * const records = await consumer.poll({ timeoutMs: "1s", maxRecords: 100 });
+   * console.log(records.map((record) => record.text()));
+   * ```
+   */
+  poll(options: PollOptions<Duration> = {}): Promise<ConsumerRecord[]> {
+    return this.#core.poller.poll(options);
   }
 
   /**
@@ -159,8 +175,8 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
 
   /**
    * Commits the processed offsets, or these positions, and resolves when the broker has stored
-   * them. In a loop, the current record counts as processed from this call on. The consumer also
-   * commits in the background, unless `autoCommit` is false.
+   * them. A loop's current record, or the list of the last `poll`, counts as processed from this call
+   * on. The consumer also commits in the background, unless `autoCommit` is false.
    * @throws MillraceError `INVALID_ARGUMENT` without a group, or for a partition that is not read;
    *   `FENCED_MEMBER_EPOCH` when another member has a partition by now; what the last attempt threw
    */

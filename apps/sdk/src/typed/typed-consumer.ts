@@ -13,12 +13,14 @@ import type {
   KeyedRecordTransaction,
   PartitionLag,
   PartitionOffset,
+  PollOptions,
   ReaderCloseOptions,
   RecordContext,
   RunOptions,
   StartPosition,
   TransactionalRunOptions,
 } from "@millrace/client-consumer";
+import { LoopConsumer } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
 import {
   copyOptions,
@@ -151,6 +153,18 @@ export class TypedConsumer<Key, Value>
     for await (const batch of this.untyped.batches(options)) {
       yield await typedBatch(batch, (record) => readTyped(record, this.#how));
     }
+  }
+
+  /**
+   * Resolves with up to `maxRecords` decoded records as soon as there are any, or with none after
+   * `timeoutMs`. They count as processed at the next `poll` or at `commit()`.
+   * @throws MillraceError `INVALID_RECORD` (with `onInvalid: "fail"`) after the records before that
+   *   one, and what `Consumer.poll` throws
+   */
+  poll(options: PollOptions<Duration> = {}): Promise<TypedRecord<Key, Value>[]> {
+    return LoopConsumer.coreOf(this.untyped).poller.poll(options, (record) =>
+      readTyped(record, this.#how),
+    );
   }
 
   /**

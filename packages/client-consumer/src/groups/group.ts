@@ -147,6 +147,10 @@ export class Group implements PartitionSource {
     return isSettled && this.#taken.areAllIn(this.#options.states());
   }
 
+  get isInListener(): boolean {
+    return this.#news.isInListener;
+  }
+
   get memberId(): string {
     return this.#member.memberId;
   }

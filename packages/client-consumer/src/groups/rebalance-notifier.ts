@@ -8,6 +8,8 @@ import type { GroupConfig } from "../group-options.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 
 export class RebalanceNotifier {
+  /** Whether `onRevoked` or another listener runs. */
+  isInListener = false;
   readonly #config: GroupConfig;
   readonly #runtime: ClientRuntime;
   readonly #inContext: InContext;
@@ -38,9 +40,14 @@ export class RebalanceNotifier {
       }
       if (news.length > 0) {
         const partitions = news.map(({ partition, topic }) => ({ topic, partition }));
-        const result = this.#inContext(() => this.#config[name]?.(partitions));
         const consequence = `the member of group ${this.#config.id} takes and hands over no partition`;
-        await watchCallback(result, this.#runtime, { name, consequence });
+        this.isInListener = this.#config[name] !== undefined;
+        try {
+          const result = this.#inContext(() => this.#config[name]?.(partitions));
+          await watchCallback(result, this.#runtime, { name, consequence });
+        } finally {
+          this.isInListener = false;
+        }
       }
     });
     return turn.catch((error: unknown) => {

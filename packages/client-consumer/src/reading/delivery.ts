@@ -34,6 +34,10 @@ export interface LoopOwner {
   settle?(): void;
   /** It works through batches that it has opened. A failure of the consumer waits for that. */
   readonly hasBacklog?: boolean;
+  /** It takes what is buffered, and waits for no more. */
+  readonly hasEnough?: boolean;
+  /** It has no records and asks for none, so another owner or a `close` need not wait for it. */
+  readonly isIdle?: boolean;
 }
 
 /** The bound of a loop with `until`. */
@@ -108,10 +112,11 @@ export class Delivery {
     if (this.#owner === owner) {
       return;
     }
+    this.#endIfIdle();
     if (this.#owner !== undefined) {
       throw new MillraceError(
         "INVALID_ARGUMENT",
-        "the consumer is being iterated already; end that loop first",
+        "the consumer is being iterated already; end that loop first, or commit the records of its last poll",
         { fatal: false },
       );
     }
@@ -119,6 +124,10 @@ export class Delivery {
     this.work.beginReading(owner.kind);
     this.#bound = this.#isClosed ? undefined : createBound?.();
     this.#options.onDemand();
+  }
+
+  isOwner(owner: LoopOwner): boolean {
+    return this.#owner === owner;
   }
 
   /** Ends its wait, too. */
@@ -202,6 +211,7 @@ export class Delivery {
   close(lastCommit: Promise<void> | undefined): void {
     this.#lastCommit = lastCommit;
     this.#isClosed = true;
+    this.#endIfIdle();
     this.#liftBound();
     this.notify();
   }
@@ -235,6 +245,9 @@ export class Delivery {
           return undefined;
         }
         this.#options.onStarved();
+        if (owner.hasEnough === true) {
+          return undefined;
+        }
         await this.#news(signal);
         continue;
       }
@@ -246,6 +259,12 @@ export class Delivery {
       }
     }
     return undefined;
+  }
+
+  #endIfIdle(): void {
+    if (this.#owner?.isIdle === true) {
+      this.end(this.#owner);
+    }
   }
 
   #liftBound(): void {

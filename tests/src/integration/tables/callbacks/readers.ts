@@ -1,6 +1,6 @@
 // The rows of handlers and loops.
 
-import type { RecordContext, RunOptions } from "millrace";
+import type { Consumer, RecordContext, RunOptions } from "millrace";
 import type { Row } from "../table.js";
 import { rowOf } from "./columns.js";
 import {
@@ -58,6 +58,14 @@ const looping =
     };
     return { reader, ended: loop() };
   };
+
+/** The cells end within this timeout, so an empty list means that the consumer has closed. */
+async function* polled(consumer: Consumer): AsyncGenerator<unknown> {
+  const poll = () => consumer.poll({ timeoutMs: "1h" });
+  for (let records = await poll(); records.length > 0; records = await poll()) {
+    yield records;
+  }
+}
 const itself = <T>(reader: T): T => reader;
 
 const ofGroup = (covers: string[], open: Open<Runner>, options: RunOptions = {}): Row =>
@@ -89,6 +97,10 @@ export const readerRows: Record<string, Row> = {
       (on) => typed(on).consumer(member),
       (consumer) => consumer.batches(),
     ),
+  ),
+  "the code between two polls": ofLoop(
+    ["Consumer.poll", "TypedConsumer.poll"],
+    looping(({ client }) => client.consumer({ ...member, topics: "orders" }), polled),
   ),
   "a queue's loop": ofLoop(["QueueConsumer.records"], looping(queue, itself)),
   "a loop without a group": ofUncommitted(["Consumer.records"], looping(alone, itself)),

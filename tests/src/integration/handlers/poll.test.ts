@@ -1,0 +1,148 @@
+import { json, Millrace } from "millrace";
+import { expect, it } from "vitest";
+import { Shop } from "./shop.js";
+
+const alone = { topics: "orders", from: "earliest" };
+const group = { ...alone, group: "warehouse" };
+const long = { timeoutMs: "20s" };
+const clientOf = (shop) => new Millrace(shop.app().options);
+const poll = async (consumer, maxRecords) =>
+  (await consumer.poll({ ...long, maxRecords })).map((record) => record.json());
+const committed = async (shop) =>
+  (await shop.site.admin.listGroupOffsets("warehouse")).map(({ offset }) => offset);
+
+it("joins and splits batches, and is empty after its timeout", () =>
+  Shop.run({ records: 3 }, async (shop) => {
+    await shop.site.write("orders", ["3", "4"]);
+    const consumer = clientOf(shop).consumer(alone);
+    expect([await poll(consumer, 2), await poll(consumer, 2), await poll(consumer, 2)]).toEqual([
+      [0, 1],
+      [2, 3],
+      [4],
+    ]);
+    const sinceMs = shop.simulation.nowMs;
+    expect(await consumer.poll({ timeoutMs: 700 })).toEqual([]);
+    expect(shop.simulation.nowMs - sinceMs).toBeCloseTo(700, -1);
+    await shop.site.write("orders", ["5"]);
+    await shop.sleep(1_000);
+    expect(await consumer.poll({ timeoutMs: 0 })).toHaveLength(1);
+  }));
+
+it("commits a list at the next poll or commit, and not by time, close or onRevoked", () =>
+  Shop.run({ records: 6 }, async (shop) => {
+    const consumer = clientOf(shop).consumer({ ...group, onRevoked: () => consumer.commit() });
+    const offsets = [];
+    const next = () => poll(consumer, 2);
+    for (const step of [next, next, () => consumer.commit(), next, () => consumer.close()]) {
+      await step();
+      await shop.sleep(3_000);
+      offsets.push(...(await committed(shop)));
+    }
+    expect(offsets).toEqual([0, 2, 4, 4, 4]);
+  }));
+
+it("commits no transaction's marker before the records that precede it", () =>
+  Shop.run({ records: 1 }, async (shop) => {
+    const client = clientOf(shop);
+    for (const value of ["1", "2"]) {
+      await client.transaction((tx) => tx.send({ topic: "orders", value }));
+    }
+    const consumer = client.consumer(group);
+    expect(await poll(consumer)).toEqual([0, 1, 2]);
+    expect(consumer.processedPosition("orders", 0)).toBe(0);
+    await consumer.commit();
+    expect(await committed(shop)).toEqual([5]);
+  }));
+
+it("follows seek and pause, and takes turns with a loop", () =>
+  Shop.run({ records: 6 }, async (shop) => {
+    const consumer = clientOf(shop).consumer(group);
+    await poll(consumer, 3);
+    consumer.seek("orders", 0, 1);
+    expect(await poll(consumer, 1)).toEqual([1]);
+    await expect(consumer.records().next()).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+    await consumer.commit();
+    for await (const record of consumer) {
+      expect(record.json()).toBe(2);
+      break;
+    }
+    expect(await poll(consumer, 1)).toEqual([3]);
+    consumer.pause();
+    expect(await poll(consumer)).toEqual([]);
+    consumer.resume();
+    expect(await poll(consumer)).toEqual([4, 5]);
+  }));
+
+it("refuses bad options, a second call at once, and calls after its end", () =>
+  Shop.run({ records: 1 }, async (shop) => {
+    const consumer = clientOf(shop).consumer({ topics: "invoices" });
+    for (const options of [{ maxRecords: 0 }, { timeoutMs: -1 }, { timeoutMs: "soon" }]) {
+      await expect(consumer.poll(options)).rejects.toMatchObject({ code: "INVALID_CONFIG_VALUE" });
+    }
+    const waiting = consumer.poll(long);
+    await expect(consumer.poll()).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+    await consumer.close();
+    expect(await waiting).toEqual([]);
+    await expect(consumer.poll()).rejects.toMatchObject({ code: "CLOSED" });
+  }));
+
+it.each([
+  ["fail", [[0, 1], "INVALID_RECORD", "INVALID_RECORD"], 2],
+  ["skip", [[0, 1, 3], [], []], 4],
+])("follows onInvalid: %s", (onInvalid, expected, offset) =>
+  Shop.run({ records: 2 }, async (shop) => {
+    await shop.site.write("orders", ["{", "3"]);
+    const client = clientOf(shop);
+    const consumer = client.consumer({
+      ...group,
+      topics: client.topic("orders", { value: json() }),
+      onInvalid,
+    });
+    const next = () =>
+      consumer.poll(long).then(
+        (records) => records.map(({ value }) => value),
+        ({ code }) => code,
+      );
+    expect([await next(), await next(), await next()]).toEqual(expected);
+    await consumer.close();
+    expect(await committed(shop)).toEqual([offset]);
+  }),
+);
+
+it.each([
+  ["SIGTERM", ({ client }) => client.close(), { mayRepeat: false }],
+  ["a kill", ({ app }) => app.process.machine.crash(), { mayRepeat: true }],
+  ["a failing insert", (service) => Object.assign(service, { isDown: true }), { mayRepeat: false }],
+])("inserts every record through rebalances and %s", (_, stop, { mayRepeat }) =>
+  Shop.run({ records: 1_000, partitions: 4 }, async (shop) => {
+    const rows = [];
+    const insertAll = async (service) => {
+      await using consumer = service.client.consumer(group);
+      while (!service.client.isClosed) {
+        const numbers = await poll(consumer, 30);
+        await service.app.process.sleep(1_500);
+        if (service.isDown) {
+          return;
+        }
+        rows.push(...numbers);
+        await consumer.commit();
+      }
+    };
+    const start = () => {
+      const app = shop.app();
+      const service = { app, client: new Millrace(app.options) };
+      void insertAll(service);
+      return service;
+    };
+    for (let round = 0, service = start(); round < 5; round++) {
+      const next = start();
+      await shop.sleep(4_100);
+      await stop(service);
+      service = next;
+    }
+    expect(rows.length).toBeLessThan(1_000);
+    await shop.until(async () => (await committed(shop)).every((offset) => offset === 250));
+    expect(new Set(rows).size).toBe(1_000);
+    expect(rows.length).toBeLessThanOrEqual(mayRepeat ? 1_150 : 1_000);
+  }),
+);
