@@ -3,7 +3,8 @@
 // Runs seeds of a suite and prints what they saw. A failure prints its seed and the command that replays it.
 
 import { commandLine, commandOptions, refuse } from "../../support/command/options.js";
-import { forEachSeed, type RunSeed } from "./seed-runners.js";
+import { Search } from "./search.js";
+import { inThisThread, onThreads, type RunSeed } from "./seed-runners.js";
 import type { SeedResult, Suite } from "./suite.js";
 import { suites } from "./suites.js";
 import { printFaults, Tally } from "./tally.js";
@@ -14,7 +15,12 @@ const LINE_EVERY_MS = 5_000;
 
 const about = "The real code in simulated time: rare orders of events, drawn from seeds.";
 const values = commandOptions("sim", about, {
-  suite: { kind: "text", of: suites.map(({ name }) => name), default: "broker", help: "one of" },
+  suite: {
+    kind: "list",
+    of: suites.map(({ name }) => name),
+    help: "by default broker, and with --minutes all of",
+  },
+  minutes: { kind: "amount", help: "searches for this long, with seeds that it draws" },
   seeds: { kind: "count", default: 100, help: "how many runs, each with the next seed" },
   from: { kind: "whole", default: 1, help: "the first of these seeds" },
   seed: { kind: "whole", help: "only this one" },
@@ -42,21 +48,28 @@ function say(text: string): void {
 async function runSeeds(suite: Suite, first: number, count: number): Promise<number> {
   const tally = new Tally(suite);
   let lastLineAt = performance.now();
-  const jobs = Math.min(count, values.jobs);
-  await forEachSeed({ suite, first, count, jobs }, async (seed, run) => {
-    const result = await run(seed);
+  const play = async (run: RunSeed, seed: number): Promise<void> => {
+    const result = await run(suite, seed);
     tally.add(result);
     if (result.problem !== undefined) {
       printFailure(suite, result);
     }
     if (seed % DOUBLED_ONE_IN === 1) {
-      await runAgain(run, result, tally);
+      compareRuns(result, await run(suite, seed), tally);
     }
     if (performance.now() - lastLineAt > LINE_EVERY_MS) {
       lastLineAt = performance.now();
       say(tally.line(count));
     }
-  });
+  };
+  let next = first;
+  const work = async (run: RunSeed): Promise<void> => {
+    while (next < first + count) {
+      await play(run, next++);
+    }
+  };
+  const jobs = Math.min(count, values.jobs);
+  await (jobs === 1 ? work(inThisThread) : onThreads(jobs, work));
   if (values.json) {
     console.log(JSON.stringify(tally.summary()));
   } else {
@@ -70,8 +83,23 @@ async function runSeeds(suite: Suite, first: number, count: number): Promise<num
   return tally.failed.length + tally.neverSeen.length === 0 ? 0 : 1;
 }
 
-async function runAgain(run: RunSeed, first: SeedResult, tally: Tally): Promise<void> {
-  const again = await run(first.seed);
+async function runSearch(chosen: readonly Suite[], minutes: number): Promise<number> {
+  if (values.planted || values.seed !== undefined || values.bug !== undefined) {
+    refuse("--minutes draws its own seeds, so it does not go with --seed, --bug or --planted");
+  }
+  const search = new Search(chosen, minutes);
+  await onThreads(values.jobs, (run) => search.work(run, printFailure));
+  const { faults, totals } = search;
+  if (values.json) {
+    console.log(JSON.stringify({ suites: totals, faults: Object.fromEntries(faults) }));
+  }
+  for (const { failures, seeds, suite } of totals) {
+    say(`${suite}: ${seeds} seeds, ${failures} failed`);
+  }
+  return totals.some(({ failures }) => failures > 0) ? 1 : 0;
+}
+
+function compareRuns(first: SeedResult, again: SeedResult, tally: Tally): void {
   if (again.traceHash !== first.traceHash) {
     say(`seed ${first.seed} is not deterministic: ${first.traceHash}, then ${again.traceHash}`);
     tally.failed.push(again);
@@ -150,6 +178,13 @@ async function main(suite: Suite): Promise<number> {
   return await runSeeds(suite, values.from, values.seeds);
 }
 
-for (const suite of suites.filter(({ name }) => name === values.suite)) {
-  process.exitCode = await main(suite);
+const named = (names: readonly string[]): Suite[] =>
+  suites.filter(({ name }) => names.includes(name));
+
+if (values.minutes === undefined) {
+  for (const suite of named(values.suite ?? ["broker"])) {
+    process.exitCode = (await main(suite)) || process.exitCode;
+  }
+} else {
+  process.exitCode = await runSearch(values.suite ? named(values.suite) : suites, values.minutes);
 }

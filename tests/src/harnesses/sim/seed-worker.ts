@@ -1,11 +1,9 @@
-// A worker thread that runs seeds of one suite, one at a time, for seed-runners.ts.
+// A worker thread that runs seeds, one at a time, for seed-runners.ts.
 
-import { parentPort, workerData } from "node:worker_threads";
+import { parentPort } from "node:worker_threads";
 import { suites } from "./suites.js";
 
-const { suiteName } = workerData as { readonly suiteName: string };
-const suite = suites.find(({ name }) => name === suiteName);
-
-parentPort?.on("message", (seed: number) => {
+parentPort?.on("message", ({ name, seed }: { readonly name: string; readonly seed: number }) => {
+  const suite = suites.find((each) => each.name === name);
   void suite?.run({ seed }).then((result) => parentPort?.postMessage(result));
 });
