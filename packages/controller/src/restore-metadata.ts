@@ -3,6 +3,7 @@
 import { MillraceError, type NodeId, RecordBatchBuilder, type TopicId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import { type Compute, type Random, randomUuid, type ServerRuntime } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
 import { isRestoreRecord } from "./backups/restore-entries.js";
@@ -36,7 +37,7 @@ export const REPLICATION_KEYS: readonly string[] = [
   "default.replication.factor",
   "min.insync.replicas",
 ];
-const BATCH_BYTES = 1024 * 1024;
+const BATCH_BYTES = new Budget("metadata.restore.bytes", 1024 * 1024);
 
 /**
  * Tokens stay out of a backup, because a restore must not revive a revoked one. So does a topic that
@@ -119,7 +120,7 @@ function inBatches(records: Iterable<MetadataRecord>, timestamp: number, compute
   let builder = new RecordBatchBuilder();
   let sizeBytes = 0;
   for (const record of records) {
-    if (sizeBytes >= BATCH_BYTES) {
+    if (sizeBytes >= BATCH_BYTES.limit) {
       batches.push(builder.build({ compute }));
       builder = new RecordBatchBuilder();
       sizeBytes = 0;

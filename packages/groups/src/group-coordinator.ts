@@ -311,8 +311,8 @@ export class GroupCoordinator {
     partitions,
     ...group
   }: Omit<CommandOf<"deleteOffsets">, "kind">): Promise<boolean> {
-    for (let from = 0; from < partitions.length; from += STEP_RECORDS_MAX) {
-      const some = partitions.slice(from, from + STEP_RECORDS_MAX);
+    for (let from = 0; from < partitions.length; from += STEP_RECORDS_MAX.limit) {
+      const some = partitions.slice(from, from + STEP_RECORDS_MAX.limit);
       if (!(await this.#submit({ kind: "deleteOffsets", ...group, partitions: some }))) {
         return false;
       }

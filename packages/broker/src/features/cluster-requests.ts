@@ -14,6 +14,7 @@ import {
   type TopicId,
 } from "@millrace/protocol";
 import { type QueuePage, queueStateSteps } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { Needs } from "../broker-services.js";
 import { enableQueuesAndStreams } from "../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../partitions/in-parallel.js";
@@ -21,7 +22,7 @@ import type { Isolation } from "../partitions/partition.js";
 import { fetchRequest } from "../util/fetch-request.js";
 
 const TIMEOUT_MS = 5_000;
-const READ_BYTES = 1024 * 1024;
+const READ_BYTES = new Budget("cluster.read.bytes", 1024 * 1024);
 
 export type ClusterBroker = Needs<"controller" | "groups" | "nodeId" | "nodes" | "runtime">;
 
@@ -89,7 +90,7 @@ export class ClusterRequests {
     const leader = partitions[partition]?.leader ?? -1;
     const fetchOffset = Math.max(offset, await this.startOffset(topic, partition));
     const request = fetchRequest(
-      { maxWaitMs: 0, minBytes: 0, maxBytes: READ_BYTES, isolationLevel },
+      { maxWaitMs: 0, minBytes: 0, maxBytes: READ_BYTES.limit, isolationLevel },
       [{ topicId, partition, fetchOffset }],
     );
     const { body, records } = await this.request(leader, "fetch", request);

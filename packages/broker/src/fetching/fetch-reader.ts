@@ -3,6 +3,7 @@
 // read is the fetch handler's.
 
 import { errorCode, type MillraceError, type WireErrorName, wireErrors } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import type { EpochEnd, LogSlice } from "@millrace/storage";
 import type { Needs } from "../broker-services.js";
 import type { Isolation, Partition } from "../partitions/partition.js";
@@ -90,9 +91,9 @@ export interface ReadPass<Slice extends LogSlice = LogSlice> {
 export const NO_RECORDS = -1;
 
 /** After this many partitions others may have their turn. */
-const STEP_PARTITIONS = 256;
+const STEP_PARTITIONS = new Budget("fetch.step.partitions", 256);
 /** Disk reads of one fetch that overlap. The pool's other threads stay free for syncs. */
-const READS_AT_ONCE = 4;
+const READS_AT_ONCE = new Budget("fetch.reads", 4);
 
 /**
  * Reads the partitions in order while bytes are left; the first batch of all comes however
@@ -164,7 +165,7 @@ export class FetchReader<Slice extends LogSlice> {
   }
 
   #afterStep(index: number): Promise<void> | undefined {
-    return (index + 1) % STEP_PARTITIONS === 0 ? this.#nextStep() : undefined;
+    return (index + 1) % STEP_PARTITIONS.limit === 0 ? this.#nextStep() : undefined;
   }
 
   #end(): ReadPass<Slice> {
@@ -238,7 +239,7 @@ export class FetchReader<Slice extends LogSlice> {
 
   #whenRoomFor(bytes: number): Promise<void> | undefined {
     const roomBytes = Math.min(this.#bytesLeft, this.#responses.roomBytes);
-    const hasRoom = this.#reading.size < READS_AT_ONCE && roomBytes >= bytes;
+    const hasRoom = this.#reading.size < READS_AT_ONCE.limit && roomBytes >= bytes;
     return hasRoom || this.#reading.size === 0
       ? undefined
       : Promise.race(this.#reading).then(() => this.#whenRoomFor(bytes));

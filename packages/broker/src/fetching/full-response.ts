@@ -1,7 +1,9 @@
 // Ends a response early, for consumers and followers alike: when little room is left, trying every
 // further partition for a batch that fits would cost a disk read for each.
 
-const MISFITS_MAX = 4;
+import { Budget } from "@millrace/runtime/internal";
+
+const MISFITS_MAX = new Budget("fetch.misfits", 4);
 /** With more room than this share, small batches of later partitions still get their chance. */
 const LITTLE_ROOM = 1 / 8;
 
@@ -16,7 +18,7 @@ export class Misfits {
 
   /** Whether the response counts as full. */
   get areTooMany(): boolean {
-    return this.#count >= MISFITS_MAX;
+    return this.#count >= MISFITS_MAX.limit;
   }
 
   /** Notes a read that found no batch. Its bound was the smaller of the two. */

@@ -4,6 +4,7 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { Partition } from "../partitions/partition.js";
 import { setNewest } from "../util/set-newest.js";
 
@@ -13,7 +14,7 @@ export const CROWD = 32;
 const RECENT_MS = 60_000;
 /** The readers that are owed a push without records are looked for this often. */
 const TICK_MS = 250;
-const READERS_PER_TURN = 256;
+const READERS_PER_TURN = new Budget("push.turn.readers", 256);
 const REST_MS_MAX = 100;
 
 /** The state that the readers of one round share. Its identity is the key of their common reads. */
@@ -164,7 +165,7 @@ export class Pushes {
     for (const readers of due) {
       for (const reader of [...readers]) {
         reader.serve(round);
-        if (++count % READERS_PER_TURN === 0) {
+        if (++count % READERS_PER_TURN.limit === 0) {
           await this.#nextTurn();
         }
       }

@@ -21,6 +21,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { SnapshotId } from "@millrace/storage";
 import { fetchRequest } from "../util/fetch-request.js";
 import { decodePlain } from "./command-codec.js";
@@ -28,7 +29,7 @@ import type { FoundController, FoundLog } from "./find-controller.js";
 import type { NodeRequests } from "./node-requests.js";
 import { raftBody } from "./raft-codec.js";
 
-const FETCH_BYTES_MAX = 1024 * 1024;
+const FETCH_BYTES_MAX = new Budget("metadata.fetch.bytes", 1024 * 1024);
 /** The other node answers at the latest after this time; see `ControllerLink.fetchMetadata`. */
 const FETCH_WAIT_MS = 10_000;
 const FETCH_TIMEOUT_MS = 15_000;
@@ -115,7 +116,7 @@ class RemoteNode implements Omit<ControllerLink, "controllerId" | "receive"> {
   async fetchMetadata(fromOffset: Offset, signal: AbortSignalLike): Promise<MetadataBatches> {
     const { nodeId: replicaId } = this.#options;
     const request = fetchRequest(
-      { replicaId, maxWaitMs: FETCH_WAIT_MS, maxBytes: FETCH_BYTES_MAX, isolationLevel: 0 },
+      { replicaId, maxWaitMs: FETCH_WAIT_MS, maxBytes: FETCH_BYTES_MAX.limit, isolationLevel: 0 },
       [{ topicId: METADATA_TOPIC_ID, partition: 0, fetchOffset: fromOffset }],
     );
     const { body, records } = await this.#options.requests.request(this.#nodeId, "fetch", request, {

@@ -2,9 +2,10 @@
 // markers or aborted records, so the batch headers of such a log are read, each of them once.
 
 import { batchHeaders } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import type { Partition } from "./partition.js";
 
-const READ_BYTES = 256 * 1024;
+const READ_BYTES = new Budget("count.read.bytes", 256 * 1024);
 /** A log with more uncounted bytes is not worth the reading. */
 const UNCOUNTED_BYTES_MAX = 256 * 2 ** 20;
 /** A span is counted again when the log's start moves into it. */
@@ -92,7 +93,12 @@ class Counter {
   async #read(offset: number, endOffset: number): Promise<Span> {
     const { log } = this.#partition;
     const { aborted } = log.producers.transactions;
-    const slice = await log.read({ offset, endOffset, maxBytes: READ_BYTES, minOneBatch: true });
+    const slice = await log.read({
+      offset,
+      endOffset,
+      maxBytes: READ_BYTES.limit,
+      minOneBatch: true,
+    });
     let records = 0;
     for (const chunk of slice.chunks) {
       for (const { header } of batchHeaders(chunk)) {

@@ -29,14 +29,14 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
-import { assertInvariant, type Work, YoungSet } from "@millrace/runtime/internal";
+import { assertInvariant, Budget, type Work, YoungSet } from "@millrace/runtime/internal";
 import type { NodeChannelName, NodeRequests } from "../nodes/node-requests.js";
 import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 import { FlushWait } from "./flush-wait.js";
 import type { Next, ReplicaFollower } from "./replica-follower.js";
 
 const MAX_WAIT_MS = 500;
-const FETCH_BYTES_MAX = 10 * 1024 * 1024;
+const FETCH_BYTES_MAX = new Budget("replica.response.bytes", 10 * 1024 * 1024);
 /** After a larger response the next one is fetched while the disk works. */
 const SMALL_BYTES_MAX = 256 * 1024;
 /** A request times out this long after the time that the leader may hold it. */
@@ -285,7 +285,7 @@ export class ReplicaFetcher {
       replicaId,
       maxWaitMs: MAX_WAIT_MS,
       minBytes: 1,
-      maxBytes: FETCH_BYTES_MAX,
+      maxBytes: FETCH_BYTES_MAX.limit,
       isolationLevel: 0,
       sessionId: this.#sessionEpoch === 0 ? 0 : 1,
       sessionEpoch: this.#sessionEpoch,

@@ -13,13 +13,14 @@ import {
   type ResponseOf,
   readBatchHeader,
 } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import type { ProducerEntries } from "@millrace/storage/internal";
 import { followerStep } from "./follower-step.js";
 import type { MoveGate } from "./move-gate.js";
 
 /** The maximum bytes of one partition in one response. */
-const FETCH_BYTES_MAX = 1024 * 1024;
+const FETCH_BYTES_MAX = new Budget("replica.partition.bytes", 1024 * 1024);
 
 export interface ReplicaFollowerOptions {
   readonly log: Log;
@@ -120,7 +121,7 @@ export class ReplicaFollower {
       topicId,
       partition,
       fetchOffset: logEndOffset,
-      maxBytes: FETCH_BYTES_MAX,
+      maxBytes: FETCH_BYTES_MAX.limit,
       currentLeaderEpoch: this.leaderEpoch,
       lastFetchedEpoch: latestEpoch,
       flushedOffset,
@@ -209,7 +210,7 @@ export class ReplicaFollower {
     }
     // A short response alone proves nothing, because the next batch may not have fitted.
     this.isKeepingUp ||=
-      records.length < FETCH_BYTES_MAX / 2 && log.logEndOffset >= answer.highWatermark;
+      records.length < FETCH_BYTES_MAX.limit / 2 && log.logEndOffset >= answer.highWatermark;
     return "ask";
   }
 

@@ -5,10 +5,11 @@
 // allocate no promise, and take effect before the next request of their connection.
 
 import type { Sliced } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { Caller, Steps } from "./caller.js";
 
 /** The list entries between two looks at the clock. */
-const SLICE_ENTRIES = 200;
+const SLICE_ENTRIES = new Budget("request.slice.entries", 200);
 /** A response with a longer list is encoded in slices. */
 const LONG_LIST_ENTRIES = 1_000;
 
@@ -63,7 +64,7 @@ export function mapSliced<Entry, Result>(
   caller: Pick<Caller, "steps">,
   convert: (entry: Entry) => Result,
 ): Result[] | Promise<Result[]> {
-  return entries.length <= SLICE_ENTRIES
+  return entries.length <= SLICE_ENTRIES.limit
     ? entries.map((entry) => convert(entry))
     : runSliced(convertEach(entries, convert), caller.steps());
 }
@@ -74,7 +75,7 @@ function* convertEach<Entry, Result>(
 ): Sliced<Result[]> {
   const results: Result[] = [];
   for (const entry of entries) {
-    if (results.push(convert(entry)) % SLICE_ENTRIES === 0) {
+    if (results.push(convert(entry)) % SLICE_ENTRIES.limit === 0) {
       yield;
     }
   }

@@ -4,13 +4,15 @@
 // full one showed: a reader that is fast gets much; one behind a slow line, or busy with what it
 // has, little. Pure.
 
+import { Budget } from "@millrace/runtime/internal";
+
 /** A response may always have this size. */
 const LEAST_BYTES = 1024 * 1024;
 /**
  * Beyond it V8 no longer finds the memory of what was read while that is young, which costs more
  * than is won.
  */
-const MOST_BYTES = 2 * 1024 * 1024;
+const MOST_BYTES = new Budget("consumer.response.bytes", 2 * 1024 * 1024);
 /** A response may be as large as what arrives in this time. */
 const MOMENT_MS = 100;
 /** From one response to the next. */
@@ -23,8 +25,8 @@ export class AnswerSize {
 
   /** `maxBytes`: of any answer. */
   constructor(maxBytes: number) {
-    this.#leastBytes = Math.min(LEAST_BYTES, maxBytes);
-    this.#mostBytes = Math.min(MOST_BYTES, maxBytes);
+    this.#mostBytes = Math.min(MOST_BYTES.limit, maxBytes);
+    this.#leastBytes = Math.min(LEAST_BYTES, this.#mostBytes);
     this.#bytes = this.#leastBytes;
   }
 

@@ -12,6 +12,7 @@ import {
 } from "@millrace/protocol";
 import type { LogEnd, LogState, SnapshotEnd, Voter } from "@millrace/raft";
 import type { ServerRuntime } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { AppendOutcome, Log, LogManager } from "@millrace/storage";
 import { imageDifference } from "../image/image-difference.js";
 import type { MetadataImage } from "../image/metadata-image.js";
@@ -28,7 +29,7 @@ import { VoteFile } from "./vote-file.js";
 /** Other work of the node waits at most this long while entries are applied. */
 const SLICE_MS = 5;
 /** The number of snapshot records applied per turn of the event loop. */
-const RECORDS_PER_TURN = 1000;
+const RECORDS_PER_TURN = new Budget("metadata.turn.records", 1000);
 
 export type StoreRuntime = Pick<ServerRuntime, "clock" | "compute" | "logger" | "fileSystem">;
 
@@ -346,7 +347,7 @@ export class MetadataStore {
     let slice: MetadataRecord[] = [];
     for (const record of imageDifference(view.image, loaded.image)) {
       slice.push(record);
-      if (slice.length === RECORDS_PER_TURN) {
+      if (slice.length === RECORDS_PER_TURN.limit) {
         snapshots.topicsRemoved(view.followRecords(slice, view.endOffset));
         slice = [];
         await this.#nextTurn();

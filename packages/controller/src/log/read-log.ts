@@ -1,9 +1,10 @@
 // Reading a log from one offset to its end.
 
 import { MillraceError, type Offset } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 
-const READ_BYTES = 1024 * 1024;
+const READ_BYTES = new Budget("metadata.read.bytes", 1024 * 1024);
 
 /**
  * Whole batches, back to back, from `fromOffset` to where the log ends now.
@@ -16,7 +17,12 @@ export async function* readAll(
   const endOffset = log.logEndOffset;
   let offset = Math.max(fromOffset, log.logStartOffset);
   while (offset < endOffset) {
-    const slice = await log.read({ offset, maxBytes: READ_BYTES, endOffset, minOneBatch: true });
+    const slice = await log.read({
+      offset,
+      maxBytes: READ_BYTES.limit,
+      endOffset,
+      minOneBatch: true,
+    });
     if (slice.nextOffset <= offset) {
       throw new MillraceError(
         "CORRUPT_MESSAGE",

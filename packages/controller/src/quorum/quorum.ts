@@ -42,7 +42,7 @@ import {
   type ServerRuntime,
   type Timer,
 } from "@millrace/runtime";
-import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
+import { Budget, RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { OtherNodes, QuorumMessage } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";
@@ -60,7 +60,7 @@ const HEARTBEAT_MS = 200;
 /** A voter that has been silent for this long is not counted on. */
 export const VOTER_SILENCE_MS = 1_000;
 /** The most bytes in one message, unless one batch is larger. A receiver applies it in one turn. */
-const APPEND_BYTES_MAX = 256 * 1024;
+const APPEND_BYTES_MAX = new Budget("raft.append.bytes", 256 * 1024);
 /** A timer that is this late shows that the process stalled. */
 const LATE_MS = 50;
 const noBytes: Uint8Array = new Uint8Array(0);
@@ -416,7 +416,7 @@ export class Quorum {
     }
     const { fromOffset: offset, toOffset: endOffset, term } = message;
     const read = async (): Promise<void> => {
-      const options = { offset, endOffset, maxBytes: APPEND_BYTES_MAX, minOneBatch: true };
+      const options = { offset, endOffset, maxBytes: APPEND_BYTES_MAX.limit, minOneBatch: true };
       const { chunks, release } = await store.log.read(options);
       const batches = joined(chunks);
       release?.();

@@ -4,6 +4,7 @@
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { SnapshotId } from "@millrace/storage";
 import type {
   ControllerLink,
@@ -14,7 +15,7 @@ import type {
 import type { CommandName } from "../commands/index.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 
-const FETCH_BYTES_MAX = 1024 * 1024;
+const FETCH_BYTES_MAX = new Budget("metadata.response.bytes", 1024 * 1024);
 /** A node without a response for longer than this has lost the controller. */
 const FETCH_WAIT_MS = 10_000;
 
@@ -58,7 +59,7 @@ export class MetadataSource implements ControllerLink {
     const committedOffset = view.endOffset;
     const { chunks, release } = await log.read({
       offset: fromOffset,
-      maxBytes: FETCH_BYTES_MAX,
+      maxBytes: FETCH_BYTES_MAX.limit,
       endOffset: committedOffset,
       minOneBatch: true,
     });
@@ -71,7 +72,10 @@ export class MetadataSource implements ControllerLink {
     id: SnapshotId,
     position: number,
   ): Promise<{ readonly bytes: Uint8Array; readonly sizeBytes: number }> {
-    return this.#options.store.snapshots.readPart(id, { position, maxBytes: FETCH_BYTES_MAX });
+    return this.#options.store.snapshots.readPart(id, {
+      position,
+      maxBytes: FETCH_BYTES_MAX.limit,
+    });
   }
 
   submit(name: CommandName, request: unknown): Promise<ForwardedAnswer> {

@@ -2,7 +2,7 @@
 
 import type { Coordinator } from "@millrace/coordinator";
 import type { Clock, Logger } from "@millrace/runtime";
-import { retry } from "@millrace/runtime/internal";
+import { Budget, retry } from "@millrace/runtime/internal";
 import type { Assignment, Assignor } from "../assignors/assignor.js";
 import { assignors } from "../assignors/index.js";
 import type { AnswerOf, GroupAnswer, GroupCommand } from "../command.js";
@@ -14,7 +14,7 @@ import type { GroupTopic } from "./topics.js";
 /** Whatever else the process does waits this long at most. */
 const SLICE_MS = 5;
 /** Partitions in one command: its records have to fit into one batch. */
-const PIECE_PARTITIONS_MAX = 20_000;
+const PIECE_PARTITIONS_MAX = new Budget("group.assignment.partitions", 20_000);
 
 type Due = AnswerOf<"dueAssignments">[number];
 type Target = readonly [memberId: string, partitions: readonly TopicPartitions[]];
@@ -113,7 +113,7 @@ function piecesOf(assignment: Assignment): readonly (readonly Target[])[] {
   let partitionCount = 0;
   for (const target of assignment) {
     partitionCount += countOf(target[1]);
-    if (partitionCount > PIECE_PARTITIONS_MAX) {
+    if (partitionCount > PIECE_PARTITIONS_MAX.limit) {
       piece = [];
       pieces.push(piece);
       partitionCount = countOf(target[1]);

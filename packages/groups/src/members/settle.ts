@@ -23,7 +23,7 @@
 //      changes. `assertStep` asserts both. `apply.ts` cannot, because it also reads compacted logs.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime/internal";
 import type { CommandOf, GroupCommand, GroupDecision, MemberName } from "../command.js";
 import {
   common,
@@ -39,7 +39,7 @@ import { rebalanceTimer, settleTimer } from "../timers.js";
 import { rebalanceTimeoutMs } from "./membership.js";
 
 /** Partitions of changed members in one step: their records have to fit into one batch. */
-const STEP_PARTITIONS_MAX = 20_000;
+const STEP_PARTITIONS_MAX = new Budget("group.step.partitions", 20_000);
 
 export function settle(
   { config, groups }: GroupState,
@@ -51,7 +51,7 @@ export function settle(
   const timers: TimerChange<GroupCommand>[] = [];
   let partitionCount = 0;
   for (const { memberId, member, before, after } of group === undefined ? [] : steps(group)) {
-    if (partitionCount > STEP_PARTITIONS_MAX) {
+    if (partitionCount > STEP_PARTITIONS_MAX.limit) {
       timers.push(settleTimer(groupId, monotonicMs));
       break;
     }

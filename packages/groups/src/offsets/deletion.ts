@@ -2,6 +2,7 @@
 // steps, since the records of each have to fit into one batch.
 
 import type { TopicId } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import { type CommandOf, type GroupDecision, refused } from "../command.js";
 import type { StateRecord } from "../state/apply.js";
 import {
@@ -11,7 +12,7 @@ import {
   memberCountOf,
 } from "../state/group-state.js";
 
-export const STEP_RECORDS_MAX = 2_000;
+export const STEP_RECORDS_MAX = new Budget("group.deletion.records", 2_000);
 
 /** The deletion of each committed offset that `isGone` names. */
 export function* deletions(
@@ -54,12 +55,12 @@ export function deleteGroup(
     ),
     ...deletions(groupId, group, () => true),
   ];
-  const isDone = records.length < STEP_RECORDS_MAX;
+  const isDone = records.length < STEP_RECORDS_MAX.limit;
   return {
     answer: isDone,
     records: isDone
       ? [...records, { kind: "group", groupId, body: null }]
-      : records.slice(0, STEP_RECORDS_MAX),
+      : records.slice(0, STEP_RECORDS_MAX.limit),
     mayUseReserve: true,
   };
 }
@@ -88,15 +89,15 @@ export function topicsRemoved(
   const records: StateRecord[] = [];
   for (const [groupId, group] of groups) {
     if (
-      records.length < STEP_RECORDS_MAX &&
+      records.length < STEP_RECORDS_MAX.limit &&
       topicIds.some((topicId) => group.offsets.has(topicId))
     ) {
       records.push(...deletions(groupId, group, (_, topicId) => topicIds.includes(topicId)));
     }
   }
   return {
-    answer: records.length < STEP_RECORDS_MAX,
-    records: records.slice(0, STEP_RECORDS_MAX),
+    answer: records.length < STEP_RECORDS_MAX.limit,
+    records: records.slice(0, STEP_RECORDS_MAX.limit),
     mayUseReserve: true,
   };
 }

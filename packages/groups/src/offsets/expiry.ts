@@ -53,7 +53,7 @@ export function expireOffsets(
   const expired: { groupId: string; cause: Cause; offsetCount: number }[] = [];
   for (const { cause, group, groupId } of mayExpire ? expiries(state, beforeMs, logStarts) : []) {
     const old = [...deletions(groupId, group, ({ committedAtMs }) => committedAtMs <= beforeMs)];
-    const taken = old.slice(0, STEP_RECORDS_MAX - records.length);
+    const taken = old.slice(0, STEP_RECORDS_MAX.limit - records.length);
     records.push(...taken);
     if (taken.length > 0) {
       expired.push({ groupId, cause, offsetCount: taken.length });
@@ -61,12 +61,12 @@ export function expireOffsets(
     if (taken.length === offsetsOf(group).length) {
       records.push({ kind: "group", groupId, body: null });
     }
-    if (records.length >= STEP_RECORDS_MAX) {
+    if (records.length >= STEP_RECORDS_MAX.limit) {
       break;
     }
   }
   return {
-    answer: { expired, isDone: records.length < STEP_RECORDS_MAX },
+    answer: { expired, isDone: records.length < STEP_RECORDS_MAX.limit },
     records,
     volatile: [{ kind: "clock", aheadMs, steadySinceMs }],
     mayUseReserve: true,

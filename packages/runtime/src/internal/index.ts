@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 export { contextsOf, type InContext } from "../async-context.js";
+export { Budget, type BudgetOverride, withBudgets } from "../budget.js";
 export { kafkaFramingProblem } from "../codecs/kafka-framing.js";
 export { joinSnappyStreams } from "../codecs/snappy.js";
 export { splitPath } from "../files/split-path.js";

@@ -4,7 +4,7 @@
 // never wait. Knows nothing about files: a round is the log's own.
 
 import type { Clock } from "@millrace/runtime";
-import { YoungSet } from "@millrace/runtime/internal";
+import { Budget, YoungSet } from "@millrace/runtime/internal";
 import { RecentLogs } from "./recent-logs.js";
 
 /** How a round becomes durable: by a sync of the log's own file, or in the commit journal. */
@@ -48,7 +48,7 @@ export interface EndedRound {
 }
 
 /** Rounds that wait for the journal at once: they occupy no threads, and share frames. */
-const JOURNAL_ROUNDS_MAX = 4_096;
+const JOURNAL_ROUNDS_MAX = new Budget("journal.rounds", 4_096);
 /**
  * Places for syncs that the journal takes while it is in use: to write and sync it, and to empty
  * its files.
@@ -114,7 +114,9 @@ export class CommitScheduler {
   }
 
   get #mayJournal(): boolean {
-    return this.#options.journal?.hasRoom === true && this.#inJournal.size < JOURNAL_ROUNDS_MAX;
+    return (
+      this.#options.journal?.hasRoom === true && this.#inJournal.size < JOURNAL_ROUNDS_MAX.limit
+    );
   }
 
   get #fileRoundsMax(): number {

@@ -5,6 +5,7 @@
 import { type BatchHeader, readBatchHeader } from "@millrace/protocol";
 import { placeholderBatches } from "@millrace/protocol/internal";
 import type { FileHandle } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { removeIfPresent, writeFully } from "../files/files.js";
 import { CLEANED_SUFFIX, LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";
 import { SegmentIndexes, type SegmentLocation } from "../segment/segment-indexes.js";
@@ -14,7 +15,7 @@ import type { CompactionPacer } from "./compaction-pacer.js";
  * Synced in pieces: one sync of a whole segment would hold up those of the logs that are written
  * to.
  */
-const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+const SYNC_EVERY_BYTES = new Budget("compaction.sync.bytes", 8 * 1024 * 1024);
 
 export interface CleanedSegmentOptions {
   readonly location: SegmentLocation;
@@ -119,7 +120,7 @@ export class CleanedSegment {
   async #write(bytes: Uint8Array): Promise<void> {
     await writeFully(this.#file, [bytes], this.#writtenBytes);
     this.#writtenBytes += bytes.length;
-    if (this.#writtenBytes - this.#syncedBytes >= SYNC_EVERY_BYTES) {
+    if (this.#writtenBytes - this.#syncedBytes >= SYNC_EVERY_BYTES.limit) {
       await this.#file.sync();
       this.#syncedBytes = this.#writtenBytes;
     }

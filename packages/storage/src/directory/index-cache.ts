@@ -2,10 +2,11 @@
 // are dropped and loaded again when needed. So are their file handles closed, which bounds the open
 // files as well.
 
+import { Budget } from "@millrace/runtime/internal";
 import type { Segment } from "../segment/segment.js";
 
 /** Sealed segments whose files and indexes are kept open at most. */
-const SEGMENTS_MAX = 512;
+const SEGMENTS_MAX = new Budget("index.cache.segments", 512);
 
 export class IndexCache {
   readonly #maxBytes: number;
@@ -24,7 +25,8 @@ export class IndexCache {
     this.#segments.set(segment, bytes);
     this.#sizeBytes += bytes;
     for (const oldest of this.#segments.keys()) {
-      const isWithin = this.#sizeBytes <= this.#maxBytes && this.#segments.size <= SEGMENTS_MAX;
+      const isWithin =
+        this.#sizeBytes <= this.#maxBytes && this.#segments.size <= SEGMENTS_MAX.limit;
       if (isWithin || oldest === segment) {
         return;
       }

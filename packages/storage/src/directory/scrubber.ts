@@ -4,6 +4,7 @@
 // to.
 
 import type { Timer } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { readTextIfPresent, replaceFile } from "../files/files.js";
 import { partitionDirectoryName } from "../files/segment-name.js";
 import type { Log } from "../log/log.js";
@@ -11,7 +12,7 @@ import type { ScrubPlace } from "../log/segment-scrub.js";
 import type { StorageConfig, StorageRuntime } from "../storage-config.js";
 
 /** Verified at a time: some 150 us of computing. */
-const SLICE_BYTES = 256 * 1024;
+const SLICE_BYTES = new Budget("scrub.slice.bytes", 256 * 1024);
 /** No pass begins sooner behind the one before: small logs are not read in circles. */
 const PASS_INTERVAL_MS = 3_600_000;
 /** After a start clients come first. */
@@ -110,7 +111,7 @@ export class Scrubber {
     if (log === undefined) {
       return await this.#finishPass();
     }
-    const { verifiedBytes, damage, next } = await log.scrub(this.#place, SLICE_BYTES);
+    const { verifiedBytes, damage, next } = await log.scrub(this.#place, SLICE_BYTES.limit);
     this.#totals.verifiedBytes += verifiedBytes;
     this.#totals.damages += damage === undefined ? 0 : 1;
     this.#bytesSinceStore += verifiedBytes;

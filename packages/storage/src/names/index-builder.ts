@@ -2,6 +2,7 @@
 // waits for older records, or for an object store that has them.
 
 import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import type { Log } from "../log/log.js";
 import { logName } from "../state/log-state.js";
 import { BatchEntries, FIELDS } from "./entries.js";
@@ -10,7 +11,7 @@ import type { IndexStore } from "./index-store.js";
 import type { NameSource, OffsetRange } from "./name-types.js";
 
 /** One turn of the event loop indexes this much, which can be thousands of compressed records. */
-const READ_BYTES = 128 * 1024;
+const READ_BYTES = new Budget("names.read.bytes", 128 * 1024);
 const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;
 
 export class IndexBuilder {
@@ -137,7 +138,7 @@ export class IndexBuilder {
     const slice = await this.#source.read({
       offset,
       endOffset,
-      maxBytes: READ_BYTES,
+      maxBytes: READ_BYTES.limit,
       minOneBatch: true,
     });
     const entries = new BatchEntries(this.#source.scheme, hash);

@@ -1,6 +1,7 @@
 // The runs and tables of one index, in the order of their offsets. Their ranges do not overlap. A
 // part has every name of its range, and nothing is known about the gaps between parts.
 
+import { Budget } from "@millrace/runtime/internal";
 import { FIELDS, HASH, OFFSET, SECOND } from "./entries.js";
 import { type IndexMeans, randomWord } from "./index-means.js";
 import type { NameRun } from "./name-run.js";
@@ -8,7 +9,7 @@ import { NameTable } from "./name-table.js";
 import type { OffsetRange } from "./name-types.js";
 
 /** A table for this much of the log becomes a run, which bounds what a start reads after a crash. */
-const TABLE_LOG_BYTES = 32 * 1024 * 1024;
+const TABLE_LOG_BYTES = new Budget("names.table.bytes", 32 * 1024 * 1024);
 
 export type IndexPart = NameRun | NameTable;
 
@@ -81,7 +82,7 @@ export class IndexParts {
     table.to = to;
     table.logBytes += logBytes;
     table.isSealed =
-      table.count >= this.#means.limits.tableEntries || table.logBytes >= TABLE_LOG_BYTES;
+      table.count >= this.#means.limits.tableEntries || table.logBytes >= TABLE_LOG_BYTES.limit;
     this.#means.tableBytes += table.sizeBytes - sizeBytes;
   }
 

@@ -1,5 +1,6 @@
 // Chooses the runs that become one, and merges their entries. Pure.
 
+import { Budget } from "@millrace/runtime/internal";
 import { FIELDS, HASH, OFFSET, SECOND, type SortedEntries } from "./entries.js";
 import type { OffsetRange } from "./name-types.js";
 
@@ -9,7 +10,7 @@ const RUNS_MAX = 16;
 const GROWTH = 3;
 /** Bounds the time of one merge, and of the rebuild after one damaged page. */
 const ENTRIES_MAX = 8 * 1024 * 1024;
-const CHUNK_ENTRIES = 8192;
+const CHUNK_ENTRIES = new Budget("names.merge.entries", 8192);
 
 interface Mergeable extends OffsetRange {
   readonly count: number;
@@ -51,7 +52,7 @@ export async function* mergeEntries(sources: readonly SortedEntries[]): SortedEn
   const half = sources.length >>> 1;
   const older = new Cursor(mergeEntries(sources.slice(0, half)));
   const newer = new Cursor(mergeEntries(sources.slice(half)));
-  const merged = new Float64Array(CHUNK_ENTRIES * FIELDS);
+  const merged = new Float64Array(CHUNK_ENTRIES.limit * FIELDS);
   let length = 0;
   while ((await older.hasMore()) && (await newer.hasMore())) {
     length = interleave(older, newer, merged, length);

@@ -3,6 +3,7 @@
 // damaged.
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import { CHUNK_BYTES } from "../files/files.js";
 import type { LogSlice, ReadOptions, TimestampOffset } from "../log-types.js";
 import type { Segment, UndamagedRun } from "../segment/segment.js";
@@ -15,7 +16,7 @@ import { findMaxTimestamp, findSearchStart, findTimestamp } from "./timestamp-se
 import { visibleSlice } from "./visible-slice.js";
 
 /** How many sequential readers of one log are remembered. */
-const CURSORS_MAX = 64;
+const CURSORS_MAX = new Budget("log.cursors", 64);
 
 interface Cursor {
   readonly segment: Segment;
@@ -263,7 +264,7 @@ export class LogReader {
     this.#cursors.delete(offset);
     this.#cursors.set(offset, cursor);
     const [oldest] = this.#cursors.keys();
-    if (this.#cursors.size > CURSORS_MAX && oldest !== undefined) {
+    if (this.#cursors.size > CURSORS_MAX.limit && oldest !== undefined) {
       this.#cursors.delete(oldest);
     }
   }

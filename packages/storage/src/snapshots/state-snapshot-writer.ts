@@ -4,6 +4,7 @@
 
 import { RecordBatchBuilder } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { removeIfPresent, writeFully } from "../files/files.js";
 import type { StorageRuntime } from "../storage-config.js";
 import {
@@ -15,7 +16,7 @@ import {
 } from "./state-snapshot-format.js";
 
 /** A batch is written when it is as large; a record larger than that has a batch of its own. */
-const BATCH_BYTES = 64 * 1024;
+const BATCH_BYTES = new Budget("snapshot.batch.bytes", 64 * 1024);
 
 export interface SnapshotRecord {
   readonly key: Uint8Array | null;
@@ -71,7 +72,7 @@ async function writeBatches(file: FileHandle, options: WriteSnapshotOptions): Pr
   await writeFully(file, [header], 0);
   let position = header.length;
   let baseOffset = 1;
-  let builder = new RecordBatchBuilder({ initialBytes: BATCH_BYTES });
+  let builder = new RecordBatchBuilder({ initialBytes: BATCH_BYTES.limit });
   const writeBatch = async (): Promise<void> => {
     const { recordCount } = builder;
     if (recordCount > 0) {
@@ -79,12 +80,12 @@ async function writeBatches(file: FileHandle, options: WriteSnapshotOptions): Pr
       await writeFully(file, [batch], position);
       position += batch.length;
       baseOffset += recordCount;
-      builder = new RecordBatchBuilder({ initialBytes: BATCH_BYTES });
+      builder = new RecordBatchBuilder({ initialBytes: BATCH_BYTES.limit });
     }
   };
   for (const record of records) {
     const input = { ...record, timestamp: timestampMs };
-    if (builder.sizeBytes + RecordBatchBuilder.estimateBytes(input) > BATCH_BYTES) {
+    if (builder.sizeBytes + RecordBatchBuilder.estimateBytes(input) > BATCH_BYTES.limit) {
       await writeBatch();
     }
     builder.append(input);

@@ -1,6 +1,7 @@
 // The suites there are, by name: for the command line and for its workers.
 
 import { brokerSuite } from "./broker-suite.js";
+import { withDrawnBudgets } from "./budgets.js";
 import { clusterSuite } from "./cluster/cluster-suite.js";
 import { everythingSuite, shortEverythingSuite } from "./everything/everything-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
@@ -39,4 +40,4 @@ export const suites: readonly Suite[] = [
   everythingSuite,
   shortEverythingSuite,
   twinsSuite,
-];
+].map(withDrawnBudgets);

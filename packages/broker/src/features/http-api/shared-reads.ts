@@ -10,6 +10,7 @@ import {
   RecordWalker,
 } from "@millrace/protocol";
 import { countsFor, readers } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import { inChunks } from "./chunks.js";
 import { ConfirmedEnds } from "./confirmed-ends.js";
 import type { Position } from "./cursor.js";
@@ -54,7 +55,7 @@ export const POLL_MS = 200;
 const REMOTE_WAITS_MAX = 200;
 
 /** A read ends with the first record beyond this size of JSON. */
-const READ_BYTES = 256 * 1024;
+const READ_BYTES = new Budget("http.read.bytes", 256 * 1024);
 /** Reads shrink to this size while many are queued, or responses wait for slow clients. */
 const SMALL_READ_BYTES = 32 * 1024;
 /** Beyond this many queued reads, other clients get a pause after each one. */
@@ -176,7 +177,7 @@ export class SharedReads {
     const first = this.#turn++ % ready.length;
     const positions = [...ready.slice(first), ...ready.slice(0, first)];
     const isTight = this.#isCrowded || this.#heldBytes > HELD_BYTES_MAX;
-    const maxBytes = isTight ? SMALL_READ_BYTES : READ_BYTES;
+    const maxBytes = isTight ? SMALL_READ_BYTES : READ_BYTES.limit;
     let fetched: Fetched[];
     try {
       fetched = await fetchAt(this.#broker, { ...place, positions }, { maxBytes, maxWaitMs: 0 });

@@ -2,7 +2,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import { jobClock } from "@millrace/runtime/internal";
+import { Budget, jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { KeyLimit } from "./limits/key-limit.js";
@@ -38,8 +38,8 @@ interface Taking {
   readonly limits: PartitionLimits;
 }
 
-const READ_AHEAD_BYTES = 256 * 1024;
-const READ_BEHIND_BYTES = 32 * 1024;
+const READ_AHEAD_BYTES = new Budget("queue.ahead.bytes", 256 * 1024);
+const READ_BEHIND_BYTES = new Budget("queue.behind.bytes", 32 * 1024);
 const UNSTORED_GAPS_MAX = 500;
 
 export class QueueDelivery {
@@ -64,8 +64,8 @@ export class QueueDelivery {
     this.#locks = locks;
     this.#parking = parking;
     this.#keyLimit = keyLimit;
-    this.#ahead = new BatchCursor(partition, runtime.compute, READ_AHEAD_BYTES);
-    this.#behind = new BatchCursor(partition, runtime.compute, READ_BEHIND_BYTES);
+    this.#ahead = new BatchCursor(partition, runtime.compute, READ_AHEAD_BYTES.limit);
+    this.#behind = new BatchCursor(partition, runtime.compute, READ_BEHIND_BYTES.limit);
   }
 
   /** Whether any member could get a record. */

@@ -18,7 +18,7 @@ import {
   RECORD_ID_HEADER,
 } from "@millrace/protocol/internal";
 import { type Clock, createTextDecoder } from "@millrace/runtime";
-import { jobClock } from "@millrace/runtime/internal";
+import { Budget, jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import { currentState } from "./figures/queue-figures.js";
@@ -52,9 +52,9 @@ export interface QueueView {
   readonly clock: Clock;
 }
 
-const READ_BYTES = 32 * 1024;
+const READ_BYTES = new Budget("queue.list.read.bytes", 32 * 1024);
 /** One request opens at most this many batches, which keeps its work short. */
-const BATCHES_MAX = 100;
+const BATCHES_MAX = new Budget("queue.list.batches", 100);
 const DONE = jobStates.indexOf("done");
 const WAITING = jobStates.indexOf("waiting");
 const RETRYING = jobStates.indexOf("retrying");
@@ -177,9 +177,9 @@ export async function listJobs(
   const end = state === null ? Math.min(request.offset + 1, partition.highWatermark) : readableEnd;
   const seek = (from: Offset): Offset =>
     state === null ? from : firstIn(window, state, from, clock);
-  const cursor = new BatchCursor(partition, compute, READ_BYTES);
+  const cursor = new BatchCursor(partition, compute, READ_BYTES.limit);
   let offset = seek(Math.max(request.offset, partition.logStartOffset));
-  for (let count = 0; count < BATCHES_MAX && offset < end && jobs.length < limit; count++) {
+  for (let count = 0; count < BATCHES_MAX.limit && offset < end && jobs.length < limit; count++) {
     const batch: OpenBatch = await cursor.get(
       offset,
       offset < readableEnd ? isolation : UNCOMMITTED,

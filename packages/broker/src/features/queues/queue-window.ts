@@ -31,7 +31,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime/internal";
 import { firstIndexWhere } from "../../util/first-index.js";
 import { PARKED_ATTEMPTS_MAX } from "./parking/job-page.js";
 import { ParkedJobs } from "./parking/parked-jobs.js";
@@ -47,7 +47,7 @@ export const UNFINISHED_MAX = 3_500;
 /** A job with a shorter delay stays in the window. */
 const PARKED_DELAY_MS_MIN = 500;
 /** The most due jobs that return to the window at once. */
-const RECALLED_MAX = 1_000;
+const RECALLED_MAX = new Budget("queue.recalled.jobs", 1_000);
 
 /** The stored progress is CBOR, in which 23 is the largest number that takes one byte. */
 const INTERRUPTIONS_MAX = 23;
@@ -181,7 +181,9 @@ export class QueueWindow<Holder> {
   /** Returns due parked jobs to the window, once those that have returned before are delivered. */
   recall(nowMs: number): void {
     if (this.parked.nextDueMs <= nowMs) {
-      this.bringBack(this.parked.takeDue(nowMs, Math.min(this.roomToRecall(nowMs), RECALLED_MAX)));
+      this.bringBack(
+        this.parked.takeDue(nowMs, Math.min(this.roomToRecall(nowMs), RECALLED_MAX.limit)),
+      );
     }
   }
 

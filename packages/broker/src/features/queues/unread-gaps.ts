@@ -3,11 +3,12 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import type { QueueWindow } from "./queue-window.js";
 
-const READ_BYTES = 32 * 1024;
+const READ_BYTES = new Budget("queue.gaps.read.bytes", 32 * 1024);
 /** Beyond this many reads, the offsets count as jobs. */
 const READS_MAX = 16;
 
@@ -25,7 +26,7 @@ export async function countGapsAmong(
   offsets: readonly Offset[],
   { compute, isolation }: { readonly compute: Compute; readonly isolation: Isolation },
 ): Promise<number> {
-  const cursor = new BatchCursor(partition, compute, READ_BYTES);
+  const cursor = new BatchCursor(partition, compute, READ_BYTES.limit);
   let gaps = 0;
   let reads = 0;
   for (const offset of offsets.filter((it) => it >= partition.wholeLog.localStartOffset)) {

@@ -28,7 +28,7 @@
 import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
-import { jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
+import { Budget, jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
 import type { SchedulerContext } from "./context.js";
 import {
@@ -52,8 +52,8 @@ import { WaitingRecords } from "./waiting/waiting-records.js";
 /** The wall clock may jump, so it is read at least this often while records wait. */
 const LOOK_MS = 500;
 /** Records that become due in one turn of the event loop. */
-const STEP_RECORDS = 10_000;
-const RUNNING_LANES_MAX = 32;
+const STEP_RECORDS = new Budget("delay.step.records", 10_000);
+const RUNNING_LANES_MAX = new Budget("delay.lanes", 32);
 /** A checkpoint follows each tombstone within this time for each of its pages. */
 const CHECKPOINT_MS = 300_000;
 /** A checkpoint of many pages is rarer, which bounds its writes. Tombstones stay for a day. */
@@ -428,7 +428,7 @@ export class Scheduler {
     const nowMs = clock.nowMs();
     const due: Offset[] = [];
     this.#clockCheck.look();
-    for (let count = 0; count < STEP_RECORDS; count++) {
+    for (let count = 0; count < STEP_RECORDS.limit; count++) {
       const record = this.#waiting.takeDue(nowMs) ?? this.#clockCheck.takeDue();
       if (record === undefined) {
         break;
@@ -464,7 +464,7 @@ export class Scheduler {
 
   #startLanes(): void {
     for (const lane of this.#ready) {
-      if (this.#runningCount >= RUNNING_LANES_MAX || !this.isLed) {
+      if (this.#runningCount >= RUNNING_LANES_MAX.limit || !this.isLed) {
         return;
       }
       this.#ready.delete(lane);

@@ -12,12 +12,12 @@ import {
   type TimestampMs,
 } from "@millrace/protocol";
 import { type Clock, type Compute, ComputeError, type PooledBuffer } from "@millrace/runtime";
-import { joinSnappyStreams, kafkaFramingProblem, Mutex } from "@millrace/runtime/internal";
+import { Budget, joinSnappyStreams, kafkaFramingProblem, Mutex } from "@millrace/runtime/internal";
 
 /** Consumers accept as much by default. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 /** Between two turns of the event loop. */
-const RECORDS_PER_TURN = 10_000;
+const RECORDS_PER_TURN = new Budget("append.check.records", 10_000);
 /** Checks follow each other for this long before other work gets a turn of the event loop. */
 const SLICE_MS = 4;
 /** After a check that took this long, its client pauses for the same time. */
@@ -109,7 +109,7 @@ export class CompressedContents {
     const payload = await this.#decompress(look, Math.min(maxBytes, DECOMPRESSED_BYTES_MAX));
     try {
       const records = new RecordCheck(header, payload.bytes, limits);
-      while (!records.advance(RECORDS_PER_TURN)) {
+      while (!records.advance(RECORDS_PER_TURN.limit)) {
         await this.#turn();
       }
       const commonPayload = await this.#inCommonFraming(look, payload.bytes);

@@ -11,6 +11,7 @@ import {
   markDeduplicated,
   patchMaxTimestamp,
 } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import { type AppendOutcome, isCompacted, type Log } from "@millrace/storage";
 import { deduplicationSlackMs } from "@millrace/storage/internal";
 import type { BrokerIds } from "./broker-ids.js";
@@ -39,7 +40,7 @@ export type Deduplicated = AppendOutcome & {
 };
 
 /** Among more ids, one is likely to pass a filter by chance, and the check would be done twice. */
-const QUICK_IDS_MAX = 200;
+const QUICK_IDS_MAX = new Budget("deduplication.quick.ids", 200);
 
 const noDuplicates: Duplicates = new Map();
 
@@ -81,7 +82,7 @@ export class Deduplicator {
 
   #isNew(batch: IdBatch, window: IdWindow): boolean {
     return (
-      batch.idCount <= QUICK_IDS_MAX &&
+      batch.idCount <= QUICK_IDS_MAX.limit &&
       !window.mayHave(batch.sent.probes) &&
       this.#dependsOnlyOnWindow(batch, window)
     );

@@ -3,6 +3,7 @@
 
 import { type BatchHeader, MillraceError, type Offset, reasonOf } from "@millrace/protocol";
 import { type FirstRecord, nameKinds } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import { deduplicationSlackMs, type NameIndex, type NameQuery } from "@millrace/storage/internal";
 import { windowStartMs } from "../names/partition-names.js";
 import type { WholeLog, WholeSlice } from "../whole-log.js";
@@ -13,7 +14,7 @@ import { type IdQuery, type IdRecord, idRecordsOf } from "./id-record.js";
 import { INDEX_SUBJECT, waitFor } from "./wait-for.js";
 
 /** The offsets of one hash are fetched in pages, because a constant `Idempotency-Key` has very many. */
-const PAGE_OFFSETS = 256;
+const PAGE_OFFSETS = new Budget("deduplication.page.offsets", 256);
 /** Up to this lag, indexing is cheaper than searching the log for the window's start. */
 const LAG_OFFSETS_MAX = 4096;
 const PERIODS_PER_WINDOW = 256;
@@ -106,7 +107,7 @@ export class IdWindow {
   }
 
   get #query(): NameQuery {
-    return { from: this.#from, sinceMs: this.#startMs, limit: PAGE_OFFSETS };
+    return { from: this.#from, sinceMs: this.#startMs, limit: PAGE_OFFSETS.limit };
   }
 
   /** False means that the window has none of the hashes. */
@@ -182,11 +183,15 @@ export class IdWindow {
         found.set(place, first);
       }
       open = open.filter(
-        ({ place, requests }) => !found.has(place) && requests.length === PAGE_OFFSETS,
+        ({ place, requests }) => !found.has(place) && requests.length === PAGE_OFFSETS.limit,
       );
       for (const list of open) {
         list.ids = [];
-        list.requests = await this.#offsetsAfter(list.requestHash, list.requests, PAGE_OFFSETS);
+        list.requests = await this.#offsetsAfter(
+          list.requestHash,
+          list.requests,
+          PAGE_OFFSETS.limit,
+        );
       }
     }
     this.assertOpen();
@@ -209,7 +214,7 @@ export class IdWindow {
     const lists: OffsetLists[] = [];
     for (const { idHash, place, query, requestHash } of hashed) {
       let ids = offsets.get(idHash) ?? [];
-      if (ids.length === PAGE_OFFSETS) {
+      if (ids.length === PAGE_OFFSETS.limit) {
         ids = ids.concat(await this.#offsetsAfter(idHash, ids, Number.POSITIVE_INFINITY));
       }
       lists.push({ query, place, ids, requestHash, requests: offsets.get(requestHash) ?? [] });

@@ -2,6 +2,7 @@
 
 import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
 import { type NodeId, reasonOf } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
@@ -17,7 +18,7 @@ import { Throttle } from "./throttle.js";
 
 const MIB = 1024 * 1024;
 /** The bytes in flight for all loops. A long link needs large responses to stay full. */
-const WINDOW_BYTES = 16 * MIB;
+const WINDOW_BYTES = new Budget("mirror.window.bytes", 16 * MIB);
 const FETCH_BYTES_MIN = MIB / 4;
 /** A fetch that takes longer makes the next one smaller, so that a slow link meets no timeout. */
 const FETCH_MS_MAX = 2_000;
@@ -157,8 +158,9 @@ export class Copier implements Worker {
       if (fetches.length === 0) {
         break;
       }
-      const share = Math.max(FETCH_BYTES_MIN, WINDOW_BYTES / Math.max(1, this.#loops.size));
-      maxBytes = Math.floor(Math.min(maxBytes, share, this.#throttle.transferBytes));
+      const share = Math.max(FETCH_BYTES_MIN, WINDOW_BYTES.limit / Math.max(1, this.#loops.size));
+      const limit = Math.min(share, WINDOW_BYTES.limit, this.#throttle.transferBytes);
+      maxBytes = Math.floor(Math.min(maxBytes, limit));
       const startedMs = clock.monotonicMs();
       const wanted = fetches.map(({ asked }) => asked);
       const results = await this.#source

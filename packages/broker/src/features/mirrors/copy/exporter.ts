@@ -5,6 +5,7 @@
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 import { groupBy } from "../../../util/group-by.js";
@@ -19,8 +20,8 @@ import { LagMeter } from "./lag.js";
 import { type Repacked, repack } from "./repack.js";
 import { Throttle } from "./throttle.js";
 
-const BATCH_BYTES_MAX = 512 * 1024;
-const PASS_BYTES_MAX = 8 * 1024 * 1024;
+const BATCH_BYTES_MAX = new Budget("export.batch.bytes", 512 * 1024);
+const PASS_BYTES_MAX = new Budget("export.pass.bytes", 8 * 1024 * 1024);
 /** A step ends after this time, so that a pause takes effect. */
 const STEP_MS_MAX = 1_000;
 /** Idle positions are committed again, because a group's offsets expire. */
@@ -113,13 +114,13 @@ export class Exporter implements Worker {
   async #pass(mirror: Mirror): Promise<boolean> {
     const { broker, own, signal } = this.#context;
     const startedMs = broker.runtime.clock.monotonicMs();
-    const passBytes = Math.min(PASS_BYTES_MAX, this.#throttle.transferBytes);
+    const passBytes = Math.min(PASS_BYTES_MAX.limit, this.#throttle.transferBytes);
     const parcels: Parcel[] = [];
     let bytes = 0;
     for (const cursor of [...this.#cursors.values()]) {
       if (bytes < passBytes && cursor.position !== undefined) {
         await this.problems.attempt(partitionName(cursor.partition), async () => {
-          const parcel = await this.#pack(cursor, Math.min(passBytes, BATCH_BYTES_MAX));
+          const parcel = await this.#pack(cursor, Math.min(passBytes, BATCH_BYTES_MAX.limit));
           const isDue = startedMs - cursor.committedMs >= COMMIT_INTERVAL_MS;
           parcels.push(...(parcel.nextOffset !== cursor.position || isDue ? [parcel] : []));
           bytes += parcel.batch?.length ?? 0;

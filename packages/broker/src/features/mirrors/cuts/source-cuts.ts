@@ -4,7 +4,7 @@ import { CONSUMER_OFFSETS_TOPIC, type MetadataImage, type TopicImage } from "@mi
 import { mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { Mutex } from "@millrace/runtime/internal";
+import { Budget, Mutex } from "@millrace/runtime/internal";
 import { CoordinatorState } from "../../../cuts/coordinator-state.js";
 import { Cut, canTakeCuts } from "../../../cuts/cut.js";
 import type { LocalCut, Mark } from "../../../cuts/local-cut.js";
@@ -28,7 +28,7 @@ interface ShardReader {
 const GAP_MS = 100;
 /** An older reader could have missed tombstones that compaction has removed. */
 const READER_IDLE_MS = 600_000;
-const READ_BYTES = 1024 * 1024;
+const READ_BYTES = new Budget("mirror.cuts.read.bytes", 1024 * 1024);
 
 const NOTHING: Reading = {
   intactPartitions: 0,
@@ -159,7 +159,12 @@ export class SourceCuts {
       throw tryAgain("another mirror has read a later cut first");
     }
     while (reader.position < endOffset) {
-      const range = { offset: reader.position, endOffset, maxBytes: READ_BYTES, minOneBatch: true };
+      const range = {
+        offset: reader.position,
+        endOffset,
+        maxBytes: READ_BYTES.limit,
+        minOneBatch: true,
+      };
       const { chunks, nextOffset, release } = await log.read(range);
       if (nextOffset <= reader.position) {
         throw tryAgain("the coordinator's log was truncated");

@@ -3,11 +3,12 @@
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { AbortedBatches } from "../../../partitions/whole-log.js";
 import type { Archive } from "./archive.js";
 import type { Block, Chunk } from "./formats.js";
 
-export const BLOCK_BYTES = 4 * 1024 * 1024;
+export const BLOCK_BYTES = new Budget("backup.block.bytes", 4 * 1024 * 1024);
 
 export type ChunkIndex = Pick<Chunk, "blocks" | "maxTimestamp" | "newestMs">;
 
@@ -47,7 +48,7 @@ export async function encodeBlocks(
     part.maxTimestamp = Math.max(part.maxTimestamp, maxTimestamp);
     lacksTimestamp ||= header.recordCount > 0 && maxTimestamp < 0;
     const end = position + header.sizeBytes;
-    if (end - part.from >= BLOCK_BYTES || end === batches.length) {
+    if (end - part.from >= BLOCK_BYTES.limit || end === batches.length) {
       parts.push({
         batches: batches.subarray(part.from, end),
         bitmap: bitmapOf(part.flags),

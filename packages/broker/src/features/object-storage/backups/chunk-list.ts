@@ -3,6 +3,7 @@
 
 import { emptyTier, type PartitionCopy, type Tier } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import type { Archive, PartitionFolder } from "./archive.js";
 import { hasBlocks, largest } from "./blocks.js";
 import {
@@ -15,7 +16,7 @@ import {
   type Page,
 } from "./formats.js";
 
-const PAGE_CHUNKS = 256;
+const PAGE_CHUNKS = new Budget("backup.page.chunks", 256);
 
 const sum = <T>(items: readonly T[], measure: (item: T) => number): number =>
   items.reduce((total, item) => total + measure(item), 0);
@@ -135,8 +136,8 @@ export class ChunkList {
   /** Appends a chunk that the store has already. */
   async adopt(chunk: Chunk): Promise<void> {
     this.recent.push(chunk);
-    if (this.recent.length >= 2 * PAGE_CHUNKS && (!this.#isTiered || hasBlocks(chunk))) {
-      this.#pages.push(await this.#writePage(this.recent.splice(0, PAGE_CHUNKS)));
+    if (this.recent.length >= 2 * PAGE_CHUNKS.limit && (!this.#isTiered || hasBlocks(chunk))) {
+      this.#pages.push(await this.#writePage(this.recent.splice(0, PAGE_CHUNKS.limit)));
     }
   }
 

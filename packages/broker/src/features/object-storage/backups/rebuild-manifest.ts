@@ -144,7 +144,7 @@ function parseChunk(bytes: Uint8Array, compute: Compute) {
       position + header.sizeBytes <= bytes.length &&
       isBatchCrcValid(bytes, position, compute);
     if (isBatch) {
-      if (position - block.position >= BLOCK_BYTES) {
+      if (position - block.position >= BLOCK_BYTES.limit) {
         block = { firstBatch: batches.length, position };
       }
       batches.push({ header, bytes: bytes.subarray(position, position + header.sizeBytes) });

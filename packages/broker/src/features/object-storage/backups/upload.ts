@@ -3,6 +3,7 @@
 import { isTiered, type PartitionCopy, type Tier } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, BufferPool, PooledBuffer } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { Log, LogSlice } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
@@ -30,11 +31,11 @@ interface Extension {
   readonly continuesAt?: (offset: Offset) => boolean;
 }
 
-const READ_BYTES = 1024 * 1024;
+const READ_BYTES = new Budget("backup.read.bytes", 1024 * 1024);
 /** A long upload commits after this many chunks, so that a failure does not undo it. */
-const CHUNKS_PER_COMMIT = 8;
+const CHUNKS_PER_COMMIT = new Budget("backup.commit.chunks", 8);
 /** This many small chunks at the end are replaced by one. */
-const SMALL_CHUNKS_MAX = 64;
+const SMALL_CHUNKS_MAX = new Budget("backup.small.chunks", 64);
 
 const epochAt = (log: Log, offset: Offset): number =>
   log.leaderEpochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
@@ -113,7 +114,7 @@ export class Upload {
       ({ sizeBytes, startOffset }) => sizeBytes >= this.#chunkBytes / 2 || startOffset < fromOffset,
     );
     const small = list.recent.slice(lastFinal + 1);
-    if (small.length >= SMALL_CHUNKS_MAX || bytesOf(small) >= this.#chunkBytes) {
+    if (small.length >= SMALL_CHUNKS_MAX.limit || bytesOf(small) >= this.#chunkBytes) {
       await list.dropLastWhile((chunk) => small.includes(chunk));
     }
   }
@@ -128,7 +129,7 @@ export class Upload {
         throw signal.reason;
       }
       const offset = this.endOffset;
-      if (count > 0 && count % CHUNKS_PER_COMMIT === 0 && offset >= committableFrom) {
+      if (count > 0 && count % CHUNKS_PER_COMMIT.limit === 0 && offset >= committableFrom) {
         await this.commit();
       }
       const range = { offset, endOffset, chunkBytes: this.#chunkBytes };
@@ -184,7 +185,7 @@ async function readChunk(
   let { offset } = range;
   try {
     for (let leftBytes = chunkBytes; offset < endOffset && leftBytes > 0; ) {
-      const maxBytes = Math.min(READ_BYTES, leftBytes);
+      const maxBytes = Math.min(READ_BYTES.limit, leftBytes);
       const slice = await log.read({ offset, endOffset, maxBytes, minOneBatch: true });
       slices.push(slice);
       if (slice.nextOffset <= offset) {

@@ -3,12 +3,12 @@
 
 import type { Offset } from "@millrace/protocol";
 import { type AbortSignalLike, BufferPool, type Clock } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import { Budget, Mutex } from "@millrace/runtime/internal";
 import { Hold } from "@millrace/storage/internal";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { OpenBlock, PlacedBlock } from "../backups/blocks.js";
 
-const CAPACITY_BYTES = 64 * 1024 * 1024;
+const CAPACITY_BYTES = new Budget("tier.cache.bytes", 64 * 1024 * 1024);
 /** The memory of evicted blocks that is kept for the next downloads. */
 const FREE_BYTES_MAX = 12 * 1024 * 1024;
 /** A smaller block counts as this size, which bounds the number of entries. */
@@ -137,11 +137,11 @@ export class BlockCache {
     const entries = [...this.#entries].sort((one, other) => one.usedMs - other.usedMs);
     let neededBytes = entries.reduce((sum, { place }) => sum + weightOf(place), bytes);
     for (const entry of entries) {
-      if (neededBytes > CAPACITY_BYTES && entry.reservedUntilMs <= nowMs) {
+      if (neededBytes > CAPACITY_BYTES.limit && entry.reservedUntilMs <= nowMs) {
         this.#evict(entry);
         neededBytes -= weightOf(entry.place);
       }
     }
-    return neededBytes <= CAPACITY_BYTES || this.#entries.size === 0;
+    return neededBytes <= CAPACITY_BYTES.limit || this.#entries.size === 0;
   }
 }

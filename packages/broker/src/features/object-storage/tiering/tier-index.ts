@@ -2,6 +2,7 @@
 
 import type { TieredCopy } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import { setNewest } from "../../../util/set-newest.js";
 import { type Archive, type PartitionFolder, withDamageEnd } from "../backups/archive.js";
 import { blocksOf, type PlacedBlock } from "../backups/blocks.js";
@@ -9,7 +10,7 @@ import { readManifest } from "../backups/chunk-list.js";
 import type { Manifest, ObjectRef } from "../backups/formats.js";
 
 /** The number of manifests and pages in memory, however long the histories are. */
-const DOCUMENTS_MAX = 32;
+const DOCUMENTS_MAX = new Budget("tier.index.documents", 32);
 
 export interface BlockQuery {
   readonly fromOffset: Offset;
@@ -56,7 +57,7 @@ export class TierIndex {
       document = readManifest(archive, place, ref);
       document.catch(() => this.#documents.delete(key));
     }
-    setNewest(this.#documents, { key, value: document, max: DOCUMENTS_MAX });
+    setNewest(this.#documents, { key, value: document, max: DOCUMENTS_MAX.limit });
     return document;
   }
 }

@@ -1,13 +1,14 @@
 // Reads a backup's logs for the features whose state a topic's restore carries.
 
 import { batchHeaders, isCommitMarker, type ProducerId } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import type { ReadInternal } from "../../feature-state.js";
 import type { Backup } from "../backups/backups.js";
 import type { SnapshotPartition } from "../backups/formats.js";
 import { endOf, entriesOf, isAtCut, readIntact } from "./part.js";
 
-const FIRST_WINDOW_OFFSETS = 4_096;
+const FIRST_WINDOW_OFFSETS = new Budget("restore.window.offsets", 4_096);
 const WINDOW_GROWTH = 8;
 
 interface CommittedReader {
@@ -67,7 +68,7 @@ export async function lastSequenceOf(
   entry: SnapshotPartition | undefined,
   producerId: ProducerId,
 ): Promise<number | undefined> {
-  for (let length = FIRST_WINDOW_OFFSETS; entry?.copy; length *= WINDOW_GROWTH) {
+  for (let length = FIRST_WINDOW_OFFSETS.limit; entry?.copy; length *= WINDOW_GROWTH) {
     const startOffset = Math.max(entry.copy.startOffset, endOf(entry) - length);
     let lastSequence: number | undefined;
     await readIntact(backup, { ...entry, copy: { ...entry.copy, startOffset } }, (batches) => {

@@ -9,6 +9,7 @@ import {
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import { JOB_PREVIEW_BYTES } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { groupText } from "../../../requests/audit-texts.js";
@@ -20,7 +21,7 @@ import type { QueueBroker } from "../services.js";
 import { partitionsText, topicsOfQueue } from "./single-partition.js";
 
 const LISTED_KEYS_MAX = 100;
-const READ_BYTES = 32 * 1024;
+const READ_BYTES = new Budget("queue.limits.read.bytes", 32 * 1024);
 
 /** A removed limit is stored as 0, so that a mirror copies it even after its own restart. */
 const changesOf = ({ maxRunning, maxRunningPerKey }: RequestOf<"limitQueue">) =>
@@ -75,7 +76,7 @@ export const listLimitedKeys: NativeOperation<"listLimitedKeys", QueueBroker> = 
     const partition = partitions.led(request.topicId, request.partition);
     const queue = queues.find(request.groupId, partition);
     const atLimit = queue?.window === undefined ? [] : await queue.keysAtLimit();
-    const cursor = new BatchCursor(partition, runtime.compute, READ_BYTES);
+    const cursor = new BatchCursor(partition, runtime.compute, READ_BYTES.limit);
     const keys = [];
     for (const { offset, ...counts } of atLimit
       .toSorted((one, other) => other.waiting - one.waiting)

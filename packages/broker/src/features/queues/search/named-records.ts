@@ -13,6 +13,7 @@ import {
   nameKinds,
   RECORD_ID_HEADER,
 } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
 import { sameBytes } from "../../../util/same-bytes.js";
@@ -21,12 +22,12 @@ import { UNCOMMITTED } from "../queue-settings.js";
 import type { QueueBroker } from "../services.js";
 
 /** One request reads at most this many bytes, and this many of a name's records. */
-const REQUEST_BYTES = 4 * 1024 * 1024;
+const REQUEST_BYTES = new Budget("queue.search.bytes", 4 * 1024 * 1024);
 const REQUEST_OFFSETS = 4096;
 /** Opening a batch costs as much time as reading this many bytes. */
 const BATCH_COST_BYTES = 512;
 /** The size of a read for a query without a name, which needs every batch. */
-const SCAN_BYTES = 128 * 1024;
+const SCAN_BYTES = new Budget("queue.scan.bytes", 128 * 1024);
 /** A request waits this long for an index that is being built. Its client then asks again. */
 const BUILD_WAIT_MS = 2_000;
 
@@ -99,10 +100,10 @@ export async function visitNamed(
   const cursor = new BatchCursor(
     partition,
     broker.runtime.compute,
-    name === undefined ? SCAN_BYTES : 1,
+    name === undefined ? SCAN_BYTES.limit : 1,
   );
   let offset = candidates.next(wanted(from));
-  for (let bytes = 0; offset < candidates.end && bytes < REQUEST_BYTES; ) {
+  for (let bytes = 0; offset < candidates.end && bytes < REQUEST_BYTES.limit; ) {
     const isStable = offset < stableEnd;
     const batch: OpenBatch = await cursor.get(offset, isStable ? isolation : UNCOMMITTED);
     const { isTransactional, lastOffset } = batch.header;

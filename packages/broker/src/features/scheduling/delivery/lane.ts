@@ -12,7 +12,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import { idTokenOf, RECORD_ID_HEADER, scheduleIdOf } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime/internal";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { Admission } from "../../../partitions/appending/admission.js";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
@@ -62,8 +62,8 @@ export interface LaneContext extends SectionContext {
   notesOn(entry: Entry): NewRecord[];
 }
 
-const BATCH_RECORDS_MAX = 2_000;
-const BATCH_BYTES_MAX = 1024 * 1024;
+const BATCH_RECORDS_MAX = new Budget("delay.batch.records", 2_000);
+const BATCH_BYTES_MAX = new Budget("delay.batch.bytes", 1024 * 1024);
 const SEQUENCE_MODULUS = 2 ** 31;
 const SEND_TIMEOUT_MS = 20_000;
 /** Room in a full index of ids comes without notice, so records with ids ask this often. */
@@ -358,7 +358,9 @@ export class Lane extends Section implements PartitionName {
     }
     const { last } = this;
     const producerId = last?.producerId ?? (await producerIds.allocate());
-    const due = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
+    const due = this.#takeDue(
+      Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX.limit),
+    );
     const accepted = await this.#admit(due, topic).catch((error: unknown) => {
       this.#due.putBack(due);
       throw error;
@@ -412,7 +414,7 @@ export class Lane extends Section implements PartitionName {
 
   #takeDue(maxBytes: number): Offset[] {
     return this.#due.take({
-      maxRecords: BATCH_RECORDS_MAX,
+      maxRecords: BATCH_RECORDS_MAX.limit,
       maxBytes: maxBytes - RECORD_BATCH_HEADER_BYTES,
       // A record is missing if it was cancelled, or was in a batch that a former leader announced.
       sizeOf: (offset) =>

@@ -5,12 +5,12 @@
 import { textBytes } from "@millrace/client-core";
 import type { Offset, TopicId } from "@millrace/protocol";
 import { decodeDuplicates } from "@millrace/protocol/internal";
-import { retry, stallReport } from "@millrace/runtime/internal";
+import { Budget, retry, stallReport } from "@millrace/runtime/internal";
 import { groupBy } from "../../../util/group-by.js";
 import type { SchedulerContext } from "../context.js";
 import type { Doubt } from "./conflicts.js";
 
-const IDS_PER_REQUEST = 1_000;
+const IDS_PER_REQUEST = new Budget("delay.check.ids", 1_000);
 const TIMEOUT_MS = 5_000;
 const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
 
@@ -53,8 +53,8 @@ export class ReceiptChecks {
     const byTarget = groupBy(fresh, ({ receipt }) => `${receipt.topicId} ${receipt.partition}`);
     for (const [, all] of byTarget) {
       let answered = Promise.resolve();
-      for (let from = 0; from < all.length; from += IDS_PER_REQUEST) {
-        const some = all.slice(from, from + IDS_PER_REQUEST);
+      for (let from = 0; from < all.length; from += IDS_PER_REQUEST.limit) {
+        const some = all.slice(from, from + IDS_PER_REQUEST.limit);
         answered = answered.then(() => this.#answer(some));
         for (const { record } of some) {
           this.#checks.set(record.offset, { state: "asking", answered });

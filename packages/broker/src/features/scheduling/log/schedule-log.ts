@@ -35,7 +35,7 @@ import {
   readJobToken,
 } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
-import { retry, stallReport } from "@millrace/runtime/internal";
+import { Budget, retry, stallReport } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
@@ -81,9 +81,9 @@ export interface ScheduleListener {
 
 const OFFSET_HEADER = "offset";
 const CALL_HEADER = "call";
-const REPLAY_BYTES = 1024 * 1024;
-const WRITE_BYTES = 512 * 1024;
-const LOOKUP_BYTES = 16 * 1024;
+const REPLAY_BYTES = new Budget("delay.replay.bytes", 1024 * 1024);
+const WRITE_BYTES = new Budget("delay.write.bytes", 512 * 1024);
+const LOOKUP_BYTES = new Budget("delay.lookup.bytes", 16 * 1024);
 
 const decoder = createTextDecoder();
 
@@ -122,7 +122,7 @@ export class ScheduleLog {
   async replay(from: Offset, listener: ScheduleListener): Promise<Offset> {
     const { partition } = this;
     const offset = Math.max(from, partition.logStartOffset);
-    const range = { offset, maxBytes: REPLAY_BYTES, minOneBatch: true, isolation: COMMITTED };
+    const range = { offset, maxBytes: REPLAY_BYTES.limit, minOneBatch: true, isolation: COMMITTED };
     const slice = await partition.read(range);
     await replayBatches(slice.chunks, listener, this.#runtime.compute);
     slice.release?.();
@@ -140,7 +140,7 @@ export class ScheduleLog {
     offsets: readonly Offset[],
     use: (envelope: DecodedRecord) => T,
   ): Promise<Map<Offset, T>> {
-    const cursor = new BatchCursor(this.partition, this.#runtime.compute, LOOKUP_BYTES);
+    const cursor = new BatchCursor(this.partition, this.#runtime.compute, LOOKUP_BYTES.limit);
     const found = new Map<Offset, T>();
     for (const offset of offsets.toSorted((a, b) => a - b)) {
       const record = (await cursor.get(offset, COMMITTED)).record(offset);
@@ -180,7 +180,7 @@ export class ScheduleLog {
     let batchBytes = 0;
     for (const group of groups) {
       const bytes = bytesOf(group);
-      if (batchBytes + bytes > WRITE_BYTES) {
+      if (batchBytes + bytes > WRITE_BYTES.limit) {
         await this.write(batch);
         [batch, batchBytes] = [[], 0];
       }

@@ -20,6 +20,7 @@ import {
   tokenOf,
 } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { openEnvelope } from "../log/entry.js";
@@ -29,7 +30,7 @@ export type ScheduleEnd = Infer<typeof scheduleEnd>;
 export type ScheduleChanges = ResponseOf<"readMirrorSchedule">;
 export type WaitingCopy = ScheduleChanges["records"][number];
 
-const READ_BYTES = 1024 * 1024;
+const READ_BYTES = new Budget("delay.mirror.bytes", 1024 * 1024);
 
 /**
  * Passes some envelopes and tombstones from `from` on to `visit`, without those of transactions
@@ -49,7 +50,7 @@ export async function visitAtCut(
     isTransactional &&
     (baseOffset >= (undecided.get(producerId) ?? end.endOffset) ||
       log.producers.transactions.aborted.has(producerId, baseOffset));
-  const range = { offset, endOffset: end.endOffset, maxBytes: READ_BYTES, minOneBatch: true };
+  const range = { offset, endOffset: end.endOffset, maxBytes: READ_BYTES.limit, minOneBatch: true };
   const { chunks, nextOffset, release } = await log.read(range);
   const limits = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
   const batches = joined(chunks);
@@ -57,7 +58,7 @@ export async function visitAtCut(
   let bytes = 0;
   for (const { header, position } of batchHeaders(batches)) {
     // Compressed batches could make a page of any size.
-    if (bytes >= READ_BYTES) {
+    if (bytes >= READ_BYTES.limit) {
       next = header.baseOffset;
       break;
     }

@@ -12,6 +12,7 @@ import {
   uuidToBytes,
 } from "@millrace/protocol";
 import { copyKey, decodeEnvelope, sentKey, tokenOf } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { TopicPart } from "../../feature-state.js";
@@ -31,8 +32,8 @@ import type { SchedulingShares } from "../schedulers.js";
 import { readSchedule, readWaiting } from "./stored-delays.js";
 
 /** The content that is in memory at once: from the backup, and from the running schedule. */
-const COPIED_BYTES = 400 * 1024;
-const COPIED_RECORDS = 64;
+const COPIED_BYTES = new Budget("delay.copy.bytes", 400 * 1024);
+const COPIED_RECORDS = new Budget("delay.copy.records", 64);
 const POLL_MS = 100;
 
 /** The key derives from the original's. With `keepsId`, the original's id cancels the copy. */
@@ -141,7 +142,7 @@ async function copyStored(
         page.push(copyOfEnvelope(part, record, head));
         pageBytes += RecordBatchBuilder.estimateBytes(record);
       }
-      if (pageBytes >= COPIED_BYTES) {
+      if (pageBytes >= COPIED_BYTES.limit) {
         await flush();
       }
     }
@@ -156,8 +157,8 @@ async function copyOrphans(
 ): Promise<void> {
   const chosen = byOffset(entries);
   const offsets = [...chosen.keys()].sort((one, other) => one - other);
-  for (let from = 0; from < offsets.length; from += COPIED_RECORDS) {
-    const page = await log.read(offsets.slice(from, from + COPIED_RECORDS), (record) =>
+  for (let from = 0; from < offsets.length; from += COPIED_RECORDS.limit) {
+    const page = await log.read(offsets.slice(from, from + COPIED_RECORDS.limit), (record) =>
       copyOfEnvelope(part, record, chosen.get(record.offset) as EntryHead),
     );
     part.assertCurrent();

@@ -4,6 +4,7 @@
 import type { Offset, RecordInput } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import type { PartitionName } from "../../../util/partition-map.js";
 import type { RestoredCluster } from "../../feature-state.js";
@@ -15,7 +16,7 @@ import {
   tombstoneOf,
 } from "../log/schedule-log.js";
 
-const READ_BYTES = 1024 * 1024;
+const READ_BYTES = new Budget("delay.restore.bytes", 1024 * 1024);
 
 export async function finishArrived(cluster: RestoredCluster): Promise<void> {
   const logOf = (target: PartitionName): Log | undefined => cluster.logAt(target)?.log;
@@ -70,7 +71,7 @@ async function replay(
   { compute }: Pick<ServerRuntime, "compute">,
   listener: ScheduleListener,
 ): Promise<void> {
-  const range = { endOffset: log.logEndOffset, maxBytes: READ_BYTES, minOneBatch: true };
+  const range = { endOffset: log.logEndOffset, maxBytes: READ_BYTES.limit, minOneBatch: true };
   for (let offset = log.logStartOffset; offset < range.endOffset; ) {
     const slice = await log.read({ ...range, offset, view: "committed" });
     await replayBatches(slice.chunks, listener, compute);
