@@ -36,6 +36,8 @@ interface Part extends Pick<Task, "host" | "timer"> {
   readonly effects: AnyEffects;
 }
 
+class ChangeTooLargeError extends MillraceError {}
+
 export class Pipeline {
   readonly #options: PipelineOptions;
   readonly #steps = new Steps();
@@ -73,16 +75,12 @@ export class Pipeline {
       const joint = this.#jointDecision(task, own, at);
       const decision = joint !== undefined && "error" in joint ? joint : own;
       this.#assertMayWait(task, decision, monotonicMs);
-      let effects: AnyEffects = "error" in decision ? {} : decision;
-      if (effects.isDivisible === true) {
-        this.#writeEach(task, effects, nowMs);
-        effects = { ...effects, records: [] };
-      }
-      const parts: Part[] = [{ host: task.host, effects, timer: task.timer }];
+      const effects: AnyEffects = "error" in decision ? {} : decision;
+      const parts: [Part, ...Part[]] = [{ host: task.host, effects, timer: task.timer }];
       if (task.companion !== undefined && joint !== undefined && !("error" in joint)) {
         parts.push({ host: task.companion.host, effects: joint, timer: undefined });
       }
-      const undos = this.#apply(parts, nowMs);
+      const undos = this.#applyOrDivide(task, parts, nowMs);
       if ("waitFor" in decision) {
         task.host.park(task, decision);
       }
@@ -197,6 +195,20 @@ export class Pipeline {
     }
   }
 
+  /** A divisible change stays atomic if it fits into one batch. */
+  #applyOrDivide(task: Task, parts: readonly [Part, ...Part[]], nowMs: number): readonly Undo[] {
+    try {
+      return this.#apply(parts, nowMs);
+    } catch (error) {
+      const [own, ...others] = parts;
+      if (!(error instanceof ChangeTooLargeError) || own.effects.isDivisible !== true) {
+        throw error;
+      }
+      this.#writeEach(task, own.effects, nowMs);
+      return this.#apply([{ ...own, effects: { ...own.effects, records: [] } }, ...others], nowMs);
+    }
+  }
+
   /**
    * Applies the effects and hands their records to the open batch, never parted; returns how to
    * undo them.
@@ -245,7 +257,7 @@ export class Pipeline {
   }
 
   #tooLarge(): MillraceError {
-    return new MillraceError(
+    return new ChangeTooLargeError(
       "POLICY_VIOLATION",
       `the records of one change take at most ${this.#options.maxBatchBytes} bytes: split the change`,
     );

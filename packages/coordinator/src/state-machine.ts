@@ -111,8 +111,8 @@ export interface Effects<Rec, Command> {
   /** Written to the log, all or none, and applied at once. */
   readonly records?: readonly Rec[] | undefined;
   /**
-   * The records may be parted, and so be more than one batch can hold. After a failure the first of
-   * them may have taken effect without the others. Default false.
+   * The records are divided if they exceed one batch. After a failure the first of them may then
+   * have taken effect without the others. Default false.
    */
   readonly isDivisible?: boolean | undefined;
   /**

@@ -25,10 +25,15 @@ import { freeBytes, GROUP_BYTES, sizeOfOffset } from "../state/size.js";
 
 type Request = CommandOf<"commit">["request"];
 type Committed = Request["partitions"][number];
-export const commit = (
+
+/** Each partition succeeds or fails alone, so a commit of any size can be stored. */
+export function commit(
   state: GroupState,
   { client, request }: CommandOf<"commit">,
-): GroupDecision<"commit"> => decideCommit(state, request, { client });
+): GroupDecision<"commit"> {
+  const decision = decideCommit(state, request, { client });
+  return "error" in decision ? decision : { ...decision, isDivisible: true };
+}
 
 /** A late request is harmless on any connection, because a transaction ends once. */
 export function commitAll(

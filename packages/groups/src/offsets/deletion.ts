@@ -61,7 +61,7 @@ export function deleteGroup(
     records: isDone
       ? [...records, { kind: "group", groupId, body: null }]
       : records.slice(0, STEP_RECORDS_MAX.limit),
-    mayUseReserve: true,
+    mayUseReserve: true, isDivisible: true,
   };
 }
 
@@ -78,7 +78,7 @@ export function deleteOffsets(
   const records = partitions
     .filter(isCommitted)
     .map((one): StateRecord => ({ kind: "offset", groupId, ...one, body: null }));
-  return { answer: true, records, mayUseReserve: true };
+  return { answer: true, records, mayUseReserve: true, isDivisible: true };
 }
 
 /** A topic that is created again under its name has another id, and begins without offsets. */
@@ -98,6 +98,6 @@ export function topicsRemoved(
   return {
     answer: records.length < STEP_RECORDS_MAX.limit,
     records: records.slice(0, STEP_RECORDS_MAX.limit),
-    mayUseReserve: true,
+    mayUseReserve: true, isDivisible: true,
   };
 }

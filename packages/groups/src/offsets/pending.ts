@@ -63,6 +63,8 @@ export function transactionEnded(
     records,
     volatile: keepsEpoch ? [] : [{ kind: "transactionEnded", producerId, epoch }],
     mayUseReserve: true,
+    // A group's pending record goes last, so a repeated marker completes an interrupted change.
+    isDivisible: true,
   };
 }
 
