@@ -5,6 +5,7 @@
 //   position := partition "." offset ["." leader-epoch] *("_" start)  one start for each branch
 //
 // Numbers are in base 36. The history and a position's starts make up that position's stamp.
+// The positions stand in the order in which the next read visits them.
 
 import { quoteInput } from "@millrace/client-core/internal";
 import type { TopicId } from "@millrace/protocol";
@@ -111,6 +112,23 @@ export class Cursor {
   move(position: Position): void {
     this.#positions.set(position.partition, position);
     this.#texts.set(position.partition, textOf(position, this.stamps?.(position.partition)));
+  }
+
+  /** Puts these partitions first, in their present order, and the others behind them by number. */
+  prioritize(partitions: ReadonlySet<number>): void {
+    const others = this.positions.filter(({ partition }) => !partitions.has(partition));
+    for (const position of others.sort((one, other) => one.partition - other.partition)) {
+      const { partition } = position;
+      const text = this.#texts.get(partition) ?? "";
+      this.#positions.delete(partition);
+      this.#positions.set(partition, position);
+      this.#texts.delete(partition);
+      this.#texts.set(partition, text);
+    }
+  }
+
+  offsetOf(partition: number): number | undefined {
+    return this.#positions.get(partition)?.offset;
   }
 
   toString(): string {

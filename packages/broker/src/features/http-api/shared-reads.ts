@@ -79,7 +79,6 @@ export class SharedReads {
   readonly #waits = new Map<string, Promise<void>>();
   #remoteWaits = 0;
   #heldBytes = 0;
-  #turn = 0;
   #isClosed = false;
 
   constructor(broker: HttpApiBroker) {
@@ -119,7 +118,10 @@ export class SharedReads {
     return bytes <= SMALL_READ_BYTES || this.#heldBytes <= 4 * HELD_BYTES_MAX;
   }
 
-  /** Returns what each position has now. A failure is the `error` of its partitions. */
+  /**
+   * Returns what each position has now. The first partition with records may use the whole read. A
+   * failure is the `error` of its partitions.
+   */
   read(place: LeaderPositions, options: ReadOptions): Promise<PartitionRead[]> {
     const key = `${options.encoding} ${options.maxRecords} ${keyOf(place)}`;
     const known = this.#queued.get(key);
@@ -168,14 +170,11 @@ export class SharedReads {
   ): Promise<PartitionRead[]> {
     const isWaiting = (at: Position): boolean =>
       this.#largeLines.isWaiting(placeOf(place.topicId, at));
-    const ready = place.positions.filter((at) => !isWaiting(at));
+    const positions = place.positions.filter((at) => !isWaiting(at));
     const reads = place.positions.filter(isWaiting).map((at) => failed([], at, noRoom()));
-    if (ready.length === 0) {
+    if (positions.length === 0) {
       return reads;
     }
-    // The first partition with records may use the whole read, so that place rotates.
-    const first = this.#turn++ % ready.length;
-    const positions = [...ready.slice(first), ...ready.slice(0, first)];
     const isTight = this.#isCrowded || this.#heldBytes > HELD_BYTES_MAX;
     const maxBytes = isTight ? SMALL_READ_BYTES : READ_BYTES.limit;
     let fetched: Fetched[];

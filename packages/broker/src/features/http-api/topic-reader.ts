@@ -50,22 +50,33 @@ export interface Step {
   readonly problem: MillraceError | undefined;
 }
 
-/** Yields a step's records, and moves the cursor past each one before it is yielded. */
+/**
+ * Yields a step's records, and moves the cursor past each one before it is yielded. The partitions
+ * that found no room come first in the cursor, and so in this reader's next step.
+ */
 export function* take(
   { cursor, reads }: Step,
   limit = Number.POSITIVE_INFINITY,
 ): Generator<EncodedRecord> {
-  let count = 0;
-  for (const { next, records } of reads) {
-    for (const record of records) {
-      if (count++ === limit) {
-        return;
-      }
+  const passedOver = new Set<number>();
+  let room = limit;
+  for (const { error, isAtEnd, next, records } of reads) {
+    const startOffset = cursor?.offsetOf(next.partition);
+    const isWhole = records.length <= room;
+    for (const record of isWhole ? records : records.slice(0, room)) {
+      room--;
       cursor?.move(record.next);
       yield record;
     }
-    cursor?.move(next);
+    if (isWhole) {
+      cursor?.move(next);
+    }
+    const hasMore = !isWhole || (!isAtEnd && error === undefined);
+    if (hasMore && cursor?.offsetOf(next.partition) === startOffset) {
+      passedOver.add(next.partition);
+    }
   }
+  cursor?.prioritize(passedOver);
 }
 
 export const isPassing = ({ code, retriable }: MillraceError): boolean =>
