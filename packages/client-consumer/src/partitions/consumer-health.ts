@@ -18,7 +18,7 @@ export interface ConsumerHealth {
   readonly busyMs: number;
   /** The number of handlers that still run after their `timeoutMs`; absent if none does. */
   readonly overdueHandlers?: number;
-  /** For people: the options of `run` that would work off a lasting backlog faster; absent if none would. */
+  /** For people: the option or limit that holds back a backlog of `run`; absent if none does. */
   readonly advice?: string;
   readonly partitions: readonly PartitionHealth[];
 }

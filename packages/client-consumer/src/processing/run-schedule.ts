@@ -12,7 +12,7 @@ import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { ReadyLanes } from "./ready-lanes.js";
-import { hasRoom, type RunRoomOptions } from "./run-capacity.js";
+import { reachedLimit, type RunLimit, type RunRoomOptions } from "./run-capacity.js";
 import {
   type Lane,
   newLane,
@@ -24,7 +24,6 @@ import {
 export interface RunScheduleOptions extends RunRoomOptions {
   /** Handlers at a time. */
   readonly concurrency: number;
-  readonly orderBy: "key" | "partition";
 }
 
 export class RunSchedule {
@@ -52,7 +51,26 @@ export class RunSchedule {
 
   /** Whether another record of this partition may be taken in. */
   hasRoom(state: PartitionState): boolean {
-    return hasRoom(this.#progressOf(state), this.#options, Math.max(1, this.#occupied.size));
+    return this.#reachedLimit(this.#progressOf(state)) === undefined;
+  }
+
+  /** Returns a partition whose fetched records cannot reach a free handler, and the reason. */
+  get blocked(): { readonly state: PartitionState; readonly limit: RunLimit } | undefined {
+    if (this.#options.orderBy !== "key" || !this.hasFreeHandler || this.#readyLanes.size > 0) {
+      return undefined;
+    }
+    for (const [state, progress] of this.#progress) {
+      const isWaiting = state.hasOpenBatch && progress.generation === state.generation;
+      const limit = isWaiting && !state.isPaused ? this.#reachedLimit(progress) : undefined;
+      if (limit !== undefined) {
+        return { state, limit };
+      }
+    }
+    return undefined;
+  }
+
+  #reachedLimit(progress: PartitionProgress): RunLimit | undefined {
+    return reachedLimit(progress, this.#options, Math.max(1, this.#occupied.size));
   }
 
   /** Whether a handler could begin a record now. Suspects run alone. */

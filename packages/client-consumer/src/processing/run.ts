@@ -118,6 +118,7 @@ export class Run implements LoopOwner {
       orderBy,
       maxPendingRecords: concurrency * READ_AHEAD_PER_HANDLER,
       maxPendingBytes: context.config.maxPartitionBytes ?? PENDING_BYTES,
+      maxPrefetchBytes: context.config.maxPrefetchBytes,
     });
     this.advice = new RunAdvice(this.#schedule, this.#config);
     this.#intake = new RunIntake({
