@@ -62,7 +62,7 @@ export class GroupAges {
     if (known?.offset === offset) {
       return known;
     }
-    if (partition.wholeLog.prepare(offset) === "loading") {
+    if (partition.wholeLog.needsDownload(offset)) {
       return { offset, writtenAtMs: undefined };
     }
     try {

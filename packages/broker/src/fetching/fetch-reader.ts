@@ -2,6 +2,7 @@
 // response or why it cannot be read. Waits for nothing but the disk. When there is something to
 // read is the fetch handler's.
 
+import { ensureDownload, type ReadPosition } from "../partitions/ensure-download.js";
 import { errorCode, type MillraceError, type WireErrorName, wireErrors } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { EpochEnd, LogSlice } from "@millrace/storage";
@@ -113,6 +114,8 @@ export class FetchReader<Slice extends LogSlice> {
   readonly #read: ReadPartition<Slice>;
   readonly #nextStep: () => Promise<void> | undefined;
   readonly #misfits: Misfits;
+  /** The wanted offsets that are only in the object store. */
+  #remote: ReadPosition[] | undefined;
   #bytesLeft: number;
   #countedBytes = 0;
 
@@ -170,6 +173,9 @@ export class FetchReader<Slice extends LogSlice> {
 
   #end(): ReadPass<Slice> {
     this.#count(-this.#countedBytes);
+    if (this.#remote !== undefined) {
+      ensureDownload(this.#remote);
+    }
     return { answers: this.#answers, slices: this.#slices };
   }
 
@@ -182,6 +188,10 @@ export class FetchReader<Slice extends LogSlice> {
       return undefined;
     }
     const { partition } = target;
+    if (partition.wholeLog.isRemote(entry.fetchOffset)) {
+      this.#remote ??= [];
+      this.#remote.push({ partition, offset: entry.fetchOffset });
+    }
     const isolation = this.#isolation;
     const isFirst = this.#slices.size === 0;
     const hasRoom = isFirst ? this.#bytesLeft >= 0 : !this.#isFull;

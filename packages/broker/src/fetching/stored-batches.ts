@@ -58,7 +58,7 @@ export function readStoredBatches(
         isEmptyTail: false,
       };
     }
-    if (slice.nextOffset < endOffset && wholeLog.prepare(slice.nextOffset) !== "loading") {
+    if (slice.nextOffset < endOffset && !wholeLog.needsDownload(slice.nextOffset)) {
       slice.release?.();
       return readStoredBatches(partition, { ...range, offset: slice.nextOffset }, withoutAborted);
     }

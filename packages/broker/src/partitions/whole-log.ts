@@ -25,8 +25,14 @@ export interface WholeSlice extends LogSlice {
   readonly aborted?: AbortedBatches;
 }
 
-/** `failed`: a read throws the cause at once. */
-export type RemoteState = "ready" | "loading" | "failed";
+/**
+ * `deferred`: the download has not begun, because it would displace an unread block.
+ * `failed`: a read throws the cause at once.
+ */
+export type RemoteState = "ready" | "loading" | "deferred" | "failed";
+
+/** A prefetch uses only spare memory. A demand may displace an unread block. */
+export type DownloadKind = "prefetch" | "demand";
 
 /** Returns the first offset behind the damage that failed a read, if the error names it. */
 export const damageEndOf = (error: unknown): Offset | undefined =>
@@ -35,7 +41,7 @@ export const damageEndOf = (error: unknown): Offset | undefined =>
 /** The object store's side of tiered logs. Its methods fail with a `MillraceError`. */
 export interface RemoteLogs {
   /** Starts the download of the offset's records, unless they are in memory. */
-  prepare(log: WholeLog, offset: Offset): RemoteState;
+  prepare(log: WholeLog, offset: Offset, kind: DownloadKind): RemoteState;
   read(log: WholeLog, options: ReadOptions): WholeSlice | Promise<WholeSlice>;
   offsetForTimestamp(log: WholeLog, timestampMs: number): Promise<TimestampOffset | undefined>;
   searchStart(log: WholeLog, timestampMs: number): Promise<Offset | undefined>;
@@ -135,12 +141,18 @@ export class WholeLog {
 
   /**
    * Returns undefined for an offset that is not remote. Otherwise it starts the download, whose
-   * end wakes the waiting readers. A reader of several partitions skips one that is `loading`.
+   * end wakes the waiting readers. A reader that waits also calls `ensureDownload`.
    */
-  prepare(offset: Offset): RemoteState | undefined {
+  prepare(offset: Offset, kind: DownloadKind = "prefetch"): RemoteState | undefined {
     return this.isRemote(offset)
-      ? (this.#options.tiering?.remote?.prepare(this, offset) ?? "failed")
+      ? (this.#options.tiering?.remote?.prepare(this, offset, kind) ?? "failed")
       : undefined;
+  }
+
+  /** Prepares the offset, and returns whether a read would have to wait for a download. */
+  needsDownload(offset: Offset): boolean {
+    const state = this.prepare(offset);
+    return state === "loading" || state === "deferred";
   }
 
   /** As `Log.read`. A remote read waits for its download. */

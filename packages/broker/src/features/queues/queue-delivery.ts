@@ -43,6 +43,8 @@ const READ_BEHIND_BYTES = new Budget("queue.behind.bytes", 32 * 1024);
 const UNSTORED_GAPS_MAX = 500;
 
 export class QueueDelivery {
+  /** The offset of the next job at the last look, if only the object store has it. */
+  remoteOffset: number | undefined;
   readonly #queue: OpenQueue;
   readonly #partition: Partition;
   readonly #window: QueueWindow<QueueHolder>;
@@ -165,6 +167,7 @@ export class QueueDelivery {
   }
 
   #offer(holder?: QueueHolder): Offer | undefined {
+    this.remoteOffset = undefined;
     if (this.#queue.awaitsClaims()) {
       return undefined;
     }
@@ -178,8 +181,10 @@ export class QueueDelivery {
     if (offer === undefined || this.#keyLimit.isStuckAt(offer.first)) {
       return undefined;
     }
+    const { wholeLog } = this.#partition;
+    this.remoteOffset = wholeLog.isRemote(offer.first) ? offer.first : undefined;
     // The end of the download wakes the queue.
-    return this.#partition.wholeLog.prepare(offer.first) === "loading" ? undefined : offer;
+    return wholeLog.needsDownload(offer.first) ? undefined : offer;
   }
 
   /**

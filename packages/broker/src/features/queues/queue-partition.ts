@@ -16,6 +16,7 @@
 //      therefore never returns.
 //   3. Locks are only in memory. Closing can make a running job start again, but cannot lose one.
 
+import type { ReadPosition } from "../../partitions/ensure-download.js";
 import {
   type DecodedRecord,
   isMillraceError,
@@ -238,6 +239,12 @@ export class QueuePartition implements HeldQueue {
 
   hasWorkFor(holder: QueueHolder): boolean {
     return this.#parts?.delivery.hasWorkFor(holder) === true;
+  }
+
+  /** The position of the next job, if only the object store has it. */
+  get remotePosition(): ReadPosition | undefined {
+    const offset = this.#parts?.delivery.remoteOffset;
+    return offset === undefined ? undefined : { partition: this.partition, offset };
   }
 
   workFor(holder: QueueHolder): number {

@@ -1,6 +1,7 @@
 // The long poll of a queue's member, in both protocols: locks records of its partitions in turn,
 // and waits while there are none.
 
+import { ensureDownload } from "../../partitions/ensure-download.js";
 import type { Call } from "../../requests/operation.js";
 import type { PartitionName } from "../../util/partition-map.js";
 import type { PartitionRanks } from "./partition-ranks.js";
@@ -73,6 +74,7 @@ export async function pollQueues(
     for (const queue of queues) {
       queue.wake();
     }
+    ensureDownload(ordered.flatMap((queue) => queue.remotePosition ?? []));
     const waitMs = Math.ceil(deadlineMs - clock.monotonicMs());
     const isOver = waitMs <= 0 || maxRecords === 0 || holder.fetchCount !== fetchCount;
     if (taken.length > 0 || failed.length > 0 || isOver) {

@@ -2,6 +2,7 @@
 // session's), then a wait until enough is there, then one reading pass within the byte bounds.
 // Records go out as the log's own chunks.
 
+import { ensureDownload } from "../../partitions/ensure-download.js";
 import { MillraceError } from "@millrace/protocol";
 import type { LogSlice } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
@@ -203,7 +204,10 @@ function waitForData(broker: FetchServices, call: Call, wait: Wait): Promise<voi
   const awaitsDownload =
     available === 0 &&
     call.mayRead !== false &&
-    watched.some(({ offset, partition }) => partition.wholeLog.prepare(offset) === "loading");
+    watched.some(({ offset, partition }) => partition.wholeLog.needsDownload(offset));
+  if (awaitsDownload) {
+    ensureDownload(watched);
+  }
   const { maxWaitMs, minBytes } = awaitsDownload
     ? { minBytes: 1, maxWaitMs: Math.max(wait.maxWaitMs, DOWNLOAD_WAIT_MS) }
     : wait;

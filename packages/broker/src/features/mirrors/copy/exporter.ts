@@ -2,6 +2,7 @@
 // assigns the offsets, so each record carries its own in a header. The positions are the offsets
 // of a consumer group, committed after each acknowledged pass: delivery is at least once.
 
+import { ensureDownload } from "../../../partitions/ensure-download.js";
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
@@ -130,6 +131,11 @@ export class Exporter implements Worker {
         this.#cursors.set(cursor.partition, cursor);
       }
     }
+    ensureDownload(
+      [...this.#cursors.values()].flatMap(({ partition, position: offset }) =>
+        offset === undefined ? [] : { partition, offset },
+      ),
+    );
     const sent = await this.#send(parcels);
     if (sent.length > 0) {
       const offsets = sent.map(({ cursor, nextOffset: offset }) => {
@@ -155,7 +161,7 @@ export class Exporter implements Worker {
         `offset ${position} was deleted here before it was sent; to go on, reset the offsets of group ${exportGroup(this.#context.settings)}`,
       );
     }
-    const isLoading = partition.wholeLog.prepare(position) === "loading";
+    const isLoading = partition.wholeLog.needsDownload(position);
     if (position >= partition.lastStableOffset || isLoading) {
       return { cursor, batch: undefined, nextOffset: position };
     }

@@ -5,7 +5,7 @@ import type { Offset } from "@millrace/protocol";
 import { type AbortSignalLike, BufferPool, type Clock } from "@millrace/runtime";
 import { Budget, Mutex } from "@millrace/runtime/internal";
 import { Hold } from "@millrace/storage/internal";
-import type { WholeLog } from "../../../partitions/whole-log.js";
+import type { DownloadKind, WholeLog } from "../../../partitions/whole-log.js";
 import type { OpenBlock, PlacedBlock } from "../backups/blocks.js";
 
 const CAPACITY_BYTES = new Budget("tier.cache.bytes", 64 * 1024 * 1024);
@@ -28,6 +28,7 @@ export interface CachedBlock {
   block: OpenBlock | undefined;
   /** The cache's share in the block's memory, until the eviction. Each reader takes another. */
   hold: Hold | undefined;
+  /** It is 0 once a reader has reached the block's end. */
   reservedUntilMs: number;
   usedMs: number;
   /** The blocks after this one were requested. */
@@ -37,6 +38,8 @@ export interface CachedBlock {
 type Download = (into: Uint8Array) => Promise<OpenBlock>;
 
 const weightOf = ({ sizeBytes }: PlacedBlock): number => Math.max(WEIGHT_MIN, sizeBytes);
+
+const isRead = ({ reservedUntilMs }: CachedBlock): boolean => reservedUntilMs === 0;
 
 export class BlockCache {
   readonly #clock: Clock;
@@ -49,6 +52,15 @@ export class BlockCache {
   constructor(clock: Clock, signal: AbortSignalLike) {
     this.#clock = clock;
     this.#signal = signal;
+  }
+
+  /** The memory that a download can take without displacing an unread block. */
+  get spareBytes(): number {
+    let bytes = CAPACITY_BYTES.limit;
+    for (const entry of this.#entries) {
+      bytes -= isRead(entry) ? 0 : weightOf(entry.place);
+    }
+    return bytes;
   }
 
   /** Returns the entry that covers the offset; its download may be in progress. */
@@ -65,10 +77,10 @@ export class BlockCache {
   }
 
   /** Starts the download when there is memory for it. */
-  add(log: WholeLog, place: PlacedBlock, download: Download): Promise<CachedBlock> {
+  add(log: WholeLog, place: PlacedBlock, download: Download, kind: DownloadKind = "demand"): Promise<CachedBlock> {
     return this.#waiting.run(async () => {
       for (;;) {
-        const entry = this.#admit(log, place, download);
+        const entry = this.#admit(log, place, download, kind);
         if (entry !== undefined) {
           return entry;
         }
@@ -80,7 +92,7 @@ export class BlockCache {
   /** Starts the download only if no reader waits for memory. */
   prefetch(log: WholeLog, place: PlacedBlock, download: Download): void {
     if (!this.#waiting.isTaken) {
-      this.#admit(log, place, download);
+      this.#admit(log, place, download, "prefetch");
     }
   }
 
@@ -93,12 +105,12 @@ export class BlockCache {
     }
   }
 
-  #admit(log: WholeLog, place: PlacedBlock, download: Download): CachedBlock | undefined {
+  #admit(log: WholeLog, place: PlacedBlock, download: Download, kind: DownloadKind): CachedBlock | undefined {
     const known = this.find(log, place.endOffset - 1);
     if (known?.place.name === place.name) {
       return known;
     }
-    if (!this.#makeRoom(weightOf(place))) {
+    if (!this.#makeRoom(weightOf(place), kind)) {
       return undefined;
     }
     const buffer = this.#buffers.take(place.sizeBytes);
@@ -131,10 +143,15 @@ export class BlockCache {
     entry.hold = undefined;
   }
 
-  /** Evicts the least recently used blocks. An empty cache takes a block of any size. */
-  #makeRoom(bytes: number): boolean {
+  /**
+   * Evicts the least recently used blocks. A prefetch begins with those that were read to their end.
+   * A demand does not, and so frees the blocks of readers that have left. An empty cache takes a
+   * block of any size.
+   */
+  #makeRoom(bytes: number, kind: DownloadKind): boolean {
     const nowMs = this.#clock.monotonicMs();
-    const entries = [...this.#entries].sort((one, other) => one.usedMs - other.usedMs);
+    const rankOf = (entry: CachedBlock): number => Number(kind === "prefetch" && !isRead(entry));
+    const entries = [...this.#entries].sort((one, other) => rankOf(one) - rankOf(other) || one.usedMs - other.usedMs);
     let neededBytes = entries.reduce((sum, { place }) => sum + weightOf(place), bytes);
     for (const entry of entries) {
       if (neededBytes > CAPACITY_BYTES.limit && entry.reservedUntilMs <= nowMs) {

@@ -3,10 +3,10 @@
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ReadOptions } from "@millrace/storage";
 import { visibleSlice } from "@millrace/storage/internal";
-import type { RemoteState, WholeLog, WholeSlice } from "../../../partitions/whole-log.js";
+import type { DownloadKind, RemoteState, WholeLog, WholeSlice } from "../../../partitions/whole-log.js";
 import { firstIndexWhere } from "../../../util/first-index.js";
 import { withDamageEnd } from "../backups/archive.js";
-import { type OpenBlock, openBlock, type PlacedBlock } from "../backups/blocks.js";
+import { BLOCK_BYTES, type OpenBlock, openBlock, type PlacedBlock } from "../backups/blocks.js";
 import type { BackupContext } from "../backups/uploader.js";
 import { BlockCache, type CachedBlock } from "./block-cache.js";
 import type { ReadFaults } from "./read-faults.js";
@@ -23,6 +23,9 @@ type Load =
   | { readonly state: "failed"; readonly error: unknown; readonly atMs: number }
   | { readonly state: "retrying"; readonly error: unknown };
 
+const keyOf = ({ local }: WholeLog, offset: Offset): string =>
+  `${local.topicId}-${local.partition}@${offset}`;
+
 export class TierReader {
   readonly faults: ReadFaults;
   downloadedBytes = 0;
@@ -30,6 +33,8 @@ export class TierReader {
   readonly #cache: BlockCache;
   readonly #index = new TierIndex();
   readonly #loads = new Map<string, Load>();
+  /** The blocks that are requested, and have no place in the cache yet. */
+  #requestCount = 0;
 
   constructor(context: BackupContext, faults: ReadFaults) {
     this.#context = context;
@@ -37,11 +42,16 @@ export class TierReader {
     this.faults = faults;
   }
 
-  prepare(log: WholeLog, offset: Offset): RemoteState {
-    if (this.#cache.find(log, offset)?.block !== undefined) {
+  prepare(log: WholeLog, offset: Offset, kind: DownloadKind): RemoteState {
+    const cached = this.#cache.find(log, offset);
+    if (cached?.block !== undefined) {
       return "ready";
     }
-    return this.#load(log, offset).state === "loading" ? "loading" : "failed";
+    const isNew = cached === undefined && !this.#loads.has(keyOf(log, offset));
+    if (isNew && kind === "prefetch" && !this.#hasSpareRoom(BLOCK_BYTES.limit)) {
+      return "deferred";
+    }
+    return this.#load(log, offset, kind).state === "loading" ? "loading" : "failed";
   }
 
   read(log: WholeLog, options: ReadOptions): WholeSlice | Promise<WholeSlice> {
@@ -50,7 +60,7 @@ export class TierReader {
     if (slice !== undefined) {
       return slice;
     }
-    const load = this.#load(log, options.offset);
+    const load = this.#load(log, options.offset, "demand");
     if (load.state !== "loading") {
       throw load.error;
     }
@@ -59,7 +69,7 @@ export class TierReader {
 
   /** Returns the block at an offset. Unlike `read`, it makes a new attempt after a failure. */
   async block(log: WholeLog, offset: Offset): Promise<OpenBlock> {
-    const entry = await this.#fetch(log, offset);
+    const entry = await this.#fetch(log, offset, "demand");
     entry.reservedUntilMs = 0;
     // This share is never released, so the caller may keep the block.
     const hold = entry.hold?.another();
@@ -91,13 +101,17 @@ export class TierReader {
     return this.#context.broker.runtime.clock.monotonicMs();
   }
 
-  #load(log: WholeLog, offset: Offset): Load {
-    const key = `${log.local.topicId}-${log.local.partition}@${offset}`;
+  #hasSpareRoom(bytes: number): boolean {
+    return this.#cache.spareBytes - this.#requestCount * BLOCK_BYTES.limit >= bytes;
+  }
+
+  #load(log: WholeLog, offset: Offset, kind: DownloadKind): Load {
+    const key = keyOf(log, offset);
     const known = this.#loads.get(key);
     if (known !== undefined && (known.state !== "failed" || this.#nowMs - known.atMs < RETRY_MS)) {
       return known;
     }
-    const attempt = this.#fetch(log, offset);
+    const attempt = this.#fetch(log, offset, kind);
     const load: Load =
       known === undefined
         ? { state: "loading", attempt }
@@ -113,10 +127,10 @@ export class TierReader {
   }
 
   /** Resolves when the offset's block is in the cache. */
-  async #fetch(log: WholeLog, offset: Offset): Promise<CachedBlock> {
+  async #fetch(log: WholeLog, offset: Offset, kind: DownloadKind): Promise<CachedBlock> {
     const read = { offset, manifest: log.copy?.manifest?.name };
     try {
-      const entry = this.#cache.find(log, offset) ?? (await this.#request(log, offset));
+      const entry = this.#cache.find(log, offset) ?? (await this.#request(log, offset, kind));
       await entry.loaded;
       this.faults.succeeded(log, entry.place);
       return entry;
@@ -125,9 +139,14 @@ export class TierReader {
     }
   }
 
-  async #request(log: WholeLog, offset: Offset): Promise<CachedBlock> {
+  async #request(log: WholeLog, offset: Offset, kind: DownloadKind): Promise<CachedBlock> {
+    this.#requestCount++;
+    try {
     for await (const place of this.#blocks(log, { fromOffset: offset, toOffset: offset + 1 })) {
-      return await this.#cache.add(log, place, (into) => this.#download(log, place, into));
+      return await this.#cache.add(log, place, (into) => this.#download(log, place, into), kind);
+    }
+    } finally {
+      this.#requestCount--;
     }
     throw new MillraceError("OFFSET_NOT_AVAILABLE", "the tier does not have the offset yet");
   }
@@ -163,7 +182,9 @@ export class TierReader {
     let count = 0;
     const query = { fromOffset: endOffset, toOffset: log.local.logStartOffset };
     for await (const place of this.#blocks(log, query)) {
+      if (this.#hasSpareRoom(place.sizeBytes)) {
       this.#cache.prefetch(log, place, (into) => this.#download(log, place, into));
+      }
       if (++count === BLOCKS_AHEAD) {
         return;
       }

@@ -89,7 +89,7 @@ export class TieringService {
     const { reader } = this;
     const times = new TierTimes(reader, compute);
     return {
-      prepare: (log, offset) => reader.prepare(log, offset),
+      prepare: (log, offset, kind) => reader.prepare(log, offset, kind),
       read: (log, options) => reader.read(log, options),
       offsetForTimestamp: (log, timestampMs) =>
         within(clock, LOOKUP_MS_MAX, times.offsetForTimestamp(log, timestampMs)),
