@@ -103,6 +103,38 @@ describe("a connection", () => {
       { "connections.max.idle.ms": "5000" },
     ));
 
+  it("stays open through pauses between whole requests", () =>
+    World.run(
+      async ({ world, client }) => {
+        for (let count = 0; count < 3; count++) {
+          await world.simulation.sleep(2_000);
+          expect((await client.request("describeCluster", {})).error).toBe("NONE");
+        }
+      },
+      {
+        "connection.hello.timeout.ms": "1500",
+        "connection.partial.message.timeout.ms": "1500",
+        "connections.max.idle.ms": "4000",
+      },
+    ));
+
+  it("is served when it reads more than its output bound, late but steadily", () =>
+    World.run(
+      async ({ world, client }) => {
+        const topicId = await createTopic(client, "t");
+        const machine = world.simulation.node("client");
+        await produce(client, topicId, batchOf(machine.runtime(), [new Uint8Array(200_000)]));
+        world.simulation.network.setLine(machine, { bytesPerMs: 200 });
+        const fetches = [1, 2, 3].map(() =>
+          client.request("fetch", fetchRequest([wanted(topicId)])),
+        );
+        for (const { records } of await Promise.all(fetches)) {
+          expect(records.length).toBeGreaterThan(200_000);
+        }
+      },
+      { "connection.max.output.bytes": "65536", "connection.output.timeout.ms": "1500" },
+    ));
+
   it("escapes what clients say about themselves", () =>
     World.run(async ({ world, client }) => {
       await client.hello({ clientId: "evil\n\u001b[31m{}", software: "x\r\n" });

@@ -1,3 +1,6 @@
+// Clients that the broker must cut. A slow machine only makes them slower still. The slow clients that
+// it must serve are tested in virtual time, in the broker's network/connection.test.ts.
+
 import { encodeRequest } from "@millrace/protocol";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
@@ -21,7 +24,6 @@ beforeAll(async () => {
       "connection.hello.timeout.ms=1500",
       "connection.partial.message.timeout.ms=1500",
       "connection.output.timeout.ms=1500",
-      "connections.max.idle.ms=4000",
     ],
   });
   witness = await scene.witness(broker);
@@ -89,20 +91,6 @@ describe("a client that asks for much and reads nothing", () => {
     });
     expect(peakMemoryMib(broker.pid) - before).toBeLessThan(160);
   });
-
-  it("is served when it reads after all, late but steadily", async () => {
-    await witness.during(async () => {
-      const client = await RawClient.greeted(broker.port);
-      client.write(Buffer.concat([fetchEverything(1), fetchEverything(2)]));
-      for (let answers = 0; answers < 2; answers++) {
-        const { error, body, records } = await client.answer("fetch");
-        expect(error).toBe("NONE");
-        expect(records.length).toBe(body.partitions[0]?.recordsLength);
-        expect(records.length).toBeGreaterThan(8 * MIB);
-      }
-      client.destroy();
-    });
-  });
 });
 
 /** Sends one byte a second until the broker has had enough. */
@@ -154,17 +142,6 @@ describe("a client that sends a byte a second", () => {
     await witness.during(async () => {
       const client = await RawClient.open(broker.port);
       expect(await client.closing()).toMatchObject({ code: 1008, reason: "no hello in time" });
-    });
-  });
-
-  it("is not the one that pauses between whole requests: that is fine", async () => {
-    await witness.during(async () => {
-      const client = await RawClient.greeted(broker.port);
-      for (let count = 0; count < 2; count++) {
-        await new Promise((resolve) => setTimeout(resolve, 2_000));
-        expect((await client.request("describeCluster", {})).error).toBe("NONE");
-      }
-      client.destroy();
     });
   });
 });

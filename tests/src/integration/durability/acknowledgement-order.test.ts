@@ -1,10 +1,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Millrace } from "millrace";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFailed } from "vitest";
 import { BrokerProcess } from "../../support/process/broker-process.js";
 import { lacksTool } from "../../support/process/tools.js";
 import { earlyAcknowledgement, readTrace, type Traced } from "./system-calls.js";
@@ -15,8 +15,14 @@ const CALLS = "pwrite64,pwritev,pwritev2,write,writev,sendto,sendmsg,fdatasync,f
 /** Why the kernel cannot be watched here, as the end of a test's name. */
 const lacksStrace = lacksTool("strace", "-o", "/dev/null", "true");
 
-const isAnswer = ({ name, path }: Traced): boolean =>
-  /^(write|writev|sendto|sendmsg)$/.test(name) && /^(TCP|socket)/.test(path);
+/**
+ * Whether the call writes a response to a client. A child's standard error is a socket too, but not
+ * one of TCP. Pings and pongs, whose first bytes are 0x89 and 0x8a, are no responses.
+ */
+const isAnswer = ({ name, path, text }: Traced): boolean =>
+  /^(write|writev|sendto|sendmsg)$/.test(name) &&
+  path.startsWith("TCP") &&
+  !/^[^"]*"\\21[12]/.test(text);
 
 /** The system calls of a broker while records are sent one by one, each awaited. */
 async function traceSends(flush: "sync" | "os"): Promise<{ calls: Traced[]; logPath: string }> {
@@ -32,7 +38,7 @@ async function traceSends(flush: "sync" | "os"): Promise<{ calls: Traced[]; logP
     await client.admin().createTopic("traced", { partitions: 1, config: { flush } });
     const producer = client.producer();
     await producer.send({ topic: "traced", value: "warm" });
-    const traceOptions = ["-f", "-y", "-s", "65536", "-e", `trace=${CALLS}`, "-o", output];
+    const traceOptions = ["-f", "-yy", "-s", "65536", "-e", `trace=${CALLS}`, "-o", output];
     const strace = spawn("strace", [...traceOptions, "-p", String(broker.pid)], {
       stdio: ["ignore", "ignore", "pipe"],
     });
@@ -41,10 +47,17 @@ async function traceSends(flush: "sync" | "os"): Promise<{ calls: Traced[]; logP
     for (let index = 0; index < RECORDS; index++) {
       await producer.send({ topic: "traced", value: markerOf(index) });
     }
+    // The client can have a response before strace has seen that write return.
+    await producer.send({ topic: "traced", value: "last" });
     const ended = once(strace, "exit");
     strace.kill("SIGINT");
     await ended;
-    const calls = readTrace(readFileSync(output, "utf8"));
+    const trace = readFileSync(output, "utf8");
+    onTestFailed(() => {
+      writeFileSync(`${directory}.trace`, trace);
+      console.error(`the trace is in ${directory}.trace`);
+    });
+    const calls = readTrace(trace);
     return { calls, logPath: join(dataDirectory, "traced-0", "00000000000000000000.log") };
   } finally {
     await broker.kill();

@@ -2,7 +2,7 @@
 
 export interface SystemCall {
   readonly name: string;
-  /** The path behind the first argument's descriptor, as `strace -y` prints it. */
+  /** The path behind the first argument's descriptor, as `strace -yy` prints it. */
   readonly path: string;
   /** The line's text: what was written is in it, as far as strace shows it. */
   readonly text: string;
