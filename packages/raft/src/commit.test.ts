@@ -48,6 +48,14 @@ it("a majority of followers commits an entry that the leader has not flushed", (
   expect(hear(raft, 3, hasFlushedAll())).toBe(3);
 });
 
+it("a snapshot commits no entry that a full disk may still take back", () => {
+  const random = { float: () => 0, below: () => 0 };
+  const stored = { term: 1, votedFor: null };
+  const log = { ...before, endOffset: 3 };
+  const raft = new Raft({ self: voter(1), stored, log, random, nowMs: 0 });
+  expect(raft.step({ fetched: { endOffset: 3, epoch: 1 } }, 0).committedOffset).toBe(1);
+});
+
 it("a response of an earlier term commits nothing", () => {
   const raft = leaderWith({ flushedOffset: 3 });
   expect(hear(raft, 2, hasFlushedAll(TERM - 1))).toBe(0);

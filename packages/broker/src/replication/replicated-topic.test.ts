@@ -77,6 +77,23 @@ describe("a topic with three replicas", () => {
       expect(cluster.simulation.nowMs - startMs).toBeLessThan(100);
     }));
 
+  it("asks again for other in-sync replicas if the controller never responds", () =>
+    SimulatedCluster.run(async (cluster) => {
+      const topicId = await createTopic(await cluster.client(0), "t", three);
+      const follower = partitionOf(cluster, topicId).leader === 1 ? 2 : 1;
+      await cluster.kill(follower);
+      const { controller } = cluster;
+      const submit = controller.submit.bind(controller);
+      let proposals = 0;
+      controller.submit = (name, request) =>
+        name === "alterPartition" && ++proposals === 1
+          ? new Promise(() => {})
+          : submit(name, request);
+      await cluster.start(follower);
+      await until(cluster, () => partitionOf(cluster, topicId).isr.length === 3);
+      expect(proposals).toBeGreaterThan(1);
+    }));
+
   it("goes on with another leader when one loses power, and loses nothing", () =>
     SimulatedCluster.run(async (cluster) => {
       const topicId = await createLedElsewhere(cluster);

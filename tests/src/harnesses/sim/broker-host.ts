@@ -2,9 +2,10 @@
 // stopped by itself or was killed. Nothing here waits for a dead process: its promises stay pending for ever.
 
 import { parseBrokerConfig } from "@millrace/broker";
-import type { ServerRuntime } from "@millrace/runtime";
+import type { Logger, ServerRuntime } from "@millrace/runtime";
 import { type Node, type NodeConfig, type StartNodeOptions, startNode } from "@millrace/server";
 import type { CrashOptions, SimNode, Simulation } from "@millrace/simulation";
+import { withMethod } from "./cluster/planted-bugs.js";
 import { type PlantedBug, plant, plantedProducerState } from "./planted-bugs.js";
 
 export const brokerPort = 9092;
@@ -53,7 +54,7 @@ export class BrokerHost {
     const { machine, bug, decorate = (runtime) => runtime } = this.#options;
     const runtime: ServerRuntime = decorate(plant(machine.runtime(), bug));
     startNode({
-      runtime,
+      runtime: { ...runtime, logger: this.#watchInvariants(runtime.logger) },
       config: {
         dataDirectory: "/data",
         host: this.#options.machine.name,
@@ -93,6 +94,21 @@ export class BrokerHost {
         this.crash({}, downMs);
       }
     });
+  }
+
+  /** A broker survives a broken invariant in a request, and logs it. The simulation must fail. */
+  #watchInvariants(logger: Logger): Logger {
+    const error: Logger["error"] = (fields, message) => {
+      logger.error(fields, message);
+      const cause = fields["error"];
+      if (cause instanceof Error && cause.name === "InvariantViolation") {
+        this.#options.simulation.observe(() => {
+          throw cause;
+        });
+      }
+    };
+    const child: Logger["child"] = (fields) => this.#watchInvariants(logger.child(fields));
+    return withMethod(withMethod(logger, "error", error), "child", child);
   }
 
   #ended(life: number, how: "failed" | "failedStart", error: unknown): void {

@@ -80,7 +80,10 @@ async function runSeeds(suite: Suite, first: number, count: number): Promise<num
   for (const kind of tally.neverSeen) {
     say(`never seen: ${kind}`);
   }
-  return tally.failed.length + tally.neverSeen.length === 0 ? 0 : 1;
+  if (tally.provesTooLittle) {
+    say("too little happened in these seeds to prove anything");
+  }
+  return tally.failed.length + tally.neverSeen.length === 0 && !tally.provesTooLittle ? 0 : 1;
 }
 
 async function runSearch(chosen: readonly Suite[], minutes: number): Promise<number> {

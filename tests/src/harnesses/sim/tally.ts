@@ -2,6 +2,9 @@
 
 import type { SeedResult, Suite } from "./suite.js";
 
+const JUDGED_SEEDS_MIN = 4;
+const COUNTED_SHARE_MIN = 0.4;
+
 export class Tally {
   ran = 0;
   counted = 0;
@@ -38,6 +41,15 @@ export class Tally {
     return this.ran < this.#suite.faultsSeenWithin
       ? []
       : this.#suite.requiredFaults.filter((kind) => !this.faults.has(kind));
+  }
+
+  /** Whether several seeds ran, and too few of them did enough, or saw half of the required faults. */
+  get provesTooLittle(): boolean {
+    const { requiredFaults } = this.#suite;
+    const seen = requiredFaults.filter((kind) => this.faults.has(kind));
+    const isEnough =
+      this.counted >= COUNTED_SHARE_MIN * this.ran && 2 * seen.length >= requiredFaults.length;
+    return this.ran >= JUDGED_SEEDS_MIN && !isEnough;
   }
 
   line(total: number): string {

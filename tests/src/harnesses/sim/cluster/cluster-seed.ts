@@ -154,6 +154,8 @@ class World {
     host.calm();
     this.#phase = "waiting for the producers";
     await Promise.all(producers.map((producer) => producer.stop()));
+    // Nothing is written from here on, so no write wakes a partition that was forgotten.
+    await this.#inSync(admin);
     await group.settle();
     this.#phase = "reading everything";
     const ends = (await admin.listOffsets(topic, "latest")).map(({ offset }) => offset ?? 0);

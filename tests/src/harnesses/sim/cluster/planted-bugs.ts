@@ -125,7 +125,7 @@ class HastyClient extends ClusterClient {
     );
 }
 
-function oneFurther(body: unknown): RequestOf<"offsetCommit"> {
+export function oneFurther(body: unknown): RequestOf<"offsetCommit"> {
   const { partitions, ...rest } = body as RequestOf<"offsetCommit">;
   return {
     ...rest,
@@ -149,7 +149,26 @@ function removingFirst(parts: BrokerOptions): BrokerOptions {
   return { ...parts, controller: withMethod(controller, "submit", submit) };
 }
 
+/** A batch that did not fit a follower's response is not read again before the next write. */
+const forgettingMisfits = logging((log) => {
+  const read = log.read.bind(log);
+  /** The log's end at each offset's misfit. */
+  const misfits = new Map<number, number>();
+  const forgetful: Log["read"] = async (options) => {
+    const { endOffset, offset } = options;
+    const isForgotten = misfits.get(offset) === endOffset;
+    const slice = await read(isForgotten ? { ...options, endOffset: offset } : options);
+    if (slice.sizeBytes === 0) {
+      misfits.set(offset, endOffset);
+    }
+    return slice;
+  };
+  // Only followers read without a view.
+  return { read: (options) => (options.view === undefined ? forgetful(options) : read(options)) };
+});
+
 const bugs: Readonly<Record<string, Planted>> = {
+  "forgets-a-batch-that-does-not-fit": { changeBroker: forgettingMisfits },
   "followers-forget-the-producers": { createProducerState: () => new LeadersProducerState() },
   "says-flushed-when-fetched": {
     changeBroker: asking("replicaProgress", (body) => ({

@@ -20,7 +20,10 @@ export async function checkHealth(site: Site): Promise<void> {
 
 /** Compares the batches on the disks. Trimming and tiering let replicas begin at other offsets. */
 export async function checkReplicas(site: Site, topic: string): Promise<void> {
-  for (const { partition } of (await site.admin.describeTopic(topic)).partitions) {
+  const { partitions } = await site.admin.describeTopic(topic);
+  for (const { highWatermark, logEndOffset, partition } of partitions) {
+    const lag = `${topic}-${partition} of ${site.name} is committed to ${highWatermark} of ${logEndOffset}`;
+    demandSoon("The cluster heals", highWatermark === logEndOffset, lag);
     const batches = new Map<number, Uint8Array>();
     for (const log of site.host.logs(topic, partition, () => true)) {
       const headers = [...batchHeaders(log)];

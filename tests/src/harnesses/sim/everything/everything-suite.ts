@@ -122,8 +122,8 @@ export const everythingSuite: Suite = {
 export const shortEverythingSuite: Suite = {
   name: "everything-short",
   unit: "records",
-  bugs: [],
-  plantedSeedsMax: 0,
+  bugs: ["starts-a-run-twice"],
+  plantedSeedsMax: 10,
   requiredFaults: [],
   faultsSeenWithin: 100,
   run: (options) => runSeed(options, drawShortPlan),

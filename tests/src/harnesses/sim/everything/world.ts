@@ -196,6 +196,9 @@ export class World {
     const { checker, clusters } = this;
     const { active, standby } = clusters;
     await this.stop(this.producers);
+    // Everything must catch up in silence, because a further write would wake what was forgotten.
+    await checker.audit(active);
+    await this.#awaitCopies();
     // One more order for each key makes the stream application show its state.
     const orders = this.#orders;
     if (orders !== undefined) {
@@ -210,15 +213,12 @@ export class World {
       await checker.eventually(() => application.check(active));
     }
     await this.stop();
-    await this.awaitMirror();
+    await this.#awaitCopies();
+    const restored = await clusters.restore(await clusters.backUp(), EVENTS);
+    await checkCopy(active, restored, EVENTS);
+    restored.retire();
     for (const topic of this.topics) {
       await checker.eventually(() => checkCopy(active, standby, topic));
-    }
-    for (const site of clusters.both) {
-      await checker.eventually(() => checkHealth(site));
-      for (const topic of this.topics) {
-        await checker.eventually(() => checkReplicas(site, topic));
-      }
     }
     // A result that is repeated comes after the first.
     for (const application of this.applications) {
@@ -227,6 +227,17 @@ export class World {
     const [unsafe = ""] = clusters.unsafeMoves;
     demand("The balancer never shrinks an ISR", unsafe === "", unsafe);
     await clusters.restoreAny();
+  }
+
+  /** Waits until the mirror and all replicas have what is written. */
+  async #awaitCopies(): Promise<void> {
+    await this.awaitMirror();
+    for (const site of this.clusters.both) {
+      await this.checker.eventually(() => checkHealth(site));
+      for (const topic of this.topics) {
+        await this.checker.eventually(() => checkReplicas(site, topic));
+      }
+    }
   }
 
   get #compactedTopics(): string[] {

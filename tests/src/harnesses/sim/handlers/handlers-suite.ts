@@ -6,6 +6,7 @@
 import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { Site } from "../mirrors/site.js";
+import { withRequestBug } from "../request-bugs.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { drawPlan, habits, INPUT, OUTPUT, PARTITIONS, type Plan, pick } from "./plan.js";
 import { type Order, orders, Replica, type Service } from "./replica.js";
@@ -199,11 +200,9 @@ async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
   };
 }
 
-export const handlersSuite: Suite = {
+export const handlersSuite: Suite = withRequestBug("commits-a-running-record", {
   name: "handlers",
   unit: "records",
-  bugs: [],
-  plantedSeedsMax: 0,
   requiredFaults: [
     ...habits.map((habit) => `handler ${habit}`),
     "deploy",
@@ -212,4 +211,4 @@ export const handlersSuite: Suite = {
   ],
   faultsSeenWithin: 40,
   run: runSeed,
-};
+});

@@ -3,6 +3,7 @@
 
 import { Simulation } from "@millrace/simulation";
 import { loadModules } from "../everything/load-modules.js";
+import { withRequestBug } from "../request-bugs.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { type JobData, QUEUE } from "./application.js";
 import type { Caller } from "./caller.js";
@@ -97,12 +98,10 @@ async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
   };
 }
 
-export const jobAnswersSuite: Suite = {
+export const jobAnswersSuite: Suite = withRequestBug("takes-a-failure-for-a-success", {
   name: "job-answers",
   unit: "calls",
-  bugs: [],
-  plantedSeedsMax: 0,
   requiredFaults: eventNames,
   faultsSeenWithin: 30,
   run: runSeed,
-};
+});

@@ -7,6 +7,7 @@ import { Millrace } from "millrace";
 import { Answers } from "../ledger/answers.js";
 import { Runs } from "../ledger/runs.js";
 import { Site } from "../mirrors/site.js";
+import { withRequestBug } from "../request-bugs.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { ATTEMPTS, type Books, Fleet, type JobData, reports, reportsWith } from "./fleet.js";
 import { routine, type Scene } from "./routine.js";
@@ -176,12 +177,10 @@ async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
   };
 }
 
-export const jobsSuite: Suite = {
+export const jobsSuite: Suite = withRequestBug("takes-a-failure-for-a-success", {
   name: "jobs",
   unit: "jobs",
-  bugs: [],
-  plantedSeedsMax: 0,
   requiredFaults: Object.keys(routine),
   faultsSeenWithin: 50,
   run: runSeed,
-};
+});

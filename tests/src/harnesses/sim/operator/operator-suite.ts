@@ -1,6 +1,7 @@
 // The operator suite: a careless operator works on a cluster whose machines never fail.
 
 import { Simulation } from "@millrace/simulation";
+import { withRequestBug } from "../request-bugs.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { Operator } from "./operator.js";
 import { Shell } from "./shell.js";
@@ -26,11 +27,9 @@ async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
   };
 }
 
-export const operatorSuite: Suite = {
+export const operatorSuite: Suite = withRequestBug("ignores-the-clusters-retention", {
   name: "operator",
   unit: "records",
-  bugs: [],
-  plantedSeedsMax: 0,
   requiredFaults: [
     "joins with forgotten flags",
     "retires a broker",
@@ -38,4 +37,4 @@ export const operatorSuite: Suite = {
   ],
   faultsSeenWithin: 20,
   run: runSeed,
-};
+});

@@ -9,7 +9,7 @@ import type { Simulation } from "@millrace/simulation";
 type Request = ClusterClient["request"];
 type Acknowledgement = RequestOf<"queueAcknowledge">;
 
-const replacing =
+export const replacing =
   (action: number, by: number) =>
   (request: Acknowledgement): Acknowledgement => ({
     ...request,

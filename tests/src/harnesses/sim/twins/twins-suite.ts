@@ -4,6 +4,7 @@
 import { Simulation } from "@millrace/simulation";
 import { difference } from "../everything/guarantees.js";
 import { loadModules } from "../everything/load-modules.js";
+import { withRequestBug } from "../request-bugs.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { drawScenario } from "./scenario.js";
 import { play, type Variant } from "./twin.js";
@@ -56,12 +57,10 @@ async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
   };
 }
 
-export const twinsSuite: Suite = {
+export const twinsSuite: Suite = withRequestBug("forgets-ids-early", {
   name: "twins",
   unit: "records",
-  bugs: [],
-  plantedSeedsMax: 0,
   requiredFaults: [],
   faultsSeenWithin: 100,
   run: runSeed,
-};
+});
