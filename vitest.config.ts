@@ -58,7 +58,7 @@ const systemTests = [
   "tests/src/harnesses/{kafka-oracle,streams-oracle}/**/*.test.ts",
   "tests/src/integration/{backups,balancing,cli,cluster,examples,fairness,groups}/**/*.test.ts",
   "tests/src/integration/{handlers,history,http,mirrors,queues,record-ids,releases}/**/*.test.ts",
-  "tests/src/integration/{schedules,security,settings,streams,tiering}/**/*.test.ts",
+  "tests/src/integration/{schedules,security,settings,sizes,streams,tiering}/**/*.test.ts",
   "tests/src/integration/sdk/{any-fault,bounded-read,frozen-process,restraint,slow-lines}.test.ts",
   "apps/broker/src/membership.test.ts",
   "apps/sdk/src/guides.test.ts",
@@ -142,9 +142,13 @@ interface Group {
 /** Splits a group of test files into a project on the sources and one on the build. */
 function projects({ name, include, exclude = [], isolate }: Group): ViteUserConfig[] {
   const onBuild = globSync(include, { cwd: source("."), ignore: exclude }).filter(importsBuild);
+  // A large young generation saves garbage collections. Tests of memory have their own process.
+  const execArgv = isolate ? [] : ["--min-semi-space-size=32", "--max-semi-space-size=32"];
   return [
-    mergeConfig(common, { test: { name, include, exclude: [...exclude, ...onBuild], isolate } }),
-    mergeConfig(built, { test: { name: `${name}-built`, include: onBuild, isolate } }),
+    mergeConfig(common, {
+      test: { name, include, exclude: [...exclude, ...onBuild], isolate, execArgv },
+    }),
+    mergeConfig(built, { test: { name: `${name}-built`, include: onBuild, isolate, execArgv } }),
   ];
 }
 
@@ -152,7 +156,7 @@ const isolatedIn = (include: string[], ignore: string[]): string[] =>
   globSync(include, { cwd: source("."), ignore }).filter(isIsolated);
 
 const isolated = isolatedIn(allTests, systemTests);
-const isolatedSystem = [...faultRuns, ...isolatedIn(systemTests, faultRuns)];
+const isolatedSystem = isolatedIn(systemTests, []);
 
 export default defineConfig({
   test: {

@@ -2,8 +2,9 @@
 // passes again. `MILLRACE_PROPERTY_SEED=random npm test` draws others, a number those of that seed; what they find
 // becomes a test of its own. A failure prints its seed and the smallest counterexample.
 
+import { appendFileSync, readFileSync } from "node:fs";
 import fc from "fast-check";
-import { expect } from "vitest";
+import { afterAll, expect } from "vitest";
 
 // This file runs before every test file. A shared process would collect one tester per file.
 const IS_TESTER_ADDED = Symbol.for("millrace.isTesterAdded");
@@ -18,6 +19,21 @@ if (!Reflect.has(globalThis, IS_TESTER_ADDED)) {
         ? Buffer.compare(left, right) === 0
         : undefined,
   ]);
+}
+
+/** The CPU time of this process and its ended children. Linux counts it in hundredths of a second. */
+function cpuSeconds(): number {
+  const fields = readFileSync("/proc/self/stat", "utf8").replace(/.*\) /, "").split(" ");
+  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+}
+
+// .ci/run names the file that gets the CPU time of each test file.
+const { MILLRACE_CPU_LOG: cpuLog } = process.env;
+if (cpuLog !== undefined && process.platform === "linux") {
+  const before = cpuSeconds();
+  afterAll(() => {
+    appendFileSync(cpuLog, `${(cpuSeconds() - before).toFixed(2)} ${expect.getState().testPath}\n`);
+  });
 }
 
 const DEFAULT_SEED = 20_261_121;

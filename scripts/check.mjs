@@ -2,7 +2,8 @@
 //
 // The quick check before a commit. It lints the files that differ from COMMIT, checks the types and
 // the layout, and runs those tests of `npm test` that the change can affect. By default, COMMIT is
-// the one at which the branch left main.
+// the one at which the branch left main. It then runs the system tests that test-owners.json has for
+// the changed files, and names the steps of the full run that they call for.
 //
 // turbo's graph selects the changed packages, and all that import them. turbo also gives each
 // package a hash of its own files and of all that it imports. The tests of a package are not
@@ -14,6 +15,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { checksFor } from "./test-owners.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** Has an empty file for each hash whose tests have passed. */
@@ -41,7 +43,7 @@ function defaultBase() {
 
 /** @param {string} base */
 function changedFiles(base) {
-  const changed = git("diff", "--name-only", "-z", "--diff-filter=d", base);
+  const changed = git("diff", "--name-only", "-z", "--no-renames", base);
   const added = git("ls-files", "-z", "--others", "--exclude-standard");
   return `${changed}${added}`.split("\0").filter((path) => path !== "");
 }
@@ -122,14 +124,31 @@ async function runAffectedTests(base) {
   return hasPassed;
 }
 
+/** @param {string[]} tests @returns {Promise<boolean>} */
+async function runSystemTests(tests) {
+  if (tests.length === 0) {
+    return true;
+  }
+  console.log(`check: running the system tests in ${tests.join(" ")}`);
+  const vitest = [programOf("vitest", "vitest.mjs"), "run", "--project=system*"];
+  return await step("system tests", [[...vitest, "--passWithNoTests", ...tests]]);
+}
+
 const base = process.argv[2] ?? defaultBase();
+const changed = changedFiles(base);
+const { steps, tests } = checksFor(changed);
 const tsc = programOf("native-typescript", "bin/tsc");
 const results = await Promise.all([
-  step("lint", linters(changedFiles(base))),
+  step("lint", linters(changed.filter((path) => existsSync(join(root, path))))),
   step("types", [
     [tsc, "-p", "tsconfig.sources.json"],
     [tsc, "-p", "tsconfig.type-tests.json"],
   ]),
   step("tidy", [["scripts/tidy.mjs"]]),
 ]);
-process.exitCode = results.every(Boolean) && (await runAffectedTests(base)) ? 0 : 1;
+const hasPassed =
+  results.every(Boolean) && (await runAffectedTests(base)) && (await runSystemTests(tests));
+if (steps.length > 0) {
+  console.log(`check: beyond the gate, this change calls for:\n  .ci/run ${steps.join(" ")}`);
+}
+process.exitCode = hasPassed ? 0 : 1;

@@ -29,4 +29,5 @@ if (findChromium() === undefined && !install()) {
   process.exit(1);
 }
 const main = fileURLToPath(new URL("../tests/dist/harnesses/browser/main.js", import.meta.url));
-process.exitCode = spawnSync(process.execPath, [main], { stdio: "inherit" }).status ?? 1;
+process.exitCode =
+  spawnSync(process.execPath, [main, ...process.argv.slice(2)], { stdio: "inherit" }).status ?? 1;

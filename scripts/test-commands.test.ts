@@ -4,25 +4,48 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { globSync } from "tinyglobby";
 import { expect, it } from "vitest";
+import { fullSteps, gateSteps } from "./ci/steps.js";
+import { checksFor, owners, testsOfPackage } from "./test-owners.js";
 
 const root = join(import.meta.dirname, "..");
 const find = (pattern: string) => globSync(pattern, { cwd: root, ignore: "**/node_modules" });
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 const tests = find("{packages/*,apps/*,tests}/src/**/*.test.ts");
 
+const hasTests = (prefix: string) => tests.some((test) => test.startsWith(prefix));
+
 it.each(find("{packages,apps}/*/package.json"))("%s has a test command that fits", (path) => {
-  const command: string = JSON.parse(read(path)).scripts.test;
-  const filters = command.split(" ").filter((word) => word.endsWith("/"));
-  const matches = (filter: string) => tests.some((test) => test.startsWith(filter));
-  expect(filters).not.toEqual([]);
-  expect(filters.filter((filter) => !matches(filter))).toEqual([]);
+  expect(JSON.parse(read(path)).scripts.test).toBe("node ../../scripts/test-package.mjs");
+  expect(testsOfPackage(`${dirname(path)}/`).some(hasTests)).toBe(true);
+});
 
-  const own = tests.filter((test) => test.startsWith(`${dirname(path)}/`));
-  expect(own.filter((test) => !filters.some((filter) => test.startsWith(filter)))).toEqual([]);
+it("gives each integration test an owner among the packages", () => {
+  const owned = find("{packages,apps}/*/package.json").flatMap((path) =>
+    testsOfPackage(`${dirname(path)}/`),
+  );
+  const orphans = find("tests/src/integration/**/*.test.ts").filter(
+    (test) => !owned.some((prefix) => test.startsWith(prefix)),
+  );
+  expect(orphans, "add their folders to scripts/test-owners.json").toEqual([]);
+});
 
-  // The tests across packages import the build, which must include the edit.
-  const needsBuild = filters.some((filter) => filter.startsWith("tests/"));
-  expect(command.includes("scripts/setup.mjs")).toBe(needsBuild);
+it("names only sources and tests that exist", () => {
+  const sources = owners.flatMap((row) => row.sources);
+  expect(sources.filter((prefix) => find(`${prefix}*`).length === 0)).toEqual([]);
+  expect(owners.flatMap((row) => row.tests).filter((prefix) => !hasTests(prefix))).toEqual([]);
+});
+
+it("has a change that calls for each step outside the gate", () => {
+  const { steps } = checksFor(owners.flatMap((row) => row.sources));
+  const outside = fullSteps.filter((step) => !gateSteps.includes(step));
+  expect(new Set(steps)).toEqual(new Set(outside.map(({ name }) => name)));
+});
+
+it("calls for the tests of keys after a change to keys", () => {
+  const checks = checksFor(["packages/broker/src/features/keys/feature.ts"]);
+  expect(checks.tests).toContain("tests/src/integration/keys/");
+  expect(checks.tests).not.toContain("tests/src/integration/mirrors/");
+  expect(checks.steps).toContain("linearizable");
 });
 
 it("compiles every test that asserts types", () => {

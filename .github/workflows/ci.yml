@@ -8,8 +8,8 @@ on:
     - cron: "17 3 * * *"
   workflow_call:
     inputs:
-      nightly:
-        description: Adds the slow checks.
+      full:
+        description: Runs every step, and not only the gate.
         type: boolean
         default: false
 
@@ -19,7 +19,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 300 || 60 }}
     # The script installs its tools from Debian's packages, as root.
     container:
       image: node:20-bookworm
@@ -36,7 +36,18 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm install --global npm@11.19.1
-      - run: .ci/run ${{ (github.event_name == 'schedule' || inputs.nightly) && '--nightly' || '' }}
+      - run: .ci/run ${{ (github.event_name == 'schedule' || inputs.full) && '--full' || '' }}
+
+  search:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 80
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm run verify -- sim --minutes 60 --jobs 2
 
   laptops:
     strategy:

@@ -14,7 +14,7 @@ jobs:
     if: github.ref == 'refs/heads/main'
     uses: ./.github/workflows/ci.yml
     with:
-      nightly: true
+      full: true
 
   publish:
     needs: ci

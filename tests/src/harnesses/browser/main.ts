@@ -7,6 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { commandOptions } from "../../support/command/options.js";
 import { accountsScenario } from "./accounts-scenario.js";
 import { bundlePage, bundleProblems, bundleSdk, bundleSize } from "./bundle.js";
 import { launchChromium } from "./chromium.js";
@@ -18,6 +19,10 @@ import { loginScenario } from "./login-scenario.js";
 import { pageScenario } from "./page-scenario.js";
 import { queueScenario } from "./queue-scenario.js";
 import { Report } from "./report.js";
+
+const { quick } = commandOptions("browser", "Tests the SDK and the dashboard in Chromium.", {
+  quick: { kind: "flag", help: "only one page that sends and reads through a restart" },
+});
 
 const pageSource = fileURLToPath(new URL("../../../src/harnesses/browser/page", import.meta.url));
 const exampleSource = fileURLToPath(new URL("../../../../examples/browser", import.meta.url));
@@ -50,14 +55,16 @@ async function main(): Promise<boolean> {
     console.log(`browser: Chromium ${browser.version()}`);
     const { page, example } = await bundles(folder, report);
     await pageScenario({ browser, report, bundle: page, dataDirectory: join(folder, "data") });
-    const groups = join(folder, "groups");
-    await groupScenario({ browser, report, bundle: page, dataDirectory: groups });
-    await queueScenario({ browser, report, bundle: page });
-    await exampleScenario({ browser, report, bundle: example });
-    await accountsScenario({ browser, report, directory: join(folder, "accounts") });
-    await dashboardScenario({ browser, report, dataDirectory: join(folder, "dashboard") });
-    await httpScenario({ browser, report, dataDirectory: join(folder, "http") });
-    await loginScenario({ browser, report, dataDirectory: join(folder, "login") });
+    if (!quick) {
+      const groups = join(folder, "groups");
+      await groupScenario({ browser, report, bundle: page, dataDirectory: groups });
+      await queueScenario({ browser, report, bundle: page });
+      await exampleScenario({ browser, report, bundle: example });
+      await accountsScenario({ browser, report, directory: join(folder, "accounts") });
+      await dashboardScenario({ browser, report, dataDirectory: join(folder, "dashboard") });
+      await httpScenario({ browser, report, dataDirectory: join(folder, "http") });
+      await loginScenario({ browser, report, dataDirectory: join(folder, "login") });
+    }
   } finally {
     await browser.close();
     await rm(folder, { recursive: true, force: true });

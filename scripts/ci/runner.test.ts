@@ -1,0 +1,39 @@
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { Results } from "./results.js";
+import { runSteps } from "./runner.js";
+import { fullSteps } from "./steps.js";
+import { printSummary } from "./summary.js";
+import { tools } from "./tools.js";
+
+// The steps run in bash.
+it.skipIf(process.platform === "win32")(
+  "resumes only the passed steps of the same files",
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), "millrace-ci-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const steps = ["true", "false"].map((name) => ({
+      name,
+      command: `printf x >> "${folder}/${name}" && ${name}`,
+    }));
+    const runCounts = async (tree, options) => {
+      const results = new Results(join(folder, "results"), tree);
+      await runSteps(steps, results, options);
+      expect(printSummary(steps, results)).toBe(1);
+      return steps.map(({ name }) => readFileSync(join(folder, name)).length);
+    };
+    expect(await runCounts("one", { resumes: true })).toEqual([1, 1]);
+    expect(await runCounts("one", { resumes: true })).toEqual([1, 2]);
+    expect(await runCounts("one", {})).toEqual([2, 3]);
+    expect(await runCounts("other", { resumes: true })).toEqual([3, 4]);
+  },
+);
+
+it("gives each step its own name, and only tools that it can install", () => {
+  expect(new Set(fullSteps.map(({ name }) => name)).size).toBe(fullSteps.length);
+  expect(new Set(fullSteps.flatMap((step) => step.tools ?? []))).toEqual(
+    new Set(Object.keys(tools)),
+  );
+});

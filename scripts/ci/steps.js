@@ -1,0 +1,102 @@
+// The steps of the gate and of the full run. A new check goes into the full run, and into the rows of
+// ../test-owners.json whose sources call for it. It joins the gate only in place of as much other work.
+
+/**
+ * @typedef {object} Step
+ * @property {string} name
+ * @property {string} command a line for bash
+ * @property {string[]} [tools] the programs of tools.js that it needs
+ * @property {boolean} [isVitest] it runs alone, because it uses all cores, and its tests are counted
+ */
+
+/** @type {(name: string, script: string, ...tools: string[]) => Step} */
+const npm = (name, script, ...tools) => ({ name, command: `npm run --silent ${script}`, tools });
+
+/** @type {(name: string, harness: string, ...tools: string[]) => Step} */
+const verify = (name, harness, ...tools) => npm(name, `verify -- ${harness}`, ...tools);
+
+/** @type {(name: string, command: string, ...tools: string[]) => Step} */
+const vitest = (name, command, ...tools) => ({ name, command, tools, isVitest: true });
+
+/** The number of fixed seeds that the full run plays of each simulation. */
+export const seedCounts = {
+  everything: 4,
+  "everything-short": 4,
+  liveness: 12,
+  broker: 40,
+  storage: 150,
+  "storage-windows": 100,
+  groups: 150,
+  replication: 300,
+  raft: 250,
+  cluster: 16,
+  transactions: 12,
+  "transaction-rules": 30,
+  queues: 8,
+  jobs: 8,
+  "job-answers": 14,
+  handlers: 100,
+  streams: 8,
+  operator: 10,
+  twins: 4,
+};
+
+export const setup = npm("setup", "setup");
+
+/** @type {readonly Step[]} */
+export const gateSteps = [
+  npm("lint", "lint"),
+  npm("types", "types"),
+  npm("tidy", "tidy"),
+  vitest("test", "npm test", "helm"),
+  vitest("test-system", "npm run test:system", "shipped-node", "gcc", "nginx", "python", "strace"),
+  verify("browser-page", "browser --quick", "chromium"),
+  verify("kafka-java", "kafka-clients --only java@4.4.0", "maven"),
+  npm("loading", "check:loading"),
+  verify("install", "installs npm tarballs"),
+  verify("kill", "crash --rounds 2", "shipped-node"),
+  verify("power-cut", "crash --rounds 2 --power-cut", "shipped-node", "gcc"),
+];
+
+/** @type {readonly Step[]} */
+export const fullSteps = [
+  ...gateSteps,
+  vitest("test-long", "npm run test:long", "shipped-node", "gcc"),
+  npm("chart", "chart -- --check", "helm"),
+  npm("packages", "check:packages"),
+  npm("docs", "docs:api"),
+  npm("docs-run", "docs:run", "helm", "python"),
+  npm("site", "docs -- --check", "chromium"),
+  { name: "round-bytes", command: "node bench/dist/round-guard.js" },
+  verify("browser", "browser", "chromium"),
+  verify("kafka-clients", "kafka-clients --only java@3.4.1,kafka-go", "maven", "go"),
+  // What differs between releases of Node.js lies below the clients.
+  verify("newest-node", "runtime node apps/sdk/ packages/client-core/ packages/runtime/"),
+  verify("deno", "runtime deno apps/sdk/"),
+  verify("bun", "runtime bun apps/sdk/"),
+  verify("windows", "windows", "wine"),
+  verify("s3", "s3", "seaweedfs"),
+  verify("fuzz", "fuzz"),
+  verify("kills", "crash --rounds 10", "shipped-node"),
+  verify("kills-compacted", "crash --rounds 5 --compacted"),
+  verify("power-cuts", "crash --rounds 10 --power-cut", "shipped-node", "gcc"),
+  verify("power-cuts-compacted", "crash --rounds 5 --compacted --power-cut", "shipped-node", "gcc"),
+  verify("exactly-once", "exactly-once --rounds 5", "shipped-node", "gcc"),
+  verify("outbox", "outbox", "postgresql"),
+  verify("chaos", "chaos --minutes 0.5 --seed 2704", "iproute", "gcc"),
+  verify("linearizable", "linearizable --rounds 1", "go", "iproute", "gcc"),
+  verify("kubernetes", "kubernetes", "helm", "iproute"),
+  verify("first-five-minutes", "first-five-minutes", "chromium"),
+  verify("package-managers", "installs"),
+  verify("deploys", "deploys"),
+  verify("churn", "churn --seconds 15 --workers 5 --partitions 20 --rate 200"),
+  verify("pauses", "pauses --seconds 15", "iproute", "gcc"),
+  verify("fitness", "fitness --minutes 1", "gcc"),
+  verify("memory", "memory"),
+  npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),
+  npm("previous-manual", "docs:run -- --previous", "helm", "python"),
+  ...Object.entries(seedCounts).flatMap(([suite, count]) => [
+    verify(`sim-${suite}`, `sim --suite ${suite} --seeds ${count} --from 101`),
+    verify(`planted-${suite}`, `sim --suite ${suite} --planted`),
+  ]),
+];

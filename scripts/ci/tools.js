@@ -1,0 +1,114 @@
+// Installs the programs that a step needs beyond Node and npm, when that step begins. Releases are
+// pinned where Debian does not pin them, so that a run can fail only through a commit.
+
+import { execFile } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+
+/** @typedef {() => Promise<string[]>} Tool installs it if need be, and returns folders for the PATH */
+
+const INSTALL_TIMEOUT_MS = 900_000;
+const cache = join(homedir(), ".cache", "millrace-ci");
+
+/** @param {string} program @param {string[]} parameters */
+const run = (program, ...parameters) =>
+  promisify(execFile)(program, parameters, {
+    env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" },
+    timeout: INSTALL_TIMEOUT_MS,
+    maxBuffer: 64 * 1024 * 1024,
+  });
+
+/** @param {string} program a name on the PATH, or a pattern of paths */
+const isInstalled = (program) =>
+  run("bash", "-c", 'command -v "$0" || { [[ $0 == /* ]] && compgen -G "$0"; }', program).then(
+    () => true,
+    () => false,
+  );
+
+let aptUpdate;
+
+/** @param {string} program @param {string[]} packages @returns {Tool} */
+const debian =
+  (program, ...packages) =>
+  async () => {
+    if (!(await isInstalled(program))) {
+      // The lists of an earlier update may still do.
+      aptUpdate ??= run("apt-get", "update").catch(() => undefined);
+      await aptUpdate;
+      await run("apt-get", "install", "-y", "--no-install-recommends", ...packages);
+    }
+    return [];
+  };
+
+/** @param {string} program @param {string} name @param {string} version @returns {Tool} */
+const condaForge = (program, name, version) => async () => {
+  if (await isInstalled(program)) {
+    return [];
+  }
+  const folder = join(cache, `${name}-${version}`);
+  if (!existsSync(join(folder, "bin", program))) {
+    await run(
+      "micromamba",
+      "create",
+      "-y",
+      "-p",
+      folder,
+      "-c",
+      "conda-forge",
+      `${name}=${version}`,
+    );
+  }
+  return [join(folder, "bin")];
+};
+
+/** The Node.js of the image. Steps without it use the machine's, which is the lowest that works. */
+async function shippedNode() {
+  const [, version] = /^FROM node:([\d.]+)-/m.exec(readFileSync("deploy/Dockerfile", "utf8"));
+  const name = `node-linux-${process.arch}`;
+  const folder = join(cache, `node-${version}`);
+  const bin = join(folder, "node_modules", name, "bin");
+  if (!existsSync(join(bin, "node"))) {
+    const options = ["--no-save", "--ignore-scripts", "--no-audit", "--no-fund"];
+    await run("npm", "install", "--prefix", folder, ...options, `${name}@${version}`);
+  }
+  await run(join(bin, "node"), "--version");
+  return [bin];
+}
+
+/** @type {Record<string, Tool>} */
+export const tools = {
+  chromium: debian("chromium", "chromium"),
+  gcc: debian("gcc", "gcc", "libc6-dev"),
+  go: debian("go", "golang-go"),
+  helm: condaForge("helm", "kubernetes-helm", "4.2.0"),
+  iproute: debian("tc", "iproute2"),
+  maven: debian("mvn", "maven", "default-jdk-headless"),
+  nginx: debian("nginx", "nginx"),
+  postgresql: debian("/usr/lib/postgresql/*/bin/initdb", "postgresql"),
+  python: debian("python3", "python3"),
+  seaweedfs: condaForge("weed", "seaweedfs", "4.18"),
+  "shipped-node": shippedNode,
+  strace: debian("strace", "strace"),
+  wine: debian("/usr/lib/wine/wine64", "wine64"),
+};
+
+/** The package managers hold locks, so one installation runs at a time. */
+let lastInstall = Promise.resolve();
+
+/** @param {readonly string[]} names @returns {Promise<string[]>} the folders to put on the PATH */
+export async function provide(names) {
+  const folders = [];
+  for (const name of names) {
+    // A download gets a second attempt.
+    const install = lastInstall.then(tools[name]).catch(tools[name]);
+    lastInstall = install.catch(() => undefined);
+    try {
+      folders.push(...(await install));
+    } catch (error) {
+      throw new Error(`cannot install ${name}; put it on the PATH yourself: ${error.message}`);
+    }
+  }
+  return folders;
+}
