@@ -76,11 +76,12 @@ export class Replication {
       partition,
       highWatermark,
       minInsyncReplicas: minInsyncReplicas(controller.image, partition),
-      onMoved: () => {
-        this.#watermarks.moved(log);
-        onMoved();
+      onMoved,
+      onIsrDue: (due) => {
+        this.#isrChanges.consider(due);
+        // The periodic check of the ISR also finds records whose write hangs, and so tells no watcher.
+        this.#watermarks.consider(due);
       },
-      onIsrDue: (due) => this.#isrChanges.consider(due),
     });
     this.#isrChanges.add(leader);
     this.#watermarks.add(leader);

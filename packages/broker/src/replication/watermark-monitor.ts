@@ -18,8 +18,9 @@ export interface WatermarkMonitorOptions {
 export class WatermarkMonitor {
   readonly #options: WatermarkMonitorOptions;
   readonly #leaders = new Set<ReplicaLeader>();
-  /** The logs that had uncommitted records at the last check, each with its high watermark then. */
-  readonly #behind = new Map<Log, { readonly leader: ReplicaLeader; readonly offset: Offset }>();
+  /** The leaders that had uncommitted records at the last check, each with its high watermark then. */
+  readonly #behind = new Map<ReplicaLeader, Offset>();
+  /** An idle broker has no timer. */
   #timer: Timer | undefined;
 
   constructor(options: WatermarkMonitorOptions) {
@@ -28,47 +29,48 @@ export class WatermarkMonitor {
 
   add(leader: ReplicaLeader): void {
     this.#leaders.add(leader);
-    this.#timer ??= this.#scheduleCheck();
+    // The subscription ends with the leadership.
+    leader.watch(() => this.consider(leader));
+    this.consider(leader);
   }
 
   remove(leader: ReplicaLeader): void {
     this.#leaders.delete(leader);
-    this.#resolve(leader.log);
+    this.#resolve(leader);
   }
 
-  /** Ends the log's stall if its high watermark has advanced. */
-  moved(log: Log): void {
-    const known = this.#behind.get(log);
-    if (known !== undefined && known.leader.highWatermark > known.offset) {
-      this.#resolve(log);
+  /** Ends the stall of a high watermark that has moved, and schedules a check if it is behind. */
+  consider(leader: ReplicaLeader): void {
+    const isBehind = leader.highWatermark < leader.log.logEndOffset;
+    if (!isBehind || this.#behind.get(leader) !== leader.highWatermark) {
+      this.#resolve(leader);
+    }
+    if (isBehind && this.#timer === undefined && this.#leaders.has(leader)) {
+      this.#timer = this.#options.clock.setTimer(CHECK_INTERVAL_MS, () => this.#check());
     }
   }
 
   close(): void {
+    this.#leaders.clear();
     this.#timer?.cancel();
   }
 
-  #scheduleCheck(): Timer {
-    return this.#options.clock.setTimer(CHECK_INTERVAL_MS, () => this.#check());
-  }
-
   #check(): void {
+    this.#timer = undefined;
     for (const leader of this.#leaders) {
       const { highWatermark, log } = leader;
-      if (highWatermark >= log.logEndOffset) {
-        this.#resolve(log);
-      } else if (this.#behind.has(log)) {
+      this.consider(leader);
+      if (this.#behind.has(leader)) {
         this.#options.stalls?.retrying(workOf(log), describeStall(leader));
-      } else {
-        this.#behind.set(log, { leader, offset: highWatermark });
+      } else if (highWatermark < log.logEndOffset) {
+        this.#behind.set(leader, highWatermark);
       }
     }
-    this.#timer = this.#leaders.size > 0 ? this.#scheduleCheck() : undefined;
   }
 
-  #resolve(log: Log): void {
-    if (this.#behind.delete(log)) {
-      this.#options.stalls?.resolved(workOf(log));
+  #resolve(leader: ReplicaLeader): void {
+    if (this.#behind.delete(leader)) {
+      this.#options.stalls?.resolved(workOf(leader.log));
     }
   }
 }
