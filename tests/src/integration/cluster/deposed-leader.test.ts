@@ -34,7 +34,7 @@ it("stores no batch whose check ends after another broker has taken the lead", (
     await admin.alterPartitionReassignments("t", [
       { partition: 0, replicas: [...others, leaderId] },
     ]);
-    await admin.electLeaders();
+    await admin.electLeaders("preferred");
     expect((await admin.describeTopic("t")).partitions[0].leaderId).toBe(others[0]);
 
     expect(await sent).toMatchObject({ offset: 1, replicas: 3 });
