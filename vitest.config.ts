@@ -37,35 +37,37 @@ export const allTests = [
   "bench/peers/src/**/*.test.ts",
 ];
 
-/** The long fault runs. Each gets a process of its own. */
-const faultRuns = [
-  "packages/runtime/src/**/hostile-client.test.ts",
-  "packages/storage/src/**/{commit-journal,compaction-crash,crash-points}.test.ts",
-  "tests/src/harnesses/{exhaustive,sim}/**/*.test.ts",
-  "tests/src/integration/{bad-input,durability,operating,properties}/**/*.test.ts",
-  "tests/src/integration/cli/{demo,doctor-outage,quorum}.test.ts",
-  "tests/src/integration/cluster/rolling-upgrade.test.ts",
-  "tests/src/integration/kafka/transactions.test.ts",
-  "tests/src/integration/security/moving.test.ts",
-];
-
 /**
- * `npm run test:system` runs these tests, and `npm test` runs all others. They start processes or
- * whole clusters, or they draw thousands of random cases. A package's own command runs both kinds.
+ * `npm run test:long` runs these tests, which belong to the full run and not to the gate. They search:
+ * storms, crash points, and thousands of drawn cases. Their subjects also have scripted tests.
  */
-const systemTests = [
-  ...faultRuns,
-  "tests/src/harnesses/{kafka-oracle,streams-oracle}/**/*.test.ts",
-  "tests/src/integration/{backups,balancing,cli,cluster,examples,fairness,groups}/**/*.test.ts",
-  "tests/src/integration/{handlers,history,http,mirrors,queues,record-ids,releases}/**/*.test.ts",
-  "tests/src/integration/{schedules,security,settings,sizes,streams,tiering}/**/*.test.ts",
-  "tests/src/integration/sdk/{any-fault,bounded-read,frozen-process,restraint,slow-lines}.test.ts",
-  "apps/broker/src/membership.test.ts",
-  "apps/sdk/src/guides.test.ts",
+const longTests = [
   "packages/client-producer/src/delivery-model.test.ts",
   "packages/controller/src/quorum/quorum-storm.test.ts",
   "packages/runtime/src/sim/storm.test.ts",
-  "packages/storage/src/**/{compaction-property,timestamp-search}.test.ts",
+  "packages/storage/src/**/{commit-journal,compaction-crash,crash-points}.test.ts",
+  "packages/storage/src/**/{compaction-property,name-index-model}.test.ts",
+  "tests/src/harnesses/exhaustive/**/*.test.ts",
+  "tests/src/harnesses/sim/{backups,crowds,formation,http}.test.ts",
+  "tests/src/integration/properties/**/*.test.ts",
+];
+
+/**
+ * `npm run test:system` runs those of these tests that are not long, and `npm test` runs all others.
+ * They start processes or whole clusters. A package's own command runs all three kinds.
+ */
+const systemTests = [
+  "tests/src/harnesses/{kafka-oracle,sim,streams-oracle}/**/*.test.ts",
+  "tests/src/integration/{backups,bad-input,balancing,cli,cluster,durability}/**/*.test.ts",
+  "tests/src/integration/{examples,fairness,groups,handlers,history,http,keys}/**/*.test.ts",
+  "tests/src/integration/{mirrors,operating,queues,record-ids,releases,schedules}/**/*.test.ts",
+  "tests/src/integration/{security,settings,sizes,streams,tables,tiering}/**/*.test.ts",
+  "tests/src/integration/kafka/transactions.test.ts",
+  "tests/src/integration/sdk/{any-fault,bounded-read,crowds,frozen-process,restraint,slow-lines}.test.ts",
+  "apps/broker/src/membership.test.ts",
+  "apps/sdk/src/guides.test.ts",
+  "packages/runtime/src/**/hostile-client.test.ts",
+  "packages/storage/src/**/timestamp-search.test.ts",
   "packages/testing/src/test-cluster.test.ts",
 ];
 
@@ -152,11 +154,19 @@ function projects({ name, include, exclude = [], isolate }: Group): ViteUserConf
   ];
 }
 
-const isolatedIn = (include: string[], ignore: string[]): string[] =>
-  globSync(include, { cwd: source("."), ignore }).filter(isIsolated);
-
-const isolated = isolatedIn(allTests, systemTests);
-const isolatedSystem = isolatedIn(systemTests, []);
+/** Returns the projects of one command: for files that share a process, and for those that do not. */
+function tier(prefix: string, include: string[], exclude: string[]): ViteUserConfig[] {
+  const isolated = globSync(include, { cwd: source("."), ignore: exclude }).filter(isIsolated);
+  return [
+    ...projects({
+      name: `${prefix}shared`,
+      include,
+      exclude: [...exclude, ...isolated],
+      isolate: false,
+    }),
+    ...projects({ name: `${prefix}isolated`, include: isolated, isolate: true }),
+  ];
+}
 
 export default defineConfig({
   test: {
@@ -166,20 +176,9 @@ export default defineConfig({
     reporters: ["minimal"],
     silent: "passed-only",
     projects: [
-      ...projects({
-        name: "shared",
-        include: allTests,
-        exclude: [...isolated, ...systemTests],
-        isolate: false,
-      }),
-      ...projects({ name: "isolated", include: isolated, isolate: true }),
-      ...projects({ name: "system-isolated", include: isolatedSystem, isolate: true }),
-      ...projects({
-        name: "system-shared",
-        include: systemTests,
-        exclude: isolatedSystem,
-        isolate: false,
-      }),
+      ...tier("", allTests, [...systemTests, ...longTests]),
+      ...tier("system-", systemTests, longTests),
+      ...tier("long-", longTests, []),
     ],
   },
 });

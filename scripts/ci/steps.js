@@ -94,6 +94,7 @@ export const fullSteps = [
   verify("fitness", "fitness --minutes 1", "gcc"),
   verify("memory", "memory"),
   npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),
+  npm("previous-behaviour", "test:behaviour"),
   npm("previous-manual", "docs:run -- --previous", "helm", "python"),
   ...Object.entries(seedCounts).flatMap(([suite, count]) => [
     verify(`sim-${suite}`, `sim --suite ${suite} --seeds ${count} --from 101`),
