@@ -42,7 +42,7 @@ class Scene {
   async expectIn(topic, options = {}) {
     await using consumer = this.client.consumer({ topics: topic, from: "earliest", ...options });
     const values = [];
-    void consumer.run((record) => void values.push(record.text()));
+    void consumer.run((record) => void (record.value && values.push(record.text())));
     await this.world.prod.until(() => values.length >= keys.length);
     this.expectAll(values);
   }
@@ -152,7 +152,7 @@ const features = {
       }
     });
     await scene.world.simulation.sleep(1_000);
-    await Promise.all(logs.map((log) => log.append({ value })));
+    await Promise.all(logs.map((log) => log.append({ value }, { expect: "none" })));
     scene.expectAll(await Promise.all(watched));
     const histories = await Promise.all(logs.map((log) => log.read()));
     scene.expectAll(histories.flatMap(({ records }) => records.map((record) => record.text())));
@@ -187,7 +187,10 @@ const features = {
     await untilAll(({ isr }) => isr.length === 3);
     const set = { "remote.storage.enable": "true", "local.retention.ms": "1000" };
     await admin.alterConfig({ topic: "old" }, { set });
-    await untilAll(({ sizeBytes }) => sizeBytes === 0);
+    // Only a sealed segment leaves the disk.
+    await world.simulation.sleep(2_000);
+    await scene.client.producer().send(scene.burst("old", { value: null }));
+    await untilAll(({ sizeBytes }) => sizeBytes >= 0 && sizeBytes < 1_000);
     await scene.expectIn("old");
   },
 };

@@ -208,7 +208,8 @@ export class Site {
       if (result.lastStableOffset < result.highWatermark) {
         throw new MillraceError("OFFSET_NOT_AVAILABLE", `a transaction is open in ${topic}`);
       }
-      if (records.length === 0) {
+      // An empty response before the end waits for a download.
+      if (records.length === 0 && offset >= result.lastStableOffset) {
         return stored;
       }
       for (const { header, position } of batchHeaders(records)) {

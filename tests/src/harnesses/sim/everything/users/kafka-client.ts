@@ -105,7 +105,7 @@ export class KafkaClient {
     const response = new Promise<Uint8Array | undefined>((resolve) => {
       respond = resolve;
     });
-    const limits = { maxFrameBytes: 2 * BYTES_MAX, connectTimeoutMs: TIMEOUT_MS };
+    const limits = { maxFrameBytes: 8 * BYTES_MAX, connectTimeoutMs: TIMEOUT_MS };
     const address = host.includes(":") ? host : `${host}:9092`;
     const connection = await network.dial(`tcp://${address}`, limits, () => ({
       onMessage: (message) => respond(message.slice()),
