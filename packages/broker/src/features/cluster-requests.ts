@@ -22,6 +22,8 @@ import type { Isolation } from "../partitions/partition.js";
 import { fetchRequest } from "../util/fetch-request.js";
 
 const TIMEOUT_MS = 5_000;
+/** Each attempt waits two seconds for a download. */
+const FETCH_ATTEMPTS_MAX = 30;
 const READ_BYTES = new Budget("cluster.read.bytes", 1024 * 1024);
 
 export type ClusterBroker = Needs<"controller" | "groups" | "nodeId" | "nodes" | "runtime">;
@@ -93,13 +95,25 @@ export class ClusterRequests {
       { maxWaitMs: 0, minBytes: 0, maxBytes: READ_BYTES.limit, isolationLevel },
       [{ topicId, partition, fetchOffset }],
     );
-    const { body, records } = await this.request(leader, "fetch", request);
-    demandSuccess(body.partitions);
+    const records = await this.#fetch(leader, request);
     const lastOffset = [...batchHeaders(records)].at(-1)?.header.lastOffset ?? fetchOffset - 1;
     if (lastOffset < offset) {
       throw new Error(`${name}-${partition} cannot be read at offset ${offset} yet`);
     }
     return { records, nextOffset: lastOffset + 1 };
+  }
+
+  /** An empty response before the partition's end has waited for a tiered block, which is on its way. */
+  async #fetch(leader: NodeId, request: RequestOf<"fetch">): Promise<Uint8Array> {
+    const offset = request.partitions[0]?.fetchOffset ?? 0;
+    for (let attempt = 1; ; attempt++) {
+      const { body, records } = await this.request(leader, "fetch", request);
+      demandSuccess(body.partitions);
+      const isAtEnd = body.partitions.every(({ lastStableOffset }) => offset >= lastStableOffset);
+      if (records.length > 0 || isAtEnd || attempt === FETCH_ATTEMPTS_MAX) {
+        return records;
+      }
+    }
   }
 
   /** Lists the groups of all live brokers. */
