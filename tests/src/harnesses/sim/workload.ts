@@ -69,6 +69,13 @@ export class SimProducer {
     this.#loop = this.#run();
   }
 
+  /** Sends a record to each partition at once. */
+  burst(): void {
+    for (let partition = 0; partition < this.#options.partitions; partition++) {
+      this.#send(partition);
+    }
+  }
+
   /** No new records; resolves when every send was answered. */
   async stop(): Promise<void> {
     this.#isRunning = false;

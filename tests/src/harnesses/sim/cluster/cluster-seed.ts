@@ -153,7 +153,9 @@ class World {
 
     host.calm();
     this.#phase = "waiting for the producers";
-    await Promise.all(producers.map((producer) => producer.stop()));
+    const stops = producers.map((producer) => producer.stop());
+    producers[0]?.burst();
+    await Promise.all(stops);
     // Nothing is written from here on, so no write wakes a partition that was forgotten.
     await this.#inSync(admin);
     await group.settle();

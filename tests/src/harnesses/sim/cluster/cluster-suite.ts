@@ -9,7 +9,11 @@ export const clusterSuite: Suite = {
   unit: "records",
   bugs: clusterBugs,
   plantedSeedsMax: 60,
-  rareBugs: { "says-flushed-when-fetched": 46, "shows-what-only-the-leader-has": 20 },
+  rareBugs: {
+    "forgets-a-batch-that-does-not-fit": 5,
+    "says-flushed-when-fetched": 46,
+    "shows-what-only-the-leader-has": 20,
+  },
   requiredFaults: [],
   faultsSeenWithin: 200,
   run: runClusterSeed,

@@ -36,7 +36,8 @@ export function drawPlan(simulation: Simulation): Plan {
       node: { ...node, pauseEveryMs: 0 },
     },
     workload: {
-      partitions: 1 + random.below(3),
+      // With more partitions than brokers, several share a follower's response.
+      partitions: (seed % 4 === 1 ? 6 : 1) + random.below(3),
       burstEveryMs: 80 + random.below(200),
       burstMax: 2 + random.below(5),
       lingerMs: random.below(2) * random.below(20),
