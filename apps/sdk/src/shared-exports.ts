@@ -245,6 +245,7 @@ export type {
   KeyAppended,
   KeyAppendOptions,
   KeyCallOptions,
+  KeyDecodingOptions,
   KeyHistory,
   KeyLatest,
   KeyReadOptions,

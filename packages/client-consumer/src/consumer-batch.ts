@@ -24,8 +24,10 @@ export type OnCorrupt = (range: CorruptRange, cause: unknown) => void;
 
 /** The records that a batch leaves out. */
 export interface RecordFilter {
-  /** Default: a reader of all that is stored. */
-  readonly reader?: RecordReader | undefined;
+  /** The consumer's group. Without this and `replaysFrom`, the reader gets the replays for any group. */
+  readonly groupId?: string | undefined;
+  /** The group has had its replays below this offset. */
+  readonly replaysFrom?: number | undefined;
   /** Hears of each replay that a group leaves out because it has had it. */
   readonly onOwnSkipped?: ((topic: string, offset: number) => void) | undefined;
   /** Undefined: expired records are handed out. */
@@ -111,11 +113,19 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
   }
 }
 
+function readerOf({ groupId, replaysFrom }: RecordFilter): RecordReader {
+  if (groupId !== undefined) {
+    return { kind: "group", groupId, replaysFrom: replaysFrom ?? 0 };
+  }
+  return replaysFrom === undefined ? readers.log : readers.history;
+}
+
 class BatchRecords implements IterableIterator<ConsumerRecord> {
   readonly #batch: ConsumerBatch;
   readonly #walker: RecordWalker;
   readonly #onCorrupt: OnCorrupt;
-  readonly #filter: RecordFilter;
+  readonly #reader: RecordReader;
+  readonly #onOwnSkipped: RecordFilter["onOwnSkipped"];
   readonly #expiry: Expiry | undefined;
   #isSkipped = false;
 
@@ -128,7 +138,8 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
     this.#batch = batch;
     this.#walker = walker;
     this.#onCorrupt = onCorrupt;
-    this.#filter = filter;
+    this.#reader = readerOf(filter);
+    this.#onOwnSkipped = filter.onOwnSkipped;
     this.#expiry = filter.expiry;
   }
 
@@ -160,13 +171,13 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
   }
 
   #counts(record: RecordWalker): boolean {
-    const { onOwnSkipped, reader = readers.log } = this.#filter;
+    const reader = this.#reader;
     const { topic } = this.#batch;
     if (countsFor(reader, record, topic)) {
       return true;
     }
     if (reader.kind === "group" && countsFor({ ...reader, replaysFrom: 0 }, record, topic)) {
-      onOwnSkipped?.(topic, record.offset);
+      this.#onOwnSkipped?.(topic, record.offset);
     }
     return false;
   }

@@ -9,13 +9,19 @@ import {
   type Offset,
   type ResponseOf,
 } from "@millrace/protocol";
-import { deadLetterMarksGroup, usualLengths } from "@millrace/protocol/internal";
+import {
+  deadLetterMarksGroup,
+  GROUP_ID_LENGTH_MAX,
+  usualLengths,
+} from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { entryOf, inRequests } from "./groups/committer.js";
 import { CoordinatorLink } from "./groups/coordinator-link.js";
+import { withGroupLock } from "./groups/group-lock.js";
 
 /** The protocol's limit for the progress beside one offset. */
 const PROGRESS_BYTES_MAX = usualLengths.bytes;
+const LOCK_SUFFIX = "~lock";
 const TIMEOUT_MS = 30_000;
 
 /** The offsets from `from` to just before `to`. */
@@ -86,6 +92,20 @@ export class DeadLetterMarks {
         this.#done.set(partition, this.#merged(partition, decode(stored)));
       }
     }
+  }
+
+  /** Runs the work with the newest marks, while no other program does so for this topic. */
+  exclusively<T>(
+    signal: AbortSignalLike | undefined,
+    work: (isLocked: boolean) => Promise<T>,
+  ): Promise<T> {
+    const groupId =
+      deadLetterMarksGroup(this.#topic).slice(0, GROUP_ID_LENGTH_MAX - LOCK_SUFFIX.length) +
+      LOCK_SUFFIX;
+    return withGroupLock(this.#client, { groupId, signal }, async (isLocked) => {
+      await this.load(signal);
+      return await work(isLocked);
+    });
   }
 
   /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` when these marks would not fit */

@@ -1,4 +1,4 @@
-// Finds the failures that have several open letters, with 8 bytes of memory for each other letter.
+// Finds the records that have several open letters, with 8 bytes of memory for each other letter.
 
 import { textBytes } from "@millrace/client-core";
 import { murmur2, type Offset } from "@millrace/protocol";
@@ -8,21 +8,25 @@ import type { Span } from "./dead-letter-marks.js";
 export interface LetterPlace {
   readonly partition: number;
   readonly span: Span;
+  /** The same for two letters of one failure. */
+  readonly story: string;
+  /** The checksum of its key and value. */
+  readonly checksum: number;
 }
 
 export interface ToldLetter extends LetterPlace {
-  /** The same for two letters of one failure. */
-  readonly story: string;
+  /** The same for all letters of one record, whichever group has failed on it. */
+  readonly subject: string;
   readonly originOffset: Offset;
 }
 
-/** The places of all letters of a failure, by its story. The last one stands for the others. */
+/** The places of all letters of a record, by their subject. The last one of each story stands for the others. */
 export type Repeats = ReadonlyMap<string, readonly LetterPlace[]>;
 
 const OFFSET_BITS = 2 ** 20;
 
-const fingerprintOf = ({ originOffset, story }: ToldLetter): number =>
-  (murmur2(textBytes(story)) >>> 0) * OFFSET_BITS + (originOffset % OFFSET_BITS || 0);
+const fingerprintOf = ({ originOffset, subject }: ToldLetter): number =>
+  (murmur2(textBytes(subject)) >>> 0) * OFFSET_BITS + (originOffset % OFFSET_BITS || 0);
 
 /**
  * Reads the letters a second time only if two of them have one fingerprint.
@@ -42,10 +46,10 @@ export async function findRepeats<Letter extends ToldLetter>(
   const repeats = new Map<string, LetterPlace[]>();
   for await (const letter of shared.size === 0 ? [] : read()) {
     if (shared.has(fingerprintOf(letter))) {
-      const { partition, span, story } = letter;
-      const places = repeats.get(story) ?? [];
-      repeats.set(story, places);
-      places.push({ partition, span });
+      const { checksum, partition, span, story, subject } = letter;
+      const places = repeats.get(subject) ?? [];
+      repeats.set(subject, places);
+      places.push({ partition, span, story, checksum });
     }
   }
   return repeats;

@@ -2,6 +2,7 @@
 
 import { type ClusterClient, throwIfAborted, underSignal } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
+import { contentChecksum } from "@millrace/protocol/internal";
 import { type AbortSignalLike, createTextDecoder } from "@millrace/runtime";
 import { Consumer } from "./consumer.js";
 import type { ConsumerRecord } from "./consumer-record.js";
@@ -98,7 +99,8 @@ export class LetterSource {
       if (!this.marks.isDone(partition, offset)) {
         const letter = letterOf(record);
         const originOffset = letter.origin?.offset ?? offset;
-        yield { letter, partition, span, story: storyOf(letter), originOffset };
+        const names = { story: storyOf(letter), subject: subjectOf(letter) };
+        yield { letter, partition, span, originOffset, checksum: checksumOf(letter), ...names };
       }
     }
     throwIfAborted(signal);
@@ -165,3 +167,9 @@ export function storyOf({ group, origin, record }: FailedRecord): string {
     ? `${record.partition}@${record.offset}`
     : JSON.stringify([group, origin, record.header(deadLetterHeaders.recordTimestamp)]);
 }
+
+/** The same for the letters of all groups that have failed on one record. */
+export const subjectOf = (letter: FailedRecord): string => storyOf({ ...letter, group: null });
+
+export const checksumOf = ({ record }: FailedRecord): number =>
+  contentChecksum(record.key, record.value);

@@ -4,12 +4,25 @@
 import type { ClusterClient } from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import { type Offset, RecordBatchBuilder } from "@millrace/protocol";
-import { replaySealHeader, replayTargetHeader } from "@millrace/protocol/internal";
+import {
+  JOB_TOKEN_HEADER,
+  RECORD_ID_HEADER,
+  replayOriginHeader,
+  replaySealHeader,
+  replayTargetHeader,
+} from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Span, Spans } from "./dead-letter-marks.js";
 import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
-import { findRepeats, type Repeats } from "./dead-letter-repeats.js";
-import { type Entry, type FailedRecord, LetterSource, storyOf } from "./dead-letter-source.js";
+import { findRepeats, type LetterPlace, type Repeats } from "./dead-letter-repeats.js";
+import {
+  checksumOf,
+  type Entry,
+  type FailedRecord,
+  LetterSource,
+  storyOf,
+  subjectOf,
+} from "./dead-letter-source.js";
 import { type DeadLetter, originalHeaders } from "./processing/dead-letters.js";
 
 export type { FailedRecord };
@@ -17,13 +30,14 @@ export type { FailedRecord };
 /**
  * Returns the original record, addressed to `topic`, for a replay. It has a new time: with the old
  * one, the retention of a quiet topic would take it at once. Send it with a producer that has
- * `compressToFit`.
+ * `compressToFit`. A job keeps its id, even if you correct its value.
  *
  * With `options.group`, all other readers pass over the record, and it replaces no value in a
  * compacted topic. Kafka's clients still get it, and so do consumers without a group up to 0.6.0.
+ * Name the group on a topic with `key.index`, or the record becomes a second event of its key.
  */
 export function originalOf(
-  { record }: FailedRecord,
+  { origin, record }: FailedRecord,
   topic: string,
   options?: { readonly group?: string | undefined },
 ): Omit<DeadLetter, "timestamp"> {
@@ -32,7 +46,11 @@ export function originalOf(
     options?.group === undefined
       ? []
       : [replaySealHeader(record.key, record.value), replayTargetHeader(topic, options.group)];
-  const headers = [...originalHeaders(record), ...target];
+  const hasJobId = record.headers.some(
+    ({ key }) => key === RECORD_ID_HEADER || key === JOB_TOKEN_HEADER,
+  );
+  const mark = hasJobId && origin?.topic === topic ? [replayOriginHeader(origin)] : [];
+  const headers = [...originalHeaders(record), ...mark, ...target];
   return { topic, key: record.key, value: record.value, headers };
 }
 
@@ -52,6 +70,21 @@ const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
 export const kindOfFailure = (cause: string): string =>
   cause.replace(numbers, (_, code?: string) => code ?? "#");
 
+interface ReplayStep {
+  /** Whether every group gets the letter's record. One such record finishes the letters of all groups. */
+  readonly isForAll: (letter: FailedRecord) => boolean;
+  readonly send: (letter: FailedRecord) => Promise<unknown>;
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+interface ReplayOutcome {
+  readonly sentCount: number;
+  /** False if the caller lacks the right to take turns with other programs. */
+  readonly isLocked: boolean;
+  /** The errors of the letters that stay open. */
+  readonly errors: readonly unknown[];
+}
+
 /** A page of `readPages` ends with this many letters, or with this many bytes of them. */
 const PAGE_LETTERS = 10_000;
 const PAGE_BYTES = 32 * 1024 * 1024;
@@ -63,7 +96,8 @@ export class DeadLetterTopic {
   readonly #source: LetterSource;
   /** The letters of each failure. */
   readonly #byStory = new Map<string, Entry[]>();
-  /** Of a page: the letters that other pages leave out, because one of this page stands for them. */
+  readonly #bySubject = new Map<string, LetterPlace[]>();
+  /** Of a page: the letters of the records that have several, on whichever page they are. */
   readonly #repeats: Repeats;
 
   private constructor(source: LetterSource, repeats: Repeats = new Map()) {
@@ -108,7 +142,7 @@ export class DeadLetterTopic {
     );
     const earlier = new Set(
       [...repeats.values()].flatMap((places) =>
-        places.slice(0, -1).map(({ partition, span }) => `${partition}@${span.to - 1}`),
+        supersededIn(places).map(({ partition, span }) => `${partition}@${span.to - 1}`),
       ),
     );
     const isLast = (partition: number, offset: Offset): boolean =>
@@ -166,21 +200,72 @@ export class DeadLetterTopic {
     await this.#source.marks.add(this.#spansOf(letters));
   }
 
-  #take(entry: Entry): void {
-    const letter = { ...entry.letter, record: entry.letter.record.copy() };
-    append(this.#byStory, entry.story, { ...entry, letter });
+  /**
+   * @internal Returns a name that the letter shares with those of other groups which have failed on
+   * the same record; undefined if there are none.
+   */
+  sharedNameOf(letter: FailedRecord): string | undefined {
+    const isShared = this.#placesOf(letter, true).length > this.#placesOf(letter, false).length;
+    return isShared ? `${subjectOf(letter)}${checksumOf(letter)}` : undefined;
   }
 
-  #spansOf(letters: readonly FailedRecord[]): Spans {
+  /**
+   * @internal Sends those of the letters that are still open, and marks those that are stored, even
+   * when others fail. Programs that do so at the same time take turns.
+   */
+  replay(
+    letters: readonly FailedRecord[],
+    { isForAll, send, signal }: ReplayStep,
+  ): Promise<ReplayOutcome> {
+    const { marks } = this.#source;
+    const isOpen = ({ record }: FailedRecord): boolean =>
+      !marks.isDone(record.partition, record.offset);
+    return marks.exclusively(signal, async (isLocked) => {
+      const due = new Map<FailedRecord | string, FailedRecord>();
+      for (const letter of letters.filter(isOpen)) {
+        due.set((isForAll(letter) && this.sharedNameOf(letter)) || letter, letter);
+      }
+      const chosen = [...due.values()];
+      marks.check(this.#spansOf(chosen, isForAll));
+      const outcomes = await Promise.allSettled(chosen.map(send));
+      const sent = chosen.filter((_, at) => outcomes[at]?.status === "fulfilled");
+      await marks.add(this.#spansOf(sent, isForAll));
+      const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
+      return { sentCount: sent.length, errors, isLocked };
+    });
+  }
+
+  #take(entry: Entry): void {
+    const letter = { ...entry.letter, record: entry.letter.record.copy() };
+    const own = { ...entry, letter };
+    append(this.#byStory, entry.story, own);
+    append(this.#bySubject, entry.subject, own);
+  }
+
+  #placesOf(letter: FailedRecord, ofAllGroups: boolean): LetterPlace[] {
+    const subject = subjectOf(letter);
+    const story = storyOf(letter);
+    const places = this.#repeats.get(subject) ?? this.#bySubject.get(subject) ?? [];
+    return places.filter(
+      (place) => place.story === story || (ofAllGroups && place.checksum === checksumOf(letter)),
+    );
+  }
+
+  #spansOf(letters: readonly FailedRecord[], isForAll?: ReplayStep["isForAll"]): Spans {
     const spans = new Map<number, Span[]>();
-    for (const story of letters.map(storyOf)) {
-      const places = this.#repeats.get(story) ?? this.#byStory.get(story) ?? [];
-      for (const { partition, span } of places) {
+    for (const letter of letters) {
+      for (const { partition, span } of this.#placesOf(letter, isForAll?.(letter) ?? false)) {
         append(spans, partition, span);
       }
     }
     return spans;
   }
+}
+
+/** Returns the letters for which a later one of the same failure stands. */
+function supersededIn(places: readonly LetterPlace[]): LetterPlace[] {
+  const last = new Map(places.map((place) => [place.story, place]));
+  return places.filter((place) => last.get(place.story) !== place);
 }
 
 function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {

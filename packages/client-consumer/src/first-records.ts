@@ -21,6 +21,7 @@ export async function firstRecords(
   client: ClusterPort,
   places: readonly FirstRecordPlace[],
   signal: AbortSignalLike,
+  isolation: "committed" | "uncommitted" = "committed",
 ): Promise<ReadonlyMap<string, ConsumerRecord | null>> {
   const records = new Map<string, ConsumerRecord | null>();
   if (places.length === 0 || signal.aborted) {
@@ -30,6 +31,7 @@ export async function firstRecords(
     onExpired: "deliver",
     onReplay: "deliver",
     client,
+    isolation,
     partitions: places.map(({ offset, partition, topic }) => ({ topic, partition, offset })),
     maxPartitionBytes: 1,
     onCorrupt: "skip",

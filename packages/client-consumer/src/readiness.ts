@@ -12,6 +12,8 @@ export interface ReadinessOptions {
 }
 
 interface Waiter {
+  /** A weaker condition that is enough for this waiter. */
+  readonly isEnough: (() => boolean) | undefined;
   resolve(): void;
   reject(error: MillraceError): void;
 }
@@ -27,9 +29,9 @@ export class Readiness {
   }
 
   /** @throws MillraceError what the consumer failed with; `CLOSED` */
-  wait(): Promise<void> {
+  wait(isEnough?: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#waiters.push({ resolve, reject });
+      this.#waiters.push({ isEnough, resolve, reject });
       this.settle();
     });
   }
@@ -39,14 +41,14 @@ export class Readiness {
     const error = this.#isClosed
       ? new MillraceError("CLOSED", "the consumer is closed")
       : this.#failure?.error;
-    if (error === undefined && !this.#options.isReady()) {
-      return;
-    }
+    const isReady = error === undefined && this.#options.isReady();
     for (const waiter of this.#waiters.splice(0)) {
-      if (error === undefined) {
+      if (error !== undefined) {
+        waiter.reject(error);
+      } else if (isReady || waiter.isEnough?.() === true) {
         waiter.resolve();
       } else {
-        waiter.reject(error);
+        this.#waiters.push(waiter);
       }
     }
   }

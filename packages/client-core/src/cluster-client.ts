@@ -93,6 +93,7 @@ export class ClusterClient {
       },
       backoff: this.#backoff,
       pingIds: this.#correlationIds,
+      hasOtherNodes: () => this.metadata.brokers.length > 1,
       closing: this.#closing.signal,
       bootstrapUrls: () => this.#knownUrls(),
       resolveUrl: (nodeId) => this.#resolveUrl(nodeId),

@@ -108,7 +108,8 @@ describe("a client of several brokers", () => {
       };
       const client = world.client({ bootstrap: urlOf(1) });
       expect(await codeOf(ask(client, 1))).toBe("none");
-      const asked = brokers.flatMap((broker) => broker.seen("metadata")).length;
+      const counts = () => brokers.map((broker) => broker.seen("metadata").length);
+      const asked = counts();
       slow.handlers.fetch = async () => {
         await world.simulation.sleep(10_000);
         return { body: { sessionId: 0, partitions: [] } };
@@ -123,7 +124,8 @@ describe("a client of several brokers", () => {
         rack: null,
       };
       await client.request({ nodeId: 1 }, "fetch", { ...defaults, ...poll });
-      expect(brokers.flatMap((broker) => broker.seen("metadata"))).toHaveLength(asked);
+      // The quiet node gets a ping every three seconds, and no other node is asked about it.
+      expect(counts()).toEqual(asked.map((count, at) => count + (brokers[at] === slow ? 3 : 0)));
     }));
 
   it("asks different nodes for metadata: one that is cut off from the others still answers", () =>

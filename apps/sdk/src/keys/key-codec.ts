@@ -5,14 +5,15 @@ import { keyRule } from "@millrace/client-consumer/internal";
 import { type Duration, readArgument, textOf } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import type { AbortSignalLike } from "@millrace/runtime";
+import type { OnInvalid } from "../typed/typed-consumer.js";
 
 export interface KeyCodec<Record> {
   readonly topic: string;
   readonly key: Uint8Array;
   /** Returns the record with its topic, its key and its serialized value. */
   encode(record: ProducerRecord<Duration>): ProducerRecord<Duration>;
-  /** Absent without types. */
-  readonly decode?: (record: ConsumerRecord) => Promise<Record>;
+  /** Absent without types. It resolves to undefined for a record that `onInvalid` has dealt with. */
+  readonly decode?: (record: ConsumerRecord, onInvalid: OnInvalid) => Promise<Record | undefined>;
   readonly ids: {
     readonly areKnown: boolean;
     stamp(record: ProducerRecord<Duration>): ProducerRecord<Duration>;

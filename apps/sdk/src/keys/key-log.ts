@@ -9,28 +9,32 @@ import type {
   TransactionAppendOptions,
 } from "@millrace/client-producer";
 import type { PreparedAppend } from "@millrace/client-producer/internal";
+import { type OnInvalid, watchedOnInvalid } from "../typed/typed-consumer.js";
 import type { KeyCodec } from "./key-codec.js";
 import {
   appendedList,
   appendHints,
   appendOptions,
-  callOptions,
   checkAppendId,
   checkedAfter,
   checkedExpect,
+  checkedRange,
   type KeyAppended,
   type KeyAppendOptions,
   type KeyCallOptions,
+  type KeyDecodingOptions,
   type KeyHistory,
   type KeyLatest,
   type KeyReadOptions,
   type KeyWatchOptions,
+  latestOptions,
   optionsInTransaction,
   readKeyOptions,
   type Versioned,
   watchOptions,
 } from "./key-options.js";
 import type { LateKeys } from "./late-keys.js";
+import { signsOf } from "./requests/key-reads.js";
 
 /**
  * The records of one key, on a topic with `key.index`. Its reads and appends are linearizable: each
@@ -58,26 +62,32 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
    */
   async read(options: KeyReadOptions = {}): Promise<KeyHistory<Record>> {
     const given = readOptions(options, readKeyOptions, {}, this.#keys.warn);
-    const after = checkedAfter(given.after, this.#codec.key);
+    const range = checkedRange(given, this.#codec.key);
     const { reads } = await this.#keys.load();
-    const history = await reads.history(this.#codec, { ...given, after });
-    return { ...history, records: await this.#decodeAll(history.records) };
+    const history = await reads.history(this.#codec, range, given);
+    return { ...history, records: await this.#decodeAll(history.records, given.onInvalid) };
   }
 
   /**
-   * Reads the key's last committed record, and its version.
+   * Reads the key's last committed record, and its version. With `onInvalid`, that is the last record that fits.
    * @throws MillraceError `POLICY_VIOLATION` on a topic without `key.index`
    */
-  async latest(options: KeyCallOptions = {}): Promise<KeyLatest<Record>> {
-    const given = readOptions(options, callOptions, {}, this.#keys.warn);
+  async latest(options: KeyCallOptions & KeyDecodingOptions = {}): Promise<KeyLatest<Record>> {
+    const given = readOptions(options, latestOptions, {}, this.#keys.warn);
     const { reads } = await this.#keys.load();
-    const { mayBeDeleted, mayBeOutdated, records, version } = await reads.latest(
-      this.#codec,
-      given,
-    );
-    const [record] = await this.#decodeAll(records);
-    const mayBeIncomplete = mayBeOutdated === true || (record === undefined && mayBeDeleted);
-    return { record, version, ...(mayBeIncomplete && { mayBeIncomplete }) };
+    const newest = await reads.latest(this.#codec, given);
+    let { mayBeIncomplete } = newest;
+    let stored: Versioned<ConsumerRecord> | undefined = newest.records[0];
+    let record = stored && (await this.#decode(stored, given.onInvalid));
+    while (stored !== undefined && record === undefined) {
+      const range = { isBackward: true, from: stored.version, count: 1 };
+      const earlier = await reads.history(this.#codec, range, given);
+      mayBeIncomplete ||= earlier.mayBeIncomplete;
+      stored = earlier.records[0];
+      record = stored && (await this.#decode(stored, given.onInvalid));
+    }
+    const { version } = newest;
+    return { record, version, ...(mayBeIncomplete && { mayBeIncomplete }), ...signsOf(newest) };
   }
 
   /**
@@ -127,9 +137,12 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
    * @throws MillraceError `VERSION_LOST` if records were lost or deleted before the loop got them
    */
   watch(options: KeyWatchOptions = {}): AsyncGenerator<Versioned<Record>, void, undefined> {
-    const { after, signal } = readOptions(options, watchOptions, {}, this.#keys.warn);
+    const { after, onInvalid, signal } = readOptions(options, watchOptions, {}, this.#keys.warn);
     const ended = new AbortSource();
-    const loop = this.#watch(checkedAfter(after, this.#codec.key), [signal, ended.signal]);
+    const loop = this.#watch(checkedAfter(after, this.#codec.key), onInvalid, [
+      signal,
+      ended.signal,
+    ]);
     const end = loop.return.bind(loop);
     // A generator would wait for its next record before it returns.
     loop.return = (value) => {
@@ -155,6 +168,7 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
 
   async *#watch(
     after: string,
+    onInvalid: OnInvalid,
     signals: KeyWatchOptions["signal"][],
   ): AsyncGenerator<Versioned<Record>, void, undefined> {
     const { watches } = await this.#keys.load();
@@ -165,7 +179,10 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
           if (signal.aborted) {
             return;
           }
-          yield this.#decode(record);
+          const decoded = await this.#decode(record, onInvalid);
+          if (decoded !== undefined) {
+            yield decoded;
+          }
         }
       }
     } finally {
@@ -173,20 +190,33 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     }
   }
 
-  async #decodeAll(records: Versioned<ConsumerRecord>[]): Promise<Versioned<Record>[]> {
-    const decoded: Versioned<Record>[] = [];
+  async #decodeAll(
+    records: Versioned<ConsumerRecord>[],
+    onInvalid: OnInvalid,
+  ): Promise<Versioned<Record>[]> {
+    const all: Versioned<Record>[] = [];
     for (const record of records) {
-      const result = this.#decode(record);
-      decoded.push(result instanceof Promise ? await result : result);
+      const result = this.#decode(record, onInvalid);
+      const decoded = result instanceof Promise ? await result : result;
+      if (decoded !== undefined) {
+        all.push(decoded);
+      }
     }
-    return decoded;
+    return all;
   }
 
-  #decode(record: Versioned<ConsumerRecord>): Versioned<Record> | Promise<Versioned<Record>> {
-    const withVersion = (typed: Record): Versioned<Record> =>
-      Object.assign(typed as Record & object, { version: record.version });
-    return (
-      this.#codec.decode?.(record).then(withVersion) ?? (record as unknown as Versioned<Record>)
+  #decode(
+    record: Versioned<ConsumerRecord>,
+    onInvalid: OnInvalid,
+  ): Versioned<Record> | Promise<Versioned<Record> | undefined> {
+    const { decode } = this.#codec;
+    if (decode === undefined) {
+      return record as unknown as Versioned<Record>;
+    }
+    return decode(record, watchedOnInvalid(onInvalid, this.#keys.runtime)).then((typed) =>
+      typed === undefined
+        ? undefined
+        : Object.assign(typed as Record & object, { version: record.version }),
     );
   }
 }

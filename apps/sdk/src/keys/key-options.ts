@@ -24,6 +24,7 @@ import {
   versionProblem,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
 
 /** The options of a key's calls that wait for a broker. */
 export interface KeyCallOptions<Time = Duration> {
@@ -33,12 +34,25 @@ export interface KeyCallOptions<Time = Duration> {
   readonly timeoutMs?: Time | undefined;
 }
 
+/** The option of a key's reads on a typed topic. */
+export interface KeyDecodingOptions {
+  /**
+   * The response to a record that does not fit the types. `"fail"`, the default, throws `INVALID_RECORD`.
+   * `"skip"`, or a function, leaves the record out. A result's `version` still covers it.
+   */
+  readonly onInvalid?: OnInvalid | undefined;
+}
+
 /** Options of `KeyLog.read`. */
-export interface KeyReadOptions<Time = Duration> extends KeyCallOptions<Time> {
+export interface KeyReadOptions<Time = Duration> extends KeyCallOptions<Time>, KeyDecodingOptions {
   /** Reads only the records behind this version. Default: all. */
   readonly after?: string | undefined;
   /** The most records. Without it, a history of more than 32 MiB fails with `HISTORY_TOO_LARGE`. */
   readonly limit?: number | undefined;
+  /** Reads only this many of the newest records, still oldest first. It excludes `after` and `limit`. */
+  readonly last?: number | undefined;
+  /** Reads only the records in front of this version's record. It excludes `after` and `limit`. */
+  readonly before?: string | undefined;
 }
 
 /** Options of `KeyLog.append`. */
@@ -51,7 +65,7 @@ export interface KeyAppendOptions<Time = Duration> extends KeyCallOptions<Time>,
 }
 
 /** Options of `KeyLog.watch`. */
-export interface KeyWatchOptions {
+export interface KeyWatchOptions extends KeyDecodingOptions {
   /** Begins behind this version. Default: at the key's first record. */
   readonly after?: string | undefined;
   /** Ends the loop. */
@@ -71,6 +85,10 @@ export interface KeyHistory<Record> {
   readonly hasMore: boolean;
   /** Whether retention, a trim, compaction or a repair can have removed records of the range. */
   readonly mayBeIncomplete: boolean;
+  /** With `last` or `before`: whether the key has earlier records. Continue with the first record's version as `before`. */
+  readonly hasEarlier?: boolean;
+  /** True if a switch-over has moved the topic to another cluster, which may have newer records; else absent. */
+  readonly mayBeOutdated?: boolean;
 }
 
 /** The result of `KeyLog.latest`. */
@@ -81,6 +99,8 @@ export interface KeyLatest<Record> {
   readonly version: string;
   /** True if retention, a trim or a repair can have removed the key's last record; else absent. */
   readonly mayBeIncomplete?: boolean;
+  /** True if a switch-over has moved the topic to another cluster, which may have newer records; else absent. */
+  readonly mayBeOutdated?: boolean;
 }
 
 /** The result of `KeyLog.append`. */
@@ -103,15 +123,20 @@ const refusedFields = {
 const text = rule<string>("a string", (value) => typeof value === "string");
 const checkedLater = optional(rule<unknown>("anything", () => true));
 const signal = optional(abortSignal);
+// A rule of its own, because consumers and tables have always had the option.
+const onInvalid = later((value: unknown, name: string) => onInvalidOption(value, name));
 
-export const callOptions = {
+const callOptions = {
   signal,
   timeoutMs: withDefault(duration(integerFrom(1, 0x7fffffff)), TIMEOUT_MS),
 };
-export const watchOptions = { signal, after: checkedLater };
+export const latestOptions = { ...callOptions, onInvalid };
+export const watchOptions = { signal, onInvalid, after: checkedLater };
 export const readKeyOptions = {
-  ...callOptions,
+  ...latestOptions,
   after: checkedLater,
+  before: checkedLater,
+  last: optional(integerFrom(1, 0x7fffffff)),
   limit: optional(integerFrom(1, 0x7fffffff)),
 };
 export const appendOptions = { ...callOptions, expect: checkedLater, appendId: optional(text) };
@@ -119,18 +144,45 @@ export const appendOptions = { ...callOptions, expect: checkedLater, appendId: o
 const invalidArgument = (message: string): MillraceError =>
   new MillraceError("INVALID_ARGUMENT", message, { fatal: false, details: { definite: true } });
 
-export function checkedAfter(after: unknown, key: Uint8Array): string {
-  if (after === undefined) {
-    return NO_VERSION;
+function checkedVersion(name: string, version: unknown, key: Uint8Array): string | undefined {
+  if (version === undefined) {
+    return undefined;
   }
   const problem =
-    typeof after === "string"
-      ? versionProblem(after, key)
+    typeof version === "string"
+      ? versionProblem(version, key)
       : "expected a version, which is a string";
   if (problem !== undefined) {
-    throw invalidArgument(`after: ${problem}`);
+    throw invalidArgument(`${name}: ${problem}`);
   }
-  return after as string;
+  return version as string;
+}
+
+export const checkedAfter = (after: unknown, key: Uint8Array): string =>
+  checkedVersion("after", after, key) ?? NO_VERSION;
+
+/** The part of a history that a read asks for. */
+export interface KeyRange {
+  readonly isBackward: boolean;
+  /** The version next to the first record in that direction; undefined at the history's start or end. */
+  readonly from: string | undefined;
+  readonly count: number | undefined;
+}
+
+export function checkedRange(
+  given: Pick<KeyReadOptions, "last" | "limit"> & Record<"after" | "before", unknown>,
+  key: Uint8Array,
+): KeyRange {
+  const { after, before, last, limit } = given;
+  if (last === undefined && before === undefined) {
+    return { isBackward: false, from: checkedVersion("after", after, key), count: limit };
+  }
+  if (after !== undefined || limit !== undefined) {
+    throw invalidArgument(
+      "last and before read from the end, and after and limit from the start; pass only one pair",
+    );
+  }
+  return { isBackward: true, from: checkedVersion("before", before, key), count: last };
 }
 
 export function checkedExpect(expect: unknown, key: Uint8Array): string {

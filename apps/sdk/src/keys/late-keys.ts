@@ -2,6 +2,7 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import type { ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import type { SendTracer } from "../send-tracer.js";
 import { createKeyRequests, type KeyRequests } from "./requests/index.js";
@@ -17,12 +18,14 @@ const ignore = (): void => {};
 
 export class LateKeys {
   readonly warn: Warn;
+  readonly runtime: ClientRuntime;
   readonly #options: LateKeysOptions;
   #loaded: Promise<KeyRequests> | undefined;
 
   constructor(options: LateKeysOptions) {
     this.#options = options;
-    this.warn = warnerOf(options.cluster().runtime.logger);
+    this.runtime = options.cluster().runtime;
+    this.warn = warnerOf(this.runtime.logger);
   }
 
   /** @throws MillraceError `CLOSED` */

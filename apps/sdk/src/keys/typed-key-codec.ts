@@ -1,11 +1,19 @@
 // The codec for a key of a typed topic.
 
+import type { ConsumerRecord } from "@millrace/client-consumer";
 import type { Duration } from "@millrace/client-core";
 import type { Warn } from "@millrace/client-core/internal";
+import { quoteInput } from "@millrace/client-core/internal";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { type SerdeLike, toSerde } from "../typed/serde.js";
 import { readTyped } from "../typed/typed-consumer.js";
 import { serializedKey, type TypedParts } from "../typed/typed-key.js";
-import { serialize, type TypedProducerRecord, type TypedRecord } from "../typed/typed-record.js";
+import {
+  issuesOf,
+  serialize,
+  type TypedProducerRecord,
+  type TypedRecord,
+} from "../typed/typed-record.js";
 import type { KeyCodec } from "./key-codec.js";
 
 export function typedCodec<KeyIn, KeyOut, ValueIn, ValueOut>(
@@ -25,8 +33,10 @@ export function typedCodec<KeyIn, KeyOut, ValueIn, ValueOut>(
         withKey,
         record as unknown as TypedProducerRecord<unknown, ValueIn, Duration>,
       ),
-    decode: async (record) =>
-      (await readTyped(record, { serdes, onInvalid: "fail" })) as TypedRecord<KeyOut, ValueOut>,
+    decode: (record, onInvalid) =>
+      readTyped(record, { serdes, onInvalid }).catch((error: unknown) => {
+        throw onInvalid === "fail" ? namingKey(error, record) : error;
+      }),
   };
 }
 
@@ -54,4 +64,19 @@ export function warnOfFieldOrder(
       "the stored keys stay as they are",
     );
   }
+}
+
+function namingKey(error: unknown, record: ConsumerRecord): unknown {
+  if (!isMillraceError(error) || issuesOf(error) === undefined) {
+    return error;
+  }
+  const key = record.keyText() ?? "";
+  const message = `${error.reason}. The record has the key ${quoteInput(key)}; a key's read, latest and watch pass over it with onInvalid: "skip"`;
+  const { cause, details } = error;
+  return new MillraceError("INVALID_RECORD", message, {
+    cause,
+    details: { ...details, key },
+    fatal: false,
+    retriable: false,
+  });
 }

@@ -29,6 +29,7 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { Topic, type TopicClient } from "../typed/topic.js";
 import { type AddOptions, checkAddOptions, jobRecordOf } from "./add-options.js";
 import { cancelDelayed } from "./job-control.js";
+import { withData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
 import { type JobKey, JobRecords } from "./job-records.js";
 import { type JobHandler, JobWorker, type WorkOptions } from "./job-worker.js";
@@ -61,7 +62,11 @@ export interface ResultOptions extends QueueCallOptions {
 }
 
 /** The state of a job. In a queue with results, one that is done has its `result` while that is kept. */
-export type JobState<Result = unknown> = JobStatus & { readonly result?: Result };
+export type JobState<Result = unknown, Data = unknown> = JobStatus & {
+  readonly result?: Result;
+  /** The checked data of its `add`. It is absent while the job is delayed, and if its record is gone or does not fit. */
+  readonly data?: Data;
+};
 
 /** The times of a schedule: `cron` or `everyMs`. */
 export type JobSchedule = Omit<NewSchedule<Duration>, "id" | "key" | "topic" | "value">;
@@ -281,10 +286,10 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
 
   /**
    * Returns the state of the job with this id, such as `waiting`, `running` or `done`, with its
-   * start time, progress, last error and result. It is `unknown` for a job that never existed, or
+   * data, start time, progress, last error and result. It is `unknown` for a job that never existed, or
    * that finished long ago. If several jobs have the id, an unfinished one is shown first.
    */
-  async job(id: string, options: QueueCallOptions = {}): Promise<JobState<ResultOut>> {
+  async job(id: string, options: QueueCallOptions = {}): Promise<JobState<ResultOut, Out>> {
     const name = { topic: this.name, jobId: readArgument(id, "id", jobId) };
     const results = this.#results;
     const { result, status } = await this.#call(options, async (given) => {
@@ -294,9 +299,16 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
       const mayBeMissed = outcome.status.state === "unknown" && this.#creation.hasNewPartitions();
       return mayBeMissed ? await this.#creation.use(look, given.signal) : outcome;
     });
-    return results !== undefined && result !== undefined && status.state === "done"
-      ? { ...status, result: results.decode(id, result.value) }
-      : status;
+    const state =
+      results !== undefined && result !== undefined && status.state === "done"
+        ? { ...status, result: results.decode(id, result.value) }
+        : status;
+    const { cluster } = this.#parts;
+    return await withData(state, {
+      cluster,
+      serdes: Topic.serdesOf(this.#topic),
+      signal: options.signal,
+    });
   }
 
   /**

@@ -1,12 +1,14 @@
-// The long poll that all of a client's waits for one queue's results share. The broker remembers the
-// waits, so a request has only the changes. It also ends the request before it, so none has to wait.
+// The long poll that all of a client's waits for one queue's results share.
 
 import type { JobWait, WaitListener, WaitTransport } from "@millrace/client-admin/internal";
 import type { ClusterClient } from "@millrace/client-core";
+import { LongPoll, type PollChanges } from "@millrace/client-core/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import { JOB_WAITS_MAX, resultsTopicOf } from "@millrace/protocol/internal";
 import { isMissing } from "./queue-setup.js";
 
+/** Each queue has its own long poll, and those of many queues must not hold up sends. */
+const CHANNEL = "results";
 const POLL_MS = 2_000;
 /** A broker that is silent, or ends no wait, for this long may have been replaced. */
 const SILENCE_MS = 10_000;
@@ -14,33 +16,15 @@ const SILENCE_MS = 10_000;
 /** The number of sessions that each client has begun. */
 const sessionCounts = new WeakMap<ClusterClient, number>();
 
-function takeSome<T>(items: Map<number, T>): T[] {
-  const taken: T[] = [];
-  for (const [key, item] of items) {
-    items.delete(key);
-    if (taken.push(item) === JOB_WAITS_MAX) {
-      break;
-    }
-  }
-  return taken;
-}
-
 export class ResultSession implements WaitTransport {
   readonly #queue: string;
   readonly #cluster: ClusterClient;
   readonly #listener: WaitListener;
   readonly #sessionId: number;
-  /** The changes that are not sent yet, by `waitId`. */
-  readonly #added = new Map<number, JobWait>();
-  readonly #dropped = new Map<number, number>();
-  /** The waits that the broker has. */
-  readonly #sent = new Set<number>();
-  #nodeId: NodeId | undefined;
+  readonly #poll: LongPoll<JobWait>;
+  readonly #nodeId: Promise<NodeId>;
   /** When the broker last ended a wait, or was checked. */
   #trustedAtMs = 0;
-  #requestCount = 0;
-  #isSendDue = false;
-  #isClosed = false;
 
   /** @param isRenewed an earlier session has failed, so the cached metadata may be wrong */
   constructor(queue: string, cluster: ClusterClient, listener: WaitListener, isRenewed: boolean) {
@@ -49,30 +33,26 @@ export class ResultSession implements WaitTransport {
     this.#listener = listener;
     this.#sessionId = sessionCounts.get(cluster) ?? 0;
     sessionCounts.set(cluster, this.#sessionId + 1);
-    this.#findBroker(isRenewed).then(
-      (nodeId) => {
-        this.#nodeId = nodeId;
-        this.#sendSoon();
-      },
-      (error: unknown) => this.#fail(error),
-    );
+    this.#poll = new LongPoll({
+      clock: cluster.runtime.clock,
+      changesPerRequest: JOB_WAITS_MAX,
+      send: (changes) => this.#send(changes),
+      onFailure: (error) => listener.onFailure(error),
+    });
+    this.#nodeId = this.#findBroker(isRenewed);
+    this.#nodeId.catch((error: unknown) => this.#poll.fail(error));
   }
 
   add(wait: JobWait): void {
-    this.#added.set(wait.waitId, wait);
-    this.#sendSoon();
+    this.#poll.add(wait.waitId, wait);
   }
 
   drop(waitId: number): void {
-    this.#added.delete(waitId);
-    if (this.#sent.delete(waitId)) {
-      this.#dropped.set(waitId, waitId);
-      this.#sendSoon();
-    }
+    this.#poll.drop(waitId);
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#poll.close();
   }
 
   /** The session lives at the leader of the results. Until their topic exists, any broker will do. */
@@ -95,37 +75,15 @@ export class ResultSession implements WaitTransport {
   }
 
   /** A broker that is cut off from the others may not know that it was replaced. Never rejects. */
-  async #checkBroker(): Promise<void> {
-    if ((await this.#findBroker(true).catch(() => this.#nodeId)) !== this.#nodeId) {
-      this.#fail(new MillraceError("NOT_LEADER_OR_FOLLOWER"));
+  async #checkBroker(nodeId: NodeId): Promise<void> {
+    if ((await this.#findBroker(true).catch(() => nodeId)) !== nodeId) {
+      this.#poll.fail(new MillraceError("NOT_LEADER_OR_FOLLOWER"));
     }
   }
 
-  #sendSoon(): void {
-    if (!this.#isSendDue) {
-      this.#isSendDue = true;
-      this.#cluster.runtime.clock.defer(() => {
-        this.#isSendDue = false;
-        const hasChanges = this.#added.size + this.#dropped.size > 0;
-        const isNeeded = hasChanges
-          ? this.#requestCount < 2
-          : this.#requestCount === 0 && this.#sent.size > 0;
-        if (isNeeded && this.#nodeId !== undefined && !this.#isClosed) {
-          this.#send(this.#nodeId).catch((error: unknown) => this.#fail(error));
-        }
-      });
-    }
-  }
-
-  async #send(nodeId: NodeId): Promise<void> {
-    // The broker forgets an idle session.
-    const isFirst = this.#sent.size === 0 && this.#requestCount === 0;
-    const added = takeSome(this.#added);
-    const dropped = takeSome(this.#dropped);
-    for (const { waitId } of added) {
-      this.#sent.add(waitId);
-    }
-    const maxWaitMs = this.#added.size + this.#dropped.size > 0 ? 0 : POLL_MS;
+  async #send({ added, dropped, hasMore, wasIdle: isFirst }: PollChanges<JobWait>): Promise<void> {
+    const nodeId = await this.#nodeId;
+    const maxWaitMs = hasMore ? 0 : POLL_MS;
     const request = {
       queue: this.#queue,
       sessionId: this.#sessionId,
@@ -134,29 +92,20 @@ export class ResultSession implements WaitTransport {
       dropped,
       maxWaitMs,
     };
-    this.#requestCount += 1;
-    const options = { timeoutMs: SILENCE_MS, isIdleTimeout: true };
+    const options = { channel: CHANNEL, timeoutMs: SILENCE_MS, isIdleTimeout: true };
     const { body } = await this.#cluster.request({ nodeId }, "awaitJobs", request, options);
-    this.#requestCount -= 1;
     for (const { waitId } of body.ended) {
-      this.#sent.delete(waitId);
+      this.#poll.ended(waitId);
     }
     const nowMs = this.#cluster.runtime.clock.monotonicMs();
     if (isFirst || body.ended.length > 0) {
       this.#trustedAtMs = nowMs;
     } else if (nowMs - this.#trustedAtMs >= SILENCE_MS) {
       this.#trustedAtMs = nowMs;
-      void this.#checkBroker();
+      void this.#checkBroker(nodeId);
     }
-    if (!this.#isClosed) {
+    if (!this.#poll.isClosed) {
       this.#listener.onResponse(body);
-      this.#sendSoon();
-    }
-  }
-
-  #fail(error: unknown): void {
-    if (!this.#isClosed) {
-      this.#listener.onFailure(error);
     }
   }
 }

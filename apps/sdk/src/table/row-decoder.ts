@@ -38,7 +38,7 @@ export async function decodeRow<Key, Value>(
 }
 
 function rowOf<Key, Value>(
-  { partition, timestamp, value: bytes }: ConsumerRecord,
+  { offset, partition, timestamp, value: bytes }: ConsumerRecord,
   { key, value }: Pick<TypedRecord<Key, Value | null>, "key" | "value">,
 ): Row<Key, Value> {
   const isTombstone = bytes === null;
@@ -46,6 +46,7 @@ function rowOf<Key, Value>(
     key,
     value: isTombstone ? undefined : (value as Value),
     partition,
+    offset,
     timestamp,
     isTombstone,
   };

@@ -12,6 +12,7 @@ export interface TableChange<Key, Value> {
 
 export interface Row<Key, Value> extends TableChange<Key, Value> {
   readonly partition: number;
+  readonly offset: number;
   readonly timestamp: number;
   readonly isTombstone: boolean;
   /** The error of a record that does not fit the types. Such a row has no value. */

@@ -6,6 +6,7 @@ import {
   onMissedTombstones,
   onPassedOffsets,
   Turns,
+  whenReadable,
 } from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
@@ -48,6 +49,10 @@ export class TableReader<Key, Value> {
   readonly #hooks: TableReaderHooks<Key, Value>;
   readonly #rows = new Map<string, Row<Key, Value>>();
   readonly #errors = new Map<string, MillraceError>();
+  /** The offsets of the records that `applyAhead` has applied, until the consumer reaches them. */
+  readonly #ahead = new Map<string, number>();
+  /** The offset of the last record that the consumer has brought, by partition. */
+  readonly #appliedTo = new Map<number, number>();
   /** The number of partitions that the load covers. */
   #partitions = 0;
   #isLoaded = false;
@@ -71,7 +76,7 @@ export class TableReader<Key, Value> {
    */
   catchUp(): Promise<void> {
     return this.#persist(async () => {
-      await this.#consumer.ready();
+      await whenReadable(this.#consumer);
       this.hasAskedForEnds = true;
       const ends = await confirmedEnds(this.#consumer);
       if (this.#isLoaded) {
@@ -98,6 +103,23 @@ export class TableReader<Key, Value> {
   readBack(partition: number, offset: number): Promise<void> {
     this.#reloadIfAdded(partition);
     return this.#waits.until(partition, offset + 1);
+  }
+
+  /** Returns the offset of the record whose value the row has. */
+  offsetOf(id: string): number | undefined {
+    return this.#rows.get(id)?.offset;
+  }
+
+  /** Applies a key's last committed record, although the consumer has not reached it. */
+  async applyAhead(record: ConsumerRecord): Promise<void> {
+    const { offset, partition } = record;
+    const decoded = await this.#hooks.decode(record);
+    const isNew =
+      decoded !== undefined && !this.#isClosed && offset > (this.#appliedTo.get(partition) ?? -1);
+    if (isNew && offset > (this.#ahead.get(decoded.id) ?? -1)) {
+      this.#ahead.set(decoded.id, offset);
+      this.#apply(decoded.id, decoded.row);
+    }
   }
 
   health(): ConsumerHealth {
@@ -161,10 +183,21 @@ export class TableReader<Key, Value> {
           return;
         }
         if (decoded !== undefined) {
-          this.#apply(decoded.id, decoded.row);
+          this.#applyInOrder(decoded);
         }
       }
       this.#waits.advance(batch.partition, batch.lastOffset + 1);
+    }
+  }
+
+  #applyInOrder({ id, row }: IdentifiedRow<Key, Value>): void {
+    const ahead = this.#ahead.get(id) ?? -1;
+    this.#appliedTo.set(row.partition, row.offset);
+    if (row.offset >= ahead) {
+      this.#ahead.delete(id);
+    }
+    if (row.offset > ahead) {
+      this.#apply(id, row);
     }
   }
 

@@ -32,10 +32,11 @@ import { type SerdeLike, serdeLike } from "../typed/serde.js";
 import type { TopicClient } from "../typed/topic.js";
 import { type OnInvalid, onInvalidOption, watchedOnInvalid } from "../typed/typed-consumer.js";
 import { serializedKeys, type TypedParts } from "../typed/typed-key.js";
-import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
+import { serialize, type TypedProducerRecord, type TypedRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
 import { warnUnlessCompacted } from "./compaction-check.js";
 import { decodeRow } from "./row-decoder.js";
+import { latestOfRow, whenRowIsCurrent } from "./row-state.js";
 import { RowWriter } from "./row-writer.js";
 import { idOf, type Row, type TableChange } from "./rows.js";
 import { type TableContent, TableReader } from "./table-reader.js";
@@ -251,7 +252,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
    * conflict `change` runs again, so it should have no side effects. Resolves with the new value when
    * `set` would resolve. The topic needs `key.index`.
    * @throws what `change` throws
-   * @throws MillraceError `INVALID_RECORD`, `ABORTED`, and what `KeyLog.append` throws
+   * @throws MillraceError `INVALID_RECORD`, `ABORTED`, and what `KeyLog.append` throws; `VERSION_LOST` if
+   *   the table holds a value whose record the topic has deleted
    * @example
    * ```ts
    * const counters = client.table<number>("counters");
@@ -269,8 +271,14 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#assertRunning();
     const codec = typedCodec(this.#parts, key);
     const sentWith = this.#reader;
-    const { value, version } = await this.#writer.update<ValueOut>(this.#idOf(key), {
-      log: new KeyLog(this.#keyLogs, codec),
+    const log = new KeyLog<ValueIn | null, TypedRecord<KeyOut, ValueOut | null>>(
+      this.#keyLogs,
+      codec,
+    );
+    const row = { id: this.#idOf(key), log, signal, withReader: this.#withReader.bind(this) };
+    const { value, version } = await this.#writer.update<ValueOut>(row.id, {
+      log,
+      latest: () => latestOfRow(row),
       change: async (old) => this.#present(await change(old)),
       signal,
     });
@@ -281,7 +289,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
         ? reader.readBack(partitionForKey(codec.key, count), offset)
         : reader.catchUp(),
     );
-    await underSignal(applied, signal);
+    await whenRowIsCurrent(this.#runtime.clock, row, applied);
     return value;
   }
 

@@ -14,8 +14,11 @@ import {
   reasonOf,
   type TimestampMs,
 } from "@millrace/protocol";
+import { createTextDecoder } from "@millrace/runtime";
 import { InvalidDataError, type Serde } from "./serde.js";
 import type { Issue } from "./standard-schema.js";
+
+const decoder = createTextDecoder();
 
 /** A serde that also sees the record, whose headers may name the schema. */
 export interface PartSerde<In, Out> extends Pick<Serde<In, Out>, "serialize"> {
@@ -122,9 +125,19 @@ class DecodedRecord<Key, Value> implements TypedRecord<Key, Value> {
     return this.untyped.keyText();
   }
 
+  /** The stored form is left out, because it can have fields that the validator has removed. */
   toJSON(): object {
-    const { topic, partition, offset, timestamp, headers, ...rest } = this;
-    return { topic, partition, offset, timestamp, headers, ...rest };
+    const { headers, untyped, ...rest } = this;
+    const fields = Object.entries(rest).filter(([, field]) => typeof field !== "function");
+    return {
+      ...Object.fromEntries(fields),
+      ...(this.key instanceof Uint8Array && { key: untyped.keyText() }),
+      headers: headers.map(({ key, value }) => ({ key, value: value && decoder.decode(value) })),
+    };
+  }
+
+  [Symbol.for("nodejs.util.inspect.custom")](): object {
+    return this.toJSON();
   }
 
   copy(): TypedRecord<Key, Value> {

@@ -202,6 +202,18 @@ export class Access {
   }
 
   /**
+   * Refuses a question about records if only `readKeys` lets the caller describe their topic.
+   * @throws MillraceError `TOPIC_AUTHORIZATION_FAILED`
+   */
+  demandBeyondKeys(topicId: TopicId): void {
+    const name = this.#image.topicsById.get(topicId)?.name ?? "";
+    const others = this.#caller.rights?.filter(({ operation }) => operation !== "readKeys") ?? [];
+    if (this.#readsOnlyKeys(name) && !permissionsOfToken(others).may("describe", "topic", name)) {
+      throw this.#onlyKeys(name, "a record id can belong to any key");
+    }
+  }
+
+  /**
    * Returns the prefixes of which each written key needs one; undefined when any key is allowed.
    */
   keyPrefixes(topicId: TopicId): readonly Uint8Array[] | undefined {

@@ -1,6 +1,7 @@
 // Turns `until` into one offset for each partition of the consumer's topics. A member of a group looks
 // up the partitions of the others too, so a rebalance does not move the bound.
 
+import { warnOfReplacedTopic } from "@millrace/client-core/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
@@ -8,6 +9,7 @@ import { type GroupTopic, GroupTopics } from "../groups/group-topics.js";
 import { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";
 import { PartitionState } from "../partitions/partition-state.js";
 import { StartFinder } from "../partitions/start-finder.js";
+import { configForEnds, mayHaveRecords } from "./keyed-ends.js";
 import { UnconfirmedEnds } from "./unconfirmed-ends.js";
 import { type EndPosition, isOffsetList, type ListedEnd } from "./until.js";
 
@@ -16,7 +18,7 @@ export class EndLookup {
    * One probe for each bounded partition, by the partition's key; undefined until the topics are
    * known. A probe's position is the bound, which is found in the same way as a start.
    */
-  probes: ReadonlyMap<string, PartitionState> | undefined;
+  probes: Map<string, PartitionState> | undefined;
   readonly #client: ClusterPort;
   readonly #config: ConsumerConfig;
   readonly #until: EndPosition;
@@ -25,7 +27,7 @@ export class EndLookup {
 
   constructor(client: ClusterPort, config: ConsumerConfig, until: EndPosition) {
     this.#client = client;
-    this.#config = config;
+    this.#config = configForEnds(config);
     this.#until = until;
     this.#policy = new UnconfirmedEnds(client.runtime, config);
   }
@@ -84,6 +86,9 @@ export class EndLookup {
         const isDeletion = isTopicGone(error) && this.probes !== undefined;
         throw isDeletion ? topicDeletedError(String(error.details["topic"])) : error;
       });
+    for (const { name } of topics.filter(({ isReplaced }) => isReplaced === true)) {
+      warnOfReplacedTopic(this.#client.runtime, name);
+    }
     const byName = new Map(topics.map((topic) => [topic.name, topic]));
     this.probes ??= new Map(this.#createProbes(topics).map((probe) => [probe.key, probe]));
     for (const probe of this.probes.values()) {
@@ -94,6 +99,9 @@ export class EndLookup {
       const leader = topic.partitions[probe.partition];
       if (leader !== undefined) {
         probe.follow(leader);
+      }
+      if (probe.leaderId < 0 && !mayHaveRecords(this.#client, this.#config, probe)) {
+        this.probes.delete(probe.key);
       }
     }
   }

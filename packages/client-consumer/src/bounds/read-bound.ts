@@ -10,6 +10,7 @@ import { retry } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { Group } from "../groups/group.js";
+import { ShareCheck } from "../groups/share-check.js";
 import { type PartitionActivity, paused, stalled } from "../partitions/consumer-health.js";
 import { FetchHealth, retryBackoff } from "../partitions/contact.js";
 import { queryEndOffsets } from "../partitions/offset-query.js";
@@ -38,6 +39,7 @@ export class ReadBound implements LoopBound {
   readonly #closed = new AbortSource();
   /** The generation in which a position beyond the bound was compared with the log's end. */
   readonly #checked = new WeakMap<PartitionState, number>();
+  readonly #share = new ShareCheck((key) => this.#ends.probes?.get(key)?.position ?? 0);
   #isBusy = false;
   #isConfirmed = false;
   #failure: { readonly error: unknown } | undefined;
@@ -130,7 +132,7 @@ export class ReadBound implements LoopBound {
       await subscription.look();
       return this.#holdsAll();
     }
-    this.#isConfirmed = await group.hasWholeShare();
+    this.#isConfirmed = await group.hasWholeShare(this.#share);
     return this.#isConfirmed;
   }
 

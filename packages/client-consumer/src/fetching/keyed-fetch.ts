@@ -3,13 +3,13 @@
 // the consumer see an ordinary response.
 
 import type { Answer, RequestOptions } from "@millrace/client-core";
+import { KEY_POLL_SESSION_ID, keyReportsIn } from "@millrace/client-core/internal";
 import {
   errorCode,
   isMillraceError,
   type NodeId,
   type Offset,
   type RequestOf,
-  type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
 import { joined, placeholderBatches } from "@millrace/protocol/internal";
@@ -17,13 +17,10 @@ import type { ClusterPort } from "../cluster-port.js";
 import type { FetchedPartition } from "./fetch-answer.js";
 import type { FetchPartition } from "./fetch-session.js";
 
-/** The watches of `client.key` have the session 1. */
-const SESSION_ID_MIN = 2;
+const SESSION_ID_MIN = KEY_POLL_SESSION_ID + 1;
 const SESSION_IDS = 2 ** 31 - SESSION_ID_MIN;
 /** A request that fails with one of these would always fail, so each partition gets the error. */
 const lastingErrors: ReadonlySet<string> = new Set(["POLICY_VIOLATION", "UNSUPPORTED_VERSION"]);
-
-type Report = ResponseOf<"fetchKeys">["reads"][number];
 
 export class KeyedFetch {
   readonly #client: ClusterPort;
@@ -60,8 +57,7 @@ export class KeyedFetch {
     // The first partitions can fill the response, so each comes first in turn.
     reads.push(...reads.splice(0, this.#requestCount++ % reads.length));
     try {
-      const { body, records } = await this.#request(request, reads, options);
-      return this.#asFetch(partitions, body.reads, records);
+      return this.#asFetch(partitions, await this.#request(request, reads, options));
     } catch (error) {
       if (!isMillraceError(error) || !lastingErrors.has(error.code)) {
         throw error;
@@ -102,14 +98,9 @@ export class KeyedFetch {
     return this.#client.request({ nodeId: this.#nodeId }, "fetchKeys", body, options);
   }
 
-  #asFetch(
-    asked: readonly FetchPartition[],
-    reports: readonly Report[],
-    records: Uint8Array,
-  ): Answer<"fetch"> {
+  #asFetch(asked: readonly FetchPartition[], answer: Answer<"fetchKeys">): Answer<"fetch"> {
     const chunks: Uint8Array[] = [];
-    let end = 0;
-    const partitions = reports.map((report): FetchedPartition => {
+    const partitions = keyReportsIn(answer).map(({ batches, report }): FetchedPartition => {
       const {
         errorCode: code,
         errorMessage,
@@ -126,7 +117,6 @@ export class KeyedFetch {
         highWatermark,
         logStartOffset,
       };
-      end += report.recordsLength;
       if (report.isDiverging) {
         return { ...fetched, divergingEpoch: lastEpoch, divergingEndOffset: nextOffset };
       }
@@ -139,10 +129,7 @@ export class KeyedFetch {
         leaderEpoch: lastEpoch,
         maxTimestamp: -1,
       };
-      const own = [
-        records.subarray(end - report.recordsLength, end),
-        ...placeholderBatches(last, this.#client.runtime.compute),
-      ];
+      const own = [batches, ...placeholderBatches(last, this.#client.runtime.compute)];
       chunks.push(...own);
       return { ...fetched, recordsLength: own.reduce((sum, { length }) => sum + length, 0) };
     });

@@ -5,7 +5,10 @@ import type { RequestOf, TopicId } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import { type GroupConfig, matchesPattern } from "../group-options.js";
 
-export type GroupTopic = Pick<TopicMetadata, "isInternal" | "name" | "partitions" | "topicId">;
+export type GroupTopic = Pick<
+  TopicMetadata,
+  "isInternal" | "isReplaced" | "name" | "partitions" | "topicId"
+>;
 
 export class GroupTopics {
   readonly #client: ClusterPort;

@@ -12,7 +12,7 @@ import { type GroupConfig, REBALANCE_TIMEOUT_MAX_MS } from "../group-options.js"
 import type { Assignment, PartitionSource } from "../partitions/assignment.js";
 import { type PartitionHealth, paused, stalled } from "../partitions/consumer-health.js";
 import { MissingTopics } from "../partitions/missing-topics.js";
-import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
+import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { CoordinatorLink } from "./coordinator-link.js";
 import { Handover } from "./handover.js";
@@ -20,6 +20,7 @@ import { Member, type OwnedPartition } from "./member.js";
 import { Membership } from "./membership.js";
 import { Positions, type PositionsOptions } from "./positions.js";
 import { RebalanceNotifier } from "./rebalance-notifier.js";
+import type { ShareCheck } from "./share-check.js";
 import { StartOffsets } from "./start-offsets.js";
 import { TakenPartitions } from "./taken-partitions.js";
 
@@ -205,17 +206,9 @@ export class Group implements PartitionSource {
    * rebalance, some are still with their former owners.
    * @throws MillraceError what the request throws
    */
-  async hasWholeShare(): Promise<boolean> {
-    const group = await this.#link.describe();
-    const own = group?.members.find(({ memberId }) => memberId === this.memberId);
-    const held = new Set(Array.from(this.#options.states(), ({ key }) => key));
-    return (
-      own !== undefined &&
-      group?.state !== "assigning" &&
-      own.target.every(({ topicId, partitions }) =>
-        partitions.every((partition) => held.has(partitionKey(topicId, partition))),
-      )
-    );
+  hasWholeShare(check: ShareCheck): Promise<boolean> {
+    const held = (): Set<string> => new Set(Array.from(this.#options.states(), ({ key }) => key));
+    return check.isWhole(this.#link, this.memberId, held);
   }
 
   /** Adds what keeps the member from its partitions. */

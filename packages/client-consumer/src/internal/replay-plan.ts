@@ -1,13 +1,18 @@
 // Decides for whom each dead letter returns to its source topic. The command line and the dashboard
 // both follow this plan.
 
-import type { ClusterClient } from "@millrace/client-core";
+import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
 import { isMillraceError, type NodeId } from "@millrace/protocol";
-import { REPLAY_SEAL_HEADER } from "@millrace/protocol/internal";
+import {
+  APPEND_ID_HEADER,
+  REPLAY_ORIGIN_HEADER,
+  REPLAY_SEAL_HEADER,
+} from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { FailedRecord } from "../dead-letter-source.js";
 import { originalOf } from "../dead-letter-topic.js";
 import { findGenuine, findOutdated, mayWritersRepeat, type Source } from "./replay-evidence.js";
+import { replayPartition } from "./replay-partition.js";
 import { unprovenSource } from "./replay-sources.js";
 
 export interface ReplayRequest {
@@ -25,8 +30,11 @@ export interface ReplayVerdict {
   /**
    * `"unproven"`: only the letter names its source. `"outdated"`: its key has a newer value in a
    * compacted topic. `"unchecked"`: that may be so, but the caller may not read the topic.
+   * `"history"`: the topic has `key.index`, where a record for all would be a second event of its key.
    */
-  readonly doubt?: "unproven" | "outdated" | "unchecked";
+  readonly doubt?: "unproven" | "outdated" | "unchecked" | "history";
+  /** Absent if the producer chooses it. */
+  readonly partition?: number | undefined;
   /** An older broker's compaction may leave only the replay, so tables must go on seeing it. */
   readonly staysVisible?: boolean;
 }
@@ -73,12 +81,41 @@ async function prove(source: Source, letters: readonly FailedRecord[]): Promise<
   return genuine.filter(({ group }) => isHarmless.get(group));
 }
 
-async function protectNewerValues(source: Source, verdicts: Verdicts): Promise<void> {
-  const { client, signal, topic } = source;
-  const metadata = await client.metadata.topic(topic, { signal }).catch(undefinedIfRefused);
-  if (metadata?.deleteRetentionMs === undefined) {
-    return;
+/** Brokers up to 0.7.0 say it only among the settings. A caller who may not see those has the letters' own headers. */
+async function hasKeyIndex(
+  { client, signal }: Source,
+  topic: TopicMetadata,
+  verdicts: Verdicts,
+): Promise<boolean> {
+  if (topic.partitionsAddedAtMs !== undefined) {
+    return topic.hasKeyIndex === true;
   }
+  const resources = [{ type: "topic", name: topic.name, keys: null }] as const;
+  const answer = await client
+    .request("any", "describeConfigs", { resources }, { signal })
+    .catch(undefinedIfRefused);
+  const [settings] = answer?.body.resources ?? [];
+  return settings?.errorCode === 0
+    ? settings.entries.some(({ key, value }) => key === "key.index" && value === "true")
+    : [...verdicts.keys()].some(({ record }) => record.header(APPEND_ID_HEADER) !== null);
+}
+
+function protectHistories(verdicts: Verdicts): void {
+  for (const [letter, { audience }] of verdicts) {
+    if (audience === "all") {
+      verdicts.set(letter, {
+        audience: letter.group === null ? "nobody" : "group",
+        doubt: "history",
+      });
+    }
+  }
+}
+
+async function protectNewerValues(
+  source: Source,
+  metadata: TopicMetadata,
+  verdicts: Verdicts,
+): Promise<void> {
   const replicas = metadata.partitions.flatMap((partition) => partition.replicas);
   const isGroupSafe = !(await hasOlderBrokers(source, replicas));
   const risky = [...verdicts].filter(
@@ -115,7 +152,22 @@ async function planSource(
       ? { audience: proven.has(letter) ? "group" : "nobody", doubt: "unproven" }
       : { audience: request.isForAll || letter.group === null ? "all" : "group" };
   const verdicts = new Map(letters.map((letter) => [letter, verdictOf(letter)]));
-  await protectNewerValues(source, verdicts);
+  const { client, signal, topic } = source;
+  // A page that has been open for long must see added partitions and a new index.
+  await client.metadata.refresh([topic], { signal }).catch(undefinedIfRefused);
+  const metadata = await client.metadata.topic(topic, { signal }).catch(undefinedIfRefused);
+  if (metadata === undefined) {
+    return verdicts;
+  }
+  if (await hasKeyIndex(source, metadata, verdicts)) {
+    // Every broker of a cluster with that setting knows the seal, so compaction needs no check.
+    protectHistories(verdicts);
+  } else if (metadata.deleteRetentionMs !== undefined) {
+    await protectNewerValues(source, metadata, verdicts);
+  }
+  for (const [letter, verdict] of verdicts) {
+    verdicts.set(letter, { ...verdict, partition: replayPartition(letter, metadata) });
+  }
   return verdicts;
 }
 
@@ -138,12 +190,13 @@ export function replayOf(
   letter: FailedRecord,
   topic: string,
   verdict: ReplayVerdict | undefined,
-): ReturnType<typeof originalOf> {
+): ReturnType<typeof originalOf> & Pick<ReplayVerdict, "partition"> {
   const group = verdict?.audience === "group" ? (letter.group ?? undefined) : undefined;
   const record = originalOf(letter, topic, { group });
-  return verdict?.staysVisible === true
-    ? { ...record, headers: record.headers.filter(({ key }) => key !== REPLAY_SEAL_HEADER) }
-    : record;
+  // An unchanged job keeps its id without the mark of its origin.
+  const needless = [REPLAY_ORIGIN_HEADER, verdict?.staysVisible === true && REPLAY_SEAL_HEADER];
+  const headers = record.headers.filter(({ key }) => !needless.includes(key));
+  return { ...record, headers, partition: verdict?.partition };
 }
 
 /** Returns what the operator should know about letters with this verdict. */
@@ -153,6 +206,12 @@ export function describeReplay({ audience, doubt, staysVisible }: ReplayVerdict)
     const fate = audience === "group" ? "go only to the group that failed" : "stay open";
     sentences.push(
       `Letters whose key has a newer value in a compacted topic ${fate}, so that this value stays.`,
+    );
+  } else if (doubt === "history") {
+    const fate =
+      audience === "group" ? "go only to the group that failed" : "stay open if they name no group";
+    sentences.push(
+      `Letters of a topic with key.index ${fate}, so that no key gets an event twice.`,
     );
   } else if (doubt === "unchecked") {
     sentences.push(

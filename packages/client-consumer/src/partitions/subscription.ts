@@ -4,6 +4,7 @@
 // group later.
 
 import type { Backoff, TopicMetadata } from "@millrace/client-core";
+import { warnOfReplacedTopic } from "@millrace/client-core/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -244,6 +245,9 @@ export class Subscription {
       // Told by a node that does not know yet that the topic was created again.
       this.#isUpdateWanted = true;
       return;
+    }
+    if (topic.isReplaced === true) {
+      warnOfReplacedTopic(this.#options.client.runtime, topic.name);
     }
     const assigned = this.#options.source.assign(topic, !this.#isStarted);
     for (const assignment of assigned) {

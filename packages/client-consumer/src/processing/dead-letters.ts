@@ -7,7 +7,7 @@ import {
   deadLetterHeaders,
   EXPIRY_HEADER,
   headersOfCopy,
-  REPLAY_ID_HEADER,
+  REPLAY_ORIGIN_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
 } from "@millrace/protocol/internal";
@@ -49,7 +49,7 @@ export { deadLetterHeaders };
 
 const addedHeaders = new Set<string>([
   ...Object.values(deadLetterHeaders),
-  REPLAY_ID_HEADER,
+  REPLAY_ORIGIN_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
   EXPIRY_HEADER,

@@ -1,6 +1,7 @@
 // The shared context of a queue's worker: its name, its connection, and the leaders.
 
 import type { Backoff } from "@millrace/client-core";
+import { warnOfReplacedTopic } from "@millrace/client-core/internal";
 import type { NodeId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
@@ -50,6 +51,9 @@ export class QueueLink {
   /** Returns the partition's leader as far as it is known; -1 for none. */
   leaderOf({ partition, topic, topicId }: QueuePartition): NodeId {
     const known = this.client.metadata.cachedTopic(topic);
+    if (known?.isReplaced === true) {
+      warnOfReplacedTopic(this.client.runtime, topic);
+    }
     return (known?.topicId === topicId ? known.partitions[partition]?.leaderId : undefined) ?? -1;
   }
 

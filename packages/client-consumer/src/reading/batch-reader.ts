@@ -12,7 +12,6 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import type { FirstPass } from "@millrace/protocol/internal";
-import { readers } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 import { ConsumerBatch, type CorruptRange, type RecordFilter } from "../consumer-batch.js";
 import type { Gap } from "../consumer-events.js";
@@ -182,15 +181,11 @@ export class BatchReader {
     if (onReplay === "deliver") {
       return { expiry };
     }
-    if (groupId === undefined) {
-      return { expiry, reader: readers.history };
-    }
     const pass = this.#options.firstPassOf(state);
     // A log that has lost records gives their offsets to new ones, which the group has not read.
     const isSameLog =
       pass !== undefined && leaderEpoch <= pass.leaderEpoch && pass.offset <= state.highWatermark;
-    const replaysFrom = isSameLog ? pass.offset : 0;
-    return { expiry, onOwnSkipped, reader: { kind: "group", groupId, replaysFrom } };
+    return { expiry, groupId, onOwnSkipped, replaysFrom: isSameLog ? pass.offset : 0 };
   }
 
   #corrupt(state: PartitionState, header: BatchHeader, cause: unknown): void {

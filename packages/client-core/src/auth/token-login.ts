@@ -121,7 +121,9 @@ export class TokenLogin {
     const token = typeof this.#token === "string" ? this.#token : await this.#call(this.#token);
     const problem = tokenProblem(token);
     if (problem !== undefined) {
-      throw new MillraceError("INVALID_CONFIG_VALUE", `auth.token: ${problem}`);
+      // A function that has brought a token before is no wrong setting. It may have got an error page.
+      const code = this.#heldCall > 0 ? "CONNECTION_FAILED" : "INVALID_CONFIG_VALUE";
+      throw new MillraceError(code, `auth.token: ${problem}`);
     }
     const login = this.#loginWith(token);
     const held = { login, isProven: false, renewAtMs: Number.POSITIVE_INFINITY };

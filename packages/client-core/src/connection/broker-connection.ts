@@ -59,12 +59,19 @@ const CLOSE_GRACE_MS = 1000;
 /** Silence for this long while a response is due is told to the holder; then again and again. */
 export const SILENCE_MS = 1_000;
 export const SILENCE_AGAIN_MS = 500;
+/** A long poll can hide a frozen node for this long, and then the holder is told. */
+const QUIET_MS = 3_000;
+/** After a quiet time, a response that is due is checked this often. */
+const QUIET_CHECK_MS = 100;
+
 /** The events that a connection reports to its owner. */
 export interface BrokerConnectionEvents {
   /** A request of this size was answered, whether or not its caller still waits. */
   onAnswered(sizeBytes: number): void;
   /** A response is due, and nothing comes. */
   onSilent(): void;
+  /** Long polls wait, no response is due, and nothing has come for a while. */
+  onQuiet?(): void;
   /** A slow transfer has advanced, in either direction. */
   onTransfer?(): void;
   /** Once, last of all, after every request in flight was rejected. */
@@ -490,8 +497,26 @@ export class BrokerConnection implements RequestHolder {
       if (isSilent) {
         this.#events?.onSilent();
       }
-      this.#watchSilence(isSilent ? SILENCE_AGAIN_MS : SILENCE_MS);
+      this.#watchSilence(isSilent ? SILENCE_AGAIN_MS : this.#checkQuiet());
     });
+  }
+
+  /** Returns the time until the next check. */
+  #checkQuiet(): number {
+    const nowMs = this.#settings.runtime.clock.monotonicMs();
+    const requests = [...this.#inFlight.values()];
+    if (requests.some(({ dueAtMs }) => dueAtMs <= nowMs)) {
+      const hasBeenQuiet = nowMs - this.#lastMessageAtMs >= QUIET_MS - SILENCE_MS;
+      return hasBeenQuiet ? QUIET_CHECK_MS : SILENCE_MS;
+    }
+    const leftMs = this.#lastUseAtMs + QUIET_MS - nowMs;
+    if (leftMs > 0) {
+      return Math.min(Math.ceil(leftMs), SILENCE_MS);
+    }
+    if (requests.some(({ isSettled }) => !isSettled)) {
+      this.#events?.onQuiet?.();
+    }
+    return SILENCE_MS;
   }
 
   /**

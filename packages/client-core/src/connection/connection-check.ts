@@ -76,7 +76,7 @@ export class ConnectionCheck {
     const { lastMessageAtMs } = connection;
     const isSilent = (): boolean =>
       connection.isOpen && connection.lastMessageAtMs === lastMessageAtMs;
-    const isPinged = this.#ping(signal);
+    const isPinged = this.ping(signal);
     await clock.sleep(patienceMs, signal);
     const probedAtMs = clock.monotonicMs();
     if (!isPinged || !isSilent() || !(await probe(connection))) {
@@ -87,7 +87,7 @@ export class ConnectionCheck {
   }
 
   /** Returns false when the ping cannot leave because the connection has no credits left. */
-  #ping(signal: AbortSignalLike): boolean {
+  ping(signal?: AbortSignalLike): boolean {
     const { clock, closing, correlationIds, send } = this.#options;
     let isSent = false;
     openRequest(

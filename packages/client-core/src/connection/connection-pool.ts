@@ -25,6 +25,8 @@ export interface ConnectionPoolOptions {
   readonly mendsItself?: boolean | undefined;
   /** Correlation ids for the pings that detect a dead connection. */
   readonly pingIds?: CorrelationIds | undefined;
+  /** Whether another node could take over. Only then is a node pinged during a long poll. */
+  readonly hasOtherNodes?: (() => boolean) | undefined;
   /** A response of the node is due, and nothing comes. */
   onSilent(nodeId: NodeId): void;
 }

@@ -43,6 +43,8 @@ export interface NodeChannelOptions {
   readonly mendsItself?: boolean | undefined;
   /** Correlation ids for pings. With them a dead connection to a living node is replaced. */
   readonly pingIds?: CorrelationIds | undefined;
+  /** Whether another node could take over. Only then is a node pinged during a long poll. */
+  readonly hasOtherNodes?: (() => boolean) | undefined;
   /** A response of the node is due, to a request or to a dial, and nothing comes. */
   onSilent(nodeId: NodeId): void;
 }
@@ -149,6 +151,11 @@ export class NodeChannel implements RequestHolder {
       onSilent: () => {
         void this.#check?.run(connection, this.#queue.outstandingBytes);
         this.#options.onSilent(this.#options.nodeId);
+      },
+      onQuiet: () => {
+        if (this.#queue.waitingCount === 0 && this.#options.hasOtherNodes?.() === true) {
+          this.#check?.ping();
+        }
       },
       onTransfer: () => {
         for (const request of this.#queue.waiting()) {

@@ -6,6 +6,16 @@
 export { LINK_MECHANISM, LinkLogin, splitLink } from "../auth/link-login.js";
 export { describeCauses, describeError } from "../error-text.js";
 export { FROZEN_FROM_MS, IdleTimer, isIdleTimeout, withIdleTimeouts } from "../idle-timeout.js";
+export { type KeyEvent, keyEventsIn } from "../keys/key-events.js";
+export { type KeyPage, type KeyQuery, NO_LIMIT, readKeyPage } from "../keys/key-page.js";
+export {
+  KEY_POLL_SESSION_ID,
+  KeyPoll,
+  type KeyPosition,
+  type KeyReport,
+  keyReportsIn,
+} from "../keys/key-poll.js";
+export { type KeyAttempts, PendingKeys } from "../keys/pending-keys.js";
 export { later } from "../options/options.js";
 export {
   checkUnknown,
@@ -25,6 +35,7 @@ export {
 } from "../options/write-guarantees.js";
 export { ownRecordId } from "../producer-record.js";
 export { LASTING_MS, logRetry, type RetriedWork, retryLog } from "../retry-log.js";
+export { LongPoll, type PollChanges } from "../waits/long-poll.js";
 export { formatMoment, type ImpliedDay } from "./calendar-time.js";
 export { Closing, closeLimit, GRACE_MS, readCloseOptions, withClientDefaults } from "./closing.js";
 export { isBareNumber, parseDuration, tryParseDuration } from "./duration.js";
@@ -53,6 +64,7 @@ export {
   parseRecordLine,
   type StoredRecord,
 } from "./record-json.js";
+export { replacedTopicText, warnOfReplacedTopic } from "./replaced-topic.js";
 export { settlesWithin } from "./settles-within.js";
 export {
   momentAssumption,

@@ -174,6 +174,9 @@ export class TopicDirectory {
       isInternal: answer.isInternal,
       maxMessageBytes: answer.maxMessageBytes,
       deleteRetentionMs: answer.deleteRetentionMs,
+      partitionsAddedAtMs: answer.partitionsAddedAtMs,
+      hasKeyIndex: answer.hasKeyIndex,
+      isReplaced: answer.isReplaced,
       partitions: newest(isSameTopic ? known.topic.partitions : [], answer.partitions),
     };
     if (!isSameTopic) {

@@ -24,6 +24,12 @@ export interface TopicMetadata {
   readonly maxMessageBytes: number;
   /** @internal How long a compacted topic keeps its tombstones. Brokers before 0.6.0 do not say. */
   readonly deleteRetentionMs?: number | undefined;
+  /** @internal When the topic last got partitions; -1: never. Brokers up to 0.7.0 say neither this nor the next two. */
+  readonly partitionsAddedAtMs?: number | undefined;
+  /** @internal The topic has `key.index`, so each key lies in one known partition. */
+  readonly hasKeyIndex?: boolean | undefined;
+  /** @internal A switch-over has moved the topic to another cluster. */
+  readonly isReplaced?: boolean | undefined;
   /** Ordered by number, without gaps. */
   readonly partitions: readonly PartitionMetadata[];
 }

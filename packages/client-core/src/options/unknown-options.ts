@@ -36,7 +36,13 @@ export function warnerOf(logger: WarnLogger = consoleLogger): Warn {
 }
 
 /** Released programs may pass a near miss of these options, such as `key`, so that stays a warning. */
-const laterNames: ReadonlySet<string> = new Set(["abortAfterMs", "rebalanceGraceMs", "keys"]);
+const laterNames: ReadonlySet<string> = new Set([
+  "abortAfterMs",
+  "rebalanceGraceMs",
+  "keys",
+  "before",
+  "last",
+]);
 
 /** The names that an object may have. */
 export interface KnownNames {

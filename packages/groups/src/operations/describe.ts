@@ -104,6 +104,7 @@ function describeMember(group: Group, memberId: string, { settings }: Member): M
     settings,
     partitions: withoutEpochs([...(holding?.partitions ?? []), ...(holding?.releasing ?? [])]),
     target: group.targets.get(memberId) ?? [],
+    lastHeartbeat: holding?.heartbeat,
   };
 }
 

@@ -44,7 +44,7 @@ export {
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
-  REPLAY_ID_HEADER,
+  REPLAY_ORIGIN_HEADER,
   REPLAY_SEAL_HEADER,
   REPLAY_TARGET_HEADER,
   SCHEDULE_ID_HEADER,
@@ -83,7 +83,13 @@ export {
   recordIdProblem,
   withoutRecordId,
 } from "../marks/record-id.js";
-export { replayGroupIn, replaySealHeader, replayTargetHeader } from "../marks/replay-target.js";
+export {
+  replayGroupIn,
+  replayOriginHeader,
+  replayOriginIn,
+  replaySealHeader,
+  replayTargetHeader,
+} from "../marks/replay-target.js";
 export {
   type CopyOrigin,
   copyKey,

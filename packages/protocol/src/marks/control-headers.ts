@@ -53,8 +53,8 @@ export const SCHEDULE_TIME_HEADER = "__schedule.at";
 
 /** Names the topic and the one group that a replay is for. */
 export const REPLAY_TARGET_HEADER = "__dlq.replay.for";
-/** Names the topic in which a replay continues its failed job, also with corrected data. */
-export const REPLAY_ID_HEADER = "__dlq.replay.in";
+/** Names the failed record of a replay, so that a job keeps its id when its data is corrected. */
+export const REPLAY_ORIGIN_HEADER = "__dlq.replay.of";
 /** Ties the target to the replay's key and value. */
 export const REPLAY_SEAL_HEADER = "__dlq.replay.seal";
 

@@ -9,7 +9,11 @@
 import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
 import { murmur2 } from "../bytes/murmur2.js";
 import type { DecodedRecord, RecordHeader } from "../record-batch/record.js";
-import { REPLAY_SEAL_HEADER, REPLAY_TARGET_HEADER } from "./control-headers.js";
+import {
+  REPLAY_ORIGIN_HEADER,
+  REPLAY_SEAL_HEADER,
+  REPLAY_TARGET_HEADER,
+} from "./control-headers.js";
 
 export type RecordContent = Pick<DecodedRecord, "headers" | "key" | "offset" | "value">;
 
@@ -40,4 +44,25 @@ export function replayGroupIn(headers: readonly RecordHeader[], topic: string): 
   const value = headers.findLast(({ key }) => key === REPLAY_TARGET_HEADER)?.value;
   const target = value === null || value === undefined ? "" : decoder.decode(value);
   return target.startsWith(`${topic}/`) ? target.slice(topic.length + 1) : undefined;
+}
+
+/** The value is `1:TOPIC/PARTITION@OFFSET`, with its version in front. */
+export function replayOriginHeader(origin: {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}): RecordHeader {
+  const { offset, partition, topic } = origin;
+  return { key: REPLAY_ORIGIN_HEADER, value: encoder.encode(`1:${topic}/${partition}@${offset}`) };
+}
+
+/** Returns `PARTITION@OFFSET` if the headers name a failed record of this topic. */
+export function replayOriginIn(
+  headers: readonly RecordHeader[],
+  topic: string,
+): string | undefined {
+  const value = headers.findLast(({ key }) => key === REPLAY_ORIGIN_HEADER)?.value;
+  const [, name, place] =
+    /^1:([^/]+)\/(\d{1,10}@\d{1,16})$/.exec(value ? decoder.decode(value) : "") ?? [];
+  return name === topic ? place : undefined;
 }

@@ -274,21 +274,26 @@ export const listGroupsResponse = map({
 
 export const consumerGroupDescribeRequest = map({ groupIds: array(groupId, NAMES_MAX) });
 
-export const groupMemberDescription = map({
-  memberId,
-  /** The name that the user gave the client; null: none, or not heard yet by this coordinator. */
-  clientId: nullable(text(249)),
-  /** Where its last request came from; null: not heard yet by this coordinator. */
-  clientHost: nullable(text(249)),
-  /** Whether its connection stands. */
-  isConnected: boolean,
-  memberEpoch: groupEpoch,
-  settings: memberSettings,
-  /** The member's current partitions, including those that it is releasing. */
-  partitions: array(topicPartitions),
-  /** The member's target assignment. */
-  target: array(topicPartitions),
-});
+export const groupMemberDescription = withOptional(
+  map({
+    memberId,
+    /** The name that the user gave the client; null: none, or not heard yet by this coordinator. */
+    clientId: nullable(text(249)),
+    /** Where its last request came from; null: not heard yet by this coordinator. */
+    clientHost: nullable(text(249)),
+    /** Whether its connection stands. */
+    isConnected: boolean,
+    memberEpoch: groupEpoch,
+    settings: memberSettings,
+    /** The member's current partitions, including those that it is releasing. */
+    partitions: array(topicPartitions),
+    /** The member's target assignment. */
+    target: array(topicPartitions),
+    /** A number that changes with each of the member's heartbeats. */
+    lastHeartbeat: sparse<number | undefined>(safeInteger, undefined),
+  }),
+  "lastHeartbeat",
+);
 
 export const consumerGroupDescribeResponse = map({
   groups: array(

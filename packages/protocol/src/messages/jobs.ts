@@ -206,19 +206,24 @@ export const countJobsResponse = map({
 });
 
 /** A job as the leader of its partition sees it. */
-export const ledJob = map({
-  job: listedJob,
-  /** The job has ended, and the leader no longer knows how. Its `state` means nothing. */
-  isForgotten: boolean,
-  /** The record's id or token was copied from another record. */
-  isCopy: boolean,
-  /** The schedule has written the record. */
-  isDelivery: boolean,
-  /** The record is a replay that addresses this group. */
-  isReplay: boolean,
-  /** With `isThorough`: the checksum of the key and the value. */
-  checksum: integer(0),
-});
+export const ledJob = withOptional(
+  map({
+    job: listedJob,
+    /** The job has ended, and the leader no longer knows how. Its `state` means nothing. */
+    isForgotten: boolean,
+    /** The record's id or token was copied from another record. */
+    isCopy: boolean,
+    /** The schedule has written the record. */
+    isDelivery: boolean,
+    /** The record is a replay that addresses this group. */
+    isReplay: boolean,
+    /** With `isThorough`: the checksum of the key and the value. */
+    checksum: integer(0),
+    /** The place of the failed record that this one says it replays, as `PARTITION@OFFSET`. */
+    replayOf: sparse<string | undefined>(text(32), undefined),
+  }),
+  "replayOf",
+);
 
 export const readJobsRequest = map({
   groupId,

@@ -30,16 +30,24 @@ const key = bytes(keyLimits.keyBytes);
 const version = text(64);
 const origin = text(7);
 
-export const readKeyRequest = map({
-  topicId,
-  key,
-  /** The read begins behind this version; "none": at the first record. */
-  after: version,
-  /** The most records. A response also ends at about 1 MiB. */
-  limit: integer(1, 0x7fffffff),
-  /** Reads only the last record, whatever `after` and `limit` are. */
-  isLatest: boolean,
-});
+export const readKeyRequest = withOptional(
+  map({
+    topicId,
+    key,
+    /** The read begins behind this version; "none": at the first record. */
+    after: version,
+    /** The most records. A response also ends at about 1 MiB. */
+    limit: integer(1, 0x7fffffff),
+    /** Reads only the last record, whatever `after` and `limit` are. */
+    isLatest: boolean,
+    /** With `isLatest`: reads up to this many last records. A broker that knows it responds with `hasEarlier`. */
+    last: sparse<number | undefined>(integer(1, 0x7fffffff), undefined),
+    /** With `last`: the read ends in front of this version's record. */
+    before: sparse<string | undefined>(version, undefined),
+  }),
+  "last",
+  "before",
+);
 
 export const readKeyResponse = withOptional(
   map({
@@ -62,7 +70,10 @@ export const readKeyResponse = withOptional(
     mayBeOutdated: sparse<boolean | undefined>(boolean, undefined),
     /** A switch-over has moved the topic to another cluster, which may have newer records. */
     isReplaced: sparse<boolean | undefined>(boolean, undefined),
+    /** With `last`: the key has records in front of those in the response. */
+    hasEarlier: sparse<boolean | undefined>(boolean, undefined),
   }),
+  "hasEarlier",
   "mayBeOutdated",
   "isReplaced",
 );

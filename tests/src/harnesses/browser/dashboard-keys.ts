@@ -24,6 +24,10 @@ export async function inspectKeys(
   await page
     .getByText(`100 records shown, oldest first. The key has the version ${version}`)
     .waitFor();
+  await page.getByRole("button", { name: "Earlier records" }).click();
+  await page.getByText("1 record shown").waitFor();
+  await page.getByRole("button", { name: "Newest records" }).click();
+  await page.getByRole("button", { name: "Oldest records" }).click();
   await page.getByRole("button", { name: "Later records" }).click();
   await page.getByRole("button", { name: "entry 100" }).waitFor();
   await ledger.append({ value: "just now" }, { expect: version });

@@ -1,6 +1,7 @@
 // Signed links that name keys, as logins of the SDK.
 
 import type { TokenRight } from "millrace";
+import { Client } from "millrace/internal";
 import { describe, expect, it } from "vitest";
 import {
   alice,
@@ -49,6 +50,38 @@ describe("a link that names keys", () => {
       "CLUSTER_AUTHORIZATION_FAILED",
     );
     expect(await admin.tokens.list()).toHaveLength(1);
+  });
+
+  it("finds no record by its id, which can be another key's", async () => {
+    const { pageWith, tokens } = await startSite();
+    const admin = pageWith((await tokens.createLink(ofUser)).link).admin();
+    expect(await outcome(admin.findRecord({ topic: "orders", recordId: "reminder-7" }))).toBe(
+      "TOPIC_AUTHORIZATION_FAILED",
+    );
+  });
+
+  it("is asked for again after the site has answered with an error page", async () => {
+    const { pageWith, tokens } = await startSite();
+    const { link } = await tokens.createLink({ ...ofUser, lifetimeMs: "3s" });
+    let next = link;
+    const page = pageWith(async () => next);
+    await page.admin().listTopics();
+    next = "<html>502 Bad Gateway</html>";
+    await expect
+      .poll(() => outcome(pageWith(link).admin().listTopics()), { interval: 300 })
+      .toBe("SASL_AUTHENTICATION_FAILED");
+    const connect = () =>
+      outcome(
+        Client.clusterOf(page).request(
+          "any",
+          "metadata",
+          { topics: [], topicIds: [] },
+          { channel: "new" },
+        ),
+      );
+    expect(await connect()).toBe("CONNECTION_FAILED");
+    next = (await tokens.createLink(ofUser)).link;
+    expect(await connect()).toBe("served");
   });
 
   it("is refused once it is altered, has expired, or has lost its token", async () => {

@@ -1,11 +1,19 @@
-// Reads a key, a page at a time. Each page names the version behind which the next one begins, so the
+// Reads a key, a page at a time. Each page names the version at which the next one begins, so the
 // pages belong to one history even if the leader changes between them.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
-import type { ClusterClient, RequestOptions } from "@millrace/client-core";
-import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
+import type { Answer, ClusterClient, RequestOptions } from "@millrace/client-core";
+import {
+  type KeyPage,
+  type KeyQuery,
+  NO_LIMIT,
+  PendingKeys,
+  readKeyPage,
+  warnOfReplacedTopic,
+} from "@millrace/client-core/internal";
+import { MillraceError, type TopicId } from "@millrace/protocol";
 import { NO_VERSION } from "@millrace/protocol/internal";
-import type { KeyHistory } from "../key-options.js";
+import type { KeyHistory, KeyRange } from "../key-options.js";
 import {
   atKeyLeader,
   type Deadline,
@@ -13,85 +21,110 @@ import {
   type NamedKey,
   withDeadline,
 } from "./key-leader.js";
-import { decodeKeyRecords, type KeyRecord } from "./key-record.js";
+import { KeyRecord } from "./key-record.js";
 
-export const NO_LIMIT = 0x7fffffff;
 const HISTORY_BYTES_MAX = 32 * 1024 * 1024;
 
-export interface KeyPage extends ResponseOf<"readKey"> {
+export interface RecordPage extends Omit<KeyPage, "events"> {
   readonly topicId: TopicId;
   readonly records: KeyRecord[];
-  readonly sizeBytes: number;
 }
 
-interface HistoryQuery extends Deadline {
-  readonly after: string;
-  readonly limit: number | undefined;
-}
+/** The signs that a result has only when they are true, or were asked for. */
+export const signsOf = ({
+  hasEarlier,
+  isReplaced,
+}: RecordPage): Pick<KeyHistory<unknown>, "hasEarlier" | "mayBeOutdated"> => ({
+  ...(hasEarlier !== undefined && { hasEarlier }),
+  ...(isReplaced === true && { mayBeOutdated: true }),
+});
 
 export class KeyReads {
   readonly #cluster: ClusterClient;
+  readonly #pending = new PendingKeys();
 
   constructor(cluster: ClusterClient) {
     this.#cluster = cluster;
   }
 
-  latest(named: NamedKey, deadline: Deadline): Promise<KeyPage> {
+  latest(named: NamedKey, deadline: Deadline): Promise<RecordPage> {
     const query = { after: NO_VERSION, limit: 1, isLatest: true };
     return withDeadline(this.#cluster, deadline, (signal) =>
       this.page(named, query, { signal, channel: KEYS_CHANNEL }),
     );
   }
 
-  history(named: NamedKey, query: HistoryQuery): Promise<KeyHistory<ConsumerRecord>> {
-    return withDeadline(this.#cluster, query, async (signal) => {
-      let records: KeyRecord[] = [];
-      let mayBeIncomplete = false;
-      for (let { after } = query, bytes = 0; ; ) {
-        const limit = (query.limit ?? NO_LIMIT) - records.length;
-        const page = await this.page(
-          named,
-          { after, limit, isLatest: false },
-          { signal, channel: KEYS_CHANNEL },
-        );
-        const { hasMore, version } = page;
-        records = records.concat(page.records);
-        mayBeIncomplete ||= page.mayBeDeleted || page.mayBeCompacted;
+  history(
+    named: NamedKey,
+    range: KeyRange,
+    deadline: Deadline,
+  ): Promise<KeyHistory<ConsumerRecord>> {
+    const { count, isBackward } = range;
+    return withDeadline(this.#cluster, deadline, async (signal) => {
+      const pages: RecordPage[] = [];
+      for (let { from } = range, left = count ?? NO_LIMIT, bytes = 0; ; ) {
+        const page = await this.page(named, queryOf(isBackward, from, left), {
+          signal,
+          channel: KEYS_CHANNEL,
+        });
+        pages.push(page);
+        left -= page.records.length;
         bytes += page.sizeBytes;
-        if (bytes > HISTORY_BYTES_MAX && query.limit === undefined) {
-          const message = `the key has more than 32 MiB of records in topic ${named.topic}; read it in parts with limit and after, or with watch`;
+        if (bytes > HISTORY_BYTES_MAX && count === undefined) {
+          const message = `the key has more than 32 MiB of records in topic ${named.topic}; read it in parts with limit and after, with last and before, or with watch`;
           throw new MillraceError("HISTORY_TOO_LARGE", message, { fatal: false });
         }
-        if (!hasMore || records.length === query.limit || bytes > HISTORY_BYTES_MAX) {
-          return { records, version, hasMore, mayBeIncomplete };
+        from = nextFrom(isBackward, page);
+        if (from === undefined || left === 0 || bytes > HISTORY_BYTES_MAX) {
+          return { ...joinPages(isBackward ? pages.reverse() : pages), ...signsOf(page) };
         }
-        after = version;
       }
     });
   }
 
   /** Tries until the signal aborts. */
-  page(
-    named: NamedKey,
-    query: Pick<RequestOf<"readKey">, "after" | "isLatest" | "limit">,
-    options: RequestOptions,
-  ): Promise<KeyPage> {
+  page(named: NamedKey, query: KeyQuery, options: RequestOptions): Promise<RecordPage> {
     const cluster = this.#cluster;
-    const { key } = named;
-    const patience = { signal: options.signal, operation: "reading a key" };
-    return atKeyLeader(cluster, named, patience, async ({ nodeId, partition, topic, topicId }) => {
-      const { body, records: bytes } = await cluster.request(
-        { nodeId },
-        "readKey",
-        { topicId, key, ...query },
-        options,
+    const { runtime } = cluster;
+    const { key, topic } = named;
+    const retries = { signal: options.signal, operation: "reading a key" };
+    const attempt = this.#pending.attemptsFor(topic, key, options.signal);
+    return atKeyLeader(cluster, named, retries, async ({ nodeId, partition, topicId }) => {
+      const ask = (part: KeyQuery): Promise<Answer<"readKey">> =>
+        cluster.request({ nodeId }, "readKey", { topicId, key, ...part }, options);
+      const page = await attempt(() =>
+        readKeyPage({ topic, ask, compute: runtime.compute }, query),
       );
-      if (body.partition !== partition) {
+      if (page.partition !== partition) {
         throw new MillraceError("LEADER_NOT_AVAILABLE", `topic ${topic} has got more partitions`);
       }
-      const source = { topic, partition, origin: body.origin };
-      const records = decodeKeyRecords(bytes, source, cluster.runtime.compute);
-      return Object.assign(body, { topicId, records, sizeBytes: bytes.length });
+      if (page.isReplaced === true) {
+        warnOfReplacedTopic(runtime, topic);
+      }
+      const source = { topic, partition };
+      // A watch keeps its page, which must not keep the response's bytes.
+      const records = page.events.splice(0).map((event) => new KeyRecord(source, event));
+      return Object.assign(page, { topicId, records });
     });
   }
+}
+
+const queryOf = (isBackward: boolean, from: string | undefined, count: number): KeyQuery =>
+  isBackward
+    ? { after: NO_VERSION, limit: 1, isLatest: true, last: count, before: from }
+    : { after: from ?? NO_VERSION, limit: count, isLatest: false };
+
+/** Returns undefined if no page follows in that direction. */
+function nextFrom(isBackward: boolean, page: RecordPage): string | undefined {
+  if (isBackward) {
+    return page.hasEarlier === true ? page.records[0]?.version : undefined;
+  }
+  return page.hasMore ? page.version : undefined;
+}
+
+/** @param pages at least one, oldest first */
+function joinPages(pages: readonly RecordPage[]): KeyHistory<ConsumerRecord> {
+  const { hasMore, version } = pages.at(-1) as RecordPage;
+  const records = ([] as KeyRecord[]).concat(...pages.map((page) => page.records));
+  return { records, version, hasMore, mayBeIncomplete: pages.some((page) => page.mayBeIncomplete) };
 }

@@ -1,29 +1,16 @@
-// Decodes the records in a response about one key, and gives each its version.
+// A record of a key, with its version.
 
 import { ConsumerRecord } from "@millrace/client-consumer";
-import {
-  batchHeaders,
-  isBatchCrcValid,
-  MillraceError,
-  RECORD_BATCH_HEADER_BYTES,
-  type RecordHeader,
-  RecordWalker,
-} from "@millrace/protocol";
-import { isAppendHeader, versionOfRecord } from "@millrace/protocol/internal";
-import type { Compute } from "@millrace/runtime";
-
-export interface RecordSource {
-  readonly topic: string;
-  readonly partition: number;
-  readonly origin: string;
-}
+import type { KeyEvent } from "@millrace/client-core/internal";
+import type { RecordHeader } from "@millrace/protocol";
+import { isAppendHeader } from "@millrace/protocol/internal";
 
 export class KeyRecord extends ConsumerRecord {
   readonly version: string;
 
-  constructor(source: RecordSource, at: RecordWalker) {
-    super(source, at);
-    this.version = versionOfRecord(at, source.origin);
+  constructor(source: Pick<ConsumerRecord, "partition" | "topic">, { record, version }: KeyEvent) {
+    super(source, record);
+    this.version = version;
   }
 
   override get headers(): readonly RecordHeader[] {
@@ -33,27 +20,4 @@ export class KeyRecord extends ConsumerRecord {
   override toJSON(): object {
     return { ...super.toJSON(), version: this.version };
   }
-}
-
-/** @throws MillraceError `CORRUPT_RECORD` */
-export function decodeKeyRecords(
-  batches: Uint8Array,
-  source: RecordSource,
-  compute: Compute,
-): KeyRecord[] {
-  const records: KeyRecord[] = [];
-  for (const { header, position } of batchHeaders(batches)) {
-    if (!isBatchCrcValid(batches, position, compute)) {
-      const message = `${source.topic}-${source.partition}@${header.baseOffset}: the CRC of the record batch does not match`;
-      throw new MillraceError("CORRUPT_RECORD", message);
-    }
-    const payload = batches.subarray(
-      position + RECORD_BATCH_HEADER_BYTES,
-      position + header.sizeBytes,
-    );
-    for (const walker = new RecordWalker(header, payload); walker.next(); ) {
-      records.push(new KeyRecord(source, walker));
-    }
-  }
-  return records;
 }

@@ -3,21 +3,32 @@
 // and never continues in another history.
 
 import type { ClusterClient } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
-import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
-import { NO_VERSION } from "@millrace/protocol/internal";
+import {
+  KeyPoll,
+  type KeyPosition,
+  type KeyReport,
+  keyEventsIn,
+  NO_LIMIT,
+  warnerOf,
+  warnOfReplacedTopic,
+} from "@millrace/client-core/internal";
+import { MillraceError, type NodeId } from "@millrace/protocol";
+import { NO_VERSION, REPLACED_NOTE } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { atKeyLeader, type NamedKey } from "./key-leader.js";
-import { type KeyPage, type KeyReads, NO_LIMIT } from "./key-reads.js";
-import { decodeKeyRecords, type KeyRecord } from "./key-record.js";
-import { type WatchPosition, type WatchReport, WatchSession } from "./watch-session.js";
+import type { KeyReads, RecordPage } from "./key-reads.js";
+import { KeyRecord } from "./key-record.js";
+
+/** The broker reports the position of a quiet key this often. */
+const WAIT_MS = 30_000;
+const RESPONSE_BYTES = 1024 * 1024;
 
 type Signal = AbortSignalLike | undefined;
 
 export class KeyWatches {
   readonly #cluster: ClusterClient;
   readonly #reads: KeyReads;
-  readonly #sessions = new Map<NodeId, WatchSession>();
+  readonly #polls = new Map<NodeId, KeyPoll>();
 
   constructor(cluster: ClusterClient, reads: KeyReads) {
     this.#cluster = cluster;
@@ -51,7 +62,7 @@ export class KeyWatches {
   /** @param beginsAtOldest the loop has asked for whatever the key still has */
   #judge(
     { topic }: NamedKey,
-    { mayBeCompacted, mayBeDeleted }: KeyPage,
+    { mayBeCompacted, mayBeDeleted }: RecordPage,
     beginsAtOldest: boolean,
   ): void {
     if (mayBeDeleted && !beginsAtOldest) {
@@ -68,12 +79,13 @@ export class KeyWatches {
   /** Returns the last version when the position must be checked. */
   async *#poll(
     named: NamedKey,
-    page: KeyPage,
+    page: RecordPage,
     signal: Signal,
   ): AsyncGenerator<KeyRecord[], string, undefined> {
     const { metadata, runtime } = this.#cluster;
     const { key, topic } = named;
     const { origin, partition, topicId } = page;
+    const source = { topic, partition, origin };
     let { lastEpoch, nextOffset, version } = page;
     for (;;) {
       const next = await this.#next(
@@ -81,11 +93,15 @@ export class KeyWatches {
         { key, topicId, partition, fetchOffset: nextOffset, lastEpoch },
         signal,
       );
-      if (next === undefined || next.report.isDiverging) {
+      if (next === undefined) {
         return version;
       }
       ({ lastEpoch, nextOffset } = next.report);
-      const records = decodeKeyRecords(next.batches, { topic, partition, origin }, runtime.compute);
+      if (next.report.errorMessage === REPLACED_NOTE) {
+        warnOfReplacedTopic(runtime, topic);
+      }
+      const events = keyEventsIn(next.batches, source, runtime.compute);
+      const records = events.map((event) => new KeyRecord(source, event));
       version = records.at(-1)?.version ?? version;
       if (records.length > 0) {
         yield records;
@@ -97,31 +113,28 @@ export class KeyWatches {
   }
 
   /** Resolves to undefined if the position does not belong to the key's present log. */
-  async #next(
-    named: NamedKey,
-    position: WatchPosition,
-    signal: Signal,
-  ): Promise<WatchReport | undefined> {
+  #next(named: NamedKey, position: KeyPosition, signal: Signal): Promise<KeyReport | undefined> {
+    const retries = { signal, operation: "watching a key" };
+    return atKeyLeader(this.#cluster, named, retries, async ({ nodeId, partition, topicId }) =>
+      topicId === position.topicId && partition === position.partition
+        ? await this.#pollAt(nodeId).next(position, signal)
+        : undefined,
+    );
+  }
+
+  #pollAt(nodeId: NodeId): KeyPoll {
     const cluster = this.#cluster;
-    try {
-      return await atKeyLeader(
-        cluster,
-        named,
-        { signal, operation: "watching a key" },
-        async ({ nodeId, partition, topicId }) => {
-          if (topicId !== position.topicId || partition !== position.partition) {
-            return undefined;
-          }
-          const session = this.#sessions.get(nodeId) ?? new WatchSession(cluster, nodeId);
-          this.#sessions.set(nodeId, session);
-          return await session.next(position, signal);
-        },
-      );
-    } catch (error) {
-      if (isMillraceError(error) && error.code === "OFFSET_OUT_OF_RANGE") {
-        return undefined;
-      }
-      throw error;
+    let poll = this.#polls.get(nodeId);
+    if (poll === undefined) {
+      const options = { timeoutMs: WAIT_MS + cluster.requestTimeoutMs, isIdleTimeout: true };
+      poll = new KeyPoll({
+        clock: cluster.runtime.clock,
+        maxWaitMs: WAIT_MS,
+        maxBytes: RESPONSE_BYTES,
+        send: (request) => cluster.request({ nodeId }, "fetchKeys", request, options),
+      });
+      this.#polls.set(nodeId, poll);
     }
+    return poll;
   }
 }

@@ -73,12 +73,14 @@ export class EventStreams {
   ): AsyncGenerator<string> {
     let writtenAtMs = this.#clock.monotonicMs();
     let hasStart = opening[0]?.cursor !== undefined;
+    const outdated = outdatedEvents();
     while (reader.isOpen && isWanted()) {
       const step = opening.pop() ?? (await reader.step());
       if (!hasStart && step.cursor !== undefined) {
         hasStart = true;
         yield idOf(step);
       }
+      yield* outdated(step);
       yield* this.#write(step);
       if (step.sizeBytes > 0) {
         writtenAtMs = this.#clock.monotonicMs();
@@ -99,6 +101,16 @@ export class EventStreams {
       release();
     }
   }
+}
+
+/** Returns a function that gives a stream one event when a switch-over has moved its topic away. */
+export function outdatedEvents(): (step: Pick<Step, "mayBeOutdated">) => string[] {
+  let hasTold = false;
+  return ({ mayBeOutdated = false }) => {
+    const isNews = mayBeOutdated && !hasTold;
+    hasTold ||= isNews;
+    return isNews ? ['event: outdated\ndata: {"mayBeOutdated":true}\n\n'] : [];
+  };
 }
 
 function* eventsOf(step: Step): Generator<string> {

@@ -61,6 +61,12 @@ const failures = (descriptions: Readonly<Record<number, string>>): Json =>
     }).map(([status, description]) => [status, response(description, "Error")]),
   );
 
+const mayBeOutdated = {
+  type: "boolean",
+  description:
+    "A switch-over has moved the topic to another cluster. A stream has the event outdated instead.",
+};
+
 const keySchemas = (record: Json): Json => ({
   KeyRecord: object({ ...record, version: string }, [
     "partition",
@@ -80,6 +86,11 @@ const keySchemas = (record: Json): Json => ({
         type: "boolean",
         description: "Continue with the version as the parameter after.",
       },
+      hasEarlier: {
+        type: "boolean",
+        description: "With last or before: continue with the first record's version as before.",
+      },
+      mayBeOutdated,
       mayBeIncomplete: {
         type: "boolean",
         description: "Retention, a trim, compaction or a repair can have removed records.",
@@ -138,6 +149,7 @@ function schemas(): Json {
       {
         records: list(ref("Record")),
         cursor: { ...string, description: "The offset parameter of the next request." },
+        mayBeOutdated,
         upToDate: {
           type: "boolean",
           description:
@@ -301,6 +313,12 @@ const readKey = (): Json => ({
   parameters: [
     query("after", { ...string, default: "none" }, "The version behind which the read begins."),
     query("latest", { type: "boolean" }, "Begins with the key's last record."),
+    query(
+      "last",
+      { type: "integer", minimum: 1, maximum: LIMIT_MAX },
+      "Begins with this many of the newest records, or with those that fit into 1 MiB.",
+    ),
+    query("before", string, "Gives the newest records in front of this version's record."),
     query(
       "limit",
       { type: "integer", minimum: 1, maximum: LIMIT_MAX },

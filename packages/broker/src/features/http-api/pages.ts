@@ -46,17 +46,18 @@ function pageOf(step: Step, records: readonly EncodedRecord[]): HttpResponse {
 }
 
 function* piecesOf(
-  { cursor, isUpToDate, reads }: Step,
+  { cursor, isUpToDate, mayBeOutdated, reads }: Step,
   records: readonly EncodedRecord[],
 ): Generator<string> {
   const readCount = reads.reduce((sum, read) => sum + read.records.length, 0);
   const upToDate = isUpToDate && records.length === readCount;
+  const doubt = mayBeOutdated === true ? ',"mayBeOutdated":true' : "";
   yield '{"records":[';
   for (const [index, { json }] of records.entries()) {
     yield index === 0 ? "\n" : ",\n";
     yield* json;
   }
-  yield `${records.length === 0 ? "" : "\n"}],"cursor":"${cursor}","upToDate":${upToDate}}\n`;
+  yield `${records.length === 0 ? "" : "\n"}],"cursor":"${cursor}","upToDate":${upToDate}${doubt}}\n`;
 }
 
 async function* streamOf(pieces: Iterable<string>): AsyncGenerator<string> {

@@ -3,6 +3,7 @@
 
 import type { StartPosition } from "@millrace/client-core/internal";
 import type { TopicImage } from "@millrace/controller";
+import { isTopicReplaced } from "@millrace/controller/internal";
 import { EARLIEST_TIMESTAMP, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { topicNamed } from "../../handlers/base/topic-named.js";
 import type { Caller } from "../../requests/caller.js";
@@ -46,6 +47,8 @@ export interface Step {
   readonly sizeBytes: number;
   /** The reads end where the partitions end. */
   readonly isUpToDate: boolean;
+  /** A switch-over has moved the topic to another cluster. */
+  readonly mayBeOutdated?: boolean;
   /** The reason why some partitions cannot be read at the moment. */
   readonly problem: MillraceError | undefined;
 }
@@ -229,7 +232,8 @@ export class TopicReader {
       .flatMap(({ records }) => records)
       .reduce((sum, record) => sum + record.sizeBytes, 0);
     const isUpToDate = reads.every(({ isAtEnd }) => isAtEnd) && (await this.#reachEnds(reads));
-    return { cursor, reads, sizeBytes, isUpToDate, problem: errors[0] };
+    const mayBeOutdated = isTopicReplaced(this.#broker.controller.image, topic.topicId);
+    return { cursor, reads, sizeBytes, isUpToDate, mayBeOutdated, problem: errors[0] };
   }
 
   /** The ends come before the read, which could otherwise never reach them on a busy topic. */

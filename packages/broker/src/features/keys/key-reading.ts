@@ -36,7 +36,10 @@ interface Start {
   readonly version: string;
 }
 
-type Outcome = Pick<ResponseOf<"readKey">, "hasMore" | "mayBeOutdated" | "nextOffset">;
+type Outcome = Pick<
+  ResponseOf<"readKey">,
+  "hasEarlier" | "hasMore" | "mayBeOutdated" | "nextOffset"
+>;
 
 /** An answer, or the batch for whose transaction the read must wait. */
 type Attempt = Answer<"readKey"> | BatchFacts;
@@ -60,7 +63,7 @@ export async function readCommitted(
     const attempt = await slots.run(topicId, async () => {
       await caller.inTurn(() => assertOpen(caller));
       const reading = new KeyReading(target, key, firstEnd);
-      const result = await (isLatest ? reading.latest() : reading.page(after, limit));
+      const result = await (isLatest ? reading.fromEnd(request) : reading.page(after, limit));
       return reading.mayBeOvertaken ? undefined : result;
     });
     if (attempt !== undefined && "body" in attempt) {
@@ -104,21 +107,54 @@ class KeyReading {
     );
   }
 
-  async latest(): Promise<Attempt> {
-    const open = await this.#search.firstOpen(this.#view.end, this.#view.open);
+  async fromEnd({ before, last }: RequestOf<"readKey">): Promise<Attempt> {
+    const bound = before === undefined ? this.#view.end : await this.#offsetOf(before);
+    const open = await this.#search.firstOpen(bound, this.#view.open);
     if (open !== undefined && open.header.baseOffset < this.#firstEnd) {
       return open;
     }
-    const head = await this.#search.last(open?.header.baseOffset ?? this.#view.end);
-    if (head !== undefined) {
-      this.#found.push(new KeyRecords(head.batch, [head.record]));
+    const first = await this.#takeLast(open?.header.baseOffset ?? bound, last ?? 1);
+    const behindHead = (this.#found.at(-1)?.records.at(-1)?.offset ?? -1) + 1;
+    const hasMore = before !== undefined;
+    const nextOffset = hasMore ? bound : Math.max(this.#firstEnd, behindHead);
+    if (last !== undefined) {
+      const hasEarlier = first > 0 && (await this.#search.last(first)) !== undefined;
+      const start = { from: hasEarlier ? first : 0, version: NO_VERSION };
+      return this.#answer({ hasEarlier, hasMore, nextOffset }, start);
     }
-    const behindHead = (head?.record.offset ?? -1) + 1;
-    const nextOffset = Math.max(this.#firstEnd, behindHead);
     // Compaction keeps a key's last value, so the gaps of a compacted topic do not count.
     const mayBeOutdated = !this.#log.isCompacted && (await this.#search.mayHaveMissed(behindHead));
     const start = { from: 0, version: NO_VERSION };
-    return this.#answer({ hasMore: false, mayBeOutdated, nextOffset }, start, behindHead);
+    return this.#answer({ hasMore, mayBeOutdated, nextOffset }, start, behindHead);
+  }
+
+  /** Resolves to the offset of the first record that it has taken, or to 0 at the history's start. */
+  async #takeLast(before: Offset, limit: number): Promise<Offset> {
+    let end = before;
+    while (this.#count < limit && this.#bytes < PAGE_BYTES) {
+      const head = await this.#search.last(end);
+      if (head === undefined) {
+        end = 0;
+        break;
+      }
+      const taken = new KeyRecords(head.batch, head.events.slice(this.#count - limit));
+      this.#take(taken);
+      end = taken.records[0]?.offset ?? 0;
+    }
+    this.#found.reverse();
+    return end;
+  }
+
+  #take(taken: KeyRecords): void {
+    this.#found.push(taken);
+    this.#count += taken.records.length;
+    this.#bytes += taken.encode(this.#log.runtime.compute).length;
+  }
+
+  /** @throws MillraceError `VERSION_LOST` */
+  async #offsetOf(version: string): Promise<Offset> {
+    await this.#startAfter(version);
+    return parseVersion(version)?.offset ?? 0;
   }
 
   async page(after: string, limit: number): Promise<Attempt> {
@@ -152,10 +188,7 @@ class KeyReading {
       }
       const room = this.#bytes < PAGE_BYTES ? limit - this.#count : 0;
       if (room > 0) {
-        const taken = all.from(0, room);
-        this.#found.push(taken);
-        this.#count += taken.records.length;
-        this.#bytes += taken.encode(this.#log.runtime.compute).length;
+        this.#take(all.from(0, room));
       }
       const left = records[room];
       if (left !== undefined) {
@@ -207,7 +240,7 @@ class KeyReading {
 
   /** @param searchedFrom older records are not indexed for this answer, because they may be tiered */
   async #answer(
-    { hasMore, mayBeOutdated, nextOffset }: Outcome,
+    { hasEarlier, hasMore, mayBeOutdated, nextOffset }: Outcome,
     start: Start,
     searchedFrom: Offset = start.from,
   ): Promise<Answer<"readKey">> {
@@ -224,6 +257,7 @@ class KeyReading {
       origin: this.#origin,
       version: last === undefined ? start.version : versionOfRecord(last, this.#origin),
       hasMore,
+      hasEarlier,
       mayBeDeleted: start.from < partition.logStartOffset,
       mayBeCompacted,
       mayBeOutdated,

@@ -1,7 +1,7 @@
 // The native operations on keys. The reads check each key, so a token with `readKeys` may use them.
 
 import { MillraceError } from "@millrace/protocol";
-import { versionProblem } from "@millrace/protocol/internal";
+import { NO_VERSION, versionProblem } from "@millrace/protocol/internal";
 import { type ForwardServices, forwarded } from "../../handlers/base/forwarded.js";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { type AppendServices, appendAll } from "./appends/append-request.js";
@@ -20,14 +20,16 @@ export const readKey: NativeOperation<"readKey", Services> = {
   audit: "none",
   quota: "fetch",
   async handle(broker, request, { access, caller }) {
-    const { after, key, topicId } = request;
+    const { key, topicId } = request;
     const forbidden = access.keyProblem(topicId, key);
     if (forbidden !== undefined) {
       throw forbidden;
     }
-    const problem = versionProblem(after, key);
-    if (problem !== undefined) {
-      throw new MillraceError("INVALID_REQUEST", `after: ${problem}`);
+    for (const name of ["after", "before"] as const) {
+      const problem = versionProblem(request[name] ?? NO_VERSION, key);
+      if (problem !== undefined) {
+        throw new MillraceError("INVALID_REQUEST", `${name}: ${problem}`);
+      }
     }
     const target = await targetOf(broker, topicId, key);
     await confirmLeader(broker, target.log);

@@ -1,7 +1,15 @@
 // Where topics and their partitions are. Nothing is created by being asked for.
 
 import type { BrokerImage, MetadataImage, TopicImage } from "@millrace/controller";
-import { isInService, visibleTopic } from "@millrace/controller/internal";
+import { topicConfig } from "@millrace/controller";
+import {
+  isInService,
+  isTopicReplaced,
+  KEY_INDEX_KEY,
+  keyChecks,
+  partitionsAddedAtMs,
+  visibleTopic,
+} from "@millrace/controller/internal";
 import {
   encodeCbor,
   errorCode,
@@ -202,7 +210,9 @@ export function urlOf(
   return url ?? (staysPlain ? (nodeUrl?.replace(/^wss:/i, "ws:") ?? null) : nodeUrl);
 }
 
-function found(broker: Needs<"partitions">, topic: TopicImage): TopicAnswer {
+function found(broker: Needs<"controller" | "partitions">, topic: TopicImage): TopicAnswer {
+  const { image } = broker.controller;
+  const isIndexed = topicConfig(image, topic.name).get(KEY_INDEX_KEY) === "true";
   return {
     name: topic.name,
     topicId: topic.topicId,
@@ -211,6 +221,9 @@ function found(broker: Needs<"partitions">, topic: TopicImage): TopicAnswer {
     isInternal: topic.isInternal,
     maxMessageBytes: broker.partitions.maxBatchBytes(topic.name),
     deleteRetentionMs: broker.partitions.deleteRetentionMs(topic.name),
+    partitionsAddedAtMs: partitionsAddedAtMs(image, topic.topicId) ?? -1,
+    hasKeyIndex: (isIndexed && !keyChecks.has(image, topic.topicId)) || undefined,
+    isReplaced: isTopicReplaced(image, topic.topicId) || undefined,
     partitions: topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr }) => ({
       partition,
       leaderId: leader,

@@ -17,7 +17,8 @@ export const findRecord: NativeOperation<"findRecord", Services> = {
   authorize: { topic: "describe", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
   quota: "time",
-  async handle(broker, { partition, recordId, topicId }) {
+  async handle(broker, { partition, recordId, topicId }, { access }) {
+    access.demandBeyondKeys(topicId);
     const found = await idsOf(broker, topicId, partition).find([{ id: textBytes(recordId) }]);
     const { offset = -1, timestamp = -1 } = found.get(0) ?? {};
     return { body: { offset, timestamp } };

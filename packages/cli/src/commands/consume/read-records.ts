@@ -2,6 +2,7 @@
 
 import { Consumer, type ConsumerBatch, type ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
+import { replacedTopicText } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
@@ -98,16 +99,19 @@ async function readInto(
 }
 
 async function checkPartitions(
-  { signal }: CommandContext,
+  { signal, terminal }: CommandContext,
   client: ClusterClient,
   { options, topic }: ReadRequest,
 ): Promise<void> {
   const lookUp = (): ReturnType<typeof client.metadata.topic> =>
     client.metadata.topic(topic, { signal });
   // A broker that has been replaced closes its connections every few seconds.
-  const { partitions } = await lookUp().catch((error: unknown) =>
+  const { isReplaced, partitions } = await lookUp().catch((error: unknown) =>
     isMillraceError(error) && error.code === "NETWORK_EXCEPTION" ? lookUp() : Promise.reject(error),
   );
+  if (isReplaced === true) {
+    terminal.note(`Warning: ${replacedTopicText(topic)}.`);
+  }
   const missing = options.partition?.find((partition) => partition >= partitions.length);
   if (missing !== undefined) {
     throw usageError(

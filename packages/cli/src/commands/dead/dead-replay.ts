@@ -1,9 +1,10 @@
 // `millrace dead replay TOPIC`: sends dead letters to the topics they came from, each once. They
-// are new records there, for every group, or with --group for that one alone. A letter whose
+// are new records there, for every group, or with --group for that one alone. On a topic with
+// key.index each goes only to the group that failed. A letter whose
 // source is only a claim stays open until --allow or --to names its target. So does a record that
 // names no source, unless --to is given.
 
-import type { DeadLetterTopic, FailedRecord } from "@millrace/client-consumer";
+import type { FailedRecord } from "@millrace/client-consumer";
 import { replayOf } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
@@ -22,7 +23,9 @@ import {
   type PlannedPage,
   planned,
   type ReplayTargets,
+  reachesAllGroups,
   reportLeftOut,
+  type Survey,
   surveyOf,
   topicFor,
 } from "./replay-survey.js";
@@ -33,6 +36,8 @@ interface ReplayOptions extends ClientOptions, LetterFilter, ReplayTargets {
 
 /** Between two marks of what is sent: after a crash at most this many are sent twice. */
 const STEP = 500;
+const WITHOUT_LOCK =
+  "A second replay at this time would send the same letters. To take turns, replays need the right to read the group millrace-dead-letters-TOPIC~lock.";
 
 function checkTarget(topic: string, { to }: ReplayOptions): void {
   const hint = "Name another topic, or leave out --to to send each letter to its source.";
@@ -45,21 +50,6 @@ function checkTarget(topic: string, { to }: ReplayOptions): void {
       hint,
     );
   }
-}
-
-/**
- * Sends the letters and marks those that are stored, even when others fail.
- * Returns the errors of the letters that stay open.
- */
-async function sendStep(
-  step: readonly FailedRecord[],
-  letters: DeadLetterTopic,
-  send: (letter: FailedRecord) => Promise<unknown>,
-): Promise<readonly unknown[]> {
-  letters.checkFinish(step);
-  const outcomes = await Promise.allSettled(step.map(send));
-  await letters.finish(step.filter((_, index) => outcomes[index]?.status === "fulfilled"));
-  return outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason] : []));
 }
 
 /** The error concerns one record, so the other letters may still succeed. */
@@ -82,27 +72,35 @@ interface Replay {
   readonly options: ReplayOptions;
 }
 
-/** Returns the number of letters sent. @throws CliError when some letters stay open */
+/** Returns the number of records sent, and of the letters that stay open by the newest plan. @throws CliError when some letters stay open */
 async function sendAll(
   pages: AsyncIterable<PlannedPage>,
   { client, context: { signal, terminal }, count, options }: Replay,
-): Promise<number> {
+): Promise<{ sent: number } & Pick<Survey, "groupless" | "outdated">> {
   const progress = new Progress({ terminal, label: "sending", format: formatCount });
   await using producer = new Producer({ client, compressToFit: true });
   const errors: unknown[] = [];
-  let triedCount = 0;
+  const counts = { sent: 0, groupless: 0, outdated: 0 };
   try {
     for await (const page of pages) {
       const { letters, verdicts } = page;
       const chosen = lettersToSend(page);
       const send = (letter: FailedRecord): Promise<unknown> =>
         producer.send(replayOf(letter, topicFor(letter, options), verdicts.get(letter)));
+      const isForAll = (letter: FailedRecord): boolean => reachesAllGroups(page, letter, options);
+      const kept = [...verdicts.values()].filter(({ audience }) => audience === "nobody");
+      counts.groupless += kept.filter(({ doubt }) => doubt === "history").length;
+      counts.outdated += kept.filter(({ doubt }) => doubt === "outdated").length;
       for (let from = 0; from < chosen.length && errors.every(isOfOneRecord); from += STEP) {
         signal.throwIfAborted();
         const step = chosen.slice(from, from + STEP);
-        errors.push(...(await sendStep(step, letters, send)));
-        triedCount += step.length;
-        progress.update(triedCount, "records");
+        const outcome = await letters.replay(step, { isForAll, send, signal });
+        if (!outcome.isLocked && counts.sent === 0) {
+          terminal.note(WITHOUT_LOCK);
+        }
+        errors.push(...outcome.errors);
+        counts.sent += outcome.sentCount;
+        progress.update(counts.sent, "records");
       }
       if (!errors.every(isOfOneRecord)) {
         break;
@@ -112,10 +110,9 @@ async function sendAll(
     progress.stop();
   }
   if (errors.length > 0) {
-    const sentCount = triedCount - errors.length;
-    throw replayError(sentCount, count - sentCount, errors);
+    throw replayError(counts.sent, count - counts.sent, errors);
   }
-  return triedCount;
+  return counts;
 }
 
 async function replay(
@@ -129,12 +126,15 @@ async function replay(
     const all = await readLetters(client, topic, options, signal);
     noteSince(context, options);
     const survey = await surveyOf(planned(client, all, options, signal), options);
-    const { count, outdated, sourceless, withheld } = survey;
+    const { count, groupless, outdated, sourceless, withheld } = survey;
     const topics = [...survey.topics];
     for (const note of survey.notes) {
       terminal.note(note);
     }
-    if (count + outdated + sourceless.count + withheld.size === 0 && options.group !== undefined) {
+    if (
+      count + groupless + outdated + sourceless.count + withheld.size === 0 &&
+      options.group !== undefined
+    ) {
       terminal.note(`No open letter of the group ${options.group} matches.`);
     }
     const question = `Send ${counted(count, "record")} to ${topics.join(", ")}?`;
@@ -142,7 +142,7 @@ async function replay(
       return;
     }
     // The plan is made again, because keys may have got new values while the question was open.
-    const sent = await sendAll(planned(client, all, options, signal), {
+    const { sent, ...leftOut } = await sendAll(planned(client, all, options, signal), {
       client,
       context,
       count,
@@ -153,7 +153,10 @@ async function replay(
         ? jsonText({ topic, sent, topics })
         : `Sent ${counted(sent, "record")}${topics.length === 0 ? "" : ` to ${topics.join(", ")}`}.`,
     );
-    reportLeftOut(context, topic, { ...survey, outdated: outdated + count - sent });
+    if (sent + leftOut.groupless + leftOut.outdated < count + groupless + outdated) {
+      terminal.note("Another program has finished the other letters meanwhile.");
+    }
+    reportLeftOut(context, topic, { ...survey, ...leftOut });
   });
 }
 
@@ -170,9 +173,9 @@ export const deadReplayCommand: Definition = (command) =>
     .with(addFilterOptions)
     .clientOptions()
     .examples([
+      "millrace dead replay payments-dead --group billing",
       "millrace dead replay payments-dead",
       "millrace dead replay payments-dead --cause timeout --yes",
-      "millrace dead replay payments-dead --group billing",
       "millrace dead replay failures --allow payments --allow refunds",
       "millrace dead replay payments-dead --to payments-again",
     ])

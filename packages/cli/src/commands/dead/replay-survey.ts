@@ -24,7 +24,7 @@ export interface PlannedPage extends ChosenPage {
 }
 
 export interface Survey {
-  /** The number of letters to send. */
+  /** The number of records to send. */
   count: number;
   readonly topics: Set<string>;
   readonly notes: Set<string>;
@@ -32,6 +32,8 @@ export interface Survey {
   readonly withheld: Map<string, number>;
   /** The number of letters that would replace a newer value. */
   outdated: number;
+  /** The number of letters without a group that would repeat an event of their key. */
+  groupless: number;
   /** The records that name no source, with the first few places. */
   readonly sourceless: { count: number; readonly places: string[] };
 }
@@ -43,6 +45,13 @@ export const topicFor = ({ origin }: FailedRecord, { to }: ReplayTargets): strin
 
 export const lettersToSend = ({ chosen, verdicts }: PlannedPage): FailedRecord[] =>
   chosen.filter((letter) => (verdicts.get(letter)?.audience ?? "nobody") !== "nobody");
+
+/** With --to each letter is sent, because the target's readers are not the groups that have failed. */
+export const reachesAllGroups = (
+  { verdicts }: PlannedPage,
+  letter: FailedRecord,
+  { to }: ReplayTargets,
+): boolean => to === undefined && verdicts.get(letter)?.audience === "all";
 
 export async function* planned(
   client: ClusterClient,
@@ -88,6 +97,8 @@ function tally(
     }
   } else if (verdict.doubt === "outdated") {
     survey.outdated += 1;
+  } else if (verdict.doubt === "history") {
+    survey.groupless += 1;
   } else {
     withheld.set(topic, (withheld.get(topic) ?? 0) + 1);
   }
@@ -103,11 +114,22 @@ export async function surveyOf(
     notes: new Set(),
     withheld: new Map(),
     outdated: 0,
+    groupless: 0,
     sourceless: { count: 0, places: [] },
   };
+  const sharedNames = new Set<string>();
   for await (const page of pages) {
     for (const letter of page.chosen) {
-      tally(survey, letter, page.verdicts.get(letter), targets);
+      const name = reachesAllGroups(page, letter, targets)
+        ? page.letters.sharedNameOf(letter)
+        : undefined;
+      if (name === undefined || !sharedNames.has(name)) {
+        tally(survey, letter, page.verdicts.get(letter), targets);
+      }
+      if (name !== undefined) {
+        sharedNames.add(name);
+        survey.notes.add("A record that has failed in several groups is sent once.");
+      }
     }
     page.letters.checkFinish(lettersToSend(page));
   }
@@ -148,14 +170,25 @@ function outdatedError(count: number): CliError {
   );
 }
 
+function grouplessError(count: number): CliError {
+  return new CliError(
+    `Not sent: ${counted(count, "letter")} without a group, from a topic with key.index. A replay for all readers would be a second event of its key.`,
+    {
+      code: "REPEATED_EVENT",
+      hint: "They are still open. --to sends them to another topic, and `millrace dead drop` closes them.",
+    },
+  );
+}
+
 /** @throws CliError if some records were left out */
 export function reportLeftOut(
   { terminal }: CommandContext,
   topic: string,
-  { outdated, sourceless, withheld }: Survey,
+  { groupless, outdated, sourceless, withheld }: Survey,
 ): void {
   const errors = [
     ...(sourceless.count > 0 ? [sourcelessError(topic, sourceless)] : []),
+    ...(groupless > 0 ? [grouplessError(groupless)] : []),
     ...(outdated > 0 ? [outdatedError(outdated)] : []),
     ...(withheld.size > 0 ? [withheldError(topic, withheld)] : []),
   ];

@@ -2,12 +2,14 @@
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
+import { replacedTopicText } from "@millrace/client-core/internal";
 import { type Command, Option } from "commander";
 import type { KeyHistory, KeyLog } from "millrace";
 import { keyOn } from "millrace/internal";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
+import { parsePositiveCount } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
 import { compileRecordFormat, formatNames } from "../../terminal/record-template.js";
 import { RecordDecoding } from "../consume/record-decoding.js";
@@ -21,6 +23,8 @@ const INCOMPLETE =
 interface KeyOptions extends ClientOptions {
   readonly raw?: boolean;
   readonly after?: string;
+  readonly before?: string;
+  readonly last?: number;
   readonly latest?: boolean;
   readonly format?: string;
 }
@@ -32,19 +36,26 @@ const withKey = (
 ): Promise<void> =>
   withClient(context, options, async (client) => {
     const { signal } = context;
-    await client.metadata.topic(topic, { signal });
+    const { isReplaced } = await client.metadata.topic(topic, { signal });
+    if (isReplaced === true && !options.json) {
+      context.terminal.note(`Warning: ${replacedTopicText(topic)}.`);
+    }
     const encode = await createKeyEncoder(client, { topic, signal }, options);
     await use(keyOn(client, topic, encode(key)), client);
   });
 
 async function* pagesOf(
   log: KeyLog,
-  { after, latest }: KeyOptions,
+  { after, before, last, latest }: KeyOptions,
   signal: AbortSignal,
 ): AsyncGenerator<KeyHistory<ConsumerRecord>> {
   if (latest) {
-    const { mayBeIncomplete = false, record, version } = await log.latest({ signal });
-    yield { records: record ? [record] : [], version, hasMore: false, mayBeIncomplete };
+    const { mayBeIncomplete = false, record, ...rest } = await log.latest({ signal });
+    yield { records: record ? [record] : [], hasMore: false, mayBeIncomplete, ...rest };
+    return;
+  }
+  if (last !== undefined || before !== undefined) {
+    yield await log.read({ before, last, signal });
     return;
   }
   let page: KeyHistory<ConsumerRecord> | undefined;
@@ -53,6 +64,21 @@ async function* pagesOf(
     yield page;
   } while (page.hasMore);
 }
+
+interface Summary {
+  version: string;
+  mayBeIncomplete: boolean;
+  mayBeOutdated?: boolean | undefined;
+  /** The value of --before that gives the earlier records, if there are any. */
+  before?: string | undefined;
+}
+
+const describeSummary = ({ before, mayBeIncomplete, version }: Summary): string =>
+  [
+    `Version: ${version}`,
+    ...(before === undefined ? [] : [`Earlier records: --before ${before}`]),
+    ...(mayBeIncomplete ? [INCOMPLETE] : []),
+  ].join("\n");
 
 function readKey(
   context: CommandContext,
@@ -68,14 +94,16 @@ function readKey(
   );
   return withKey(context, { topic, key, options }, async (log, client) => {
     const decoding = options.raw ? undefined : new RecordDecoding(context, client);
-    const summary = { version: "", mayBeIncomplete: false };
-    for await (const { mayBeIncomplete, records, version } of pagesOf(log, options, signal)) {
+    const summary: Summary = { version: "", mayBeIncomplete: false };
+    for await (const page of pagesOf(log, options, signal)) {
+      const { hasEarlier, mayBeIncomplete, mayBeOutdated, records, version } = page;
       await printer.write((await decoding?.decode(records)) ?? records);
       summary.version = version;
+      summary.mayBeOutdated = mayBeOutdated;
+      summary.before = hasEarlier === true ? records[0]?.version : undefined;
       summary.mayBeIncomplete ||= mayBeIncomplete;
     }
-    const warning = summary.mayBeIncomplete ? `\n${INCOMPLETE}` : "";
-    terminal.note(options.json ? jsonLine(summary) : `Version: ${summary.version}${warning}`);
+    terminal.note(options.json ? jsonLine(summary) : describeSummary(summary));
   });
 }
 
@@ -86,12 +114,14 @@ const printVersion = (
   options: KeyOptions,
 ): Promise<void> =>
   withKey(context, { topic, key, options }, async (log) => {
-    const { mayBeIncomplete, version } = await log.latest({ signal: context.signal });
+    const { mayBeIncomplete, mayBeOutdated, version } = await log.latest({
+      signal: context.signal,
+    });
     if (mayBeIncomplete && !options.json) {
       context.terminal.note(INCOMPLETE);
     }
     context.terminal.out(
-      options.json ? jsonLine({ topic, key, version, mayBeIncomplete }) : version,
+      options.json ? jsonLine({ topic, key, version, mayBeIncomplete, mayBeOutdated }) : version,
     );
   });
 
@@ -106,10 +136,22 @@ export const keysReadCommand: Definition = (command) =>
     .with(addKeyArguments)
     .option("--after <version>", "only the records behind this version")
     .addOption(new Option("--latest", "only the last record").conflicts("after"))
+    .addOption(
+      new Option("--last <count>", "only this many of the newest records")
+        .argParser(parsePositiveCount)
+        .conflicts(["after", "latest"]),
+    )
+    .addOption(
+      new Option("--before <version>", "only the records in front of this version").conflicts([
+        "after",
+        "latest",
+      ]),
+    )
     .option("-f, --format <format>", `${formatNames}, or a template as for consume`)
     .clientOptions()
     .examples([
       "millrace keys read accounts acct-17",
+      "millrace keys read accounts acct-17 --last 20",
       "millrace keys read accounts acct-17 --latest --json",
     ])
     .runs(readKey);

@@ -1,6 +1,12 @@
-// The history of one key, page by page from the topic's index. The last page follows new records.
+// The history of one key, page by page from the topic's index. It opens at the newest records, and follows them.
 
-import { type ConsumerRecord, isMillraceError, type KeyHistory, type Versioned } from "millrace";
+import {
+  type ConsumerRecord,
+  isMillraceError,
+  type KeyHistory,
+  type KeyReadOptions,
+  type Versioned,
+} from "millrace";
 import { keyOn } from "millrace/internal";
 import type { JSX } from "preact";
 import { cluster } from "../data/cluster.js";
@@ -11,12 +17,14 @@ import { loadSchemas } from "../schemas/decoded-records.js";
 import { Button, CopyButton, Empty, Pending, Problem } from "../ui/bits.js";
 import { Table } from "../ui/table.js";
 import { keyIn } from "./key-link.js";
-import { linkTo, placeOf, RecordPanel } from "./record-panel.js";
+import { placeOf, RecordPanel } from "./record-panel.js";
 import { columns } from "./records.js";
 import { LateInput } from "./toolbar.js";
 import { PAGE } from "./use-records.js";
 
 const POLL_MS = 2_000;
+/** The version in front of a key's first record. */
+const OLDEST = "none";
 const timeoutMs = 10_000;
 
 interface Page extends KeyHistory<ConsumerRecord> {
@@ -27,10 +35,11 @@ interface Page extends KeyHistory<ConsumerRecord> {
 async function readPage(
   topic: string,
   key: string | Uint8Array,
-  after: string | undefined,
+  { after, before }: Pick<KeyReadOptions, "after" | "before">,
 ): Promise<Page> {
   const log = keyOn(cluster(), topic, key);
-  const page = await log.read({ after, limit: PAGE, timeoutMs });
+  const range = after === undefined ? { before, last: PAGE } : { after, limit: PAGE };
+  const page = await log.read({ ...range, timeoutMs });
   await loadSchemas(page.records);
   return { ...page, newest: page.hasMore ? (await log.latest({ timeoutMs })).record : undefined };
 }
@@ -46,14 +55,14 @@ export function KeyHistoryView({ topic }: { readonly topic: string }): JSX.Eleme
           label="Key, exactly"
           placeholder={query.get("hex") ?? "Key"}
           value={query.get("key") ?? ""}
-          onChange={(text) => setQuery({ key: text, hex: "", after: "", at: "" })}
+          onChange={(text) => setQuery({ key: text, hex: "", after: "", before: "", at: "" })}
         />
       </search>
       {key === undefined ? (
         <Empty title="Name a key">
           <p>
-            Its records appear here, oldest first. For a key that is not text, open one of its
-            records and choose “History of this key”.
+            Its newest records appear here. For a key that is not text, open one of its records and
+            choose “History of this key”.
           </p>
         </Empty>
       ) : (
@@ -72,10 +81,11 @@ function History({
 }): JSX.Element {
   const { query } = route.value;
   const after = query.get("after") ?? undefined;
+  const before = query.get("before") ?? undefined;
   const { data, error } = usePolling(
-    () => readPage(topic, recordKey, after),
+    () => readPage(topic, recordKey, { after, before }),
     POLL_MS,
-    JSON.stringify([topic, recordKey, after]),
+    JSON.stringify([topic, recordKey, after, before]),
   );
   if (isMillraceError(error) && error.code === "POLICY_VIOLATION") {
     return (
@@ -102,6 +112,11 @@ function History({
           Retention, a trim, compaction or a repair can have removed records of this key.
         </p>
       ) : null}
+      {data.mayBeOutdated ? (
+        <p role="alert">
+          This topic's mirror in another cluster took over, and may have newer records.
+        </p>
+      ) : null}
       <div class={`records ${open === undefined ? "" : "with-panel"}`}>
         {data.records.length > 0 ? (
           <Table<ConsumerRecord>
@@ -114,7 +129,9 @@ function History({
             onOpen={(record) => setQuery({ at: placeOf(record) })}
           />
         ) : (
-          <Empty title={`This key has no ${after === undefined ? "" : "later "}records`} />
+          <Empty
+            title={`This key has no ${(after ?? before ?? OLDEST) === OLDEST ? "" : "further "}records`}
+          />
         )}
         {open && (
           <RecordPanel record={open} onClose={() => setQuery({ at: "" })} onSendAgain={undefined} />
@@ -127,8 +144,10 @@ function History({
 
 function Foot({ page }: { readonly page: Page }): JSX.Element {
   const { path, query } = route.value;
-  const turnTo = (after: string): void =>
-    go(link(path, { ...Object.fromEntries(query), after, at: "" }));
+  const turnTo = (place: { after?: string; before?: string }): void =>
+    go(link(path, { ...Object.fromEntries(query), after: "", before: "", at: "", ...place }));
+  const [first] = page.records;
+  const hasEarlier = page.hasEarlier ?? query.get("after") !== OLDEST;
   const { version } = page.newest ?? page;
   return (
     <footer class="foot">
@@ -140,17 +159,26 @@ function Foot({ page }: { readonly page: Page }): JSX.Element {
         Version
       </CopyButton>
       <span class="fill" />
-      {query.has("after") ? (
-        <Button look="link" onClick={() => turnTo("")}>
+      {hasEarlier ? (
+        <Button look="link" onClick={() => turnTo({ after: OLDEST })}>
           Oldest records
         </Button>
       ) : null}
-      {page.hasMore ? (
-        <Button look="link" onClick={() => turnTo(page.version)}>
-          Later records
+      {hasEarlier && first ? (
+        <Button look="link" onClick={() => turnTo({ before: first.version })}>
+          Earlier records
         </Button>
       ) : null}
-      {page.newest && <a href={linkTo(page.newest)}>Newest record</a>}
+      {page.hasMore ? (
+        <>
+          <Button look="link" onClick={() => turnTo({ after: page.version })}>
+            Later records
+          </Button>
+          <Button look="link" onClick={() => turnTo({})}>
+            Newest records
+          </Button>
+        </>
+      ) : null}
     </footer>
   );
 }

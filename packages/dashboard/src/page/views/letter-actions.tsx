@@ -38,24 +38,26 @@ async function replay(
     readonly verdicts: ReadonlyMap<FailedRecord, ReplayVerdict>;
     readonly permitted: readonly FailedRecord[];
   },
-): Promise<void> {
+): Promise<number> {
   const all = permitted.filter((letter) => open.has(letter));
   const send = async (letter: FailedRecord): Promise<void> => {
     await sharedProducer().send(replayOf(letter, letter.origin?.topic ?? "", verdicts.get(letter)));
     open.delete(letter);
   };
+  const isForAll = (letter: FailedRecord): boolean => verdicts.get(letter)?.audience === "all";
   letters.checkFinish(all);
+  let total = 0;
   for (let from = 0; from < all.length; from += STEP) {
-    const step = all.slice(from, from + STEP);
-    letters.checkFinish(step);
-    const outcomes = await Promise.allSettled(step.map(send));
-    // Letters that are stored get their marks even when others fail, so none is sent twice.
-    await letters.finish(step.filter((letter) => !open.has(letter)));
-    const failure = outcomes.find((outcome) => outcome.status === "rejected");
-    if (failure !== undefined) {
-      throw failure.reason;
+    const { errors, sentCount } = await letters.replay(all.slice(from, from + STEP), {
+      isForAll,
+      send,
+    });
+    if (errors.length > 0) {
+      throw errors[0];
     }
+    total += sentCount;
   }
+  return total;
 }
 
 export function LetterActions({
@@ -117,11 +119,12 @@ function ReplayDialog({
   );
   const topics = [...new Set(permitted.flatMap(({ origin }) => origin?.topic ?? []))];
   const groups = [...new Set((plan.data ? permitted : chosen).flatMap(({ group }) => group ?? []))];
+  const reachesAll = permitted.some((letter) => verdicts.get(letter)?.audience === "all");
   const withoutGroup = permitted.filter(({ group }) => group === null).length;
   const records = plural(permitted.length, "record");
   const submit = async (): Promise<void> => {
-    await replay(letters, open, { verdicts, permitted });
-    notify(`${records} went back to the source topic.`);
+    const sentCount = await replay(letters, open, { verdicts, permitted });
+    notify(`${plural(sentCount, "record")} went back to the source topic.`);
     onClose();
   };
   return (
@@ -134,7 +137,7 @@ function ReplayDialog({
         />
         <p>
           Each record goes back to its topic{topics.length > 0 && ` (${topics.join(", ")})`},{" "}
-          {isForAll || groups.length === 0
+          {(isForAll && reachesAll) || groups.length === 0
             ? "for every group that reads it."
             : `for the group that failed: ${groups.join(", ")}.`}
         </p>

@@ -1,24 +1,27 @@
 // One HTTP reader's way through a key: first its history from the index, and then its new records.
 // The leader is asked with a node's permissions, so each step checks the reader's own.
 
-import { errorFromItem } from "@millrace/client-core";
-import type { TopicImage } from "@millrace/controller";
+import type { Answer } from "@millrace/client-core";
 import {
-  batchHeaders,
-  isMillraceError,
-  type MillraceError,
-  type NodeId,
-  RECORD_BATCH_HEADER_BYTES,
-  RecordWalker,
-} from "@millrace/protocol";
-import { versionOfRecord } from "@millrace/protocol/internal";
+  type KeyAttempts,
+  type KeyEvent,
+  type KeyPoll,
+  type KeyPosition,
+  type KeyQuery,
+  keyEventsIn,
+  type PendingKeys,
+  readKeyPage,
+} from "@millrace/client-core/internal";
+import type { TopicImage } from "@millrace/controller";
+import { isTopicReplaced } from "@millrace/controller/internal";
+import { isMillraceError, type MillraceError, type NodeId } from "@millrace/protocol";
 import { topicNamed } from "../../../handlers/base/topic-named.js";
 import { topicResource } from "../../../requests/authorization.js";
 import type { Caller } from "../../../requests/caller.js";
 import { execute } from "../../../requests/execute.js";
 import { type Call, createCall, type Operation } from "../../../requests/operation.js";
 import type { Access } from "../../../security/access.js";
-import { encodeLine, type RecordAt } from "../encode-line.js";
+import { encodeLine } from "../encode-line.js";
 import { noRoom } from "../large-lines.js";
 import { LIMIT_MAX } from "../read-request.js";
 import type { HttpApiBroker } from "../services.js";
@@ -26,7 +29,6 @@ import { POLL_MS, type SharedReads } from "../shared-reads.js";
 import { assertLoggedIn, isPassing } from "../topic-reader.js";
 import { leaderOfKey } from "./key-leader.js";
 import type { KeyRead } from "./key-requests.js";
-import type { KeyPosition, LeaderFeed } from "./leader-feed.js";
 
 /** A leader waits less long for an open transaction or for its index. */
 const READ_TIMEOUT_MS = 8_000;
@@ -43,7 +45,10 @@ export interface KeyStep {
   /** The version of the last line; without one, that of the key. */
   readonly version: string;
   readonly hasMore: boolean;
+  readonly hasEarlier?: boolean | undefined;
   readonly mayBeIncomplete: boolean;
+  /** A switch-over has moved the topic to another cluster. */
+  readonly mayBeOutdated?: boolean;
   /** The reason why the key cannot be read at the moment. */
   readonly problem?: MillraceError;
 }
@@ -51,7 +56,8 @@ export interface KeyStep {
 export interface ReaderParts {
   readonly broker: HttpApiBroker;
   readonly shared: SharedReads;
-  feedOf(leader: NodeId): LeaderFeed;
+  readonly pending: PendingKeys;
+  pollAt(leader: NodeId): KeyPoll;
 }
 
 export class KeyReader {
@@ -64,6 +70,7 @@ export class KeyReader {
     quota: "fetch",
     handle: (_broker, _request, call) => this.#step(call),
   };
+  readonly #attempt: KeyAttempts;
   #after: string;
   /** The topic's part of its versions; undefined before the first read. */
   #origin: string | undefined;
@@ -75,6 +82,7 @@ export class KeyReader {
     this.request = request;
     this.#caller = caller;
     this.#after = request.after;
+    this.#attempt = parts.pending.attemptsFor(request.topic, request.key);
   }
 
   /** False once the client has left, or the broker stops. */
@@ -110,13 +118,15 @@ export class KeyReader {
         ? this.#follow(topic, position)
         : this.#read(topic));
       this.#assertAllowed(access, topic);
-      return step;
+      return isTopicReplaced(broker.controller.image, topic.topicId)
+        ? { ...step, mayBeOutdated: true }
+        : step;
     } catch (error) {
       if (!isMillraceError(error) || !isPassing(error)) {
         throw error;
       }
       await broker.runtime.clock.sleep(POLL_MS);
-      return { ...this.#take(0, new Uint8Array(0), ""), problem: error };
+      return { ...this.#take(0, [], 0), problem: error };
     }
   }
 
@@ -131,75 +141,54 @@ export class KeyReader {
 
   async #read(topic: TopicImage): Promise<KeyStep> {
     const { broker } = this.#parts;
-    const { key, limit = LIMIT_MAX } = this.request;
+    const { before, key, last, limit = LIMIT_MAX } = this.request;
     const { topicId } = topic;
     const { leader, partition } = leaderOfKey(broker, topic, key);
     const isLatest = this.request.isLatest && this.#origin === undefined;
-    const request = { topicId, key, after: this.#after, limit, isLatest };
+    const query = { after: this.#after, limit, isLatest, ...(isLatest && { before, last }) };
     const options = { channel: "clients", timeoutMs: READ_TIMEOUT_MS } as const;
-    const { body, records } = await broker.nodes.request(leader, "readKey", request, options);
-    const { hasMore, lastEpoch, nextOffset: fetchOffset, origin, version } = body;
-    const step = this.#take(partition, records, origin);
-    this.#origin = origin;
-    this.#position = hasMore ? undefined : { topicId, partition, fetchOffset, lastEpoch };
-    const mayBeIncomplete = isLatest
-      ? body.mayBeOutdated === true || (step.lines.length === 0 && body.mayBeDeleted)
-      : body.mayBeDeleted || body.mayBeCompacted;
-    return { ...step, version, hasMore, mayBeIncomplete };
+    const ask = (part: KeyQuery): Promise<Answer<"readKey">> =>
+      broker.nodes.request(leader, "readKey", { topicId, key, ...part }, options);
+    const source = { topic: topic.name, ask, compute: broker.runtime.compute };
+    const page = await this.#attempt(() => readKeyPage(source, query));
+    const { hasEarlier, hasMore, lastEpoch, mayBeIncomplete, nextOffset, version } = page;
+    const step = this.#take(partition, page.events, page.sizeBytes);
+    // An older leader's page can consist of replays.
+    this.#after = page.sizeBytes > 0 ? version : this.#after;
+    this.#origin = page.origin;
+    this.#position = hasMore
+      ? undefined
+      : { key, topicId, partition, fetchOffset: nextOffset, lastEpoch };
+    return { ...step, version, hasEarlier, hasMore, mayBeIncomplete };
   }
 
   async #follow(topic: TopicImage, position: KeyPosition): Promise<KeyStep> {
-    const { key, live } = this.request;
-    const { leader } = leaderOfKey(this.#parts.broker, topic, key);
-    const report = await this.#parts.feedOf(leader).next(key, position);
-    const error = report.errorCode === 0 ? undefined : errorFromItem(report);
-    // The index tells whether a break in the log concerns this key. It also serves a long poll,
-    // whose page obeys its limit and has the key's confirmed version.
-    const isBroken = report.isDiverging || error?.code === "OFFSET_OUT_OF_RANGE";
-    if (isBroken || (live === "long-poll" && report.recordsLength > 0)) {
+    const { broker } = this.#parts;
+    const { key, partition } = position;
+    const next = await this.#parts.pollAt(leaderOfKey(broker, topic, key).leader).next(position);
+    // The index also serves a long poll, whose page obeys its limit and has the key's confirmed version.
+    if (next === undefined || (this.request.live === "long-poll" && next.batches.length > 0)) {
       return await this.#read(topic);
     }
-    if (error !== undefined) {
-      throw error;
-    }
-    const step = this.#take(position.partition, report.batches, this.#origin ?? "");
+    const { batches, report } = next;
+    const source = { topic: topic.name, partition, origin: this.#origin ?? "" };
+    // A copy, because a slow client would otherwise keep the whole response in memory.
+    const events = keyEventsIn(new Uint8Array(batches), source, broker.runtime.compute);
+    const step = this.#take(partition, events, batches.length);
     this.#position = { ...position, fetchOffset: report.nextOffset, lastEpoch: report.lastEpoch };
     return step;
   }
 
-  /** Moves the reader past a leader's batches, which are uncompressed. */
-  #take(partition: number, batches: Uint8Array, origin: string): KeyStep {
-    if (!this.#parts.shared.mayHold(batches.length)) {
+  /** Moves the reader past the events. */
+  #take(partition: number, events: readonly KeyEvent[], sizeBytes: number): KeyStep {
+    if (!this.#parts.shared.mayHold(sizeBytes)) {
       throw noRoom();
     }
-    const lines: KeyLine[] = [];
-    for (const { header, position } of batchHeaders(batches)) {
-      const payload = batches.subarray(
-        position + RECORD_BATCH_HEADER_BYTES,
-        position + header.sizeBytes,
-      );
-      for (const walker = new RecordWalker(header, payload); walker.next(); ) {
-        lines.push(lineOf(partition, walker, origin, this.request));
-      }
-    }
+    const lines = events.map(({ record, version }) => ({
+      version,
+      json: encodeLine(partition, record, this.request.encoding, version),
+    }));
     this.#after = lines.at(-1)?.version ?? this.#after;
-    return {
-      lines,
-      sizeBytes: batches.length,
-      version: this.#after,
-      hasMore: false,
-      mayBeIncomplete: false,
-    };
+    return { lines, sizeBytes, version: this.#after, hasMore: false, mayBeIncomplete: false };
   }
-}
-
-function lineOf(
-  partition: number,
-  record: RecordAt,
-  origin: string,
-  { encoding }: KeyRead,
-): KeyLine {
-  const version = versionOfRecord(record, origin);
-  // The walker moves on before the line is written.
-  return { version, json: encodeLine(partition, { ...record }, encoding, version) };
 }

@@ -14,8 +14,10 @@ export interface KeyRead {
   readonly topic: string;
   readonly key: Uint8Array;
   readonly after: string;
-  /** The read begins with the key's last record. */
+  /** The read begins with the key's last record, or with the `last` ones in front of `before`. */
   readonly isLatest: boolean;
+  readonly last: number | undefined;
+  readonly before: string | undefined;
   readonly limit: number | undefined;
   readonly live: (typeof liveModes)[number] | undefined;
   readonly encoding: Encoding;
@@ -34,12 +36,23 @@ const versionOfTag = (tag: string): string => tag.trim().replace(/^(?:W\/)?"(.*)
 
 export function decodeKeyRead(request: RouteRequest): KeyRead {
   const { http, query } = request;
-  refuseUnknown(query, ["after", "latest", "limit", "live", "encoding", "keyEncoding", "link"]);
+  refuseUnknown(query, [
+    "after",
+    "before",
+    "last",
+    "latest",
+    "limit",
+    "live",
+    "encoding",
+    "keyEncoding",
+    "link",
+  ]);
   const key = keyInPath(request);
   const isLatest = choiceIn(query, "latest", ["true", "false"]) === "true";
   if (isLatest && query.has("after")) {
     throw invalid("the parameters latest and after exclude each other");
   }
+  const { before, last } = backwardRange(request, key);
   // An EventSource reconnects with its first URL.
   const resumed = http.headers["last-event-id"] || undefined;
   const after = versionOfTag(resumed ?? query.get("after") ?? NO_VERSION);
@@ -51,12 +64,35 @@ export function decodeKeyRead(request: RouteRequest): KeyRead {
     topic: topicOf(request),
     key,
     after,
-    isLatest: isLatest && resumed === undefined,
+    isLatest: (isLatest || last !== undefined) && resumed === undefined,
+    last,
+    before,
     limit: numberIn(query, "limit", 1, LIMIT_MAX),
     live: choiceIn(query, "live", liveModes),
     encoding: choiceIn(query, "encoding", encodings) ?? "text",
     knownVersions: http.headers["if-none-match"]?.split(",").map(versionOfTag) ?? [],
   };
+}
+
+function backwardRange({ query }: RouteRequest, key: Uint8Array): Pick<KeyRead, "before" | "last"> {
+  const tag = query.get("before") ?? undefined;
+  const before = tag === undefined ? undefined : versionOfTag(tag);
+  const last = numberIn(query, "last", 1, LIMIT_MAX);
+  const rivals = ["after", "latest", "limit", ...(before === undefined ? [] : ["live"])];
+  const rival = rivals.find((name) => query.has(name));
+  if (rival !== undefined && (before ?? last) !== undefined) {
+    throw invalid(
+      `the parameters ${before === undefined ? "last" : "before"} and ${rival} exclude each other`,
+    );
+  }
+  if (before === undefined) {
+    return { before, last };
+  }
+  const problem = versionProblem(before, key);
+  if (problem !== undefined) {
+    throw invalid(`before ${quoteInput(before)}: ${problem}`);
+  }
+  return { before, last: last ?? LIMIT_MAX };
 }
 
 export function decodeKeyAppend(request: RouteRequest, body: Uint8Array): KeyAppend {

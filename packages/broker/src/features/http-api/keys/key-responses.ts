@@ -4,7 +4,7 @@ import { MillraceError } from "@millrace/protocol";
 import type { HttpResponse } from "@millrace/runtime";
 import { text } from "../../../http/responses.js";
 import { inChunks } from "../chunks.js";
-import { SILENCE_MS } from "../event-streams.js";
+import { outdatedEvents, SILENCE_MS } from "../event-streams.js";
 import { FAILOVER_MS, LONG_POLL_MS } from "../pages.js";
 import { LIMIT_MAX } from "../read-request.js";
 import { WAIT_MS } from "../shared-reads.js";
@@ -39,16 +39,16 @@ export async function keyPage(parts: ReaderParts, reader: KeyReader): Promise<Ht
 function pageOf(
   parts: ReaderParts,
   step: KeyStep,
-  { knownVersions, limit, live }: KeyRead,
+  { knownVersions, last, limit, live }: KeyRead,
 ): HttpResponse {
-  if (step.hasMore && limit === undefined && live === undefined) {
+  if (step.hasMore && (limit ?? last) === undefined && live === undefined) {
     throw new MillraceError(
       "HISTORY_TOO_LARGE",
       `the key has more than ${LIMIT_MAX} records or 1 MiB: pass limit, and continue with after=VERSION while hasMore is true`,
     );
   }
   const headers = { "content-type": "application/json", etag: `"${step.version}"` };
-  if (!step.hasMore && knownVersions.includes(step.version)) {
+  if (!step.hasMore && step.mayBeOutdated !== true && knownVersions.includes(step.version)) {
     return text(NOT_MODIFIED, "", headers);
   }
   return step.sizeBytes > WHOLE_PAGE_BYTES
@@ -56,13 +56,15 @@ function pageOf(
     : text(200, [...pagePieces(step)].join(""), headers);
 }
 
-function* pagePieces({ hasMore, lines, mayBeIncomplete, version }: KeyStep): Generator<string> {
+function* pagePieces(step: KeyStep): Generator<string> {
+  const { hasEarlier, hasMore, lines, mayBeIncomplete, mayBeOutdated, version } = step;
   yield '{"records":[';
   for (const [index, { json }] of lines.entries()) {
     yield index === 0 ? "\n" : ",\n";
     yield* json;
   }
-  yield `${lines.length === 0 ? "" : "\n"}],"version":"${version}","hasMore":${hasMore},"mayBeIncomplete":${mayBeIncomplete}}\n`;
+  const summary = JSON.stringify({ version, hasMore, hasEarlier, mayBeIncomplete, mayBeOutdated });
+  yield `${lines.length === 0 ? "" : "\n"}],${summary.slice(1)}\n`;
 }
 
 /** @param opening holds the first step, which must not stay in memory after it is written */
@@ -76,8 +78,10 @@ export async function* keyEvents(
   let writtenAtMs = clock.monotonicMs();
   // A reader of the latest record of an empty key must resume at the key's start.
   let needsId = reader.request.isLatest;
+  const outdated = outdatedEvents();
   while (reader.isOpen && isWanted()) {
     const step = opening.pop() ?? (await reader.step());
+    yield* outdated(step);
     if (needsId && step.problem === undefined && step.lines.length === 0) {
       yield `id: ${step.version}\n\n`;
     }

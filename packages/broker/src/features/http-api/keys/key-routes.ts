@@ -1,18 +1,19 @@
 // The routes that read a key and append to it.
 
+import { KeyPoll, PendingKeys } from "@millrace/client-core/internal";
 import type { NodeId } from "@millrace/protocol";
 import { operationRoute, type Route } from "../../../http/route.js";
 import type { JsonEncoding } from "../../registry/shared.js";
 import type { EventStreams } from "../event-streams.js";
+import { TRAVEL_MS } from "../leader-reads.js";
 import { loginByLink } from "../links.js";
 import { admitted, common, maxBodyBytes, onTopic, TOPIC_PATH } from "../route-options.js";
 import type { HttpApiBroker } from "../services.js";
-import type { SharedReads } from "../shared-reads.js";
+import { type SharedReads, WAIT_MS } from "../shared-reads.js";
 import { KeyAppender } from "./key-appender.js";
 import { KeyReader } from "./key-reader.js";
 import { decodeKeyAppend, decodeKeyRead, type KeyAppend, type KeyRead } from "./key-requests.js";
 import { keyEvents, keyPage } from "./key-responses.js";
-import { LeaderFeed } from "./leader-feed.js";
 
 export interface RouteParts {
   readonly encoding: JsonEncoding;
@@ -22,18 +23,30 @@ export interface RouteParts {
 
 const ofKey = { ...common, path: `${TOPIC_PATH}/keys/**`, hasRawRest: true } as const;
 
+const POLL_BYTES = 256 * 1024;
+
+function createPoll({ nodes, runtime }: HttpApiBroker, leader: NodeId): KeyPoll {
+  const options = { channel: "client-waits", timeoutMs: WAIT_MS + TRAVEL_MS } as const;
+  return new KeyPoll({
+    clock: runtime.clock,
+    maxWaitMs: WAIT_MS,
+    maxBytes: POLL_BYTES,
+    send: (request) => nodes.request(leader, "fetchKeys", request, options),
+  });
+}
+
 export function keyRoutes(
   broker: HttpApiBroker,
   { encoding, shared, streams }: RouteParts,
 ): Route[] {
   const appender = new KeyAppender(broker, encoding);
-  const feeds = new Map<NodeId, LeaderFeed>();
-  const feedOf = (leader: NodeId): LeaderFeed => {
-    const feed = feeds.get(leader) ?? new LeaderFeed(broker, leader);
-    feeds.set(leader, feed);
-    return feed;
+  const polls = new Map<NodeId, KeyPoll>();
+  const pollAt = (leader: NodeId): KeyPoll => {
+    const poll = polls.get(leader) ?? createPoll(broker, leader);
+    polls.set(leader, poll);
+    return poll;
   };
-  const parts = { broker, shared, feedOf };
+  const parts = { broker, shared, pollAt, pending: new PendingKeys() };
   return [
     operationRoute({
       ...ofKey,

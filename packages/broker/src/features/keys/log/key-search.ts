@@ -43,6 +43,11 @@ export interface Head {
   readonly record: PlacedRecord;
 }
 
+export interface LastBatch extends Head {
+  /** The key's events in the batch, up to and including `record`. */
+  readonly events: PlacedRecord[];
+}
+
 export class KeySearch {
   readonly #log: LedLog;
   readonly #keys: KeySet;
@@ -67,7 +72,7 @@ export class KeySearch {
   async last(
     before: Offset,
     isSkipped?: (batch: BatchFacts) => boolean,
-  ): Promise<Head | undefined> {
+  ): Promise<LastBatch | undefined> {
     const { partition } = this.#log;
     const [hash = 0] = this.#hashes;
     for (let end = before; ; ) {
@@ -76,11 +81,12 @@ export class KeySearch {
         return undefined;
       }
       const { batch, records } = (await this.at(offset)).events(partition.topic);
-      const record = records.findLast(
+      const events = records.filter(
         (each) => each.offset < end && each.offset >= partition.logStartOffset,
       );
+      const record = events.at(-1);
       if (record !== undefined && !this.#log.isAborted(batch) && isSkipped?.(batch) !== true) {
-        return { batch, record };
+        return { batch, events, record };
       }
       end = Math.min(offset, batch.header.baseOffset);
     }

@@ -35,7 +35,7 @@ export const ownsName = ({ isCopy, isDelivery, job }: LedJob, name: string): boo
 /**
  * Returns the records that are jobs of the name. Any sender can copy a name into its headers, so such a
  * record counts only as a replay: it has the key and the value of one of the name's jobs, or it addresses
- * this group after one of them has failed.
+ * this group or names a failed record after one of them has failed.
  * @param found newest first within each partition, and with checksums
  * @param isScheduled the name's own job has not reached the topic
  */
@@ -50,9 +50,29 @@ export function rightfulJobs(
   const firstCopies = new Map(found.map((it) => [it.partition, it]));
   const originals = owners.length > 0 || isScheduled ? owners : [...firstCopies.values()];
   const mayHaveLetter = originals.some((it) => hasFailed(it) || it.isForgotten);
-  const replays = found.filter(({ isReplay }) => isReplay && mayHaveLetter);
+  const replays = mayHaveLetter
+    ? [...found.filter(({ isReplay }) => isReplay), ...corrections(found)]
+    : [];
   const contents = new Set([...originals, ...replays].map(({ checksum }) => checksum));
   return found.filter(({ checksum }) => contents.has(checksum));
+}
+
+/**
+ * Returns the first replay of each failed record, and the next one if that has failed too. Any other
+ * record with the same mark has it from a handler that forwards its job's headers.
+ */
+function corrections(found: readonly FoundJob[]): FoundJob[] {
+  const last = new Map<string | undefined, FoundJob>();
+  const accepted: FoundJob[] = [];
+  const marked = found.filter(({ replayOf }) => replayOf !== undefined).reverse();
+  for (const replay of marked.sort((one, other) => one.job.timestamp - other.job.timestamp)) {
+    const previous = last.get(replay.replayOf);
+    if (previous === undefined || hasFailed(previous)) {
+      last.set(replay.replayOf, replay);
+      accepted.push(replay);
+    }
+  }
+  return accepted;
 }
 
 /** Returns the job with the highest offset of each partition. */

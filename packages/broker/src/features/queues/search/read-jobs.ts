@@ -15,6 +15,7 @@ import {
   LISTED_JOBS_MAX,
   RECORD_COPY_HEADER,
   replayGroupIn,
+  replayOriginIn,
 } from "@millrace/protocol/internal";
 import { jobClock } from "@millrace/runtime/internal";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
@@ -237,6 +238,7 @@ class Reading {
       isCopy: record.headers.some(({ key }) => key === RECORD_COPY_HEADER),
       isDelivery: header.producerEpoch === LASTING_PRODUCER_EPOCH,
       isReplay: replayGroupIn(record.headers, partition.topic) === groupId,
+      replayOf: replayOriginIn(record.headers, partition.topic),
       checksum: withChecksum ? contentChecksum(record.key, record.value) : 0,
     };
   }

@@ -1,0 +1,89 @@
+// Gives a job's state its decoded data. A broker's answer has only the first bytes of the stored value.
+
+import type { JobStatus, QueueJob } from "@millrace/client-admin";
+import { firstRecords } from "@millrace/client-consumer/internal";
+import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
+import { isMillraceError } from "@millrace/protocol";
+import { type AbortSignalLike, createTextDecoder } from "@millrace/runtime";
+import { withDeadline } from "../keys/requests/key-leader.js";
+import { type Decoding, readTyped } from "../typed/typed-consumer.js";
+
+/** The state is known already, so the call waits no longer for the data. */
+const FETCH_TIMEOUT_MS = 5_000;
+
+const decoder = createTextDecoder();
+
+interface DataSource<Data> {
+  readonly cluster: ClusterClient;
+  readonly serdes: Decoding<unknown, Data>["serdes"];
+  readonly signal: AbortSignalLike | undefined;
+}
+
+/** The JSON and the printed form have the data in place of the stored bytes. */
+const shownForm: PropertyDescriptor = {
+  value(this: QueueJob): object {
+    const { key, value: _, ...rest } = this;
+    return { ...rest, key: key && decoder.decode(key) };
+  },
+};
+
+export async function withData<State extends JobStatus, Data>(
+  state: State,
+  source: DataSource<Data>,
+): Promise<State & { readonly data?: Data }> {
+  const job: JobStatus = state;
+  if (!("value" in job)) {
+    return state;
+  }
+  const found = fromAnswer(job, source) ?? (await fromTopic(job, source));
+  return Object.defineProperties(
+    { ...state, ...found },
+    { toJSON: shownForm, [Symbol.for("nodejs.util.inspect.custom")]: shownForm },
+  );
+}
+
+function fromAnswer<Data>(
+  { value, valueBytes }: QueueJob,
+  { serdes }: DataSource<Data>,
+): { data: Data } | undefined {
+  if ((value?.length ?? 0) < valueBytes) {
+    return undefined;
+  }
+  const record = {
+    get headers(): never {
+      throw new Error("the answer lacks the headers, which can name the value's schema");
+    },
+  };
+  try {
+    return { data: serdes.value.deserialize(value, record) };
+  } catch {
+    // The whole record decides.
+    return undefined;
+  }
+}
+
+/** Resolves to undefined if the record is gone, or does not fit the queue's type. */
+async function fromTopic<Data>(
+  { offset, partition, timestamp, topic }: QueueJob,
+  { cluster, serdes, signal }: DataSource<Data>,
+): Promise<{ data: Data } | undefined> {
+  const place = { topic, partition, offset, end: offset + 1 };
+  try {
+    return await withDeadline(cluster, { signal, timeoutMs: FETCH_TIMEOUT_MS }, async (limit) => {
+      const [record] = (await firstRecords(cluster, [place], limit, "uncommitted")).values();
+      throwIfAborted(limit);
+      const typed =
+        record?.timestamp === timestamp
+          ? await readTyped(record, { serdes, onInvalid: "skip" })
+          : undefined;
+      return typed && { data: typed.value };
+    });
+  } catch (error) {
+    throwIfAborted(signal);
+    const cause = isMillraceError(error) ? error.code : "its codec has failed";
+    const message = `the state of a job of queue ${topic} has no data, because its record cannot be read: ${cause}`;
+    warnerOf(cluster.runtime.logger)(message, "continuing");
+    return undefined;
+  }
+}

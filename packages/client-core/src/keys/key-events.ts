@@ -1,0 +1,58 @@
+// Finds the events in a leader's response about one key, and gives each its version.
+
+import {
+  batchHeaders,
+  isBatchCrcValid,
+  MillraceError,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordWalker,
+} from "@millrace/protocol";
+import { countsFor, readers, versionOfRecord } from "@millrace/protocol/internal";
+import type { Compute } from "@millrace/runtime";
+
+export interface KeySource {
+  readonly topic: string;
+  readonly partition: number;
+  /** The topic's part of its versions. */
+  readonly origin: string;
+}
+
+export interface KeyEvent {
+  /** The places of the record's parts in the response. */
+  readonly record: Omit<RecordWalker, "next">;
+  readonly version: string;
+}
+
+/**
+ * The batches are uncompressed. A leader of release 0.7.0 also sends replays, which are left out.
+ * @throws MillraceError `CORRUPT_RECORD`
+ */
+export function keyEventsIn(
+  batches: Uint8Array,
+  { origin, partition, topic }: KeySource,
+  compute: Compute,
+): KeyEvent[] {
+  const events: KeyEvent[] = [];
+  for (const { header, position } of batchHeaders(batches)) {
+    if (!isBatchCrcValid(batches, position, compute)) {
+      const message = `${topic}-${partition}@${header.baseOffset}: the CRC of the record batch does not match`;
+      throw new MillraceError("CORRUPT_RECORD", message);
+    }
+    const payload = batches.subarray(
+      position + RECORD_BATCH_HEADER_BYTES,
+      position + header.sizeBytes,
+    );
+    for (const walker = new RecordWalker(header, payload); walker.next(); ) {
+      if (countsFor(readers.history, walker, topic)) {
+        events.push(eventAt(walker, origin));
+      }
+    }
+  }
+  return events;
+}
+
+/** Copies the places, because the walker moves on. */
+const eventAt = (record: KeyEvent["record"], origin: string): KeyEvent => ({
+  record: { ...record },
+  version: versionOfRecord(record, origin),
+});

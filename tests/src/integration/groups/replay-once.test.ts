@@ -1,0 +1,95 @@
+// A replay gives a group each failed record once, in the partition of its key.
+
+import { DeadLetterTopic, deadLetterHeaders, partitionForKey } from "millrace";
+import { Client } from "millrace/internal";
+import { expect, it } from "vitest";
+import { millrace } from "../../support/cli/millrace.js";
+import { texts, useKeyedTopics } from "../keys/keyed-topics.js";
+
+const keyed = useKeyedTopics();
+const keys = [..."abcdefgh"];
+
+/** Stores a record for each key, and its letter from each group. */
+async function failures({ groups = ["billing"], isIndexed = false, partition = undefined }) {
+  const { broker, client } = keyed;
+  const topic = await keyed.create({ "key.index": `${isIndexed}` });
+  const dead = `${topic}-dead`;
+  await client.admin().createTopic(dead);
+  await client.producer().send(keys.map((key) => ({ topic, key, value: key, partition })));
+  const records = await broker.records(topic);
+  const letterOf = ({ key, offset, partition, timestamp, value }, group) => {
+    const story = { topic, partition, offset, recordTimestamp: timestamp, ...(group && { group }) };
+    const headers = Object.entries(story).map(([name, field]) => ({
+      key: deadLetterHeaders[name],
+      value: `${field}`,
+    }));
+    return { topic: dead, key, value, headers };
+  };
+  await client
+    .producer()
+    .send(groups.flatMap((group) => records.map((record) => letterOf(record, group))));
+  return {
+    topic,
+    dead,
+    replay: (...options) =>
+      millrace(["dead", "replay", dead, "--yes", ...options, "-b", broker.url]),
+    replays: async () =>
+      (await broker.records(topic)).filter(
+        (it) =>
+          !records.some(
+            ({ offset, partition }) => offset === it.offset && partition === it.partition,
+          ),
+      ),
+    openCount: async () => (await client.deadLetters(dead)).open.length,
+  };
+}
+
+it("sends a record once, however many groups have failed and commands run", async () => {
+  const { openCount, replay, replays } = await failures({
+    groups: ["billing", "mailing", "shipping"],
+  });
+  const results = await Promise.all([replay(), replay(), replay()]);
+  expect(results.map(({ code }) => code)).toEqual([0, 0, 0]);
+  expect([texts(await replays()).sort(), await openCount()]).toEqual([keys, 0]);
+});
+
+it("finishes the letters of other groups on other pages, unless their record could not be sent", async () => {
+  const { dead, openCount } = await failures({ groups: ["billing", "mailing"] });
+  const sent = [];
+  const send = async ({ record }) =>
+    record.text() === "a" ? await Promise.reject(new Error("refused")) : sent.push(record.text());
+  for await (const page of await DeadLetterTopic.readPages(Client.clusterOf(keyed.client), dead, {
+    pageLetters: 3,
+  })) {
+    await page.replay(page.open, { isForAll: () => true, send });
+  }
+  expect([sent.sort(), await openCount()]).toEqual([keys.slice(1), 2]);
+});
+
+it("adds no event to a key, and leaves a letter without a group open", async () => {
+  const { openCount, replay, replays, topic } = await failures({
+    groups: ["billing", "mailing", ""],
+    isIndexed: true,
+  });
+  expect(await replay()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("8 letters without a group"),
+  });
+  expect([(await replays()).length, await openCount()]).toEqual([16, 8]);
+  expect(texts((await keyed.client.key(topic, "a").read()).records)).toEqual(["a"]);
+});
+
+it("returns to the partition that the sender has chosen", async () => {
+  const { replay, replays } = await failures({ partition: 0 });
+  await replay("--group", "billing");
+  expect((await replays()).map(({ partition }) => partition)).toEqual(keys.map(() => 0));
+});
+
+it("follows a key that added partitions have moved", async () => {
+  const { replay, replays, topic } = await failures({});
+  await keyed.client.admin().createPartitions(topic, 7);
+  await replay();
+  expect(
+    (await replays()).map(({ key, partition }) => partition === partitionForKey(key, 7)),
+  ).toEqual(keys.map(() => true));
+});

@@ -1,0 +1,51 @@
+// The data of a job: in its state, and after a program has corrected it.
+
+import { inspect } from "node:util";
+import { defineQueue, json, originalOf } from "millrace";
+import { expect, it } from "vitest";
+import { z } from "zod";
+import { simulated } from "../sdk/sdk-world.js";
+
+it.each([10, 10_000])(
+  "the state of a job with %i bytes shows its data, and not the stored value",
+  (size) =>
+    simulated(async ({ client }) => {
+      const queue = client.queue(defineQueue("mails", { data: z.object({ text: z.string() }) }));
+      await queue.ready();
+      const data = { text: "x".repeat(size) };
+      await client.producer().send([
+        {
+          topic: "mails",
+          recordId: "good",
+          key: "ada",
+          value: JSON.stringify({ note: "secret", ...data }),
+        },
+        { topic: "mails", recordId: "bad", value: "no JSON" },
+      ]);
+      const state = await queue.job("good");
+      expect(state).toMatchObject({ data, value: expect.any(Uint8Array) });
+      expect(JSON.parse(JSON.stringify(state))).toEqual({ ...state, key: "ada", value: undefined });
+      expect(inspect(state)).not.toContain("Uint8Array");
+      expect(await queue.job("bad")).not.toHaveProperty("data");
+    }),
+);
+
+it("a corrected job keeps its id, and a job with its forwarded headers does not take it", () =>
+  simulated(async ({ client, sleep }) => {
+    const queue = client.queue(defineQueue("invoices", { result: json(), retry: { attempts: 1 } }));
+    const seen = [];
+    void queue.work((job) =>
+      seen.push(job) && job.data < 0 ? Promise.reject(new Error("negative")) : job.data,
+    );
+    await queue.add(-5, { id: "invoice" });
+    await sleep(2_000);
+    const [letter] = (await client.deadLetters("invoices-dead")).open;
+    for (const value of ["-6", "5"]) {
+      await client.producer().send({ ...originalOf(letter, "invoices"), value });
+      await sleep(2_000);
+    }
+    await client.producer().send({ topic: "invoices", value: "7", headers: seen[2].headers });
+    await sleep(2_000);
+    expect(seen.map(({ jobId }) => jobId === "invoice")).toEqual([true, true, true, false]);
+    expect(await queue.job("invoice")).toMatchObject({ state: "done", data: 5, result: 5 });
+  }));
