@@ -29,6 +29,19 @@ export interface Table {
   readonly rows: Readonly<Record<string, Row>>;
 }
 
+/** Returns the table that applies each rule to each way. */
+export function crossed<Way extends Pick<Row, "covers">>(
+  ways: Record<string, Way>,
+  rules: Record<string, (way: Way) => Cell>,
+): Table {
+  const rowOf = (way: Way): Row => ({
+    covers: way.covers,
+    cells: Object.fromEntries(Object.entries(rules).map(([name, rule]) => [name, rule(way)])),
+  });
+  const rows = Object.entries(ways).map(([name, way]) => [name, rowOf(way)]);
+  return { columns: Object.keys(rules), rows: Object.fromEntries(rows) };
+}
+
 /** Returns the cells that run, each with its place. */
 export function checksOf({ rows }: Table): (Check & { row: string; column: string })[] {
   return Object.entries(rows).flatMap(([row, { cells }]) =>
