@@ -245,8 +245,8 @@ export abstract class Client implements AsyncDisposable {
    * await producer.send({ topic: "orders", value: "paid" });
    * ```
    */
-  producer(options: ProducerOptions<Duration> = {}): Producer {
-    return this.#createProducer(options, false);
+  producer(options: ProducerOptions<Duration, "all" | -1 | 0 | 1> = {}): Producer {
+    return this.#createProducer(options as ProducerOptions<Duration>, false);
   }
 
   /**

@@ -25,7 +25,7 @@ import type { ClusterPort } from "./cluster-port.js";
 import type { PartitionerOption } from "./intake/partitioner.js";
 
 /** Options of a producer. The defaults never lose, duplicate or reorder a record. */
-export interface ProducerOptions<Time = number> {
+export interface ProducerOptions<Time = number, Acks = "all" | 0 | 1> {
   /**
    * Time in milliseconds that a batch waits for more records while another request to the same
    * broker is in flight. Without such a request a record leaves immediately. Default 5.
@@ -47,9 +47,9 @@ export interface ProducerOptions<Time = number> {
   readonly maxBlockMs?: Time | undefined;
   /**
    * The acknowledgement to wait for. `"all"`: durable on every in-sync replica. `1`: durable on the
-   * leader. `0`: none. Default `"all"`.
+   * leader. `0`: none. `-1` is Kafka's name for `"all"`. Default `"all"`.
    */
-  readonly acks?: "all" | 0 | 1 | undefined;
+  readonly acks?: Acks | undefined;
   /**
    * Lets the broker deduplicate retries, and keeps the order with up to `maxInFlight` batches in
    * flight. It needs `acks: "all"`, and is the default there. Otherwise one batch per partition is
@@ -100,7 +100,7 @@ const producerOptions = {
   maxRequestBytes: withDefault(numberFrom(1024, 64 * MIB), MIB),
   bufferBytes: withDefault(numberFrom(1024, 16 * 1024 * MIB), 32 * MIB),
   maxBlockMs: withDefault(duration(numberFrom(0, Number.MAX_SAFE_INTEGER)), 60_000),
-  acks: withDefault(oneOf("all", 1, 0), "all"),
+  acks: withDefault(oneOf("all", 1, 0, -1), "all"),
   idempotent: optional(trueOrFalse),
   compression: withDefault(
     rule<CompressionCodec>(`one of ${codecNames.join(", ")}`, (value) =>
@@ -119,7 +119,7 @@ const producerOptions = {
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),
   maxInFlight: withDefault(integerFrom(1, IN_FLIGHT_BATCHES_MAX), IN_FLIGHT_BATCHES_MAX),
-} satisfies OptionTable<ProducerOptions<Duration>>;
+} satisfies OptionTable<ProducerOptions<Duration, "all" | -1 | 0 | 1>>;
 
 function isPartitioner(value: unknown): boolean {
   const isNamed = value === "sticky" || value === "roundRobin";
@@ -148,8 +148,9 @@ export interface Compression {
   readonly compressToFit: boolean;
 }
 
-/** Options whose default depends on others. */
+/** Options that are derived from the given ones. */
 interface Dependent {
+  readonly acks: "all" | 0 | 1;
   readonly batchBytes: number;
   readonly idempotent: boolean;
   readonly requestTimeoutMs: number;
@@ -185,9 +186,11 @@ export function readProducerOptions(options: ProducerConstructorOptions<Duration
     producerOptions,
     producerHints,
   );
-  const { acks, deliveryTimeoutMs, lingerMs } = given;
+  const { deliveryTimeoutMs, lingerMs } = given;
+  const acks = given.acks === -1 ? "all" : given.acks;
   const config = {
     ...given,
+    acks,
     batchBytes: given.batchBytes ?? defaultBatchBytes(given),
     idempotent: given.idempotent ?? acks === "all",
     requestTimeoutMs:

@@ -551,7 +551,7 @@ describe("producer options", () => {
     [{ partitioner: "random" }, /partitioner: expected "sticky"/],
     [{ linger: 5 }, /linger: unknown option; did you mean lingerMs\?/],
     [{ lingerMs: "soon" }, /lingerMs: Expected a duration/],
-    [{ acks: -1 }, /acks: expected "all", 1 or 0, got -1/],
+    [{ acks: 2 }, /acks: expected "all", 1, 0 or -1, got 2/],
   ])("refuses %j", (options, message) => {
     expect(() => create(options as ProducerOptions)).toThrow(message);
   });

@@ -101,7 +101,7 @@ async function showAudit(context: CommandContext, options: AuditOptions): Promis
   await withClient(context, options, async (client, waiting) => {
     try {
       await readRecords(context, client, {
-        topic: AUDIT_TOPIC,
+        topics: [AUDIT_TOPIC],
         options: { from, untilEnd: !follow },
         sink,
         waiting,

@@ -1,6 +1,7 @@
 // `millrace bench produce`: how many records a second a broker takes, and how near that is to what
 // its disk can do.
 
+import type { Command } from "commander";
 import { clientAccess } from "../../client-access.js";
 import type { Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -20,6 +21,7 @@ import { RateSamples } from "./rate-samples.js";
 
 interface ProduceBenchOptions extends BenchOptions, ProducerBenchOptions {
   readonly records: number;
+  readonly rate?: number;
   readonly warmup?: number;
   readonly consumers: number;
   readonly sliceMs: number;
@@ -29,6 +31,7 @@ interface ProduceBenchOptions extends BenchOptions, ProducerBenchOptions {
 const LOAD_PARTS = 4;
 /** Parts below this many records would measure little but their edges. */
 const PART_RECORDS_MIN = 10_000;
+const PACED_SECONDS = 10;
 const WARMUP_RECORDS_MAX = 50_000;
 
 interface Measured {
@@ -185,12 +188,21 @@ function toResult(
       lingerMs: options.linger,
       windowBytes: options.window,
       compression: options.compression,
+      ...(options.rate !== undefined && { rate: options.rate }),
       warmupRecords: measured.warmup,
     },
   };
 }
 
-async function benchProduce(context: CommandContext, options: ProduceBenchOptions): Promise<void> {
+async function benchProduce(
+  context: CommandContext,
+  given: ProduceBenchOptions,
+  command: Command,
+): Promise<void> {
+  const options =
+    given.rate !== undefined && command.getOptionValueSource("records") === "default"
+      ? { ...given, records: given.rate * PACED_SECONDS }
+      : given;
   const measured = await withStage(context, options, measure);
   printResult(context, options, measured.result, {
     samples: measured.samples,
@@ -203,6 +215,11 @@ export const benchProduceCommand: Definition = (command) =>
   command
     .option("-n, --records <n>", "the number of records", parsePositiveCount, 1_000_000)
     .option(
+      "-r, --rate <n>",
+      `at most this many records a second; without --records, for ${PACED_SECONDS} seconds`,
+      parsePositiveCount,
+    )
+    .option(
       "--warmup <n>",
       "records sent before the clock runs (default: a tenth, at most 50,000)",
       parseCount,
@@ -213,6 +230,7 @@ export const benchProduceCommand: Definition = (command) =>
     .with(addBenchOptions)
     .examples([
       "millrace bench produce --records 1000000 --size 100",
+      "millrace bench produce --rate 50000 --consumers 1",
       "millrace bench produce --size 1024 --json --data-dir /mnt/disk",
       "millrace bench produce --producers 4 --partitions 4 --interval 1s",
     ])

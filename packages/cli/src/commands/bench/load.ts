@@ -1,6 +1,7 @@
 // The produce load: the requested records through the requested producers, in chunks, with a bound
 // on records in flight so that latencies are meaningful. Can rest and go on, for the disk's slices.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { ClusterClient } from "@millrace/client-core";
 import { Producer, type ProducerRecord } from "@millrace/client-producer";
 import type { ClientAccess } from "../../client-access.js";
@@ -13,6 +14,8 @@ export interface LoadOptions extends ClientAccess {
   readonly topic: string;
   readonly recordBytes: number;
   readonly producers: number;
+  /** Records a second, of all producers together. Default: as many as the broker takes. */
+  readonly rate?: number | undefined;
   readonly acks: 0 | 1 | "all";
   readonly batchBytes: number;
   readonly lingerMs: number;
@@ -30,6 +33,7 @@ export interface LoadOptions extends ClientAccess {
 }
 
 const CHUNK_RECORDS_MAX = 500;
+const PAUSE_MS_MAX = 100;
 const CHUNK_BYTES = 32 * 1024;
 
 interface Lane {
@@ -48,9 +52,10 @@ export class ProduceLoad {
 
   constructor(options: LoadOptions) {
     this.#options = options;
-    const { recordBytes } = options;
+    const { producers, rate = Number.POSITIVE_INFINITY, recordBytes } = options;
+    const perMillisecond = Math.floor(rate / producers / 1_000);
     const fitting = Math.floor(CHUNK_BYTES / Math.max(1, recordBytes));
-    this.#chunkRecords = Math.max(1, Math.min(CHUNK_RECORDS_MAX, fitting));
+    this.#chunkRecords = Math.max(1, Math.min(CHUNK_RECORDS_MAX, fitting, perMillisecond));
     const chunks = this.#makeChunks();
     this.#lanes = Array.from({ length: options.producers }, () => this.#openLane(chunks));
   }
@@ -113,15 +118,30 @@ export class ProduceLoad {
   }
 
   async #runLane(lane: Lane, records: number): Promise<void> {
-    const { recordBytes, windowBytes, signal } = this.#options;
+    const { producers, rate, recordBytes, windowBytes, signal } = this.#options;
     const inFlight = new Set<Promise<void>>();
     const chunkBytes = Math.max(1, this.#chunkRecords * recordBytes);
     const inFlightMax = Math.max(1, Math.floor(windowBytes / chunkBytes));
+    const startMs = performance.now();
+    const failed = new AbortController();
+    const stopped = AbortSignal.any([signal, failed.signal]);
     for (let left = records; left > 0; ) {
-      signal.throwIfAborted();
-      const chunk = this.#nextChunk(lane, Math.min(left, this.#chunkRecords));
-      left -= chunk.length;
-      const sending = this.#send(lane.producer, chunk).finally(() => inFlight.delete(sending));
+      const length = Math.min(left, this.#chunkRecords);
+      left -= length;
+      const dueMs =
+        rate === undefined
+          ? performance.now()
+          : startMs + (1_000 * (records - left) * producers) / rate;
+      while (performance.now() < dueMs && !stopped.aborted) {
+        await sleep(Math.min(PAUSE_MS_MAX, dueMs - performance.now()));
+      }
+      stopped.throwIfAborted();
+      const sending = this.#send(
+        lane.producer,
+        this.#nextChunk(lane, length, dueMs),
+        dueMs,
+      ).finally(() => inFlight.delete(sending));
+      sending.catch((error: unknown) => failed.abort(error));
       inFlight.add(sending);
       if (inFlight.size >= inFlightMax) {
         await Promise.race(inFlight);
@@ -130,7 +150,7 @@ export class ProduceLoad {
     await Promise.all(inFlight);
   }
 
-  #nextChunk(lane: Lane, length: number): readonly ProducerRecord[] {
+  #nextChunk(lane: Lane, length: number, dueMs: number): readonly ProducerRecord[] {
     const chunk = lane.chunks[lane.nextChunk] ?? [];
     lane.nextChunk = (lane.nextChunk + 1) % lane.chunks.length;
     const cut = length === chunk.length ? chunk : chunk.slice(0, length);
@@ -139,17 +159,17 @@ export class ProduceLoad {
       return cut;
     }
     const marked = { topic, value: markPayload(recordBytes, sendTimes.length) };
-    sendTimes.push(performance.now());
+    sendTimes.push(dueMs);
     return [marked, ...cut.slice(1)];
   }
 
-  async #send(producer: Producer, chunk: readonly ProducerRecord[]): Promise<void> {
+  /** A latency counts from the time at which its chunk was due, so a stall shows in all that it holds up. */
+  async #send(producer: Producer, chunk: readonly ProducerRecord[], dueMs: number): Promise<void> {
     const { acknowledgements, samples, onProgress, acks } = this.#options;
-    const start = performance.now();
     await producer.send(chunk);
     const end = performance.now();
     if (acks !== 0) {
-      acknowledgements.record(end - start, chunk.length);
+      acknowledgements.record(end - dueMs, chunk.length);
     }
     samples.add(chunk.length, end);
     this.#acknowledged += chunk.length;

@@ -1,5 +1,6 @@
-// `millrace consume TOPIC`: prints records as they arrive, or keeps them in files.
+// `millrace consume TOPIC...`: prints records as they arrive, or keeps them in files.
 
+import { isDeepStrictEqual } from "node:util";
 import type { ClusterClient } from "@millrace/client-core";
 import { formatMoment } from "@millrace/client-core/internal";
 import { type Command, Option } from "commander";
@@ -62,23 +63,32 @@ async function openFiles(
 async function storedKeys(
   { signal }: CommandContext,
   client: ClusterClient,
-  topic: string,
+  topics: readonly string[],
   options: ConsumeOptions,
 ): Promise<Uint8Array[] | undefined> {
   if (options.key === undefined) {
     return undefined;
   }
   const { createKeyEncoder } = await import("../produce/record-encoding.js");
-  return options.key.map(await createKeyEncoder(client, { topic, signal }, options));
+  const lists: Uint8Array[][] = [];
+  for (const topic of topics) {
+    lists.push(options.key.map(await createKeyEncoder(client, { topic, signal }, options)));
+  }
+  if (!lists.every((list) => isDeepStrictEqual(list, lists[0]))) {
+    throw usageError("--key: the topics encode their keys differently.", "Read each by itself.");
+  }
+  return lists[0];
 }
 
 async function consume(
   context: CommandContext,
   topic: string,
+  others: readonly string[],
   options: ConsumeOptions,
   command: Command,
 ): Promise<void> {
   const { terminal } = context;
+  const topics = [...new Set([topic, ...others])];
   if (options.outPer === "record" && options.out === undefined) {
     throw usageError("--out-per needs --out DIR.");
   }
@@ -110,12 +120,12 @@ async function consume(
   try {
     await withClient(context, options, async (client, waiting) => {
       if (group !== undefined && command.getOptionValueSource("from") === "cli") {
-        await noteIgnoredStart(context, client, { group, topic });
+        await noteIgnoredStart(context, client, { group, topics });
       }
       await (options.queue ? readQueue : readRecords)(context, client, {
-        topic,
+        topics,
         options: { ...options, raw, replays },
-        keys: await storedKeys(context, client, topic, options),
+        keys: await storedKeys(context, client, topics, options),
         sink,
         waiting,
         onBatch,
@@ -130,7 +140,15 @@ async function consume(
     const directory = options.out ?? "";
     const text = `${counted(records, "record")} in ${counted(fileCount, "file")} in ${directory}`;
     if (options.json) {
-      terminal.out(jsonLine({ topic, records, files: fileCount, directory }));
+      terminal.out(
+        jsonLine({
+          topic,
+          ...(topics.length > 1 && { topics }),
+          records,
+          files: fileCount,
+          directory,
+        }),
+      );
     } else {
       terminal.note(text);
     }
@@ -140,6 +158,7 @@ async function consume(
 export const consumeCommand: Definition = (command) =>
   command
     .argument("<topic>", "an existing topic")
+    .argument("[topics...]", "further topics to read with it")
     .addOption(
       new Option(
         "--from <position>",
@@ -199,6 +218,7 @@ export const consumeCommand: Definition = (command) =>
       "millrace consume orders --from earliest --until-end",
       "millrace consume orders --from 10m --partition 0,2",
       "millrace consume orders --group billing --from earliest",
+      "millrace consume orders payments --format '%t %v\\n'",
       "millrace consume accounts --key acct-17",
       "millrace consume emails --queue --group mailers",
       "millrace consume orders --from last:10 --format '%p@%o %k=%v\\n'",

@@ -14,7 +14,7 @@ const DRAINED_CHECK_MS = 200;
 export async function readQueue(
   context: CommandContext,
   client: ClusterClient,
-  { onBatch, options, sink, topic, waiting }: ReadRequest,
+  { onBatch, options, sink, topics, waiting }: ReadRequest,
 ): Promise<void> {
   const { from, group, isolation, max = Number.POSITIVE_INFINITY } = options;
   if (group === undefined) {
@@ -27,7 +27,7 @@ export async function readQueue(
     client,
     mode: "queue",
     group,
-    topics: topic,
+    topics,
     from,
     isolation,
   });
@@ -35,7 +35,7 @@ export async function readQueue(
   const done = new AbortController();
   const signal = AbortSignal.any([context.signal, done.signal]);
   const watching = options.untilEnd
-    ? untilDrained(client, { group, topic, worker }, signal).finally(() => done.abort())
+    ? untilDrained(client, { group, topics, worker }, signal).finally(() => done.abort())
     : undefined;
   // Its failure is reported below, unless the loop ends for a reason of its own.
   watching?.catch(() => undefined);
@@ -57,10 +57,10 @@ export async function readQueue(
   }
 }
 
-/** Resolves when no record of the topic waits for a worker. */
+/** Resolves when no record of the topics waits for a worker. */
 async function untilDrained(
   client: ClusterClient,
-  { group, topic, worker }: { group: string; topic: string; worker: QueueConsumer },
+  { group, topics, worker }: { group: string; topics: readonly string[]; worker: QueueConsumer },
   signal: AbortSignal,
 ): Promise<void> {
   const admin = new Admin({ client });
@@ -68,7 +68,9 @@ async function untilDrained(
   for (;;) {
     const partitions = await admin.describeQueue(group, { signal });
     // A record that is locked may be on its way to this worker, so it is waited for too.
-    if (partitions.every((each) => each.topic !== topic || each.waiting + each.running === 0)) {
+    if (
+      partitions.every((each) => !topics.includes(each.topic) || each.waiting + each.running === 0)
+    ) {
       return;
     }
     await client.runtime.clock.sleep(DRAINED_CHECK_MS, signal);

@@ -1,4 +1,4 @@
-// Reads a topic for `millrace consume`, up to where it is to stop, and reports what it waits for.
+// Reads topics for `millrace consume`, up to where it is to stop, and reports what it waits for.
 
 import { Consumer, type ConsumerBatch, type ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
@@ -26,7 +26,7 @@ export interface ReadOptions {
 }
 
 export interface ReadRequest {
-  readonly topic: string;
+  readonly topics: readonly string[];
   readonly options: ReadOptions;
   /** The stored bytes of the only keys to read. */
   readonly keys?: readonly Uint8Array[] | undefined;
@@ -70,7 +70,7 @@ async function readInto(
   context: CommandContext,
   consumer: Consumer,
   decoding: RecordDecoding | undefined,
-  { onBatch, options, sink, topic }: ReadRequest,
+  { onBatch, options, sink }: ReadRequest,
 ): Promise<void> {
   const { signal } = context;
   const quota = new RecordQuota(options.max);
@@ -90,7 +90,9 @@ async function readInto(
     if (quota.isUsedUp) {
       // The loop ends before it asks for more, which would say that the batch is processed.
       if (options.group !== undefined && written >= 0) {
-        await consumer.commit([{ topic, partition: batch.partition, offset: written + 1 }]);
+        await consumer.commit([
+          { topic: batch.topic, partition: batch.partition, offset: written + 1 },
+        ]);
       }
       break;
     }
@@ -101,7 +103,8 @@ async function readInto(
 async function checkPartitions(
   { signal, terminal }: CommandContext,
   client: ClusterClient,
-  { options, topic }: ReadRequest,
+  topic: string,
+  options: ReadOptions,
 ): Promise<void> {
   const lookUp = (): ReturnType<typeof client.metadata.topic> =>
     client.metadata.topic(topic, { signal });
@@ -126,15 +129,19 @@ export async function readRecords(
   client: ClusterClient,
   request: ReadRequest,
 ): Promise<void> {
-  const { options, topic, waiting } = request;
+  const { options, topics, waiting } = request;
   const { signal, terminal } = context;
   // Told now, also when nothing would ever arrive.
-  await checkPartitions(context, client, request);
+  for (const topic of topics) {
+    await checkPartitions(context, client, topic, options);
+  }
   const { from, group, isolation, partition: chosen, skipCorrupt } = options;
   const what =
     chosen === undefined
-      ? { topics: topic }
-      : { partitions: chosen.map((partition) => ({ topic, partition })) };
+      ? { topics }
+      : {
+          partitions: topics.flatMap((topic) => chosen.map((partition) => ({ topic, partition }))),
+        };
   const onCorrupt = skipCorrupt ? "skip" : "fail";
   // Without a group the command inspects the topic, and shows all that it holds.
   const onExpired = group === undefined ? "deliver" : "skip";

@@ -6,10 +6,11 @@ import { parseSeparator } from "../../parse.js";
 import { type CsvOptions, readCsv } from "./csv-input.js";
 import { decodeInput, parseEncoding } from "./input-encoding.js";
 import type { InputRecord, Note } from "./input-line.js";
+import { readJsonArray } from "./json-input.js";
 import { type LinesOptions, readLines } from "./lines-input.js";
 import { type RecordsOptions, readRecordLines } from "./records-input.js";
 
-const formats = ["lines", "records", "csv", "tsv"] as const;
+const formats = ["lines", "records", "csv", "tsv", "json"] as const;
 type InputFormat = (typeof formats)[number];
 
 export interface InputOptions extends LinesOptions, RecordsOptions, CsvOptions {
@@ -36,7 +37,7 @@ export function checkInputOptions(options: InputOptions): void {
   for (const [name, fitting] of Object.entries(formatsByOption)) {
     if (options[name as keyof InputOptions] !== undefined && !fitting.includes(inputFormat)) {
       const flag = `--${name.replace(/[A-Z]/g, "-$&").toLowerCase()}`;
-      const isKeyOfTable = name === "keySeparator" && inputFormat !== "records";
+      const isKeyOfTable = name === "keySeparator" && inputFormat.endsWith("sv");
       throw usageError(
         `${flag} needs --input-format ${fitting.join(" or ")}.`,
         isKeyOfTable ? "--key-column names the key of a row." : undefined,
@@ -59,6 +60,9 @@ export function readInput(
   if (inputFormat === "records") {
     return readRecordLines(chunks, options);
   }
+  if (inputFormat === "json") {
+    return readJsonArray(chunks, options);
+  }
   const separator = inputFormat === "tsv" ? "\t" : options.separator;
   return readCsv(chunks, { ...options, separator }, note);
 }
@@ -68,7 +72,7 @@ export function addFormatOptions(command: Command): Command {
     .addOption(
       new Option(
         "-i, --input-format <format>",
-        "records reads what `consume --json` writes (default: lines)",
+        "records reads what `consume --json` writes, json the items of one array (default: lines)",
       ).choices(formats),
     )
     .option(

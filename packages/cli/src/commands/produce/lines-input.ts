@@ -23,6 +23,7 @@ const QUOTE = 0x22;
 const CSV_SEPARATORS = [",", ";", "\t"];
 const CSV_HINT =
   "Replace --key-separator by --input-format csv --key-column 1, or add --input-format lines to split the lines as they are.";
+const ARRAY_START = /^\s*\[\s*(\{|$)/;
 const RECORD_LINE = /^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"timestamp":/;
 
 export const isBlank = (line: Uint8Array): boolean =>
@@ -43,6 +44,11 @@ function checkFirstLine(
   if (RECORD_LINE.test(text)) {
     note(
       "the input looks like the output of `consume --json`, and each line becomes a value. --input-format records restores its keys, values and headers.",
+    );
+  }
+  if (ARRAY_START.test(text) || (/^\s*\[/.test(text) && /\.json$/i.test(options.file ?? ""))) {
+    note(
+      "the input looks like a JSON array, and each of its lines becomes a record. --input-format json makes a record of each item.",
     );
   }
   if (options.delimiter === undefined && hasOnlyCarriageReturns(text)) {

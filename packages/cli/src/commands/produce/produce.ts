@@ -60,6 +60,7 @@ interface ProduceOptions
     TimeOptions,
     KeyOptions,
     Omit<InputOptions, "topic"> {
+  readonly partitioner?: "sticky" | "round-robin";
   readonly acks: Acks;
   readonly compression: CompressionCodec;
   readonly recordId?: string;
@@ -247,9 +248,13 @@ async function produceFrom(
     throw usageError(`--decimal-mark needs a schema of ${topic}; without one, fields stay text.`);
   }
   const { acks, compression } = options;
+  const partitioner = options.partitioner === "round-robin" ? "roundRobin" : "sticky";
   // An exported record may have fitted its topic only because it was compressed.
   const compressToFit = options.inputFormat === "records";
-  await using producer = createProducer({ client, acks, compression, compressToFit }, options);
+  await using producer = createProducer(
+    { client, acks, compression, compressToFit, partitioner },
+    options,
+  );
   waiting.watch(watchDelivery(producer));
   // Records in flight are awaited, so that the count matches the stored records. The wait is
   // bounded, because a disk may stay full.
@@ -305,6 +310,14 @@ export const produceCommand: Definition = (command) =>
         .argParser(parseAcks)
         .default("all" as Acks, "all"),
     )
+    .addOption(
+      new Option(
+        "--partitioner <name>",
+        "for records without a key: sticky fills one batch after the other (default), round-robin takes turns",
+      )
+        .choices(["sticky", "round-robin"])
+        .conflicts(["partition", "key", "recordId"]),
+    )
     .addOption(compressionOption())
     .addOption(recordIdOption())
     .option("--stream", "send made-up log lines until Ctrl-C, which ends it with exit code 0")
@@ -323,6 +336,7 @@ export const produceCommand: Definition = (command) =>
       "echo 'hello' | millrace produce greetings",
       "echo '42:paid' | millrace produce orders -k : --compression gzip",
       "millrace produce orders --file orders.csv -i csv --key-column id",
+      "millrace produce orders --file orders.json -i json",
       "millrace consume orders --json | millrace produce copy -i records",
       "millrace produce orders --file orders.jsonl --record-id 'order-{value.id}'",
       "echo 'opened' | millrace produce accounts --key acct-17 --expect none",

@@ -1,0 +1,88 @@
+import { describe, expect, it } from "vitest";
+import { millrace } from "../../support/cli/millrace.js";
+import { useKeyedTopics } from "../keys/keyed-topics.js";
+
+const keyed = useKeyedTopics();
+const run = (words, input) => millrace([...words, "--bootstrap", keyed.broker.url], { input });
+
+async function consumed(...words) {
+  const { code, stderr, stdout } = await run([
+    "consume",
+    ...words,
+    "--from",
+    "earliest",
+    "--until-end",
+  ]);
+  expect(code, stderr).toBe(0);
+  return stdout.split("\n").slice(0, -1);
+}
+
+it("produce --partitioner round-robin takes turns", async () => {
+  const topic = await keyed.create();
+  await run(["produce", topic, "--partitioner", "round-robin"], "a\nb\nc\nd\n");
+  expect((await consumed(topic, "-f", "%p%v\\n")).sort()).toEqual(["0a", "0d", "1b", "2c"]);
+});
+
+it("consume reads several topics, in each of its modes", async () => {
+  const topics = [await keyed.create({}, 1), await keyed.create({}, 1)];
+  await keyed.client.producer().send(topics.map((topic) => ({ topic, key: "k", value: topic })));
+  for (const flags of [[], ["-p", "0"], ["--key", "k"], ["--queue", "-g", "q"]]) {
+    expect((await consumed(...topics, ...flags)).sort(), `${flags}`).toEqual(topics);
+  }
+  const first = await consumed(...topics, "-g", "g", "-n", "1");
+  expect([...first, ...(await consumed(...topics, "-g", "g"))].sort()).toEqual(topics);
+  expect((await run(["consume", topics[0], "missing"])).stderr).toContain("missing");
+});
+
+it("bench produce --rate sends no faster", async () => {
+  const { stdout } = await run([
+    "bench",
+    "produce",
+    "--rate",
+    "400",
+    "-n",
+    "100",
+    "--producers",
+    "2",
+    "--json",
+  ]);
+  expect(JSON.parse(stdout).recordsPerSecond).toBeLessThanOrEqual(400);
+});
+
+it("a producer takes acks: -1 for all", async () => {
+  const producer = keyed.client.producer({ acks: -1, idempotent: true });
+  expect(await producer.send({ topic: await keyed.create(), value: "v" })).toMatchObject({
+    offset: 0,
+  });
+});
+
+describe("a JSON array", () => {
+  const long = JSON.stringify({ text: `${'a "],\\ ü'.repeat(100)}\\` });
+
+  it.each([
+    [
+      '\ufeff[\r\n  { "id": 12345678901234567890 },\r\n  [1, {}], null\r\n]\r\n',
+      ['{"id":12345678901234567890}', "[1,{}]", "null"],
+      /^(?!error)/,
+    ],
+    [`[${long},"x"]`, [long, '"x"'], /^(?!error)/],
+    [" [ ] ", [], /^(?!error)/],
+    ['{"id":1}', [], /Line 1: The input is no JSON array/],
+    ["[1,\n2 3]", ["1"], /Line 2: .* not JSON/],
+    ["[1,]", ["1"], /item is missing/],
+    ["[1,\n23", ["1"], /Line 2: The input ends/],
+    ["[1]\n[2]", ["1"], /Line 2: The input goes on/],
+  ])("is read item by item: %#", async (input, values, report) => {
+    const topic = await keyed.create({}, 1);
+    expect((await run(["produce", topic, "-i", "json"], input)).stderr).toMatch(report);
+    expect(await consumed(topic)).toEqual(values);
+  });
+
+  it.each([
+    ["[\n{}\n]\n", true],
+    ["[info] started\n", false],
+  ])("is noted among lines: %#", async (input, isNoted) => {
+    const { stderr } = await run(["produce", await keyed.create()], input);
+    expect(stderr.includes("--input-format json")).toBe(isNoted);
+  });
+});
