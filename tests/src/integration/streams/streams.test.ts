@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -141,12 +142,30 @@ it("dead-letters a record whose output is too large for its topic", async () => 
   const app = appWith({ deadLetter: "dead" });
   app
     .stream("in", { value: json<number>() })
-    .map(({ value }) => "x".repeat(value))
+    .map(({ value }) => randomBytes(value).toString("base64"))
     .to("out");
   await send(1, undefined, "2000000");
   await send(1, undefined, "1");
   await runUntil(app, 1);
   await expect.poll(() => output("dead")).toEqual([2_000_000]);
+});
+
+it("raises the limit of a keyBy topic with that of its input", async () => {
+  const measuring = () => {
+    const app = appWith();
+    app
+      .stream("in")
+      .keyBy("again", () => "b")
+      .map(({ value }) => value.length)
+      .to("out");
+    return app;
+  };
+  await send(1, undefined, '"x"');
+  await runUntil(measuring(), 1);
+  await client.admin().alterConfig({ topic: "in" }, { set: { "max.message.bytes": 7_000_000 } });
+  await send(1, undefined, JSON.stringify(randomBytes(4_500_000).toString("base64")));
+  await runUntil(measuring(), 2);
+  expect(await output()).toEqual([1, 6_000_000]);
 });
 
 it("dead-letters a record whose send cannot be stored, and keeps no state of it", async () => {
