@@ -3,7 +3,7 @@
 // The rate of concurrent transactions, against plain sends of the same records. Each caller awaits
 // one call after the other, with two keyed records of 200 bytes for a topic of 12 partitions on one
 // broker. All ways take turns. With --against, the SDK of another built checkout takes part.
-// A second comparison has transactions with one append each, of which none or 1 % meet a conflict.
+// A second comparison has transactions with two appends each, of which none or 1 % meet a conflict.
 
 import { parseArgs } from "node:util";
 import { Millrace, type ProducerRecord } from "millrace";
@@ -59,10 +59,14 @@ await client
 await client.key("accounts", "taken").append({ value }, { expect: "none" });
 let accounts = 0;
 
-async function openAccount(isTaken: boolean): Promise<void> {
-  const account = client.key("accounts", isTaken ? "taken" : `account-${accounts++}`);
+async function openAccounts(isTaken: boolean): Promise<void> {
+  const keys = [`account-${accounts++}`, isTaken ? "taken" : `account-${accounts++}`];
   await client
-    .transaction((tx) => tx.append(account, { value }, { expect: "none" }))
+    .transaction((tx) => {
+      for (const key of keys) {
+        tx.append(client.key("accounts", key), { value }, { expect: "none" });
+      }
+    })
     .catch((error: unknown) => (isTaken ? undefined : Promise.reject(error)));
 }
 
@@ -79,7 +83,7 @@ for (const callers of options.callers.split(",").map(Number)) {
   const appends = [0, 1].map((percent) => ({
     name: `${percent} % of conflicts`,
     measure: () =>
-      callsPerSecond((number) => openAccount(number % 100 < percent), {
+      callsPerSecond((number) => openAccounts(number % 100 < percent), {
         callers,
         seconds: Number(options.seconds),
       }),

@@ -6,6 +6,7 @@ import type { MillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { Enclosed } from "../intake/envelopes.js";
 import type { TakenRecord } from "../intake/taken-record.js";
+import { ConflictScreen } from "./conflict-screen.js";
 import { hasAppendId } from "./key-appends.js";
 import {
   PartitionWriter,
@@ -42,6 +43,7 @@ interface Attempt {
 export class TransactionStore {
   readonly #client: ClusterPort;
   readonly #intake: TransactionIntake;
+  readonly #screen: ConflictScreen;
   readonly #ids: ProducerIds;
   readonly #writer: PartitionWriter;
 
@@ -49,6 +51,7 @@ export class TransactionStore {
   constructor(client: ClusterPort, groupId: string | null = null) {
     this.#client = client;
     this.#intake = new TransactionIntake(client, this.#limit);
+    this.#screen = new ConflictScreen(client);
     this.#ids = new ProducerIds(client, groupId, this.#limit);
     this.#writer = new PartitionWriter(client, this.#limit);
   }
@@ -110,6 +113,7 @@ export class TransactionStore {
       if (failures.length === 0) {
         return { stored };
       }
+      this.#screen.note(failures);
       if (failures.some(isForgotten) && ++forgotten < PRODUCERS_MAX) {
         continue;
       }
@@ -151,6 +155,19 @@ export class TransactionStore {
     if (obstacles.length > 0 || options.turn?.isHeld === false) {
       placed = await this.#whenWritable(writes, topics, options);
     }
+    const conflicts = this.#screen.isWorthwhile(writes)
+      ? await this.#screen.check(writes, placed, options)
+      : [];
+    return conflicts.length > 0
+      ? { stored: [], failures: conflicts }
+      : await this.#transact(placed, options, topic);
+  }
+
+  async #transact(
+    placed: readonly PartitionRecords[],
+    options: StoreOptions,
+    topic: string | undefined,
+  ): Promise<Attempt> {
     const producer = this.#ids.takeIdle(options) ?? (await this.#ids.create(options, topic));
     const renew = options.isIdleTimeout ? renewalOf(this.#client, producer) : undefined;
     const results = await Promise.all(

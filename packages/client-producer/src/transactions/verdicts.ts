@@ -52,7 +52,7 @@ const ofRecord: ReadonlySet<string> = new Set([
 export const isCausedByRecord = ({ error, startsAgain }: Failure): boolean =>
   !startsAgain && ofRecord.has(error.code);
 
-const isConflict = ({ error }: Failure): boolean => error.code === "VERSION_CONFLICT";
+export const isConflict = ({ error }: Failure): boolean => error.code === "VERSION_CONFLICT";
 
 /** At least one verdict is not `unaffected`, and a lone write is no `suspect`. */
 export function verdictsOf(writes: readonly Write[], failures: readonly Failure[]): Verdict[] {

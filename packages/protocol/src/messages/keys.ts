@@ -138,8 +138,11 @@ export const produceExpectingRequest = withOptional(
       array(nullable(text(keyLimits.appendIdBytes)), keyLimits.entriesPerRequest),
       undefined,
     ),
+    /** The broker only checks the expectations. The frame has no batch, so an older broker refuses it. */
+    isDryRun: sparse<boolean | undefined>(boolean, undefined),
   }),
   "appendIds",
+  "isDryRun",
 );
 
 const expectationIndexes = sparse<readonly number[] | undefined>(

@@ -187,6 +187,19 @@ it.each([
   }),
 );
 
+it("rolls nothing back for a conflict that follows another", () =>
+  inBank(async ({ account, client }) => {
+    const open = (key) =>
+      codeOf(
+        client.transaction((tx) => tx.append(account(key), { value: "x" }, { expect: "none" })),
+      );
+    expect([await open("a"), await open("a")]).toEqual(["ok", "VERSION_CONFLICT"]);
+    const ends = [];
+    intercept(client, "endTxn", (body, send) => ends.push(body.committed) && send(body));
+    expect(await Promise.all(["a", "b", "c"].map(open))).toEqual(["VERSION_CONFLICT", "ok", "ok"]);
+    expect(ends).toEqual([true]);
+  }));
+
 it("tx.append fetches its schema's id", () =>
   inBank(async ({ client }) => {
     const typed = client.key(

@@ -37,7 +37,7 @@ export interface Causes {
 interface CheckedBatch {
   readonly broker: AppendServices;
   readonly target: KeyTarget;
-  readonly header: BatchHeader;
+  readonly header: Pick<BatchHeader, "maxTimestamp" | "producerId">;
 }
 
 type Outcome = Verdict | "repeated";

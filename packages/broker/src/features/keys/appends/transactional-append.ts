@@ -22,6 +22,7 @@ import { type Causes, type Condition, checkConditions } from "./batch-conditions
 const ALL_REPLICAS = -1;
 
 type Request = RequestOf<"produceExpecting">;
+type Produced = ResponseOf<"produce">["partitions"][number];
 
 /** Reports an error in the partition's entry, as `produce` does. */
 export async function appendInTransaction(
@@ -30,7 +31,8 @@ export async function appendInTransaction(
   call: Call,
 ): Promise<Answer<"produceExpecting">> {
   const causes: Causes = { refused: undefined, repeated: request.appendIds && [] };
-  const produced = await checkAndAppend(broker, request, call, causes).catch((error: unknown) => {
+  const serve = request.isDryRun ? checkOnly : checkAndAppend;
+  const produced = await serve(broker, request, call, causes).catch((error: unknown) => {
     if (!isMillraceError(error)) {
       throw error;
     }
@@ -40,12 +42,29 @@ export async function appendInTransaction(
   return { body: { response: { partitions: [produced] }, ...causes } };
 }
 
+/** A refusal is as final as that of a batch. A success promises nothing. */
+async function checkOnly(
+  broker: AppendServices,
+  request: Request,
+  call: Call,
+  causes: Causes,
+): Promise<Produced> {
+  const target = await targetOfAll(broker, request, call);
+  // The highest id waits only briefly for an open transaction.
+  const header = {
+    producerId: Number.MAX_SAFE_INTEGER,
+    maxTimestamp: broker.runtime.clock.nowMs(),
+  };
+  await checkConditions({ broker, target, header }, conditionsOf(request, target), causes);
+  return refuse({ ...request, recordsLength: 0 }, "NONE", null);
+}
+
 async function checkAndAppend(
   broker: AppendServices,
   request: Request,
   call: Call,
   causes: Causes,
-): Promise<ResponseOf<"produce">["partitions"][number]> {
+): Promise<Produced> {
   const { deduplicate, partition, timeoutMs, topicId } = request;
   const target = await targetOfAll(broker, request, call);
   const header = readBatchHeader(call.records);
