@@ -245,7 +245,7 @@ export abstract class Client implements AsyncDisposable {
    * await producer.send({ topic: "orders", value: "paid" });
    * ```
    */
-  producer(options: ProducerOptions<Duration, "all" | -1 | 0 | 1> = {}): Producer {
+  producer(options: ProducerOptions<Duration, -1> = {}): Producer {
     return this.#createProducer(options as ProducerOptions<Duration>, false);
   }
 

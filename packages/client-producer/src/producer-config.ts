@@ -25,7 +25,7 @@ import type { ClusterPort } from "./cluster-port.js";
 import type { PartitionerOption } from "./intake/partitioner.js";
 
 /** Options of a producer. The defaults never lose, duplicate or reorder a record. */
-export interface ProducerOptions<Time = number, Acks = "all" | 0 | 1> {
+export interface ProducerOptions<Time = number, AcksAlias = never> {
   /**
    * Time in milliseconds that a batch waits for more records while another request to the same
    * broker is in flight. Without such a request a record leaves immediately. Default 5.
@@ -49,7 +49,7 @@ export interface ProducerOptions<Time = number, Acks = "all" | 0 | 1> {
    * The acknowledgement to wait for. `"all"`: durable on every in-sync replica. `1`: durable on the
    * leader. `0`: none. `-1` is Kafka's name for `"all"`. Default `"all"`.
    */
-  readonly acks?: Acks | undefined;
+  readonly acks?: "all" | 0 | 1 | AcksAlias | undefined;
   /**
    * Lets the broker deduplicate retries, and keeps the order with up to `maxInFlight` batches in
    * flight. It needs `acks: "all"`, and is the default there. Otherwise one batch per partition is
@@ -119,7 +119,7 @@ const producerOptions = {
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),
   maxInFlight: withDefault(integerFrom(1, IN_FLIGHT_BATCHES_MAX), IN_FLIGHT_BATCHES_MAX),
-} satisfies OptionTable<ProducerOptions<Duration, "all" | -1 | 0 | 1>>;
+} satisfies OptionTable<ProducerOptions<Duration, -1>>;
 
 function isPartitioner(value: unknown): boolean {
   const isNamed = value === "sticky" || value === "roundRobin";
