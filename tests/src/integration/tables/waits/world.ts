@@ -117,7 +117,9 @@ export class World {
   async #createTopics(): Promise<void> {
     const { admin } = this.site;
     const { brokers, controllerId } = await admin.describeCluster();
-    const ids = brokers.map(({ nodeId }) => nodeId).sort((one, other) => one - other);
+    const ids = this.site.host.urls.map(
+      (url) => brokers.find((broker) => broker.url === url)?.nodeId as number,
+    );
     this.#leaderAt = ids.findIndex((id) => id !== controllerId);
     const replicas = [...ids.slice(this.#leaderAt), ...ids.slice(0, this.#leaderAt)];
     const create = async (name: string): Promise<void> => {
