@@ -35,11 +35,12 @@ process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
 /** @returns {string} a folder with the release's built SDK, and the packages that bring their own */
 function buildRelease() {
   const cwd = extract(planOf(flags.release).commit);
+  const env = { ...process.env, TURBO_TELEMETRY_DISABLED: "1" };
   for (const parameters of [
     ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit"],
     ["run", "build", "--", "--filter=@millrace/streams", "--filter=@millrace/nestjs"],
   ]) {
-    execFileSync(...npmCommand(parameters), { cwd, encoding: "utf8" });
+    execFileSync(...npmCommand(...parameters), { cwd, env, encoding: "utf8" });
   }
   return cwd;
 }

@@ -65,7 +65,7 @@ describe("a group", () => {
 describe("a shutdown", () => {
   const loopOver = async (records, body = () => undefined) => {
     for await (const record of records) {
-      await body(record);
+      body(record);
     }
   };
 

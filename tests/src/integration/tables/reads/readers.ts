@@ -144,6 +144,17 @@ export const readers: Record<string, Reader> = {
       }
     },
   },
+  poll: {
+    covers: ofConsumers("poll"),
+    view: "all",
+    skipsExpired: true,
+    async read(it) {
+      const consumer = it.client.consumer(all);
+      while ((await consumer.lag()).some(({ lag }) => lag > 0)) {
+        await seeAll(it, await consumer.poll({ timeoutMs: 100, maxRecords: 2 }));
+      }
+    },
+  },
   "a consumer with keys": {
     covers: [],
     view: "all",
