@@ -33,6 +33,7 @@ import { OFFERS, Offers } from "./users/offers.js";
 import { PrintShop, printTopics } from "./users/print-shop.js";
 import { NUDGES, Reminders } from "./users/reminders.js";
 import { ITEMS, Splitter } from "./users/splitter.js";
+import { STATEMENTS_DEAD } from "./users/statements.js";
 import { CARTS, Webhooks } from "./users/webhooks.js";
 
 /** The topic that operators delete, widen, trim and restore. */
@@ -44,7 +45,17 @@ const tiered = {
   "segment.bytes": "800",
 };
 const compacted = { "cleanup.policy": "compact", "segment.ms": "3000" };
-const userTopics = [ACCOUNTS, CARTS, ITEMS, REINDEX, OFFERS, NUDGES, CLAIMS, ...printTopics];
+const userTopics = [
+  ACCOUNTS,
+  STATEMENTS_DEAD,
+  CARTS,
+  ITEMS,
+  REINDEX,
+  OFFERS,
+  NUDGES,
+  CLAIMS,
+  ...printTopics,
+];
 const shopTopics = [
   "orders",
   "debits",

@@ -1,5 +1,6 @@
 // Two tellers read and append to a few accounts, beside transactions, a plain producer and a Kafka
-// client, while a loop watches each account. The bank turns `key.index` on when the brokers allow it.
+// client, while a loop watches each account and a group's dead letters are replayed.
+// The bank turns `key.index` on when the brokers allow it.
 
 import { isMillraceError, partitionForKey } from "@millrace/protocol";
 import { type ConsumerRecord, isDefinite, type Millrace, type Versioned } from "millrace";
@@ -9,6 +10,7 @@ import { readTopic } from "../audit.js";
 import { demand, difference, type Fork } from "../guarantees.js";
 import { KafkaClient } from "./kafka-client.js";
 import { type Entry, KeyModel, type Write } from "./key-model.js";
+import { printStatements, replayStatements } from "./statements.js";
 import { User } from "./user.js";
 
 export const ACCOUNTS = "accounts";
@@ -88,14 +90,23 @@ export class Bank extends User {
     await this.#continueAfterFork(client);
     const stop = new AbortController();
     const watched = this.#accounts.map((account) => this.#watch(other, account, stop.signal));
-    await Promise.all(
-      [client, other].map((teller) => this.repeat(run.signal, 500, () => this.#work(teller, run))),
-    );
+    // Faults and promotions can make the projection or a replay fail.
+    const printed = codeOf(printStatements(other, ACCOUNTS, stop.signal));
+    const replay = async (): Promise<void> => {
+      await codeOf(replayStatements(client, ACCOUNTS, this.simulation.random.below(2) === 0));
+    };
+    await Promise.all([
+      ...[client, other].map((teller) =>
+        this.repeat(run.signal, 500, () => this.#work(teller, run)),
+      ),
+      this.repeat(run.signal, 5_000, replay),
+    ]);
     for (const [index, account] of this.#accounts.entries()) {
       await this.#read(client, account);
       await run.site.until(() => (watched[index] as Entry[]).length >= account.known.length);
     }
     stop.abort();
+    await printed;
   }
 
   /** A version is valid in the new cluster exactly if its record is there. */
