@@ -273,7 +273,13 @@ export abstract class Client implements AsyncDisposable {
     this.#transactions ??= this.#shutdown.others.add(
       new LateTransactions(client, this.#tracing?.aroundSend),
     );
-    return await this.#transactions.run(callback, options);
+    const tracked: typeof callback = (scope) =>
+      this.#shutdown.callbacks.call(() => callback(scope));
+    // `run` refuses what is no function.
+    return await this.#transactions.run(
+      typeof callback === "function" ? tracked : callback,
+      options,
+    );
   }
 
   /** Creates a worker of a queue on a typed topic, as the topic's `consumer` does. */
@@ -416,7 +422,7 @@ export abstract class Client implements AsyncDisposable {
     return this.#shutdown.tables.add(
       new Table<never, unknown, never, unknown>(
         this,
-        { cluster, keys: this.#keys, lookUps: this.#lookUps, readers: this.#shutdown.readers },
+        { cluster, keys: this.#keys, lookUps: this.#lookUps, shutdown: this.#shutdown },
         name,
         all,
       ),

@@ -1,7 +1,7 @@
 // The shutdown of a client. Its steps share the deadlines of one `Closing`:
 //
-// 1. Readers start no new work. Their running handlers and loop bodies finish, with every call of the
-//    client. What is left is aborted, and the readers commit.
+// 1. Readers start no new work. Running handlers, loop bodies and callbacks finish, with every call of
+//    the client. What is left is aborted, and the readers commit.
 // 2. The readers that this work may have opened close in the same way.
 // 3. Tables store their writes. From here on the client refuses calls.
 // 4. Appends, producers and transactions finish, and the connections close.
@@ -9,10 +9,14 @@
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import { type RunningWork, Supervisor } from "@millrace/client-consumer/internal";
 import type { ClusterClient, Duration } from "@millrace/client-core";
-import { Closing, warnerOf } from "@millrace/client-core/internal";
+import { Closing, GRACE_MS, settlesWithin, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import { type Child, Children } from "./children.js";
 import type { PendingWork } from "./pending-work.js";
+import { RunningCallbacks } from "./running-callbacks.js";
+
+/** After its timeout, a shutdown still waits for the handlers' reaction, and for the last requests. */
+const OVERTIME_MS = 3 * GRACE_MS;
 
 const closedError = (): MillraceError =>
   new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
@@ -28,6 +32,7 @@ export class Shutdown {
   readonly readers: Children = new Children();
   readonly tables: Children = new Children();
   readonly others: Children = new Children();
+  readonly callbacks: RunningCallbacks;
   readonly #cluster: ClusterClient;
   readonly #lookUps: PendingWork;
   readonly #closing: Closing;
@@ -38,6 +43,7 @@ export class Shutdown {
   constructor(cluster: ClusterClient, lookUps: PendingWork) {
     const { clock, logger } = cluster.runtime;
     this.#cluster = cluster;
+    this.callbacks = new RunningCallbacks(cluster.runtime);
     this.#lookUps = lookUps;
     this.#closing = new Closing(clock, "client", warnerOf(logger));
   }
@@ -56,7 +62,7 @@ export class Shutdown {
 
   /** @throws MillraceError `CLOSED` during the shutdown, unless the caller may be running work */
   demandOpenForReaders(): ClusterClient {
-    if (this.hasBegun && busyWorkOf(this.readers.list()).length === 0) {
+    if (this.hasBegun && busyWorkOf(this.#listReaders()).length === 0) {
       throw closedError();
     }
     return this.demandOpen();
@@ -77,7 +83,7 @@ export class Shutdown {
   }
 
   async #close(): Promise<void> {
-    if (!this.readers.isEmpty || !this.tables.isEmpty) {
+    if (!this.readers.isEmpty || !this.tables.isEmpty || this.callbacks.isBusy) {
       await this.#closeReaders();
       this.#closing.extendForLastSends();
       await this.#closeAll(this.tables.list());
@@ -96,20 +102,33 @@ export class Shutdown {
   /** Each round closes at least the reader with the oldest running work. */
   async #closeReaders(): Promise<void> {
     const closed = new Set<Child>();
-    const abandoned: RunningWork[] = [];
-    let open = this.readers.list();
+    const cutOff = { work: new Set<RunningWork>(), whenOver: () => this.#whenOver() };
+    let open = this.#listReaders();
     while (open.length > 0) {
-      const busySince = oldestStartOf(busyWorkOf(open));
-      const abandonedSince = oldestStartOf(abandoned);
+      const busy = busyWorkOf(open);
+      const busySince = oldestStartOf(busy);
       const round = open.filter((reader) => !Supervisor.workOf(reader).mayBelongTo(busySince));
+      for (const work of busy) {
+        cutOff.work.add(work);
+      }
       for (const reader of round) {
-        Supervisor.workOf(reader).cutOff(abandonedSince);
+        Supervisor.cutOff(reader, cutOff);
         closed.add(reader);
       }
-      // What still runs of this after the round has been given up on.
-      abandoned.push(...busyWorkOf(round));
       await this.#closeAll(round);
-      open = this.readers.list().filter((reader) => !closed.has(reader));
+      open = this.#listReaders().filter((reader) => !closed.has(reader));
+    }
+  }
+
+  #listReaders(): Child[] {
+    return [...this.readers.list(), ...(this.callbacks.isBusy ? [this.callbacks] : [])];
+  }
+
+  /** It has a limit, because a reader whose own `close` came first may wait for its handlers for ever. */
+  async #whenOver(): Promise<void> {
+    const closed = Promise.allSettled([this.#closed]);
+    if (!(await this.#closing.wait(closed))) {
+      await settlesWithin(closed, this.#cluster.runtime.clock, OVERTIME_MS);
     }
   }
 

@@ -3,7 +3,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import { type OptionTable, optional, readOptions } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { GRACE_MS, warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError, TopicPartition } from "@millrace/protocol";
 import { contextsOf } from "@millrace/runtime/internal";
 import type { ReaderCloseOptions } from "./attempts/close-options.js";
@@ -199,7 +199,9 @@ export class ConsumerCore {
       this.#run = undefined;
       await this.delivery.lastCommit;
     }
-    this.#supervisor.work.throwIfCutOff({ isBounded: false });
+    if (!run.isAborted) {
+      await this.#supervisor.work.confirmEnd({ isBounded: false });
+    }
   }
 
   seek({ topic, partition }: TopicPartition, start: StartPosition): void {
@@ -256,7 +258,13 @@ export class ConsumerCore {
     await supervisor.awaitHandlers(this.#run?.done, stopReasons.consumerClosed);
     this.#fetcher.close();
     const requests = Promise.all([this.group?.close(onCommitted), this.expiry?.reports.flush()]);
-    await supervisor.awaitLastRequests(requests);
+    // The commit waits for `onRevoked`, which may itself await the end of the run or loop.
+    const release = this.client.runtime.clock.setTimer(GRACE_MS, () => {
+      if (this.group?.isInListener === true) {
+        onCommitted();
+      }
+    });
+    await supervisor.awaitLastRequests(requests).finally(() => release.cancel());
     this.subscription.close();
     if (this.#ownsClient) {
       await this.client.close();

@@ -9,10 +9,6 @@ export interface AsyncContexts {
   capture(): InContext;
   /** Starts background work, which belongs to no caller. */
   readonly detached: InContext;
-  /** Calls `work`, in whose chain of awaits `caller` returns this mark until the work has ended. */
-  withCaller?<T>(mark: object, work: () => Promise<T>): Promise<T>;
-  /** Returns the mark of the innermost `withCaller`. It may also be that of work which has ended. */
-  caller?(): object | undefined;
 }
 
 const directly: InContext = (work) => work();

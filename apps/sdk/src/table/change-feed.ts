@@ -17,6 +17,7 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   readonly #supervisor: Supervisor;
   #closed: Promise<void> | undefined;
   #hasLoop = false;
+  #wasLeft = false;
   #onLoopEnded: (() => void) | undefined;
   #isEnded: boolean;
   #error: Error | undefined;
@@ -91,11 +92,15 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
     if (this.#error !== undefined) {
       throw this.#error;
     }
+    if (!this.#wasLeft) {
+      await this.#supervisor.work.confirmEnd({ isBounded: false });
+    }
     return { done: true, value: undefined };
   }
 
   return(): Promise<IteratorResult<Change>> {
     this.#supervisor.work.endBody();
+    this.#wasLeft = true;
     this.#pending.clear();
     this.end();
     this.#onLoopEnded?.();

@@ -1,7 +1,7 @@
 // Stores a table's sets, deletes and updates, those of one row in the order of their calls.
 
 import type { Duration } from "@millrace/client-core";
-import { Closing } from "@millrace/client-core/internal";
+import { Closing, watchCallback } from "@millrace/client-core/internal";
 import type { CloseOptions, Producer, RecordMetadata } from "@millrace/client-producer";
 import { withCopiedBytes } from "@millrace/client-producer/internal";
 import { MillraceError } from "@millrace/protocol";
@@ -9,10 +9,15 @@ import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { TypedParts } from "../typed/typed-key.js";
 import { TypedProducer } from "../typed/typed-producer.js";
 import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
-import { ChangeCall, type HeldRow } from "./change-call.js";
 import { RowOrder } from "./row-order.js";
 import { idOf } from "./rows.js";
 import { type RowUpdate, type UpdatedRow, updateRow } from "./update-row.js";
+
+/** A deadlock gets only this warning, because it looks like a slow function that does not await its write. */
+const CALLBACK = {
+  name: "the function of table.update",
+  consequence: "later writes of its key wait, for ever if the function awaits one of them",
+};
 
 export class RowWriter<Key, Value> {
   readonly #parts: TypedParts<Key, unknown, Value | null, unknown>;
@@ -49,10 +54,10 @@ export class RowWriter<Key, Value> {
   }
 
   update<Out>(id: string, update: RowUpdate<Value, Out>): Promise<UpdatedRow<Value>> {
-    const run = (row: HeldRow): Promise<UpdatedRow<Value>> =>
+    const run = (): Promise<UpdatedRow<Value>> =>
       updateRow<Value, Out>(this.#runtime, {
         ...update,
-        change: (value) => ChangeCall.run(this.#runtime, row, () => update.change(value)),
+        change: (value) => watchCallback(update.change(value), this.#runtime, CALLBACK),
       });
     return this.#order.run(id, { isUpdate: true, signal: update.signal, run });
   }

@@ -22,11 +22,11 @@ import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@mill
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { contextsOf, type InContext } from "@millrace/runtime/internal";
-import type { Children } from "../children.js";
 import { KeyLog } from "../keys/key-log.js";
 import type { LateKeys } from "../keys/late-keys.js";
 import { typedCodec } from "../keys/typed-key-codec.js";
 import type { PendingWork } from "../pending-work.js";
+import type { Shutdown } from "../shutdown.js";
 import { type RegistryOptions, registryOptions, SchemaIds } from "../typed/schema-ids.js";
 import { type SerdeLike, serdeLike } from "../typed/serde.js";
 import type { TopicClient } from "../typed/topic.js";
@@ -111,7 +111,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #inContext: InContext;
   readonly #turns: Turns;
   readonly #closing: Closing;
-  readonly #readers: Children;
+  readonly #shutdown: Shutdown;
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
   #reader: TableReader<KeyOut, ValueOut>;
   #content: TableContent<KeyOut, ValueOut> | undefined;
@@ -131,9 +131,9 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       cluster,
       keys: keyLogs,
       lookUps,
-      readers,
+      shutdown,
     }: {
-      readonly readers: Children;
+      readonly shutdown: Shutdown;
       readonly cluster: ClusterClient;
       readonly keys: LateKeys;
       readonly lookUps: PendingWork;
@@ -167,7 +167,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#inContext = contextsOf(cluster.runtime).capture();
     this.#turns = new Turns(cluster.runtime.clock);
     this.#closing = new Closing(cluster.runtime.clock, "reader", warnerOf(cluster.runtime.logger));
-    this.#readers = readers;
+    this.#shutdown = shutdown;
     this.#events = new EventListeners<TableEvents>(cluster.runtime, () => this.health());
     this.#reader = this.#read();
     void warnUnlessCompacted(cluster, this.name, this.#stopped.signal);
@@ -234,7 +234,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       this.#feeds.delete(feed),
     );
     if (!feed.isEnded) {
-      this.#feeds.add(this.#readers.add(feed));
+      this.#feeds.add(this.#shutdown.readers.add(feed));
     }
     return feed;
   }
@@ -279,7 +279,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const { value, version } = await this.#writer.update<ValueOut>(row.id, {
       log,
       latest: () => latestOfRow(row),
-      change: async (old) => this.#present(await change(old)),
+      change: async (old) => this.#present(await this.#shutdown.callbacks.call(() => change(old))),
       signal,
     });
     const offset = parseVersion(version)?.offset ?? -1;

@@ -3,6 +3,9 @@
 //
 // An async context could name a reader's opener, but browsers have none, and up to Node 22 it slows
 // down every promise. So the order decides: work can have opened only what began after it.
+//
+// Such a reader may as well be the program's own, whose endless loop or run must not throw. When the
+// shutdown closes it, it therefore ends only after the client, when nothing can be committed any more.
 
 import { stopReasons } from "./stop-reasons.js";
 
@@ -15,11 +18,19 @@ export interface Cohort {
   count: number;
 }
 
+/** The shutdown that has closed a reader. */
+export interface CutOff {
+  /** The work that was running during the shutdown. */
+  readonly work: ReadonlySet<RunningWork>;
+  /** Resolves when the client has closed, or is past its deadlines. */
+  whenOver(): Promise<unknown>;
+}
+
 export class RunningWork {
   /** Whether the reader was created during its client's shutdown. */
   isLate = false;
-  /** Which loops throw when the reader has closed. */
-  #cutOff: "all" | "bounded" | undefined;
+  /** Set when a shutdown closes the reader. */
+  cutOff: CutOff | undefined;
   #openedAt = ++now;
   /** The run of a member is a service, which a shutdown stops at once. */
   #reading: "loop" | "run" | undefined;
@@ -84,21 +95,27 @@ export class RunningWork {
   }
 
   /**
-   * The client is about to close the reader. An endless loop that began before the shutdown may as well
-   * be the program's own, so it ends normally. Its possible opener can commit nothing any more.
-   * @param abandonedSince when the oldest work began that the shutdown has given up on
+   * Await it before a loop or run ends, unless its own caller has ended it.
+   * @throws MillraceError `CLOSED` if that end must not look like a normal one
    */
-  cutOff(abandonedSince: number): void {
-    if (this.isLate) {
-      this.#cutOff = "all";
-    } else if (this.mayBelongTo(abandonedSince)) {
-      this.#cutOff = "bounded";
+  async confirmEnd({ isBounded }: { readonly isBounded: boolean }): Promise<void> {
+    if (this.cutOff === undefined) {
+      return;
     }
-  }
-
-  /** @throws MillraceError `CLOSED` if the end of a loop or run must not look like a normal one */
-  throwIfCutOff({ isBounded }: { readonly isBounded: boolean }): void {
-    if (this.#cutOff === "all" || (this.#cutOff === "bounded" && isBounded)) {
+    const openers = [...this.cutOff.work].filter(
+      (work) => work !== this && work.since < this.#openedAt,
+    );
+    if (openers.length === 0 && !this.isLate) {
+      return;
+    }
+    const mayCommit = (): boolean =>
+      openers.some((work) => work.isBusy && work.since < this.#openedAt);
+    const mustThrow = isBounded || this.isLate;
+    if (!(mustThrow && mayCommit())) {
+      // An error waits too, because it may end the process before the producers have sent everything.
+      await this.cutOff.whenOver();
+    }
+    if (mustThrow || mayCommit()) {
       throw stopReasons.cutOff();
     }
   }

@@ -12,7 +12,7 @@ import { Closing, GRACE_MS, warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Timer } from "@millrace/runtime";
 import { OverdueHandlers } from "./overdue-handlers.js";
-import { RunningWork } from "./running-work.js";
+import { type CutOff, RunningWork } from "./running-work.js";
 import { Turns } from "./turns.js";
 
 /** Handlers that take longer to finish are told in the log. */
@@ -69,6 +69,12 @@ export class Supervisor {
 
   static workOf(reader: object): RunningWork {
     return (byReader.get(reader) as Supervisor).work;
+  }
+
+  /** Call it before a shutdown closes the reader. One that the program has closed ends as usual. */
+  static cutOff(reader: object, shutdown: CutOff): void {
+    const { isClosing, work } = byReader.get(reader) as Supervisor;
+    work.cutOff = isClosing ? undefined : shutdown;
   }
 
   /** Returns a reader's runtime. A user's generator hides its reader, so the newest one stands in. */

@@ -197,6 +197,11 @@ export class Run implements LoopOwner {
     return this.#schedule.isRunning(state);
   }
 
+  /** Whether the caller's signal has aborted. */
+  get isAborted(): boolean {
+    return this.#config.signal?.aborted === true;
+  }
+
   get hasBacklog(): boolean {
     return this.#pacer.isPending || (this.#intake.hasOpenBatches && this.#schedule.busyCount > 0);
   }

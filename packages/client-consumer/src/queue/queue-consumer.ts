@@ -151,7 +151,9 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
         await this.#closing;
       }
     }
-    this.#context.supervisor.work.throwIfCutOff({ isBounded: false });
+    if (options.signal?.aborted !== true) {
+      await this.#context.supervisor.work.confirmEnd({ isBounded: false });
+    }
   }
 
   /**
@@ -171,7 +173,9 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
         await this.#end();
       }
     }
-    this.#context.supervisor.work.throwIfCutOff({ isBounded: false });
+    if (signal?.aborted !== true) {
+      await this.#context.supervisor.work.confirmEnd({ isBounded: false });
+    }
   }
 
   /**

@@ -131,7 +131,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     const wasLeft = this.#isDone || this.#signal?.aborted === true;
     const end = await this.return();
     if (!wasLeft) {
-      this.#delivery.work.throwIfCutOff({ isBounded: this.#createBound !== undefined });
+      await this.#delivery.work.confirmEnd({ isBounded: this.#createBound !== undefined });
     }
     return end;
   }

@@ -122,7 +122,7 @@ export class Poller implements LoopOwner {
     } else if (delivery.isClosed) {
       this.#hasEnded = true;
       await delivery.lastCommit;
-      delivery.work.throwIfCutOff({ isBounded: false });
+      await delivery.work.confirmEnd({ isBounded: false });
     }
     return items;
   }

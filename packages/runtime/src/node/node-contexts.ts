@@ -1,7 +1,7 @@
 // Node's async contexts. An `AsyncResource` carries the stores of all `AsyncLocalStorage` instances,
 // and does not switch on the promise hooks that slow down a process without any.
 
-import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { AsyncResource } from "node:async_hooks";
 import type { AsyncContexts, InContext } from "../async-context.js";
 
 const RESOURCE_TYPE = "Millrace";
@@ -23,25 +23,4 @@ function capture(): InContext {
 /** The context in which Millrace was loaded. Timers and sockets are created in it. */
 export const background: AsyncResource = new AsyncResource(RESOURCE_TYPE);
 
-const callers = new AsyncLocalStorage<object>();
-let markedCount = 0;
-
-/** Up to Node 22 a storage needs the promise hooks, so it is enabled only while marked work runs. */
-async function withCaller<T>(mark: object, work: () => Promise<T>): Promise<T> {
-  markedCount += 1;
-  try {
-    return await callers.run(mark, work);
-  } finally {
-    markedCount -= 1;
-    if (markedCount === 0) {
-      callers.disable();
-    }
-  }
-}
-
-export const nodeContexts: AsyncContexts = {
-  capture,
-  detached: capture(),
-  withCaller,
-  caller: () => callers.getStore(),
-};
+export const nodeContexts: AsyncContexts = { capture, detached: capture() };

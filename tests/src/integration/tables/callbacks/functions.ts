@@ -7,6 +7,7 @@ import { Site } from "../../../harnesses/sim/mirrors/site.js";
 import type { Check, Row } from "../table.js";
 import { type Cells, rowOf } from "./columns.js";
 import { check, never, outcomeOf, type Program } from "./program.js";
+import { shutdownCells } from "./reader-cells.js";
 
 /** Makes the SDK call `callback`, for one user or for each of `users` at once. */
 type Use = (program: Program, callback: () => unknown) => Promise<unknown>;
@@ -108,11 +109,11 @@ function awaited(
 
 const nestedUpdates = check(
   {
-    ownRow: "INVALID_ARGUMENT",
-    opposite: ["INVALID_ARGUMENT", "ok"],
+    ownRow: "hangs",
+    opposite: ["hangs", "hangs"],
+    warnings: 3,
     unawaited: ["ok", "ok"],
     behindSlow: ["ok", "ok"],
-    moved: 0,
   },
   async (program) => {
     const stock = program.client().table<number>(await createStock(program));
@@ -129,19 +130,31 @@ const nestedUpdates = check(
     const later: Promise<string>[] = [];
     return {
       ownRow: await update("tea", () => stock.delete("tea")),
-      opposite: (await Promise.all([move("east", "west"), move("west", "east")])).sort(),
+      opposite: await Promise.all([move("east", "west"), move("west", "east")]),
+      warnings: program.countWarnings("if the function awaits one of them"),
       unawaited: [
-        await update("rice", () => later.push(outcomeOf(stock.set("rice", 5)))),
+        await update("rice", () => {
+          later.push(outcomeOf(stock.set("rice", 5)));
+          return program.sleep(25_000);
+        }),
         await later[0],
       ],
       behindSlow: await Promise.all([
         update("north", () => program.sleep(25_000)),
         move("south", "north"),
       ]),
-      moved: (stock.get("east") ?? 0) + (stock.get("west") ?? 0),
     };
   },
 );
+
+/** The cells of a shutdown, for a callback that runs outside any handler. */
+const outsideHandlers = (
+  call: (client: Millrace, callback: () => unknown) => Promise<unknown>,
+): Cells =>
+  shutdownCells(({ client }, handle) => ({
+    reader: client,
+    ended: call(client, handle as () => unknown).then(ignore),
+  }));
 
 const retrying =
   (mode: { mode?: "queue" }): Use =>
@@ -168,7 +181,14 @@ export const functionRows: Record<string, Row> = {
       const stock = program.client().table(await createStock(program));
       await forEachUser(program, () => stock.update("tea", async () => (await callback()) ?? 1));
     },
-    { callers: users, ownCaller: nestedUpdates },
+    {
+      callers: users,
+      ownCaller: nestedUpdates,
+      ...outsideHandlers(async (client, callback) => {
+        await client.admin().createTopic("counts", { config: { "key.index": "true" } });
+        await client.table("counts").update("tea", async () => (await callback()) ?? 1);
+      }),
+    },
   ),
   "a transaction's callback": awaited(
     ["Millrace.transaction"],
@@ -179,6 +199,7 @@ export const functionRows: Record<string, Row> = {
     },
     {
       callers: users,
+      ...outsideHandlers((client, callback) => client.transaction(callback)),
       ownCaller: check("ok", (program) => {
         const client = program.client();
         return program.outcome(
@@ -221,10 +242,22 @@ export const functionRows: Record<string, Row> = {
     const consumer = program.client().consumer({ ...group, onAssigned });
     return program.user.run("another", () => consumer.ready());
   }),
-  onRevoked: awaited(["Millrace.consumer"], "onRevoked", (program, onRevoked) => {
-    const consumer = program.client().consumer({ ...group, onRevoked });
-    return program.user.run("another", () => consumer.run(() => void consumer.close()));
-  }),
+  onRevoked: awaited(
+    ["Millrace.consumer"],
+    "onRevoked",
+    (program, onRevoked) => {
+      const consumer = program.client().consumer({ ...group, onRevoked });
+      return program.user.run("another", () => consumer.run(() => void consumer.close()));
+    },
+    {
+      ownCaller: check("ok", async (program) => {
+        const consumer = program.client().consumer({ ...group, onRevoked: () => running });
+        const running: Promise<void> = consumer.run(ignore);
+        await program.sleep(5_000);
+        return await program.outcome(consumer.close());
+      }),
+    },
+  ),
   onLost: awaited(["Millrace.consumer"], "onLost", (program, onLost) => {
     const consumer = program.client().consumer({ ...group, onLost, rebalanceTimeoutMs: 500 });
     return program.user.run("another", () => consumer.run(() => consumer.close()));

@@ -1,6 +1,6 @@
 // The checks for handlers and for the bodies of loops. Each reads the topic "orders".
 
-import type { Millrace, ReaderCloseOptions, RecordContext } from "millrace";
+import type { Consumer, Millrace, ReaderCloseOptions, RecordContext } from "millrace";
 import type { Check } from "../table.js";
 import type { Cells } from "./columns.js";
 import { check, never, outcomeOf, Program } from "./program.js";
@@ -22,6 +22,10 @@ export type Read = (
   handle: Handle,
   options?: ReadOptions,
 ) => Reading;
+
+const invoices = { topics: "invoices", from: "earliest" } as const;
+const auditor = { ...invoices, group: "audit" };
+const ignore = (): void => {};
 
 /** Resolves when the first record is being handled. */
 async function begin(
@@ -57,7 +61,7 @@ async function leftOver({ sdk, shop }: Program, read: Read, waitMs = 10_000): Pr
 async function countInvoices(program: Program, client: Millrace, eachMs: number): Promise<unknown> {
   let count = 0;
   const loop = async (): Promise<void> => {
-    const consumer = client.consumer({ topics: "invoices", from: "earliest" });
+    const consumer = client.consumer(invoices);
     for await (const _ of consumer.records({ until: "end" })) {
       await program.sleep(eachMs);
       count += 1;
@@ -84,7 +88,84 @@ const underClose = (
     return result;
   });
 
+async function drain(records: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of records) {
+    // Only the loop's end matters.
+  }
+}
+
+/** The cells end within this timeout, so an empty list means that the consumer has closed. */
+export async function* polled(consumer: Consumer): AsyncGenerator<unknown> {
+  const poll = () => consumer.poll({ timeoutMs: "1h" });
+  for (let records = await poll(); records.length > 0; records = await poll()) {
+    yield records;
+  }
+}
+
+/** The work awaits each kind of endless reader, and then reports that it is done. */
+const halfDone = (read: Read, { commits }: { commits: boolean }): Check =>
+  check({ ends: 9, stored: [], isRepeated: commits }, async (program) => {
+    const { sdk, shop } = program;
+    await shop.site.admin.createTopic("stock", { config: { "key.index": "true" } });
+    const seen = { ends: 0, stored: [] as string[] };
+    let idle: Consumer;
+    const afterIdle: Read = (on, handle) => {
+      idle = on.client.consumer({ ...auditor, group: "idle" });
+      return read(on, handle);
+    };
+    const { client } = await begin(program, afterIdle, (own) => {
+      const producer = own.producer();
+      const readers = {
+        group: own.consumer(auditor).run(ignore),
+        queue: own.consumer({ ...auditor, group: "jobs", mode: "queue" }).run(ignore),
+        worker: own.queue(sdk.defineQueue("mails")).work(ignore),
+        idle: program.sleep(1_500).then(() => idle.run(ignore)),
+        loop: drain(own.consumer(invoices)),
+        poll: drain(polled(own.consumer(invoices))),
+        changes: drain(own.table("stock").changes()),
+        watch: drain(own.key("stock", "tea").watch()),
+        pipe: sdk.pipeRecords(own.consumer(invoices), new WritableStream()),
+      };
+      const reports = Object.entries(readers).map(async ([name, ended]) => {
+        await ended.finally(() => seen.ends++);
+        await producer.send({ topic: "invoices", value: name });
+        seen.stored.push(name);
+      });
+      return Promise.any(reports);
+    });
+    await program.sleep(1_000);
+    await client.close({ timeoutMs: 2_500 });
+    await program.sleep(1_000);
+    return { ...seen, isRepeated: commits && (await leftOver(program, read)).length === 1 };
+  });
+
+/** The rules for all work that a shutdown waits for. */
+export const shutdownCells = (read: Read): Cells => ({
+  calls: underClose(read, [3, 4], async (program, client) => {
+    await program.sleep(500);
+    const count = await countInvoices(program, client, 0);
+    await client.transaction((tx) => tx.send({ topic: "invoices", key: "d", value: "4" }));
+    const table = client.table("invoices");
+    await table.ready();
+    return [count, table.size];
+  }),
+  reader: underClose(read, 3, (program, client) => countInvoices(program, client, 500)),
+  cutOff: underClose(read, "CLOSED", (program, client) => countInvoices(program, client, 2_000)),
+  halfDone: halfDone(read, { commits: false }),
+  service: check({ run: "ok", handled: 0 }, async (program) => {
+    const { client } = await begin(program, read, never);
+    let handled = 0;
+    const run = program.outcome(client.consumer(auditor).run(() => handled++));
+    await program.sleep(5_000);
+    const closed = client.close({ timeoutMs: 2_500 });
+    await program.shop.site.write("invoices", ["a=1"]);
+    await closed;
+    return { run: await run, handled };
+  }),
+});
+
 export const sharedCells = (read: Read): Cells => ({
+  ...shutdownCells(read),
   context: check(["ada"], async (program) => {
     const users: unknown[] = [];
     await program.user.run("ada", () =>
@@ -104,16 +185,6 @@ export const sharedCells = (read: Read): Cells => ({
       warnings: program.countWarnings("close() waits"),
     };
   }),
-  calls: underClose(read, [3, 4], async (program, client) => {
-    await program.sleep(500);
-    const count = await countInvoices(program, client, 0);
-    await client.transaction((tx) => tx.send({ topic: "invoices", key: "d", value: "4" }));
-    const table = client.table("invoices");
-    await table.ready();
-    return [count, table.size];
-  }),
-  reader: underClose(read, 3, (program, client) => countInvoices(program, client, 500)),
-  cutOff: underClose(read, "CLOSED", (program, client) => countInvoices(program, client, 2_000)),
   shortened: check({ close: "ok", seconds: 1 }, async (program) => {
     const { client, reader } = await begin(program, read, never);
     void reader.close({ loopTimeoutMs: 50_000 });
@@ -126,6 +197,7 @@ export const sharedCells = (read: Read): Cells => ({
 
 export const committingCells = (read: Read): Cells => ({
   ...sharedCells(read),
+  halfDone: halfDone(read, { commits: true }),
   commit: check([], async (program) => {
     const { client, ended } = await begin(program, read, () => program.sleep(500));
     void client.close();
@@ -164,6 +236,15 @@ const reaction = (read: Read, options: ReaderCloseOptions, abortSeconds: number)
 
 export const handlerCells = (read: Read): Cells => ({
   ...committingCells(read),
+  unlimited: check({ inner: "CLOSED", close: "ok", left: [1] }, async (program) => {
+    let inner: Promise<void> = never();
+    const { client, reader } = await begin(program, read, (own) => {
+      inner = own.consumer(auditor).run(ignore);
+      return inner;
+    });
+    const close = await program.outcome(Promise.all([reader.close(), client.close()]));
+    return { inner: await program.outcome(inner), close, left: await leftOver(program, read) };
+  }),
   failure: check({ run: "ok", left: [1] }, async (program) => {
     const producer = program.client().producer();
     const { client, ended } = await begin(program, read, async () => {

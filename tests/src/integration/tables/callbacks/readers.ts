@@ -1,12 +1,13 @@
 // The rows of handlers and loops.
 
-import type { Consumer, RecordContext, RunOptions } from "millrace";
+import type { RecordContext, RunOptions } from "millrace";
 import type { Row } from "../table.js";
 import { rowOf } from "./columns.js";
 import {
   committingCells,
   groupHandlerCells,
   handlerCells,
+  polled,
   type Read,
   type Reading,
   type ReadOptions,
@@ -59,13 +60,6 @@ const looping =
     return { reader, ended: loop() };
   };
 
-/** The cells end within this timeout, so an empty list means that the consumer has closed. */
-async function* polled(consumer: Consumer): AsyncGenerator<unknown> {
-  const poll = () => consumer.poll({ timeoutMs: "1h" });
-  for (let records = await poll(); records.length > 0; records = await poll()) {
-    yield records;
-  }
-}
 const itself = <T>(reader: T): T => reader;
 
 const ofGroup = (covers: string[], open: Open<Runner>, options: RunOptions = {}): Row =>
