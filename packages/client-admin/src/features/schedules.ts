@@ -25,10 +25,10 @@ import {
 } from "@millrace/protocol";
 import {
   DELAY_MS_MAX,
+  isAppendHeader,
   RECURRENCE_LENGTH_MAX,
   SCHEDULE_INTERVAL_MS_MIN,
   TTL_HEADER,
-  withCopiedAppendId,
 } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
 import { type AdminContext, type CallOptions, call, currentTopic } from "../calls/call.js";
@@ -127,7 +127,8 @@ function readSchedule(
     },
     key: bytesOf(key),
     value: bytesOf(value),
-    headers: [...withCopiedAppendId(headers), ...ttl].map((each) => ({
+    // A run must claim no inherited append id, and the mark of a copy might not fit its topic.
+    headers: [...headers.filter((header) => !isAppendHeader(header)), ...ttl].map((each) => ({
       key: each.key,
       value: bytesOf(each.value),
     })),

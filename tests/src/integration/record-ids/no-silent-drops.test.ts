@@ -192,3 +192,26 @@ it("takes a record that fits only without its mark", async () => {
   await client.transaction((tx) => tx.send({ topic, value, recordId: "b" }));
   expect(await send(value, { recordId: "b" })).toMatchObject({ duplicate: true });
 });
+
+describe("a forwarded append id without room for its mark", () => {
+  it("is left out of an HTTP send", async () => {
+    await client.admin().alterConfig({ topic }, { set: { "max.message.bytes": "2000" } });
+    const value = randomBytes(1_916);
+    const headers = { "__append.id": "7" };
+    const reply = await call(broker, `${topic}?headers=__append.id`, { body: value, headers });
+    expect(reply.body).toMatchObject({ records: [{ offset: 0 }] });
+    const [record] = await broker.records(topic);
+    expect([value.equals(record.value), record.header("__append.id")]).toEqual([true, null]);
+  });
+
+  it("is left out of a schedule's runs", async () => {
+    const headers = [{ key: "__append.id", value: "7" }];
+    await client
+      .admin()
+      .schedules.upsert({ id: topic, topic, everyMs: 1_000, value: "run", headers });
+    const consumer = client.consumer({ topics: topic, from: "earliest" });
+    const [record] = await consumer.poll({ timeoutMs: "1m" });
+    await client.admin().schedules.delete(topic);
+    expect(record.headers.filter(({ key }) => key.startsWith("__append"))).toEqual([]);
+  });
+});

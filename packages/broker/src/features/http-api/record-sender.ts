@@ -10,14 +10,19 @@ import {
   RecordBatchBuilder,
   type ResponseOf,
 } from "@millrace/protocol";
-import { type Duplicates, decodeDuplicates, provesNotAppended } from "@millrace/protocol/internal";
+import {
+  type Duplicates,
+  decodeDuplicates,
+  hasCopiedAppendId,
+  provesNotAppended,
+} from "@millrace/protocol/internal";
 import { retry } from "@millrace/runtime/internal";
 import { topicNamed } from "../../handlers/base/topic-named.js";
 import { produceAt } from "../../handlers/records/forward-produce.js";
 import type { Call } from "../../requests/operation.js";
 import type { JsonEncoding } from "../registry/shared.js";
 import { invalid } from "./parameters.js";
-import { RequestIds } from "./request-ids.js";
+import { type ForwardedIds, RequestIds } from "./request-ids.js";
 import { recordsOf } from "./schema-encoding.js";
 import type { SendRequest } from "./send-request.js";
 import type { HttpApiBroker } from "./services.js";
@@ -66,7 +71,7 @@ export class RecordSender {
    * Returns the outcomes in the order of the records.
    * @throws MillraceError before anything is stored
    */
-  async send(request: SendRequest, call: Call): Promise<Sent[]> {
+  async send(request: SendRequest, call: Call, appendIds: ForwardedIds = "mark"): Promise<Sent[]> {
     const topic = await topicNamed(this.#broker, request.topic);
     const ids = new RequestIds(this.#broker, request);
     const nowMs = this.#broker.runtime.clock.nowMs();
@@ -75,8 +80,10 @@ export class RecordSender {
     const batches = new Map<number, Batch>();
     const places: { readonly batch: Batch; readonly offsetDelta: number }[] = [];
     let totalBytes = 0;
+    let hasMarks = false;
     for await (const record of recordsOf(this.#encoding, request, call)) {
-      const { addedBytes, headers, placement } = ids.identify(record);
+      const { addedBytes, headers, placement } = ids.identify(record, appendIds);
+      hasMarks ||= hasCopiedAppendId(headers);
       const partition = choose({ partition: record.partition, key: record.key ?? placement });
       const batch = batches.get(partition) ?? {
         partition,
@@ -106,6 +113,9 @@ export class RecordSender {
       throw noRecords();
     }
     const fits = await this.#compressToFit(topic, batches.values());
+    if (!fits && hasMarks && appendIds === "mark") {
+      return await this.send(request, call, "drop");
+    }
     if (!fits && request.idempotencyKey !== undefined) {
       const sent = await this.send({ ...request, idempotencyKey: undefined }, call);
       return sent.map((outcome) => ({ ...outcome, warning: KEY_DOES_NOT_FIT }));

@@ -9,6 +9,7 @@ import {
   formatIdMark,
   headersOfCopy,
   type IdMark,
+  isAppendHeader,
   RECORD_ID_BYTES_MAX,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
@@ -24,6 +25,9 @@ const SUFFIX_BYTES = 11;
 /** The names and lengths of the two headers, and two more bytes for the record's length. */
 const HEADER_BYTES = RECORD_ID_HEADER.length + RECORD_MARK_HEADER.length + 8;
 const DIGEST_BYTES = 12;
+
+/** A forwarded append id is marked as a copy, or dropped if its mark has no room. */
+export type ForwardedIds = "mark" | "drop";
 
 export interface Identified {
   readonly headers: readonly RecordHeader[];
@@ -56,11 +60,14 @@ export class RequestIds {
   }
 
   /** @throws MillraceError `POLICY_VIOLATION` */
-  identify(record: SentRecord): Identified {
+  identify(record: SentRecord, appendIds: ForwardedIds): Identified {
     const identified = this.#withRecordId(record);
     const headers = withCopiedAppendId(identified.headers);
-    return headers === identified.headers
-      ? identified
+    if (headers === identified.headers) {
+      return identified;
+    }
+    return appendIds === "drop"
+      ? { ...identified, headers: headers.filter((header) => !isAppendHeader(header)) }
       : { ...identified, headers, addedBytes: identified.addedBytes + COPY_MARK_BYTES };
   }
 
