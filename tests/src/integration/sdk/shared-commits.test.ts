@@ -53,7 +53,7 @@ async function shopIn({ client, sleep, world }: Scene) {
   };
   await commit("warm", { topic: "stock" });
   watched.commits = 0;
-  return { watched, clock, commit, stored };
+  return { watched, clock, commit, stored, transactions };
 }
 
 const inShop = (body: (shop: Awaited<ReturnType<typeof shopIn>>) => Promise<void>): Promise<void> =>
@@ -217,3 +217,32 @@ test("a member that is rolled back after its shared commit gets a further attemp
     expect(await codesOf([commit("a"), commit("b")])).toEqual(["ok", "ok"]);
     expect(await stored()).toEqual(["a", "b"]);
   }));
+
+// A sync of 6 s fits the timeout of 10 s. But a shared commit is rolled back after 1 s, and its members
+// then wait for the rest of its sync and for their own, which makes 11 s.
+test.each([
+  ["alone", ["a"]],
+  ["shared", ["a", "b"]],
+])("a slow disk fails no transaction that is %s", (_, values) =>
+  inShop(async ({ clock, stored, transactions, watched }) => {
+    const syncMs = 6_000;
+    let syncStartMs = Number.NEGATIVE_INFINITY;
+    watched.before = async (api, body, signal) => {
+      if (api === "produce" && body.partitions[0].partition === 1) {
+        const nowMs = clock.monotonicMs();
+        if (nowMs > syncStartMs) {
+          // Writes within 100 ms share a sync, which begins after the previous one.
+          syncStartMs = Math.max(nowMs + 100, syncStartMs + syncMs);
+        }
+        await clock.sleep(syncStartMs + syncMs - nowMs, signal);
+      }
+    };
+    const order = (value) =>
+      transactions.run((tx) => {
+        tx.send({ topic: "orders", partition: 0, value });
+        tx.send({ topic: "stock", partition: 1, value });
+      });
+    await Promise.all(values.map(order));
+    expect(await stored()).toEqual(values);
+  }),
+);
