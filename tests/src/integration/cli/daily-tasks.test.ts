@@ -69,6 +69,8 @@ describe("a JSON array", () => {
     [" [ ] ", [], /^(?!error)/],
     ['{"id":1}', [], /Line 1: The input is no JSON array/],
     ["[1,\n2 3]", ["1"], /Line 2: .* not JSON/],
+    ["[1,2,x,4]", ["1", "2"], /Item 3 /],
+    ["", [], /input is empty/],
     ["[1,]", ["1"], /item is missing/],
     ["[1,\n23", ["1"], /Line 2: The input ends/],
     ["[1]\n[2]", ["1"], /Line 2: The input goes on/],

@@ -64,7 +64,7 @@ class Item {
   }
 
   /** Checks the item as it was written, because `1 2` would pass without its space. */
-  value(): Buffer {
+  value(number: number): Buffer {
     const written = this.#written.subarray(0, this.#writtenBytes);
     if (!isUtf8(written)) {
       throw encodingError(this.line);
@@ -75,7 +75,7 @@ class Item {
       const problem =
         written.length === 0
           ? "An item is missing beside a comma."
-          : "The item that begins here is not JSON.";
+          : `Item ${number} of the array, which begins in this line, is not JSON.`;
       throw lineError(this.line, problem);
     }
     return this.#compact.subarray(0, this.#compactBytes);
@@ -113,6 +113,9 @@ class ArrayScanner {
   }
 
   end(): void {
+    if (this.#place === "before") {
+      throw lineError(1, "The input is empty.", "An array without items is written as [].");
+    }
     if (this.#place === "first" || this.#place === "later") {
       throw lineError(this.#item?.line ?? this.#line, "The input ends before its array does.");
     }
@@ -141,11 +144,12 @@ export async function* readJsonArray(
 ): AsyncGenerator<InputRecord> {
   const toRecord = lineToRecord(options);
   const scanner = new ArrayScanner();
+  let count = 0;
   for await (const chunk of chunks) {
     for (const byte of chunk) {
       const item = scanner.push(byte);
       if (item !== undefined) {
-        yield { line: item.line, record: toRecord(item.value()) };
+        yield { line: item.line, record: toRecord(item.value(++count)) };
       }
     }
   }
