@@ -242,6 +242,10 @@ export const wireErrors = {
     1123,
     "An earlier attempt of the append may have been stored, and removed since.",
   ),
+  REMOVAL_OUTCOME_UNKNOWN: row(
+    1124,
+    "An earlier attempt of the removal may have succeeded, and jobs were added since. They are kept; check them before you remove again.",
+  ),
 } as const satisfies Record<string, WireErrorRow>;
 
 /** Errors of a client's own, never on the wire. */

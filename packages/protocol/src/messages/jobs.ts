@@ -123,10 +123,16 @@ export const changeJobRequest = withOptional(
     requestId: sparse<string | undefined>(text(16), undefined),
     /** The client has sent this `requestId` before. If a broker remembers the response, nothing changes again. */
     isRepeat: sparse(boolean, false),
+    /** The time of an earlier attempt of this removal. A newer job gives `REMOVAL_OUTCOME_UNKNOWN`. */
+    attemptedAt: sparse<number | undefined>(integer(0), undefined),
+    /** The time since `attemptedAt`, in case the client's clock is ahead. */
+    attemptAgeMs: sparse<number | undefined>(integer(0), undefined),
   }),
   "callId",
   "requestId",
   "isRepeat",
+  "attemptedAt",
+  "attemptAgeMs",
 );
 
 export const changeJobResponse = withOptional(
@@ -169,9 +175,15 @@ export const sweepJobsRequest = withOptional(
     requestId: sparse<string | undefined>(text(16), undefined),
     /** The client has sent this `requestId` before. If a broker remembers the response, nothing changes again. */
     isRepeat: sparse(boolean, false),
+    /** The time of an earlier attempt of this removal. A newer job gives `REMOVAL_OUTCOME_UNKNOWN`. */
+    attemptedAt: sparse<number | undefined>(integer(0), undefined),
+    /** The time since `attemptedAt`, in case the client's clock is ahead. */
+    attemptAgeMs: sparse<number | undefined>(integer(0), undefined),
   }),
   "requestId",
   "isRepeat",
+  "attemptedAt",
+  "attemptAgeMs",
 );
 
 export const sweepJobsResponse = withOptional(

@@ -167,9 +167,12 @@ export const changeScheduledRequest = withOptional(
     isRemoval: sparse(boolean, false),
     /** A random text that all attempts of one call share. Together they cancel or reschedule at most one record. */
     callId: sparse<string | undefined>(text(16), undefined),
+    /** The time of an earlier attempt of this removal. A newer job gives `REMOVAL_OUTCOME_UNKNOWN`. */
+    attemptedAt: sparse<number | undefined>(integer(0), undefined),
   }),
   "isRemoval",
   "callId",
+  "attemptedAt",
 );
 
 export const changeScheduledResponse = map({

@@ -150,7 +150,11 @@ export class JobLoad {
     let ends = [data.fails ? "failed" : "done"];
     if (data.isRemoved) {
       // A removal that is repeated after a lost response gives false.
-      const isCertain = (await queue.remove(jobId)) || data.queue === "parked";
+      const isRemoved = await queue.remove(jobId).catch((error) =>
+        // The job has become due during a restart. No other job has its id, so a new call is safe.
+        error.code === "REMOVAL_OUTCOME_UNKNOWN" ? queue.remove(jobId) : Promise.reject(error),
+      );
+      const isCertain = isRemoved || data.queue === "parked";
       ends = isCertain ? ["removed"] : ["done", "removed"];
     }
     const job = { ...data, jobId, ends };

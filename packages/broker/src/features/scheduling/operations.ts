@@ -154,12 +154,18 @@ export const changeScheduled: NativeOperation<"changeScheduled", SchedulingBroke
   authorize: { topic: "write", whole: ({ name }) => (name ? [{ topicId: name.topicId }] : []) },
   audit: "none",
   quota: "time",
-  async handle(broker, { callId, id, isRemoval, name, partition, time }, { access }) {
+  async handle(broker, { attemptedAt, callId, id, isRemoval, name, partition, time }, { access }) {
     const record = id ? { ...id, topicId: name?.topicId } : name;
     if (record === null) {
       throw new MillraceError("INVALID_REQUEST", "the request needs either id or name");
     }
     const { records } = await broker.schedulers.of(partition);
+    if (attemptedAt !== undefined && name !== null) {
+      const entry = await inTime(broker, records.get(id ? { ...id, topicId: name.topicId } : name));
+      if ((entry?.waitsSinceMs ?? 0) > attemptedAt) {
+        throw new MillraceError("REMOVAL_OUTCOME_UNKNOWN");
+      }
+    }
     if (time === null) {
       const cancelled = isRemoval
         ? records.remove(record, asWriter(access))

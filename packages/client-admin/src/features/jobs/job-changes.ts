@@ -11,21 +11,40 @@ import type { JobChange } from "./listed-changes.js";
 import { changeFoundJobs, sweepEachPartition } from "./older-brokers/job-changes.js";
 
 const NOT_RECALLED =
-  "a request to remove jobs got no response, and no broker remembers it, so it was made again. If a broker had stopped during it, jobs that were added meanwhile are removed too, and the count lacks the earlier ones";
+  "a request to remove jobs got no response, and no broker remembers it, so it was made again. The count lacks the jobs that the first request has removed. A broker of 0.7.0 also removes jobs that were added meanwhile";
 
 /** Returns a function that sends a call's requests. One that has got no response keeps its id. */
 function repeatable<Api extends "changeJob" | "sweepJobs">(
   context: ReturnType<JobChange["newContext"]>,
   api: Api,
 ): (request: RequestOf<Api>, attempt: Attempt) => Promise<ResponseOf<Api>> {
+  const { clock, logger } = context.client.runtime;
   let requestId: string | undefined;
+  let sentAt = 0;
+  /** The time of the first request whose effect no broker has reported. */
+  let doubtedAt: number | undefined;
   return async (request, attempt) => {
+    const isRemoval = request.change === jobChanges.remove;
     const isRepeat = requestId !== undefined && attempt.isRepeated;
-    requestId = isRepeat ? requestId : newCallId(context);
-    const body = await askBroker(context, api, { ...request, requestId, isRepeat }, attempt);
+    if (!isRepeat) {
+      requestId = newCallId(context);
+      sentAt = Math.floor(clock.nowMs());
+    }
+    const attemptedAt = doubtedAt ?? (isRemoval && isRepeat ? sentAt : undefined);
+    const attemptAgeMs = attemptedAt && Math.max(0, Math.ceil(clock.nowMs() - attemptedAt));
+    const body = await askBroker(
+      context,
+      api,
+      { ...request, requestId, isRepeat, attemptedAt, attemptAgeMs },
+      attempt,
+    );
     requestId = undefined;
-    if (isRepeat && !body.isRecalled && request.change === jobChanges.remove) {
-      context.client.runtime.logger.warn({ queue: request.groupId }, NOT_RECALLED);
+    const isForgotten = isRepeat && !body.isRecalled;
+    if (isRemoval && (isForgotten || ("isInDoubt" in body && body.isInDoubt))) {
+      doubtedAt ??= sentAt;
+    }
+    if (isRemoval && isForgotten) {
+      logger.warn({ queue: request.groupId }, NOT_RECALLED);
     }
     return body;
   };
@@ -74,10 +93,9 @@ export function sweepJobs(jobChange: JobChange, given: ClearQueueOptions<Duratio
   };
   const sweep = async (): Promise<void> => {
     let cursor: RequestOf<"sweepJobs">["cursor"] = null;
+    const ask = repeatable(newContext(), "sweepJobs");
     do {
-      const context = newContext();
-      const ask = repeatable(context, "sweepJobs");
-      await call(context, options, async (attempt) => {
+      await call(newContext(), options, async (attempt) => {
         const body = await ask({ ...request, cursor }, attempt);
         tally.count += body.count;
         cursor = body.cursor;

@@ -27,16 +27,18 @@ interface DelayedChange {
   readonly change: number;
   readonly topicId: TopicId;
   readonly callId?: string | undefined;
+  readonly attemptedAt?: number | undefined;
 }
 
 export const noError = { errorCode: 0, errorMessage: null };
 
 export async function changeJobsOfId(
   reader: QueueReader,
-  { callId, change, jobId }: RequestOf<"changeJob">,
+  { attemptedAt, callId, change, jobId }: RequestOf<"changeJob">,
 ): Promise<ResponseOf<"changeJob">> {
   const { broker, topic } = reader;
   const tally = { count: 0 };
+  const delayedChange = { attemptedAt, callId, change, topicId: topic.topicId };
   let isInDoubt = false;
   let missedToken: string | undefined;
   demandOwn(broker, topic);
@@ -45,10 +47,12 @@ export async function changeJobsOfId(
       const { delayed, jobs, removedAt } = await jobsOfId(reader, { jobId });
       const unfinished = jobs.filter(isUnfinished);
       demandRights(reader, delayed, unfinished);
+      if (attemptedAt !== undefined && unfinished.some(({ job }) => job.timestamp > attemptedAt)) {
+        throw new MillraceError("REMOVAL_OUTCOME_UNKNOWN");
+      }
       isInDoubt = true;
       const isMissed =
-        delayed !== undefined &&
-        !(await changeDelayed(broker, { callId, change, topicId: topic.topicId }, delayed, tally));
+        delayed !== undefined && !(await changeDelayed(broker, delayedChange, delayed, tally));
       if (isMissed && change !== jobChanges.remove && delayed.token !== missedToken) {
         // Another job may have replaced it since the look.
         missedToken = delayed.token;
@@ -88,7 +92,7 @@ function demandRights(
 /** Removes a delayed job, or makes it due. Resolves to false if it is gone, or its delivery has begun. */
 export async function changeDelayed(
   broker: QueueBroker,
-  { callId, change, topicId }: DelayedChange,
+  { attemptedAt, callId, change, topicId }: DelayedChange,
   { offset, schedulePartition: partition, token }: DelayedJob,
   tally: Tally,
 ): Promise<boolean> {
@@ -102,6 +106,7 @@ export async function changeDelayed(
     time,
     isRemoval,
     callId,
+    attemptedAt,
   };
   const isChanged =
     schedule !== undefined &&

@@ -1,6 +1,6 @@
 // The requests about a queue's jobs that any broker answers whole (ADR 49).
 
-import { MillraceError } from "@millrace/protocol";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
 import { jobChanges, recordIdProblem } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { groupText } from "../../../requests/audit-texts.js";
@@ -27,6 +27,18 @@ const verbOf = (change: number): string => (change === jobChanges.remove ? "remo
 async function prepare(broker: QueueBroker): Promise<void> {
   demandAnswering(broker);
   await catchUp(broker);
+}
+
+/** A job has its sender's time or a broker's, so an earlier attempt counts by the clock that is behind. */
+function withEarlierClock<Request extends RequestOf<"changeJob" | "sweepJobs">>(
+  { runtime }: QueueBroker,
+  request: Request,
+): Request {
+  const { attemptAgeMs = 0, attemptedAt } = request;
+  const ownMs = Math.max(0, Math.floor(runtime.clock.nowMs()) - attemptAgeMs);
+  return attemptedAt === undefined
+    ? request
+    : { ...request, attemptedAt: Math.min(attemptedAt, ownMs) };
 }
 
 function checkedId(jobId: string | null): string {
@@ -60,7 +72,8 @@ export const changeJob: NativeOperation<"changeJob", QueueBroker> = {
   authorize: readerRights,
   audit: ({ change, groupId }) => [`${groupText(groupId)} ${verbOf(change)} the jobs of an id`],
   quota: "time",
-  async handle(broker, request, { access }) {
+  async handle(broker, given, { access }) {
+    const request = withEarlierClock(broker, given);
     checkedId(request.jobId);
     await prepare(broker);
     const work = () => changeJobsOfId(new QueueReader(broker, request, access), request);
@@ -77,7 +90,8 @@ export const sweepJobs: NativeOperation<"sweepJobs", QueueBroker> = {
     ];
   },
   quota: "time",
-  async handle(broker, request, { access }) {
+  async handle(broker, given, { access }) {
+    const request = withEarlierClock(broker, given);
     await prepare(broker);
     const work = () => new JobSweep(broker, request, access).run();
     return { body: await broker.recentChanges.once("sweepJobs", request, work) };

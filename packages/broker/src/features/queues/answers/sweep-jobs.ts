@@ -20,6 +20,7 @@ type Cursor = NonNullable<Request["cursor"]>;
 /** A request begins no step after this time. */
 const PAGE_MS = 2_000;
 const DELAYED_AT_ONCE = 200;
+const LATEST = -1;
 
 /** Resolves to the figures of the queue's partitions, in one topic or in all. */
 export async function figuresOf(
@@ -50,6 +51,23 @@ export async function countDelayed(broker: QueueBroker, { topicId }: TopicImage)
     (sum, { topics }) => sum + (topics[0]?.records ?? 0),
     0,
   );
+}
+
+/** Resolves to the first offset at or after the time, or to -1. */
+async function offsetAt(
+  broker: QueueBroker,
+  topic: TopicImage,
+  partition: number,
+  timestamp: number,
+): Promise<number> {
+  const partitions = [{ topicId: topic.topicId, partition, timestamp, currentLeaderEpoch: -1 }];
+  const leader = leaderOf(broker, topic, partition);
+  const response = await askNode(broker, leader, "listOffsets", { isolationLevel: 0, partitions });
+  const [found] = response.partitions;
+  if (found?.errorCode !== 0) {
+    throw found ? errorFromItem(found) : new MillraceError("PROTOCOL_VIOLATION");
+  }
+  return found.offset;
 }
 
 export class JobSweep {
@@ -141,20 +159,38 @@ export class JobSweep {
     ];
   }
 
-  async #sweepStored({ partition, rest, topic: name }: Cursor): Promise<Cursor["rest"]> {
+  async #sweepStored({ partition, rest: given, topic: name }: Cursor): Promise<Cursor["rest"]> {
     const broker = this.#broker;
     const { change, groupId, retrying, waiting } = this.#request;
     const topic = demandTopic(broker, name);
+    const rest = given ?? (await this.#rangeOfRepeat(topic, partition));
     const request = { groupId, topicId: topic.topicId, partition, change, waiting, retrying, rest };
     const swept = await askNode(broker, leaderOf(broker, topic, partition), "sweepQueue", request);
     this.#tally.count += swept.count;
     return swept.rest;
   }
 
+  /**
+   * Resolves to the offsets that a repeated removal may sweep; null for any other request.
+   * @throws MillraceError `REMOVAL_OUTCOME_UNKNOWN` if a job is newer than the earlier attempt
+   */
+  async #rangeOfRepeat(topic: TopicImage, partition: number): Promise<Cursor["rest"]> {
+    const { attemptedAt } = this.#request;
+    if (attemptedAt === undefined) {
+      return null;
+    }
+    // The end comes first, so a job that arrives after the check lies beyond it.
+    const end = await offsetAt(this.#broker, topic, partition, LATEST);
+    if ((await offsetAt(this.#broker, topic, partition, attemptedAt + 1)) >= 0) {
+      throw new MillraceError("REMOVAL_OUTCOME_UNKNOWN");
+    }
+    return { from: 0, end };
+  }
+
   /** Here `rest` holds the due time and the offset of the last delayed job that was changed. */
   async #sweepDelayed({ partition, rest, topic }: Cursor): Promise<Cursor["rest"]> {
     const broker = this.#broker;
-    const { change } = this.#request;
+    const { attemptedAt, change } = this.#request;
     const { topicId } = demandTopic(broker, topic);
     const leader = leaderOf(broker, scheduleTopic(broker) as TopicImage, partition);
     const after = rest && { deliverAt: rest.from, offset: rest.end };
@@ -166,7 +202,7 @@ export class JobSweep {
     const changes = records.map((it) =>
       changeDelayed(
         broker,
-        { change, topicId },
+        { attemptedAt, change, topicId },
         { ...it, schedulePartition: partition },
         this.#tally,
       ),
