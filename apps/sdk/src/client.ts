@@ -42,9 +42,9 @@ import { SchemaRegistry } from "@millrace/client-schemas";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Logger } from "@millrace/runtime";
 import { createOutlet } from "./dead-letter-outlet.js";
+import { ClientKeys } from "./keys/client-keys.js";
 import { plainCodec } from "./keys/key-codec.js";
 import { KeyLog } from "./keys/key-log.js";
-import { LateKeys } from "./keys/late-keys.js";
 import { typedCodec, warnOfFieldOrder } from "./keys/typed-key-codec.js";
 import { type ConsoleLike, type LineLogger, loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
@@ -151,7 +151,7 @@ export abstract class Client implements AsyncDisposable {
   readonly #cluster: ClusterClient;
   readonly #lookUps: PendingWork;
   readonly #shutdown: Shutdown;
-  readonly #keys: LateKeys;
+  readonly #keys: ClientKeys;
   readonly #queues = new WeakMap<object, object>();
   /** By name, because a program may define the same queue in each of its requests. */
   readonly #queueParts = new Map<string, QueueParts>();
@@ -214,7 +214,7 @@ export abstract class Client implements AsyncDisposable {
       about,
       aroundSend: createSendTracer(tracing, about, this.#cluster.runtime),
     };
-    this.#keys = new LateKeys({
+    this.#keys = new ClientKeys({
       cluster: () => this.#shutdown.demandOpen(),
       pending: this.#lookUps,
       aroundSend: this.#tracing?.aroundSend,

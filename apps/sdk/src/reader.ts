@@ -22,9 +22,9 @@ import {
 import { warnerOf } from "@millrace/client-core/internal";
 import { createBrowserRuntime } from "@millrace/runtime/browser";
 import type { MillraceOptions } from "./client.js";
+import { ClientKeys } from "./keys/client-keys.js";
 import { plainCodec } from "./keys/key-codec.js";
 import { KeyLog } from "./keys/key-log.js";
-import { LateKeys } from "./keys/late-keys.js";
 import { loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
 import { Shutdown } from "./shutdown.js";
@@ -46,7 +46,7 @@ const readerOptions = {
 export class MillraceReader implements AsyncDisposable {
   readonly #cluster: ClusterClient;
   readonly #shutdown: Shutdown;
-  readonly #keys: LateKeys;
+  readonly #keys: ClientKeys;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
   constructor(options: string | readonly string[] | ReaderOptions<Duration>) {
@@ -70,7 +70,7 @@ export class MillraceReader implements AsyncDisposable {
     });
     const pending = new PendingWork(runtime.clock);
     this.#shutdown = new Shutdown(this.#cluster, pending);
-    this.#keys = new LateKeys({
+    this.#keys = new ClientKeys({
       cluster: () => this.#shutdown.demandOpen(),
       pending,
       aroundSend: undefined,

@@ -10,6 +10,7 @@ import type {
 } from "@millrace/client-producer";
 import type { PreparedAppend } from "@millrace/client-producer/internal";
 import { type OnInvalid, watchedOnInvalid } from "../typed/typed-consumer.js";
+import type { ClientKeys } from "./client-keys.js";
 import type { KeyCodec } from "./key-codec.js";
 import {
   appendedList,
@@ -33,7 +34,6 @@ import {
   type Versioned,
   watchOptions,
 } from "./key-options.js";
-import type { LateKeys } from "./late-keys.js";
 import { signsOf } from "./requests/key-reads.js";
 
 /**
@@ -45,11 +45,11 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
 {
   /** The topic's name. */
   readonly topic: string;
-  readonly #keys: LateKeys;
+  readonly #keys: ClientKeys;
   readonly #codec: KeyCodec<Record>;
 
   /** @internal */
-  constructor(keys: LateKeys, codec: KeyCodec<Record>) {
+  constructor(keys: ClientKeys, codec: KeyCodec<Record>) {
     this.topic = codec.topic;
     this.#keys = keys;
     this.#codec = codec;
@@ -63,9 +63,24 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
   async read(options: KeyReadOptions = {}): Promise<KeyHistory<Record>> {
     const given = readOptions(options, readKeyOptions, {}, this.#keys.warn);
     const range = checkedRange(given, this.#codec.key);
-    const { reads } = await this.#keys.load();
+    const { reads } = this.#keys.requests();
     const history = await reads.history(this.#codec, range, given);
-    return { ...history, records: await this.#decodeAll(history.records, given.onInvalid) };
+    let page = history;
+    let { mayBeIncomplete } = page;
+    let records = await this.#decodeAll(page.records, given.onInvalid);
+    // The caller needs a record's version to ask for the earlier ones.
+    while (records.length === 0 && page.hasEarlier === true && page.records[0] !== undefined) {
+      page = await reads.history(this.#codec, { ...range, from: page.records[0].version }, given);
+      mayBeIncomplete ||= page.mayBeIncomplete;
+      records = await this.#decodeAll(page.records, given.onInvalid);
+    }
+    return {
+      ...page,
+      records,
+      mayBeIncomplete,
+      version: history.version,
+      hasMore: history.hasMore,
+    };
   }
 
   /**
@@ -74,7 +89,7 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
    */
   async latest(options: KeyCallOptions & KeyDecodingOptions = {}): Promise<KeyLatest<Record>> {
     const given = readOptions(options, latestOptions, {}, this.#keys.warn);
-    const { reads } = await this.#keys.load();
+    const { reads } = this.#keys.requests();
     const newest = await reads.latest(this.#codec, given);
     let { mayBeIncomplete } = newest;
     let stored: Versioned<ConsumerRecord> | undefined = newest.records[0];
@@ -118,10 +133,10 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     const expect = checkedExpect(given, codec.key);
     checkAppendId(appendId);
     const encoded = appendedList(records).map(codec.encode);
-    const loaded = this.#keys.load();
+    const { appends } = this.#keys.requests();
     const send = async (): Promise<KeyAppended> => {
       const stamped = encoded.map((record) => codec.ids.stamp(record));
-      return await (await loaded).appends.append(codec, stamped, {
+      return await appends.append(codec, stamped, {
         appendId,
         expect,
         signal,
@@ -171,7 +186,7 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     onInvalid: OnInvalid,
     signals: KeyWatchOptions["signal"][],
   ): AsyncGenerator<Versioned<Record>, void, undefined> {
-    const { watches } = await this.#keys.load();
+    const { watches } = this.#keys.requests();
     const { signal, unlink } = linkSignals(signals);
     try {
       for await (const records of watches.follow(this.#codec, after, signal)) {

@@ -2,12 +2,12 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import { PendingWork } from "../pending-work.js";
+import { ClientKeys } from "./client-keys.js";
 import { plainCodec } from "./key-codec.js";
 import { KeyLog } from "./key-log.js";
-import { LateKeys } from "./late-keys.js";
 
 export function keyOn(cluster: ClusterClient, topic: string, key: string | Uint8Array): KeyLog {
   const pending = new PendingWork(cluster.runtime.clock);
-  const keys = new LateKeys({ cluster: () => cluster, pending, aroundSend: undefined });
+  const keys = new ClientKeys({ cluster: () => cluster, pending, aroundSend: undefined });
   return new KeyLog(keys, plainCodec(topic, key));
 }

@@ -22,8 +22,8 @@ import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@mill
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { contextsOf, type InContext } from "@millrace/runtime/internal";
+import type { ClientKeys } from "../keys/client-keys.js";
 import { KeyLog } from "../keys/key-log.js";
-import type { LateKeys } from "../keys/late-keys.js";
 import { typedCodec } from "../keys/typed-key-codec.js";
 import type { PendingWork } from "../pending-work.js";
 import type { Shutdown } from "../shutdown.js";
@@ -101,7 +101,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #cluster: ClusterClient;
   readonly #types: TableTypes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
-  readonly #keyLogs: LateKeys;
+  readonly #keyLogs: ClientKeys;
   readonly #writer: RowWriter<KeyIn, ValueIn>;
   /** The option `keys`, by the ids of their rows. */
   readonly #keys: ReadonlyMap<string, Uint8Array> | undefined;
@@ -135,7 +135,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     }: {
       readonly shutdown: Shutdown;
       readonly cluster: ClusterClient;
-      readonly keys: LateKeys;
+      readonly keys: ClientKeys;
       readonly lookUps: PendingWork;
     },
     name: string,

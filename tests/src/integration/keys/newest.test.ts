@@ -40,6 +40,15 @@ describe.each([
   ["this release", () => keyed.client],
   ["0.7.0", atOlderLeader],
 ])("at a leader of %s", (_, clientOf) => {
+  it("last goes on behind a page of invalid records", async () => {
+    const { topic, version } = await history(["1", "2", "bad", "bad", "bad"]);
+    const client = clientOf();
+    const log = client.key(client.topic(topic, { key: text(), value: json() }), "a");
+    const page = await log.read({ last: 2, onInvalid: "skip" });
+    expect(page).toMatchObject({ version, hasEarlier: true, hasMore: false });
+    expect(texts(page.records)).toEqual(["2"]);
+  });
+
   it("last and before page backwards through batches", async () => {
     const { records, topic, version } = await history(["1", "2"], ["3"], ["4", "5", "6"]);
     const log = clientOf().key(topic, "a");

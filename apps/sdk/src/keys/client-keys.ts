@@ -7,7 +7,7 @@ import type { PendingWork } from "../pending-work.js";
 import type { SendTracer } from "../send-tracer.js";
 import { createKeyRequests, type KeyRequests } from "./requests/index.js";
 
-export interface LateKeysOptions {
+export interface ClientKeysOptions {
   /** @throws MillraceError `CLOSED` */
   readonly cluster: () => ClusterClient;
   readonly pending: PendingWork;
@@ -16,23 +16,23 @@ export interface LateKeysOptions {
 
 const ignore = (): void => {};
 
-export class LateKeys {
+export class ClientKeys {
   readonly warn: Warn;
   readonly runtime: ClientRuntime;
-  readonly #options: LateKeysOptions;
-  #loaded: Promise<KeyRequests> | undefined;
+  readonly #options: ClientKeysOptions;
+  #requests: KeyRequests | undefined;
 
-  constructor(options: LateKeysOptions) {
+  constructor(options: ClientKeysOptions) {
     this.#options = options;
     this.runtime = options.cluster().runtime;
     this.warn = warnerOf(this.runtime.logger);
   }
 
   /** @throws MillraceError `CLOSED` */
-  load(): Promise<KeyRequests> {
+  requests(): KeyRequests {
     const cluster = this.#options.cluster();
-    this.#loaded ??= Promise.resolve(createKeyRequests(cluster, this.#options.aroundSend));
-    return this.#loaded;
+    this.#requests ??= createKeyRequests(cluster, this.#options.aroundSend);
+    return this.#requests;
   }
 
   /** Makes the client's `close` wait for the work. */
