@@ -10,8 +10,10 @@ import { Scene } from "./scene.js";
 
 type Values = (string | null)[];
 
-/** Something that happens to the key with the column's name, after its value 1. */
+/** Something that happens to the key with the subject's name, after its value 1. */
 interface Subject {
+  /** Default: one column with the subject's name. */
+  readonly columns?: readonly string[];
   write(scene: Scene, key: string): Promise<unknown>;
   /** Returns the values that it adds for a reader. */
   adds(reader: Reader): Values;
@@ -67,9 +69,15 @@ function replay(key: string, topic: string, group: string) {
 }
 
 const subjects: Record<string, Subject> = {
-  ...Object.fromEntries(
-    neutralHeaders.map((name) => [name, { write: withHeader("1"), adds: () => ["2"] }]),
-  ),
+  // One record has them all, because each further key costs several connections and commands.
+  "neutral headers": {
+    columns: neutralHeaders,
+    write: (scene, key) =>
+      scene.send([
+        { key, value: "2", headers: Object.fromEntries(neutralHeaders.map((name) => [name, "1"])) },
+      ]),
+    adds: () => ["2"],
+  },
   "__expires.at": {
     write: withHeader("1"),
     adds: ({ skipsExpired }) => (skipsExpired ? [] : ["2"]),
@@ -186,13 +194,15 @@ function transactionCell(
 
 const columns: Record<string, (reader: Reader) => Cell> = {
   ...Object.fromEntries(
-    Object.entries(subjects).map(([key, { adds }]) => [
-      key,
-      (reader: Reader): Cell => ({
-        run: async (sdk) => (await withSubjects(sdk)).valuesOf(reader, key),
-        expected: viewOf(reader, adds(reader)),
-      }),
-    ]),
+    Object.entries(subjects).flatMap(([key, { adds, columns: names = [key] }]) =>
+      names.map((name) => [
+        name,
+        (reader: Reader): Cell => ({
+          run: async (sdk) => (await withSubjects(sdk)).valuesOf(reader, key),
+          expected: viewOf(reader, adds(reader)),
+        }),
+      ]),
+    ),
   ),
   "an open transaction of the key": (reader) =>
     transactionCell(behindOwnTransaction, reader, ["2", "3"], !endsAtTransaction(reader)),

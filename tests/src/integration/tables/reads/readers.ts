@@ -103,13 +103,20 @@ async function seeEvents(reading: Reading, path: string): Promise<void> {
   }
 }
 
-async function seeCommand(
-  { hear, see, signal, url }: Reading,
-  parameters: string[],
-): Promise<void> {
-  const { stderr, stdout } = await millrace([...parameters, "--raw", "--json", "-b", url], {
+/** The exit codes of a command that has waited in vain. It gives a broker five seconds for its first response. */
+const TIMED_OUT: readonly (number | null)[] = [69, 75];
+
+async function seeCommand(reading: Reading, parameters: string[]): Promise<void> {
+  const { hear, see, signal, url } = reading;
+  const { code, stderr, stdout } = await millrace([...parameters, "--raw", "--json", "-b", url], {
     signal,
   });
+  if (TIMED_OUT.includes(code) && !signal.aborted) {
+    return await seeCommand(reading, parameters);
+  }
+  if (code !== 0) {
+    throw Object.assign(new Error(stderr), { code });
+  }
   hear(stderr);
   for (const line of stdout.split("\n").filter(Boolean)) {
     const { key, value } = JSON.parse(line);
