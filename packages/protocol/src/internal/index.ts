@@ -75,6 +75,7 @@ export {
   versionOfRecord,
   versionProblem,
 } from "../marks/key-version.js";
+export { readdressedPayload, type TopicRenaming } from "../marks/readdress.js";
 export {
   BATCH_RECORD_IDS_MAX,
   contentChecksum,
@@ -84,6 +85,7 @@ export {
   withoutRecordId,
 } from "../marks/record-id.js";
 export {
+  isSealed,
   replayGroupIn,
   replayOriginHeader,
   replayOriginIn,

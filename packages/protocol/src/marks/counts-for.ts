@@ -51,7 +51,7 @@ export function countsFor(
   const target = replayGroupIn(content.headers, topic);
   // A tombstone that readers see must delete the earlier values, or they would return when it expires.
   if (reader.kind === "compaction" && content.value !== null) {
-    // A seal alone is enough, because the topic may have been restored under a new name.
+    // A seal alone is enough, because a restore by 0.7.0 kept the former name of its topic.
     return target === undefined && !isSealed(content);
   }
   if (target === undefined) {

@@ -34,7 +34,7 @@ export function replaySealHeader(key: Uint8Array | null, value: Uint8Array | nul
 }
 
 /** Whether the record has a seal that fits its key and value. */
-export function isSealed({ headers, key, value }: RecordContent): boolean {
+export function isSealed({ headers, key, value }: Omit<RecordContent, "offset">): boolean {
   const seal = headers.findLast((header) => header.key === REPLAY_SEAL_HEADER)?.value;
   return seal !== null && seal !== undefined && decoder.decode(seal) === sealOf(key, value);
 }

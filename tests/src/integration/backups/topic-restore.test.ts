@@ -1,9 +1,11 @@
 // The restore of one topic into its running cluster.
 
 import { readFileSync } from "node:fs";
+import { replaySealHeader, replayTargetHeader } from "@millrace/protocol/internal";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { INDEXED, texts } from "../keys/keyed-topics.js";
 import {
   evicted,
   quick,
@@ -170,6 +172,43 @@ describe("a restored topic", () => {
         { ...marks, topic: "old" },
       ]);
     }));
+
+  it.each(["none", "gzip"])(
+    "keeps a replay with its group under another name (%s)",
+    (compression) =>
+      World.run(async (world) => {
+        const { admin } = world.prod;
+        await using client = clientOf(world);
+        await admin.createTopic(TOPIC, { partitions: 1, config: INDEXED });
+        const paid = "paid".repeat(100);
+        const event = { topic: TOPIC, key: Buffer.from("a"), value: Buffer.from(paid) };
+        const headers = [
+          { key: "empty", value: null },
+          replayTargetHeader(TOPIC, "billing"),
+          replaySealHeader(event.key, event.value),
+        ];
+        await client
+          .producer({ compression })
+          .send([event, { ...event, headers }, { ...event, value: "closed" }]);
+        const { version } = await client.key(TOPIC, "a").read();
+        await admin.backups.create();
+
+        const as = "copy".repeat(30);
+        await admin.restoreTopic(TOPIC, { as });
+        const readAs = async (group) => {
+          await using consumer = client.consumer({ topics: as, from: "earliest", group });
+          const seen = [];
+          for await (const record of consumer.records({ until: "end" })) {
+            seen.push(record.text());
+          }
+          return seen;
+        };
+        expect(texts((await client.key(as, "a").read()).records)).toEqual([paid, "closed"]);
+        expect((await client.key(as, "a").read({ after: version })).records).toEqual([]);
+        expect(await readAs("billing")).toEqual([paid, paid, "closed"]);
+        expect(await readAs("mailing")).toEqual([paid, "closed"]);
+      }),
+  );
 
   it("names the topics and settings of a deleted queue that it leaves out", () =>
     World.run(async (world) => {

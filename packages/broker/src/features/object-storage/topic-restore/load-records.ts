@@ -1,4 +1,4 @@
-// Loads a partition of the new topic from the backup. Offsets and records stay as they were.
+// Loads a partition of the new topic from the backup. Offsets, keys and values stay as they were.
 
 import { batchHeaders, type ProducerId, transactionMarker } from "@millrace/protocol";
 import { patchProducerId } from "@millrace/protocol/internal";
@@ -7,6 +7,7 @@ import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import { appendCopies } from "../../../partitions/appending/append-copies.js";
 import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
 import { endOf, entriesOf, isAtCut, type Part, readIntact } from "./part.js";
+import { readdressReplays } from "./readdress-replays.js";
 
 const PRODUCER_IDS = 2 ** 53;
 /** No coordinator knows the shifted producers, so the last marker may fence all of them. */
@@ -43,6 +44,7 @@ export async function loadRecords(part: Part, isCommitted: IsCommitted): Promise
   // A repetition continues behind the records that the log has.
   const from = Math.max(startOffset, log.logEndOffset);
   const rest = { ...entry, copy: { ...entry.copy, startOffset: from } };
+  const renaming = { from: restore.source.name, to: restore.name };
   await readIntact(backup, rest, async (batches) => {
     for (const { header, position } of batchHeaders(batches)) {
       if (header.producerId >= 0) {
@@ -50,7 +52,7 @@ export async function loadRecords(part: Part, isCommitted: IsCommitted): Promise
         patchProducerId(batches, position, { producerId, compute: runtime.compute });
       }
     }
-    await append(batches);
+    await append(await readdressReplays(batches, renaming, runtime.compute));
     const share = (log.logEndOffset - startOffset) / Math.max(1, endOffset - startOffset);
     await onProgress(Math.floor(sizeBytes * Math.min(1, share)));
   });
