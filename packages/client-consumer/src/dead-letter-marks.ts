@@ -22,6 +22,12 @@ import { withGroupLock } from "./groups/group-lock.js";
 /** The protocol's limit for the progress beside one offset. */
 const PROGRESS_BYTES_MAX = usualLengths.bytes;
 const LOCK_SUFFIX = "~lock";
+
+export interface LockOptions {
+  readonly signal?: AbortSignalLike | undefined;
+  /** Tells the user, before the work begins, that a missing right leaves it without the lock. */
+  readonly warn: (text: string) => void;
+}
 const TIMEOUT_MS = 30_000;
 
 /** The offsets from `from` to just before `to`. */
@@ -95,16 +101,18 @@ export class DeadLetterMarks {
   }
 
   /** Runs the work with the newest marks, while no other program does so for this topic. */
-  exclusively<T>(
-    signal: AbortSignalLike | undefined,
-    work: (isLocked: boolean) => Promise<T>,
-  ): Promise<T> {
+  exclusively<T>({ signal, warn }: LockOptions, work: () => Promise<T>): Promise<T> {
     const groupId =
       deadLetterMarksGroup(this.#topic).slice(0, GROUP_ID_LENGTH_MAX - LOCK_SUFFIX.length) +
       LOCK_SUFFIX;
     return withGroupLock(this.#client, { groupId, signal }, async (isLocked) => {
+      if (!isLocked) {
+        warn(
+          `A second replay at this time would send the same letters. To take turns, replays need the right to read the group ${groupId}.`,
+        );
+      }
       await this.load(signal);
-      return await work(isLocked);
+      return await work();
     });
   }
 

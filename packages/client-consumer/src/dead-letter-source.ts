@@ -136,7 +136,7 @@ function letterOf(record: ConsumerRecord): FailedRecord {
   const headers = new Map(
     record.headers.map(({ key, value }) => [key, value === null ? "" : decoder.decode(value)]),
   );
-  const number = (name: string): number => Number(headers.get(name) ?? Number.NaN);
+  const number = (name: string): number => Number(headers.get(name) || Number.NaN);
   const topic = headers.get(deadLetterHeaders.topic);
   const attempts = number(deadLetterHeaders.attempts);
   const failedAtMs = number(deadLetterHeaders.failedAt);
@@ -158,12 +158,14 @@ function letterOf(record: ConsumerRecord): FailedRecord {
   };
 }
 
+const isPosition = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
+
 /**
  * The same for two dead letters of one failure. The record's timestamp tells apart two records at
- * the same offset of a topic that was created again.
+ * the same offset of a topic that was created again. A letter that names no offset stands alone.
  */
 export function storyOf({ group, origin, record }: FailedRecord): string {
-  return origin === undefined
+  return origin === undefined || ![origin.partition, origin.offset].every(isPosition)
     ? `${record.partition}@${record.offset}`
     : JSON.stringify([group, origin, record.header(deadLetterHeaders.recordTimestamp)]);
 }

@@ -12,7 +12,7 @@ import {
   replayTargetHeader,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import type { Span, Spans } from "./dead-letter-marks.js";
+import type { LockOptions, Span, Spans } from "./dead-letter-marks.js";
 import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
 import { findRepeats, type LetterPlace, type Repeats } from "./dead-letter-repeats.js";
 import {
@@ -23,9 +23,13 @@ import {
   storyOf,
   subjectOf,
 } from "./dead-letter-source.js";
+import { createHistoryCheck, type HistoryCheck } from "./internal/replay-history.js";
 import { type DeadLetter, originalHeaders } from "./processing/dead-letters.js";
 
 export type { FailedRecord };
+
+/** `originalOf` has no client, so it asks the one that has read the letter. */
+const historyChecks = new WeakMap<FailedRecord["record"], HistoryCheck>();
 
 /**
  * Returns the original record, addressed to `topic`, for a replay. It has a new time: with the old
@@ -37,15 +41,21 @@ export type { FailedRecord };
  * Name the group on a topic with `key.index`, or the record becomes a second event of its key.
  */
 export function originalOf(
-  { origin, record }: FailedRecord,
+  letter: FailedRecord,
   topic: string,
   options?: { readonly group?: string | undefined },
 ): Omit<DeadLetter, "timestamp"> {
   warnOfUnknown(options ?? {}, ["group"], warnerOf());
+  const { origin, record } = letter;
+  // A letter without a group has null there, which plain JavaScript passes on.
+  const group = options?.group ?? undefined;
+  if (group === undefined) {
+    void historyChecks.get(record)?.(letter, topic);
+  }
   const target =
-    options?.group === undefined
+    group === undefined
       ? []
-      : [replaySealHeader(record.key, record.value), replayTargetHeader(topic, options.group)];
+      : [replaySealHeader(record.key, record.value), replayTargetHeader(topic, group)];
   const hasJobId = record.headers.some(
     ({ key }) => key === RECORD_ID_HEADER || key === JOB_TOKEN_HEADER,
   );
@@ -70,17 +80,14 @@ const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
 export const kindOfFailure = (cause: string): string =>
   cause.replace(numbers, (_, code?: string) => code ?? "#");
 
-interface ReplayStep {
+interface ReplayStep extends LockOptions {
   /** Whether every group gets the letter's record. One such record finishes the letters of all groups. */
   readonly isForAll: (letter: FailedRecord) => boolean;
   readonly send: (letter: FailedRecord) => Promise<unknown>;
-  readonly signal?: AbortSignalLike | undefined;
 }
 
 interface ReplayOutcome {
   readonly sentCount: number;
-  /** False if the caller lacks the right to take turns with other programs. */
-  readonly isLocked: boolean;
   /** The errors of the letters that stay open. */
   readonly errors: readonly unknown[];
 }
@@ -115,6 +122,10 @@ export class DeadLetterTopic {
     const letters = new DeadLetterTopic(source);
     for await (const entry of source.read()) {
       letters.#take(entry);
+    }
+    const check = createHistoryCheck(client);
+    for (const { letter } of [...letters.#byStory.values()].flat()) {
+      historyChecks.set(letter.record, check);
     }
     return letters;
   }
@@ -215,12 +226,12 @@ export class DeadLetterTopic {
    */
   replay(
     letters: readonly FailedRecord[],
-    { isForAll, send, signal }: ReplayStep,
+    { isForAll, send, ...lock }: ReplayStep,
   ): Promise<ReplayOutcome> {
     const { marks } = this.#source;
     const isOpen = ({ record }: FailedRecord): boolean =>
       !marks.isDone(record.partition, record.offset);
-    return marks.exclusively(signal, async (isLocked) => {
+    return marks.exclusively(lock, async () => {
       const due = new Map<FailedRecord | string, FailedRecord>();
       for (const letter of letters.filter(isOpen)) {
         due.set((isForAll(letter) && this.sharedNameOf(letter)) || letter, letter);
@@ -231,7 +242,7 @@ export class DeadLetterTopic {
       const sent = chosen.filter((_, at) => outcomes[at]?.status === "fulfilled");
       await marks.add(this.#spansOf(sent, isForAll));
       const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
-      return { sentCount: sent.length, errors, isLocked };
+      return { sentCount: sent.length, errors };
     });
   }
 

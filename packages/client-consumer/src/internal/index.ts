@@ -27,4 +27,10 @@ export { confirmedEnds, whenReadable } from "./confirmed-ends.js";
 export { onMissedTombstones, onPassedOffsets } from "./passed-offsets.js";
 export { epochBefore } from "./read-epoch.js";
 export { recordProbeOf } from "./record-probe.js";
-export { describeReplay, planReplay, type ReplayVerdict, replayOf } from "./replay-plan.js";
+export {
+  describeReplay,
+  planReplay,
+  planReplayTo,
+  type ReplayVerdict,
+  replayOf,
+} from "./replay-plan.js";

@@ -2,16 +2,13 @@
 // both follow this plan.
 
 import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
-import { isMillraceError, type NodeId } from "@millrace/protocol";
-import {
-  APPEND_ID_HEADER,
-  REPLAY_ORIGIN_HEADER,
-  REPLAY_SEAL_HEADER,
-} from "@millrace/protocol/internal";
+import type { NodeId } from "@millrace/protocol";
+import { REPLAY_ORIGIN_HEADER, REPLAY_SEAL_HEADER } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { FailedRecord } from "../dead-letter-source.js";
 import { originalOf } from "../dead-letter-topic.js";
 import { findGenuine, findOutdated, mayWritersRepeat, type Source } from "./replay-evidence.js";
+import { hasKeyIndex, undefinedIfRefused } from "./replay-history.js";
 import { replayPartition } from "./replay-partition.js";
 import { unprovenSource } from "./replay-sources.js";
 
@@ -43,14 +40,6 @@ const RELEASE_CHECK_MS = 5_000;
 
 type Verdicts = Map<FailedRecord, ReplayVerdict>;
 
-/** A letter can claim any name, and the caller needs no right to look at it. */
-function undefinedIfRefused(error: unknown): undefined {
-  if (isMillraceError(error) && /AUTHORIZATION_FAILED$|^UNKNOWN_TOPIC|^INVALID_/.test(error.code)) {
-    return undefined;
-  }
-  throw error;
-}
-
 /**
  * The compaction of brokers up to 0.6.0 takes a replay for one group as its key's newest value. Those
  * brokers also lack `renewTxn`, which needs no right to find out. A silent broker may be one of them.
@@ -79,25 +68,6 @@ async function prove(source: Source, letters: readonly FailedRecord[]): Promise<
     }
   }
   return genuine.filter(({ group }) => isHarmless.get(group));
-}
-
-/** Brokers up to 0.7.0 say it only among the settings. A caller who may not see those has the letters' own headers. */
-async function hasKeyIndex(
-  { client, signal }: Source,
-  topic: TopicMetadata,
-  verdicts: Verdicts,
-): Promise<boolean> {
-  if (topic.partitionsAddedAtMs !== undefined) {
-    return topic.hasKeyIndex === true;
-  }
-  const resources = [{ type: "topic", name: topic.name, keys: null }] as const;
-  const answer = await client
-    .request("any", "describeConfigs", { resources }, { signal })
-    .catch(undefinedIfRefused);
-  const [settings] = answer?.body.resources ?? [];
-  return settings?.errorCode === 0
-    ? settings.entries.some(({ key, value }) => key === "key.index" && value === "true")
-    : [...verdicts.keys()].some(({ record }) => record.header(APPEND_ID_HEADER) !== null);
 }
 
 function protectHistories(verdicts: Verdicts): void {
@@ -159,7 +129,7 @@ async function planSource(
   if (metadata === undefined) {
     return verdicts;
   }
-  if (await hasKeyIndex(source, metadata, verdicts)) {
+  if (await hasKeyIndex(source, letters)) {
     // Every broker of a cluster with that setting knows the seal, so compaction needs no check.
     protectHistories(verdicts);
   } else if (metadata.deleteRetentionMs !== undefined) {
@@ -185,6 +155,16 @@ export async function planReplay(
   return new Map(plans.flatMap((plan) => [...plan]));
 }
 
+/** Returns the verdicts for a topic that the operator has chosen. All of its readers get the records. */
+export async function planReplayTo(
+  target: Source,
+  letters: readonly FailedRecord[],
+): Promise<ReadonlyMap<FailedRecord, ReplayVerdict>> {
+  const isIndexed = await hasKeyIndex(target, letters);
+  const verdict: ReplayVerdict = { audience: "all", ...(isIndexed && { doubt: "history" }) };
+  return new Map(letters.map((letter) => [letter, verdict]));
+}
+
 /** Returns the record to send for a letter. Without a verdict, it goes to all readers. */
 export function replayOf(
   letter: FailedRecord,
@@ -206,6 +186,10 @@ export function describeReplay({ audience, doubt, staysVisible }: ReplayVerdict)
     const fate = audience === "group" ? "go only to the group that failed" : "stay open";
     sentences.push(
       `Letters whose key has a newer value in a compacted topic ${fate}, so that this value stays.`,
+    );
+  } else if (doubt === "history" && audience === "all") {
+    sentences.push(
+      "The target has key.index, so each record becomes a new event of its key, even if the key has that event already.",
     );
   } else if (doubt === "history") {
     const fate =

@@ -8,6 +8,7 @@ import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@m
 import { EXPIRY_HEADER, withCopiedAppendId, withoutSteering } from "@millrace/protocol/internal";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
+import { warnOfChangedReplay } from "./changed-replay.js";
 import { Misfit } from "./misfit.js";
 import { checkFields } from "./record-fields.js";
 import { chosenIdOf, withInheritedId, withRecordId } from "./record-id.js";
@@ -114,6 +115,10 @@ function take(
       ? taken && withInheritedId(taken, warn)
       : withRecordId(taken ?? [], recordId, { rule: "once" });
   const record = { topic, key, value, partition, headers: all, timestamp, recordId };
+  // An append drops the marks of a replay.
+  if (kept?.expect === undefined) {
+    warnOfChangedReplay(record, warn);
+  }
   const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
   const timed = isTimed ? withTimes(record, input, nowMs) : record;
   return input.replace === undefined ? timed : withReplace(timed, input.replace, warn);

@@ -1,6 +1,7 @@
 // A replay gives a group each failed record once, in the partition of its key.
 
-import { DeadLetterTopic, deadLetterHeaders, partitionForKey } from "millrace";
+import { silentLogger } from "@millrace/runtime";
+import { DeadLetterTopic, deadLetterHeaders, originalOf, partitionForKey } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it } from "vitest";
 import { millrace } from "../../support/cli/millrace.js";
@@ -93,3 +94,50 @@ it("follows a key that added partitions have moved", async () => {
     (await replays()).map(({ key, partition }) => partition === partitionForKey(key, 7)),
   ).toEqual(keys.map(() => true));
 });
+
+it.each([[[]], [[""]], [["first"]], [["-1"]]])(
+  "sends each of several letters whose offset is %j",
+  async (places) => {
+    const { dead, replay, replays, topic } = await failures({ groups: [] });
+    const { offset, partition } = deadLetterHeaders;
+    const headers = [
+      { key: deadLetterHeaders.topic, value: topic },
+      ...places.flatMap((value) => [partition, offset].map((key) => ({ key, value }))),
+    ];
+    await keyed.client.producer().send(keys.map((value) => ({ topic: dead, value, headers })));
+    await replay();
+    expect(texts(await replays()).sort()).toEqual(keys);
+  },
+);
+
+it.each([true, false])("tells whether --to adds events to keys: %s", async (isIndexed) => {
+  const { replay, topic } = await failures({ isIndexed });
+  const { code, stderr } = await replay("--to", topic);
+  expect([code, stderr.includes("a new event of its key")]).toEqual([0, isIndexed]);
+});
+
+it.each([
+  { isIndexed: true, warnings: ["another event of its key"] },
+  { isIndexed: true, group: null, warnings: ["another event of its key"] },
+  {
+    isIndexed: true,
+    group: "billing",
+    change: { value: "new" },
+    warnings: ["changed key or value"],
+  },
+  { isIndexed: true, group: "billing", warnings: [] },
+  { isIndexed: false, warnings: [] },
+])(
+  "warns a program once if its replays add events: %j",
+  async ({ change, group, isIndexed, warnings }) => {
+    const { dead, topic } = await failures({ isIndexed });
+    const logged = [];
+    const logger = { ...silentLogger, warn: (_, text) => logged.push(text), child: () => logger };
+    await using client = keyed.broker.client({ logger });
+    const { open } = await client.deadLetters(dead);
+    await client
+      .producer()
+      .send(open.map((letter) => ({ ...originalOf(letter, topic, { group }), ...change })));
+    expect(logged).toEqual(warnings.map((text) => expect.stringContaining(text)));
+  },
+);

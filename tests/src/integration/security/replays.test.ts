@@ -7,7 +7,7 @@ import { alice, clientOf, enforceAcls, PASSWORD, startWithAlice, useScene } from
 
 useScene();
 
-async function scene(deadLetterTopic: string) {
+async function scene(deadLetterTopic: string, user = "alice") {
   const server = await startWithAlice();
   const client = clientOf(server, { auth: alice });
   for (const topic of ["payments", deadLetterTopic]) {
@@ -20,7 +20,7 @@ async function scene(deadLetterTopic: string) {
       headers: [{ key: deadLetterHeaders.topic, value: source }],
     })),
   );
-  const env = { MILLRACE_USER: "alice", MILLRACE_PASSWORD: PASSWORD };
+  const env = { MILLRACE_USER: user, MILLRACE_PASSWORD: PASSWORD };
   const replay = (...more: string[]) =>
     millrace(["dead", "replay", deadLetterTopic, "--yes", ...more, "-b", server.url], { env });
   const endOf = async (topic: string) =>
@@ -118,4 +118,18 @@ it("sends a letter that its source confirms to its own group, if its writers cou
   await client.producer().send(letter("paid", 0, 4));
   await replay();
   expect(await ends()).toEqual([0, 2]);
+});
+
+it("names the lock that it has no right to take", async () => {
+  const { client, ends, replay } = await scene("orders-dead", "bob");
+  await client.admin().users.create("bob", PASSWORD);
+  await enforceAcls(client);
+  const name = "millrace-dead-letters-orders-dead";
+  const right = { principal: "bob", effect: "allow", operation: "all" } as const;
+  await client.admin().acls.add([
+    { ...right, resourceType: "topic", patternType: "prefixed", name: "orders" },
+    { ...right, resourceType: "group", patternType: "literal", name },
+  ]);
+  expect((await replay()).stderr).toContain(`the right to read the group ${name}~lock.`);
+  expect(await ends()).toEqual([1, 0]);
 });

@@ -36,8 +36,6 @@ interface ReplayOptions extends ClientOptions, LetterFilter, ReplayTargets {
 
 /** Between two marks of what is sent: after a crash at most this many are sent twice. */
 const STEP = 500;
-const WITHOUT_LOCK =
-  "A second replay at this time would send the same letters. To take turns, replays need the right to read the group millrace-dead-letters-TOPIC~lock.";
 
 function checkTarget(topic: string, { to }: ReplayOptions): void {
   const hint = "Name another topic, or leave out --to to send each letter to its source.";
@@ -81,6 +79,11 @@ async function sendAll(
   await using producer = new Producer({ client, compressToFit: true });
   const errors: unknown[] = [];
   const counts = { sent: 0, groupless: 0, outdated: 0 };
+  const warn = (text: string): void => {
+    if (counts.sent === 0) {
+      terminal.note(text);
+    }
+  };
   try {
     for await (const page of pages) {
       const { letters, verdicts } = page;
@@ -94,10 +97,7 @@ async function sendAll(
       for (let from = 0; from < chosen.length && errors.every(isOfOneRecord); from += STEP) {
         signal.throwIfAborted();
         const step = chosen.slice(from, from + STEP);
-        const outcome = await letters.replay(step, { isForAll, send, signal });
-        if (!outcome.isLocked && counts.sent === 0) {
-          terminal.note(WITHOUT_LOCK);
-        }
+        const outcome = await letters.replay(step, { isForAll, send, signal, warn });
         errors.push(...outcome.errors);
         counts.sent += outcome.sentCount;
         progress.update(counts.sent, "records");

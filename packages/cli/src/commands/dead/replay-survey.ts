@@ -3,7 +3,12 @@
 import { Admin } from "@millrace/client-admin";
 import { hasLogin } from "@millrace/client-admin/internal";
 import type { FailedRecord } from "@millrace/client-consumer";
-import { describeReplay, planReplay, type ReplayVerdict } from "@millrace/client-consumer/internal";
+import {
+  describeReplay,
+  planReplay,
+  planReplayTo,
+  type ReplayVerdict,
+} from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { pasteable } from "@millrace/protocol/internal";
 import { printable } from "@millrace/runtime";
@@ -62,11 +67,10 @@ export async function* planned(
   const isLoggedIn = await hasLogin(new Admin({ client }), signal);
   const request = { allowed, isForAll: group === undefined, isLoggedIn, signal };
   for await (const page of pages) {
-    // Another topic has other readers, and all of them shall get the records.
     const verdicts =
       to === undefined
         ? await planReplay(client, page.chosen, request)
-        : new Map(page.chosen.map((letter) => [letter, { audience: "all" } as const]));
+        : await planReplayTo({ client, topic: to, signal }, page.chosen);
     yield { ...page, verdicts };
   }
 }

@@ -47,10 +47,16 @@ async function replay(
   const isForAll = (letter: FailedRecord): boolean => verdicts.get(letter)?.audience === "all";
   letters.checkFinish(all);
   let total = 0;
+  const warn = (text: string): void => {
+    if (total === 0) {
+      notify(text);
+    }
+  };
   for (let from = 0; from < all.length; from += STEP) {
     const { errors, sentCount } = await letters.replay(all.slice(from, from + STEP), {
       isForAll,
       send,
+      warn,
     });
     if (errors.length > 0) {
       throw errors[0];
