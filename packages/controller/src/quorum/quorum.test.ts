@@ -673,3 +673,29 @@ describe("a node that is no voter", () => {
       expect(sent).toMatchObject({ previousBrokerEpoch: brokerEpoch });
     }));
 });
+
+it("drops the entries that a deposed leader's disk had not written yet", () =>
+  QuorumWorld.run(async (world) => {
+    await three(world);
+    const { disk } = world.simulation.node("node-0");
+    await world.simulation.sleep(1_000);
+    disk.delaySyncs(2_000);
+    const submit = (name) =>
+      world
+        .controller(0)
+        .submit("createTopics", newTopic(name))
+        .catch(() => undefined);
+    // The next write waits behind this one's sync.
+    void submit("first");
+    await world.simulation.sleep(100);
+    disk.delaySyncs(0);
+    void submit("lost");
+    await world.simulation.sleep(100);
+    void world.controller(0).resign();
+    await world.until(() => world.controller(1).controllerId > 0);
+    for (const name of ["kept", "kept-too"]) {
+      await world.controller(1).submit("createTopics", newTopic(name));
+    }
+    await world.simulation.sleep(5_000);
+    expect(topicsOn(world, 0)).toEqual(topicsOn(world, 1));
+  }));

@@ -97,6 +97,7 @@ export class Quorum {
   readonly #stopListening: (() => void)[];
   /** The log has changed since Raft was last told its state. */
   #hasLogChanged = false;
+  #toldEndOffset: number;
   #isStepping = false;
   /** The log is being changed. */
   #isBusy = false;
@@ -113,6 +114,7 @@ export class Quorum {
   constructor(options: QuorumOptions) {
     const { runtime, store, self, nodes } = options;
     this.#options = options;
+    this.#toldEndOffset = store.log.logEndOffset;
     this.#raft = new Raft({
       self,
       stored: storedVote(store),
@@ -281,9 +283,12 @@ export class Quorum {
   }
 
   #next(): Arrived | undefined {
-    if (this.#hasLogChanged) {
+    const { store } = this.#options;
+    // The log reports a leader's own append only when it is written, which a slow disk delays.
+    if (this.#hasLogChanged || store.log.logEndOffset !== this.#toldEndOffset) {
       this.#hasLogChanged = false;
-      return { input: { log: this.#options.store.state }, bytes: noBytes };
+      this.#toldEndOffset = store.log.logEndOffset;
+      return { input: { log: store.state }, bytes: noBytes };
     }
     return this.#arrived.shift();
   }
