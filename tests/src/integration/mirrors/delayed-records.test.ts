@@ -41,6 +41,22 @@ it.each([1, 3])("move with a planned switch-over and back, on %i brokers", (node
   ),
 );
 
+it("are named as missing by an immediate promotion before their first copy", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    await later(eu, "far", 600_000);
+    // The throttle keeps the first cut from arriving.
+    await eu.write(
+      "orders",
+      Array.from({ length: 20 }, () => "x".repeat(100_000)),
+    );
+    await us.admin.mirrors.create("orders", { from: eu.address, bytesPerSecond: 100_000 });
+    await simulation.sleep(3_000);
+    cutLink(simulation, eu, us);
+    const { mirror } = await us.admin.mirrors.promote("orders", { now: true });
+    expect(await waitingIn(us)).toBe(0);
+    expect(mirror.notes).toEqual([expect.stringContaining("delayed records")]);
+  }));
+
 it("are never reported as cancelled by the source while the mirror takes them over", () =>
   withSites(async ({ eu, simulation, us }) => {
     const ids = await Promise.all(Array.from({ length: 200 }, () => later(eu, "far", 600_000)));

@@ -39,6 +39,8 @@ export interface Fork {
   readonly safeBeforeMs: number;
   /** All partitions end at one moment. */
   readonly isOneMoment: boolean;
+  /** The promotion has said that the delayed records stayed at the source. */
+  readonly lacksDelayed?: boolean;
 }
 
 /** A guarantee does not hold. */

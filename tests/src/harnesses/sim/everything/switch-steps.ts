@@ -93,9 +93,10 @@ async function disaster(world: World, consistent: boolean): Promise<MirrorDescri
 export async function promoteNow(world: World): Promise<void> {
   const safeBeforeMs = world.simulation.nowMs - MARKERS_MS;
   await world.awaitMirror();
-  await disaster(world, false);
+  const { notes = [] } = await disaster(world, false);
+  const lacksDelayed = notes.some((note) => note.includes("had not copied the source's delayed"));
   const guarantee = "An immediate promotion keeps a prefix of each partition";
-  await switchOver(world, { guarantee, safeBeforeMs, isOneMoment: false });
+  await switchOver(world, { guarantee, safeBeforeMs, isOneMoment: false, lacksDelayed });
 }
 
 export async function promoteConsistently(world: World): Promise<void> {

@@ -15,7 +15,16 @@ const idAt = async ({ admin }: Site): Promise<string> =>
 export async function addPartition({ clusters, storms }: World): Promise<void> {
   const { admin } = clusters.active;
   const { partitions } = await admin.describeTopic(EVENTS);
-  await storms.during(() => admin.createPartitions(EVENTS, partitions.length + 1));
+  const count = partitions.length + 1;
+  await storms.during(() =>
+    admin.createPartitions(EVENTS, count).catch(async (error: unknown) => {
+      // As in Kafka, a request that is repeated after a lost response finds its own partition.
+      const isRepeat = isMillraceError(error) && error.code === "INVALID_PARTITIONS";
+      if (!isRepeat || (await admin.describeTopic(EVENTS)).partitions.length !== count) {
+        throw error;
+      }
+    }),
+  );
 }
 
 export async function trim(world: World): Promise<void> {

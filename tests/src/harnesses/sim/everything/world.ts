@@ -295,9 +295,10 @@ export class World {
   }
 
   /** Tells the ledger what the operator has given up. A planned promotion gives up nothing. */
-  #noteRollback({ guarantee, isOneMoment, safeBeforeMs }: Fork): void {
+  #noteRollback({ guarantee, isOneMoment, lacksDelayed, safeBeforeMs }: Fork): void {
     // Delayed records do not follow a mirror of older brokers.
-    const lagMs = this.clusters.oldRelease.site ? Number.POSITIVE_INFINITY : DELAYED_LAG_MS;
+    const lagMs =
+      lacksDelayed || this.clusters.oldRelease.site ? Number.POSITIVE_INFINITY : DELAYED_LAG_MS;
     if (Number.isFinite(safeBeforeMs)) {
       this.checker.ledger.rolledBack({
         sinceMs: safeBeforeMs,

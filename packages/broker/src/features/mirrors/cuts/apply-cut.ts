@@ -9,11 +9,28 @@ import { advanceReversal } from "../plan/reversal.js";
 import type { Source } from "../sources/source.js";
 import { isReversing } from "../topics.js";
 
+const NO_CUT =
+  "the mirror had not copied the source's delayed records and schedules yet, so any that wait there are missing here";
+
+/** A planned promotion and a single copy count the records that stay behind. Kafka has none. */
+const needsNoCutNote = ({ mirror }: Pass, source: Source): boolean =>
+  source.takeCut !== undefined &&
+  !mirror.isSourceBlocked &&
+  !mirror.isOnce &&
+  mirror.state !== "deleting" &&
+  !mirror.notes.includes(NO_CUT);
+
 /** Returns whether the topics may become writable. */
 export async function applyCut(pass: Pass, source: Source): Promise<boolean> {
   const { cuts } = pass;
   const { cutStep, state } = pass.mirror;
-  if (cutStep === "applied" || !cuts.exists) {
+  if (cutStep === "applied") {
+    return true;
+  }
+  if (!cuts.exists) {
+    if (needsNoCutNote(pass, source)) {
+      await pass.store({ notes: [...pass.mirror.notes, NO_CUT] });
+    }
     return true;
   }
   if (isReversing(pass.image, pass.mirror)) {
@@ -40,6 +57,9 @@ export async function applyCut(pass: Pass, source: Source): Promise<boolean> {
   const handOver = cut?.schedule.map(({ end }) => end) ?? [];
   const handed = handOver.length > 0 ? topics.filter(({ topic }) => atCut.has(topic.topicId)) : [];
   const notes = [...pass.mirror.notes];
+  if (cut === undefined && needsNoCutNote(pass, source)) {
+    notes.push(NO_CUT);
+  }
   if (handed.length > 0 && pass.mirror.isSourceBlocked) {
     const topicIds = handed.map(({ entry: own }) => own.sourceTopicId);
     await source.block?.(pass.mirror, topicIds, handOver).catch(() => {
