@@ -38,8 +38,8 @@ export const allTests = [
 ];
 
 /**
- * `npm run test:long` runs these tests, which belong to the full run and not to the gate. They search:
- * storms, crash points, and thousands of drawn cases. Their subjects also have scripted tests.
+ * `npm run test:long` runs these tests, which belong to the full run and not to the gate. They are storms,
+ * crash points, thousands of drawn cases, and real loads. Their subjects also have cheaper tests.
  */
 const longTests = [
   "packages/client-producer/src/delivery-model.test.ts",
@@ -49,7 +49,14 @@ const longTests = [
   "packages/storage/src/**/{compaction-property,name-index-model}.test.ts",
   "tests/src/harnesses/exhaustive/**/*.test.ts",
   "tests/src/harnesses/sim/{backups,crowds,formation,http}.test.ts",
+  "tests/src/integration/bad-input/{data-directory,long-lists}.test.ts",
+  "tests/src/integration/cli/demo.test.ts",
+  "tests/src/integration/cluster/rolling-upgrade.test.ts",
+  "tests/src/integration/durability/kills.test.ts",
   "tests/src/integration/properties/**/*.test.ts",
+  "tests/src/integration/queues/many-callers.test.ts",
+  "tests/src/integration/security/moving.test.ts",
+  "tests/src/integration/sizes/features.test.ts",
 ];
 
 /**
