@@ -12,6 +12,7 @@ import {
   replayTargetHeader,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { LockOptions, Span, Spans } from "./dead-letter-marks.js";
 import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
 import { findRepeats, type LetterPlace, type Repeats } from "./dead-letter-repeats.js";
@@ -93,8 +94,8 @@ interface ReplayOutcome {
 }
 
 /** A page of `readPages` ends with this many letters, or with this many bytes of them. */
-const PAGE_LETTERS = 10_000;
-const PAGE_BYTES = 32 * 1024 * 1024;
+const PAGE_LETTERS = new Budget("dead.page.letters", 10_000);
+const PAGE_BYTES = new Budget("dead.page.bytes", 32 * 1024 * 1024);
 
 /**
  * The content of a dead-letter topic at the time of reading, and the marks of its finished letters.
@@ -137,7 +138,10 @@ export class DeadLetterTopic {
   static async readPages(
     client: ClusterClient,
     topic: string,
-    { pageLetters = PAGE_LETTERS, signal }: { pageLetters?: number; signal?: AbortSignalLike },
+    {
+      pageLetters = PAGE_LETTERS.limit,
+      signal,
+    }: { pageLetters?: number; signal?: AbortSignalLike },
   ): Promise<AsyncIterable<DeadLetterTopic> & { readonly isForeign: boolean }> {
     const source = await LetterSource.open({ client, topic, signal });
     const plan = new PagePlan();
@@ -158,7 +162,7 @@ export class DeadLetterTopic {
     );
     const isLast = (partition: number, offset: Offset): boolean =>
       !earlier.has(`${partition}@${offset}`);
-    const planned = plan.pages({ letters: pageLetters, bytes: PAGE_BYTES }, isLast);
+    const planned = plan.pages({ letters: pageLetters, bytes: PAGE_BYTES.limit }, isLast);
     const readPage = async (ranges: PageRanges): Promise<DeadLetterTopic> => {
       const page = new DeadLetterTopic(source, repeats);
       for await (const entry of source.read(ranges)) {

@@ -10,7 +10,7 @@ import {
   type RequestOf,
 } from "@millrace/protocol";
 import { type FirstPass, firstPassOf, withFirstPass } from "@millrace/protocol/internal";
-import { Mutex } from "@millrace/runtime/internal";
+import { Budget, Mutex } from "@millrace/runtime/internal";
 import type { Result } from "../partitions/held-results.js";
 import { partitionKey } from "../partitions/partition-state.js";
 import { ResultsChanged, type ResultsOutlet } from "../processing/results-outlet.js";
@@ -60,7 +60,7 @@ export function noGroup(): never {
  * The maximum bytes of one request. Its records must fit into one batch of the group's log, which
  * takes 1 MiB.
  */
-const REQUEST_BYTES = 256 * 1024;
+const REQUEST_BYTES = new Budget("consumer.commit.bytes", 256 * 1024);
 /** The maximum bytes of an entry without metadata and progress. */
 const ENTRY_BYTES = 200;
 
@@ -227,7 +227,7 @@ export function* inRequests(commits: readonly Commit[]): Generator<readonly Comm
     const { metadata, progress } = commit;
     // A character takes up to three bytes.
     const size = ENTRY_BYTES + 3 * (metadata?.length ?? 0) + (progress?.length ?? 0);
-    if (some.length > 0 && bytes + size > REQUEST_BYTES) {
+    if (some.length > 0 && bytes + size > REQUEST_BYTES.limit) {
       yield some;
       some = [];
       bytes = 0;

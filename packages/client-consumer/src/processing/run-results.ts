@@ -4,6 +4,7 @@
 import { linkSignals, onAbort } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Clock } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { Append, Cancel, Send } from "../attempts/record-handler.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
@@ -15,7 +16,7 @@ import type { Obstacle, ResultsOutlet } from "./results-outlet.js";
 import type { RunTask } from "./run-task.js";
 
 /** Results that wait for their commit, in memory. Beyond that no handler starts. */
-const HELD_BYTES_MAX = 16 * 1024 * 1024;
+const HELD_BYTES_MAX = new Budget("run.results.bytes", 16 * 1024 * 1024);
 
 const needsOutlet: ReadonlySet<string> = new Set([
   "RECORD_TOO_LARGE",
@@ -75,7 +76,7 @@ export class RunResults {
 
   /** The next commit makes room. */
   get isFull(): boolean {
-    return (this.#journal?.heldBytes ?? 0) >= HELD_BYTES_MAX;
+    return (this.#journal?.heldBytes ?? 0) >= HELD_BYTES_MAX.limit;
   }
 
   /**

@@ -5,6 +5,7 @@
 import { abortSignal, onAbort, optional } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { RunningWork } from "../attempts/running-work.js";
 import type { Turns } from "../attempts/turns.js";
 import type { PartitionActivity } from "../partitions/consumer-health.js";
@@ -23,7 +24,7 @@ export const signalOption = optional(abortSignal);
  * Handed out before sockets get a turn, even within a slice of time. A fast loop would otherwise empty
  * the buffer before the next response is read, and then wait for a whole round trip.
  */
-const TURN_BYTES = 1024 * 1024;
+const TURN_BYTES = new Budget("consumer.turn.bytes", 1024 * 1024);
 
 /** A loop or a run: what has the records that were handed out. */
 export interface LoopOwner {
@@ -232,7 +233,7 @@ export class Delivery {
     const isOver = (): boolean =>
       this.#isClosed || this.#owner !== owner || signal?.aborted === true;
     while (!isOver()) {
-      if (this.#turnBytes >= TURN_BYTES) {
+      if (this.#turnBytes >= TURN_BYTES.limit) {
         await this.#nextTurn();
         continue;
       }

@@ -3,6 +3,7 @@
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { underSignal } from "../abort.js";
 import { errorFromItem } from "../connection/connection-errors.js";
 import type { Answer } from "../request.js";
@@ -11,7 +12,7 @@ import { LongPoll, type PollChanges } from "../waits/long-poll.js";
 /** A connection has one such session. Consumers with `keys` choose higher ids. */
 export const KEY_POLL_SESSION_ID = 1;
 /** Even with the longest keys, a request stays below 1 MiB. */
-const READS_PER_REQUEST = 200;
+const READS_PER_REQUEST = new Budget("watch.request.reads", 200);
 const ID_END = 2 ** 31;
 
 type Request = RequestOf<"fetchKeys">;
@@ -88,7 +89,7 @@ export class KeyPoll {
   #newSession(): LongPoll<Read> {
     return new LongPoll({
       clock: this.#options.clock,
-      changesPerRequest: READS_PER_REQUEST,
+      changesPerRequest: READS_PER_REQUEST.limit,
       send: (changes) => this.#send(changes),
       // The unsent reads fail too, so that their readers look for the present leader.
       onFailure: (error) => {

@@ -7,7 +7,7 @@ import { Backoff, type TopicMetadata } from "@millrace/client-core";
 import { logRetry } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { contextsOf } from "@millrace/runtime/internal";
+import { Budget, contextsOf } from "@millrace/runtime/internal";
 import type { Accumulator, Leaders } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";
@@ -21,7 +21,7 @@ import { type BatchOutcome, ProduceRequester } from "./produce-requester.js";
 import { SerialSends } from "./serial-sends.js";
 
 /** After requests of this size, sockets and timers get a turn. */
-const TURN_BYTES = 512 * 1024;
+const TURN_BYTES = new Budget("producer.turn.bytes", 512 * 1024);
 
 export interface SenderOptions {
   readonly client: ClusterPort;
@@ -156,7 +156,7 @@ export class Sender {
    */
   #sendReady(nowMs: number): void {
     const { accumulator, client } = this.#options;
-    for (let sentBytes = 0; sentBytes < TURN_BYTES; ) {
+    for (let sentBytes = 0; sentBytes < TURN_BYTES.limit; ) {
       const requests = accumulator.drain(nowMs, this.#leaders);
       if (requests.size === 0) {
         return;

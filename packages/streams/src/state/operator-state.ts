@@ -1,13 +1,14 @@
 // The state of one operator in one task, in three layers: pending changes, the changes of the
 // commit in flight, and the committed store.
 
+import { Budget } from "@millrace/runtime/internal";
 import { type DueEntry, dueAtOf, entryOf, type StateStore, valueIn } from "./store.js";
 import { TimerHeap } from "./timer-heap.js";
 
 /** The event time before the first record. */
 export const NO_TIME = -1;
 /** The number of timers that one read of the store brings into memory. */
-const TIMER_PAGE = 10_000;
+const TIMER_PAGE = new Budget("streams.timers", 10_000);
 
 export type Changes = Map<string, string | null>;
 
@@ -101,7 +102,7 @@ export class OperatorState {
 
   #loadTimers(): void {
     // Each uncommitted change may outdate one stored timer.
-    const count = TIMER_PAGE + this.#pending.size + this.#sealed.size;
+    const count = TIMER_PAGE.limit + this.#pending.size + this.#sealed.size;
     const { entries, isComplete } = this.#journal.store.earliest(this.name, count);
     this.#timers = new TimerHeap();
     this.#horizon = isComplete ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
@@ -117,6 +118,6 @@ export class OperatorState {
         }
       }
     }
-    this.#timersMax = 2 * this.#timers.size + 10 * TIMER_PAGE;
+    this.#timersMax = 2 * this.#timers.size + 10 * TIMER_PAGE.limit;
   }
 }

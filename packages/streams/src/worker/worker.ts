@@ -6,7 +6,7 @@ import { Turns } from "@millrace/client-consumer/internal";
 import { AbortSource, type ClusterClient, onAbort, underSignal } from "@millrace/client-core";
 import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { contextsOf, Mutex } from "@millrace/runtime/internal";
+import { Budget, contextsOf, Mutex } from "@millrace/runtime/internal";
 import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
 import { Placement } from "../task/placement.js";
@@ -21,7 +21,7 @@ import { followClock, renewStamps, watchInputs, watchWakeTimes } from "./upkeep.
 import { windDown } from "./wind-down.js";
 
 /** The uncommitted work of a process, beside the commit in flight. */
-const BUDGET_BYTES = 4 * 2 ** 20;
+const BUDGET_BYTES = new Budget("streams.commit.bytes", 4 * 2 ** 20);
 const PREFETCH_BYTES = 8 * 2 ** 20;
 /** The time that a stopping process waits for its last commit. */
 const LAST_COMMIT_MS = 10_000;
@@ -116,7 +116,7 @@ export class Worker {
       isStarting: () => [...this.#tasks.values()].some(({ isLoaded }) => !isLoaded),
       mustYield: () => this.#mustYield(),
       inContext: contextsOf(client.runtime).capture(),
-      budget: { bytes: BUDGET_BYTES },
+      budget: { bytes: BUDGET_BYTES.limit },
       checkOutput: (record, trials) => outputs.check(record, trials),
     };
     this.#committer = new Committer({
@@ -245,7 +245,7 @@ export class Worker {
     this.#committingSinceMs = this.#parts.client.runtime.clock.monotonicMs();
     try {
       const commits = [...this.#tasks.values()].flatMap((task) => task.seal() ?? []);
-      this.#parts.budget.bytes = BUDGET_BYTES;
+      this.#parts.budget.bytes = BUDGET_BYTES.limit;
       const committed = this.#committer.commit(commits);
       this.#processAll();
       onSealed();

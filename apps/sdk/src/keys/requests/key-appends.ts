@@ -24,6 +24,7 @@ import {
 } from "@millrace/protocol";
 import { keyLimits, provesNotAppended } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import type { SendTracer } from "../../send-tracer.js";
 import type { KeyAppended } from "../key-options.js";
 import {
@@ -35,8 +36,8 @@ import {
   withDeadline,
 } from "./key-leader.js";
 
-const SHARED_BYTES_MAX = 256 * 1024;
-const SHARED_APPENDS_MAX = 256;
+const SHARED_BYTES_MAX = new Budget("appends.request.bytes", 256 * 1024);
+const SHARED_APPENDS_MAX = new Budget("appends.request.appends", 256);
 /** The connection for appends that wait for a transaction, so that they hold up no others. */
 const WAITS_CHANNEL = "key-waits";
 const ID_WORDS = 3;
@@ -171,8 +172,8 @@ export class KeyAppends {
     const fits =
       open !== undefined &&
       !open.unwanted.signal.aborted &&
-      open.attempts.length < SHARED_APPENDS_MAX &&
-      open.bytes + bytes <= SHARED_BYTES_MAX &&
+      open.attempts.length < SHARED_APPENDS_MAX.limit &&
+      open.bytes + bytes <= SHARED_BYTES_MAX.limit &&
       open.recordCount + recordCount <= keyLimits.recordsPerRequest;
     if (fits && !isAlone) {
       open.attempts.push(attempt);

@@ -15,13 +15,14 @@ import {
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import { NO_VERSION, REPLACED_NOTE } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { atKeyLeader, type NamedKey } from "./key-leader.js";
 import type { KeyReads, RecordPage } from "./key-reads.js";
 import { KeyRecord } from "./key-record.js";
 
 /** The broker reports the position of a quiet key this often. */
 const WAIT_MS = 30_000;
-const RESPONSE_BYTES = 1024 * 1024;
+const RESPONSE_BYTES = new Budget("watch.response.bytes", 1024 * 1024);
 
 type Signal = AbortSignalLike | undefined;
 
@@ -130,7 +131,7 @@ export class KeyWatches {
       poll = new KeyPoll({
         clock: cluster.runtime.clock,
         maxWaitMs: WAIT_MS,
-        maxBytes: RESPONSE_BYTES,
+        maxBytes: RESPONSE_BYTES.limit,
         send: (request) => cluster.request({ nodeId }, "fetchKeys", request, options),
       });
       this.#polls.set(nodeId, poll);

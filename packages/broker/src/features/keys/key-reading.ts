@@ -15,6 +15,7 @@ import {
   parseVersion,
   versionOfRecord,
 } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { Answer } from "../../handlers/base/handler.js";
 import { assertOpen, type Caller } from "../../requests/caller.js";
 import { Slots } from "../../util/slots.js";
@@ -23,9 +24,9 @@ import { KeySearch } from "./log/key-search.js";
 import type { KeyTarget } from "./log/key-target.js";
 import { type LedLog, type OpenTransactions, PATIENCE_MS } from "./log/led-log.js";
 
-const PAGE_BYTES = 1024 * 1024;
+const PAGE_BYTES = new Budget("keys.page.bytes", 1024 * 1024);
 /** A caller fills this many pages of one topic at once, and only while it takes its responses. */
-const PAGES_AT_ONCE = 8;
+const PAGES_AT_ONCE = new Budget("keys.pages", 8);
 
 const slotsByCaller = new WeakMap<Caller, Slots<TopicId>>();
 
@@ -57,7 +58,7 @@ export async function readCommitted(
     throw new MillraceError("KEY_PENDING", message);
   }
   const firstEnd = log.partition.highWatermark;
-  const slots = slotsByCaller.get(caller) ?? new Slots(PAGES_AT_ONCE);
+  const slots = slotsByCaller.get(caller) ?? new Slots(PAGES_AT_ONCE.limit);
   slotsByCaller.set(caller, slots);
   for (;;) {
     const attempt = await slots.run(topicId, async () => {
@@ -131,7 +132,7 @@ class KeyReading {
   /** Resolves to the offset of the first record that it has taken, or to 0 at the history's start. */
   async #takeLast(before: Offset, limit: number): Promise<Offset> {
     let end = before;
-    while (this.#count < limit && this.#bytes < PAGE_BYTES) {
+    while (this.#count < limit && this.#bytes < PAGE_BYTES.limit) {
       const head = await this.#search.last(end);
       if (head === undefined) {
         end = 0;
@@ -186,7 +187,7 @@ class KeyReading {
       if (this.#log.isAborted(batch)) {
         continue;
       }
-      const room = this.#bytes < PAGE_BYTES ? limit - this.#count : 0;
+      const room = this.#bytes < PAGE_BYTES.limit ? limit - this.#count : 0;
       if (room > 0) {
         this.#take(all.from(0, room));
       }

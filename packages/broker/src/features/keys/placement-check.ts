@@ -45,7 +45,7 @@ export async function checkPart(
   let from = Math.max(request.fromOffset, partition.logStartOffset);
   let misplaced: Offset | undefined;
   for (let reads = 0; from < to && misplaced === undefined && reads < READS_PER_REQUEST; reads++) {
-    from = await log.scan({ from, to, maxBytes: SCAN_BYTES }, (facts, batch) => {
+    from = await log.scan({ from, to, maxBytes: SCAN_BYTES.limit }, (facts, batch) => {
       misplaced ??= batch && !log.isAborted(facts) ? misplacedIn(batch) : undefined;
     });
     await log.nextTurn();

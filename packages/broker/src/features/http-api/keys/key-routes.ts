@@ -2,6 +2,7 @@
 
 import { KeyPoll, PendingKeys } from "@millrace/client-core/internal";
 import type { NodeId } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import { operationRoute, type Route } from "../../../http/route.js";
 import type { JsonEncoding } from "../../registry/shared.js";
 import type { EventStreams } from "../event-streams.js";
@@ -23,14 +24,14 @@ export interface RouteParts {
 
 const ofKey = { ...common, path: `${TOPIC_PATH}/keys/**`, hasRawRest: true } as const;
 
-const POLL_BYTES = 256 * 1024;
+const POLL_BYTES = new Budget("http.watch.bytes", 256 * 1024);
 
 function createPoll({ nodes, runtime }: HttpApiBroker, leader: NodeId): KeyPoll {
   const options = { channel: "client-waits", timeoutMs: WAIT_MS + TRAVEL_MS } as const;
   return new KeyPoll({
     clock: runtime.clock,
     maxWaitMs: WAIT_MS,
-    maxBytes: POLL_BYTES,
+    maxBytes: POLL_BYTES.limit,
     send: (request) => nodes.request(leader, "fetchKeys", request, options),
   });
 }

@@ -12,6 +12,7 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import { versionOfRecord } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import { appendBatches, type Services } from "../../../handlers/records/produce.js";
 import type { Observation } from "../../../partitions/names/key-heads.js";
 import type { Partition } from "../../../partitions/partition.js";
@@ -19,7 +20,7 @@ import type { Call } from "../../../requests/operation.js";
 import type { KeyTarget } from "../log/key-target.js";
 
 /** A read of one key unpacks the whole batch, so shared batches stay small. */
-const SHARED_BYTES_MAX = 16 * 1024;
+const SHARED_BYTES_MAX = new Budget("keys.append.batch.bytes", 16 * 1024);
 const ALL_REPLICAS = -1;
 
 /** The errors that one append of a shared batch can cause. */
@@ -88,7 +89,10 @@ export class AppendWriter {
       let bytes = 0;
       for (const member of list) {
         // Within one batch, an append would not see another of its key.
-        if (members.has(member.append.keyHash) || bytes + member.sizeBytes > SHARED_BYTES_MAX) {
+        if (
+          members.has(member.append.keyHash) ||
+          bytes + member.sizeBytes > SHARED_BYTES_MAX.limit
+        ) {
           void this.#write([...members.values()]);
           members = new Map();
           bytes = 0;

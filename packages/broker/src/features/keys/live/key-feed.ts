@@ -3,6 +3,7 @@
 // that is further behind uses the index, and so holds no memory here.
 
 import type { BatchHeader, Offset, RecordBatch } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
 import { firstIndexWhere } from "../../../util/first-index.js";
 import { type BatchFacts, groupByKey, KeyRecords, type KeySet } from "../log/key-records.js";
 import type { SearchStep } from "../log/key-search.js";
@@ -10,7 +11,7 @@ import { type LedLog, SCAN_BYTES } from "../log/led-log.js";
 
 /** All feeds together keep this much. */
 const RECENT_BYTES_MAX = 16 * 1024 * 1024;
-const RECENT_BATCHES_MAX = 1_024;
+const RECENT_BATCHES_MAX = new Budget("keys.recent.batches", 1_024);
 /** The approximate memory of the objects for one record or batch. */
 const OBJECT_BYTES = 400;
 
@@ -143,7 +144,7 @@ export class KeyFeed {
     const range = {
       from: this.endOffset,
       to: this.log.partition.highWatermark,
-      maxBytes: SCAN_BYTES,
+      maxBytes: SCAN_BYTES.limit,
     };
     try {
       await this.log.scan(range, (facts, batch) => this.#open(facts, batch));
@@ -168,7 +169,7 @@ export class KeyFeed {
       this.#dropWhile(
         () =>
           this.#memory.bytes + sizeBytes > RECENT_BYTES_MAX ||
-          this.#recent.length >= RECENT_BATCHES_MAX,
+          this.#recent.length >= RECENT_BATCHES_MAX.limit,
       );
       this.#recent.push({ endOffset, byKey, sizeBytes });
       this.#memory.bytes += sizeBytes;

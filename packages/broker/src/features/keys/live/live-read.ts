@@ -11,6 +11,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { REPLACED_NOTE } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { Needs } from "../../../broker-services.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { divergence } from "../../../replication/follower-step.js";
@@ -25,9 +26,9 @@ import type { KeyFeeds } from "./key-feeds.js";
 /** The other reads of a session wait at most this long for one whose index is being built. */
 const INDEX_PATIENCE_MS = 500;
 /** A response leaves after this much was scanned, so that quotas can slow the reader. */
-const SCANNED_BYTES_MAX = 8 * 1024 * 1024;
+const SCANNED_BYTES_MAX = new Budget("keys.live.scan.bytes", 8 * 1024 * 1024);
 /** One read takes no more of a response, so that a reader which is behind leaves room for others. */
-const READ_BYTES_MAX = 1024 * 1024;
+const READ_BYTES_MAX = new Budget("keys.live.read.bytes", 1024 * 1024);
 
 export type LiveServices = Needs<"config" | "controller" | "partitions" | "quotas" | "runtime"> & {
   readonly feeds: KeyFeeds;
@@ -51,7 +52,7 @@ export class Reports {
   }
 
   get isFull(): boolean {
-    return this.roomBytes <= 0 || this.scannedBytes >= SCANNED_BYTES_MAX;
+    return this.roomBytes <= 0 || this.scannedBytes >= SCANNED_BYTES_MAX.limit;
   }
 }
 
@@ -203,7 +204,7 @@ export class LiveRead implements FeedReader {
   }
 
   #isFull(reports: Reports): boolean {
-    return reports.isFull || this.#recordsLength >= READ_BYTES_MAX;
+    return reports.isFull || this.#recordsLength >= READ_BYTES_MAX.limit;
   }
 
   #mayWait({ endOffset, isClosed, log }: KeyFeed): boolean {

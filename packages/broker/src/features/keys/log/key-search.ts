@@ -3,6 +3,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import { appendName, lacksRecords, nameKinds } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import { Slots } from "../../../util/slots.js";
@@ -17,14 +18,14 @@ import { askIndex } from "./key-waits.js";
 import { type LedLog, type OpenTransactions, PATIENCE_MS, SCAN_BYTES } from "./led-log.js";
 
 /** One step asks the index for this many offsets of each key. */
-const PAGE_OFFSETS = 256;
+const PAGE_OFFSETS = new Budget("keys.search.offsets", 256);
 /** The reads of one step that overlap. The thread pool's other threads stay free for syncs. */
 const READS_AT_ONCE = 4;
 /** A step ends when it has read this much of the log. */
-const STEP_BYTES = 1024 * 1024;
+const STEP_BYTES = new Budget("keys.search.bytes", 1024 * 1024);
 
 /** One request can look up a thousand keys, and each look-up holds a whole batch. */
-const BATCHES_AT_ONCE = 16;
+const BATCHES_AT_ONCE = new Budget("keys.search.batches", 16);
 
 /** Reads from the object store have slots of their own, so that an outage delays no other. */
 const slotsByPartition = new WeakMap<Partition, Slots<"local" | "remote">>();
@@ -138,7 +139,7 @@ export class KeySearch {
   async at(offset: Offset): Promise<KeyRecords> {
     let found: KeyRecords | undefined;
     const { partition } = this.#log;
-    const slots = slotsByPartition.get(partition) ?? new Slots(BATCHES_AT_ONCE);
+    const slots = slotsByPartition.get(partition) ?? new Slots(BATCHES_AT_ONCE.limit);
     slotsByPartition.set(partition, slots);
     await slots.run(partition.wholeLog.isRemote(offset) ? "remote" : "local", () =>
       this.#log.scan({ from: offset, to: offset + 1, maxBytes: 1 }, (facts, batch) => {
@@ -184,13 +185,13 @@ export class KeySearch {
   }
 
   async #lookUp(from: Offset, to: Offset): Promise<SearchStep> {
-    const query = { from, sinceMs: 0, limit: PAGE_OFFSETS };
+    const query = { from, sinceMs: 0, limit: PAGE_OFFSETS.limit };
     const matches = await this.#askIndex(from, () =>
       this.#log.partition.names.index.find(this.#hashes, query),
     );
     const lists = [...matches.values()];
     // Behind a full page, that key's offsets are unknown.
-    const end = Math.min(to, ...lists.map((list) => (list[PAGE_OFFSETS - 1] ?? to) + 1));
+    const end = Math.min(to, ...lists.map((list) => (list[PAGE_OFFSETS.limit - 1] ?? to) + 1));
     let offsets = lists
       .flat()
       .filter((offset) => offset < end)
@@ -198,7 +199,7 @@ export class KeySearch {
     const found: KeyRecords[] = [];
     let readTo = from;
     let batchOffsets = Number.POSITIVE_INFINITY;
-    for (let bytes = 0; offsets.length > 0 && bytes < STEP_BYTES; ) {
+    for (let bytes = 0; offsets.length > 0 && bytes < STEP_BYTES.limit; ) {
       const together = inSeparateBatches(offsets, batchOffsets);
       for (const records of await Promise.all(together.map((offset) => this.at(offset)))) {
         const { baseOffset, lastOffset, sizeBytes } = records.batch.header;
@@ -216,12 +217,15 @@ export class KeySearch {
   async #scan(from: Offset, to: Offset): Promise<SearchStep> {
     const found: KeyRecords[] = [];
     let scannedBytes = 0;
-    const nextOffset = await this.#log.scan({ from, to, maxBytes: SCAN_BYTES }, (facts, batch) => {
-      scannedBytes += facts.header.sizeBytes;
-      if (batch !== undefined) {
-        found.push(new KeyRecords(facts, this.#keys.pick(batch)).from(from));
-      }
-    });
+    const nextOffset = await this.#log.scan(
+      { from, to, maxBytes: SCAN_BYTES.limit },
+      (facts, batch) => {
+        scannedBytes += facts.header.sizeBytes;
+        if (batch !== undefined) {
+          found.push(new KeyRecords(facts, this.#keys.pick(batch)).from(from));
+        }
+      },
+    );
     return { found: found.filter(hasRecords), nextOffset, scannedBytes };
   }
 

@@ -12,6 +12,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { isCompacted } from "@millrace/storage";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
@@ -21,7 +22,7 @@ import type { BatchFacts } from "./key-records.js";
 /** A request waits this long for a transaction, the replicas or the index. Its client then repeats it. */
 export const PATIENCE_MS = 4_000;
 /** One step of a scan reads this much. */
-export const SCAN_BYTES = 256 * 1024;
+export const SCAN_BYTES = new Budget("keys.scan.bytes", 256 * 1024);
 
 export type OpenTransactions = Partition["log"]["producers"]["transactions"]["open"];
 

@@ -5,6 +5,7 @@ import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { jobChanges } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import type { Access } from "../../../security/access.js";
 import { itemError } from "../../../util/wire-error.js";
 import { asWriter } from "../../scheduling/shared.js";
@@ -19,7 +20,7 @@ type Cursor = NonNullable<Request["cursor"]>;
 
 /** A request begins no step after this time. */
 const PAGE_MS = 2_000;
-const DELAYED_AT_ONCE = 200;
+const DELAYED_AT_ONCE = new Budget("queue.sweep.jobs", 200);
 const LATEST = -1;
 
 /** Resolves to the figures of the queue's partitions, in one topic or in all. */
@@ -194,7 +195,7 @@ export class JobSweep {
     const { topicId } = demandTopic(broker, topic);
     const leader = leaderOf(broker, scheduleTopic(broker) as TopicImage, partition);
     const after = rest && { deliverAt: rest.from, offset: rest.end };
-    const request = { partition, topicId, after, limit: DELAYED_AT_ONCE };
+    const request = { partition, topicId, after, limit: DELAYED_AT_ONCE.limit };
     const { records } = await askNode(broker, leader, "listScheduled", request);
     for (const { key } of records) {
       asWriter(this.#access)({ key, topicId });
@@ -226,7 +227,7 @@ export class JobSweep {
         await broker.runtime.clock.sleep(DELIVERY_MS);
       }
     }
-    const last = records[DELAYED_AT_ONCE - 1];
+    const last = records[DELAYED_AT_ONCE.limit - 1];
     return last === undefined ? null : { from: last.deliverAt, end: last.offset };
   }
 }

@@ -3,6 +3,7 @@
 
 import { type DecodedRecord, MillraceError, type Offset } from "@millrace/protocol";
 import { changeResults, jobChanges } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import type { OpenQueue } from "../open-queue.js";
 import type { JobEndings } from "../outcomes/job-endings.js";
@@ -31,10 +32,10 @@ export interface Sweep {
   readonly retrying: boolean;
 }
 
-const READ_BYTES = 32 * 1024;
+const READ_BYTES = new Budget("queue.change.read.bytes", 32 * 1024);
 const COUNTED_BYTES = 512 * 1024;
 /** One step of a sweep changes this many pages, so that one write holds it. */
-const SWEPT_PAGES_MAX = 16;
+const SWEPT_PAGES_MAX = new Budget("queue.sweep.pages", 16);
 
 const LETTER_CHECK_MS = 10;
 
@@ -82,7 +83,10 @@ export class JobChanges {
     await this.#makeRoom();
     const { counts, window } = this.#queue;
     const removes = sweep.change === jobChanges.remove;
-    const step = { from, end: Math.min(end, window.parked.endOfPages(from, SWEPT_PAGES_MAX)) };
+    const step = {
+      from,
+      end: Math.min(end, window.parked.endOfPages(from, SWEPT_PAGES_MAX.limit)),
+    };
     const pendingBefore = window.pendingRemovals().length;
     const unread = removes && sweep.waiting ? unreadOffsets(window, this.#queue.nowMs()) : [];
     const spans = this.#sweepDelivered(sweep, step);
@@ -235,7 +239,7 @@ export class JobChanges {
   }
 
   #newCursor(): BatchCursor {
-    return new BatchCursor(this.#queue.partition, this.#queue.runtime.compute, READ_BYTES);
+    return new BatchCursor(this.#queue.partition, this.#queue.runtime.compute, READ_BYTES.limit);
   }
 
   /** Also finds a job behind an open transaction. */

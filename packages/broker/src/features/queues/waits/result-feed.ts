@@ -3,10 +3,11 @@
 import type { DecodedRecord, Offset } from "@millrace/protocol";
 import { JOB_ERROR_HEADER, JOB_RECORD_HEADER } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 
-const READ_BYTES = 256 * 1024;
+const READ_BYTES = new Budget("results.read.bytes", 256 * 1024);
 
 const decoder = createTextDecoder();
 
@@ -51,7 +52,7 @@ export class ResultFeed {
 
   async #read(): Promise<void> {
     this.#isReading = true;
-    const cursor = new BatchCursor(this.#partition, this.#compute, READ_BYTES);
+    const cursor = new BatchCursor(this.#partition, this.#compute, READ_BYTES.limit);
     try {
       while (this.#isBehind) {
         const batch = await cursor.get(this.#next, COMMITTED);

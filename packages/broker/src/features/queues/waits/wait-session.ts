@@ -7,6 +7,7 @@
 import { isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { JOB_WAITS_MAX, WATCHED_JOBS_MAX } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
 import { groupBy } from "../../../util/group-by.js";
 import { itemError } from "../../../util/wire-error.js";
 import type { QueueReader } from "../answers/queue-reader.js";
@@ -22,7 +23,7 @@ import type { FedResult, FeedListener } from "./result-feed.js";
 type Response = ResponseOf<"awaitJobs">;
 
 const TICK_MS = 400;
-const CHECKS_AT_ONCE = 64;
+const CHECKS_AT_ONCE = new Budget("results.checks", 64);
 /** A tick checks this many of the waits that no leader can watch. */
 const CHECKS_PER_TICK = 200;
 /** The pauses between the checks after the note of a failure, which precedes the job's rejection. */
@@ -30,9 +31,9 @@ const FAILURE_PAUSES_MS = [5, 10, 20, 40, 80];
 /** A wait fails when no check of it has succeeded for this long. */
 const OUTAGE_MS = 120_000;
 /** No check starts while this much waits for the client. A response ends behind it too. */
-const RESPONSE_BYTES = 1024 * 1024;
+const RESPONSE_BYTES = new Budget("results.response.bytes", 1024 * 1024);
 /** A larger result is read again by its check. */
-const FED_BYTES_MAX = 4_096;
+const FED_BYTES_MAX = new Budget("results.fed.bytes", 4_096);
 
 interface Wait extends AwaitedJob {
   readonly waitId: number;
@@ -109,7 +110,7 @@ export class WaitSession implements FeedListener {
 
   takeResponse(): Response {
     let [count, bytes] = [0, 0];
-    while (count < Math.min(this.#ended.length, JOB_WAITS_MAX) && bytes < RESPONSE_BYTES) {
+    while (count < Math.min(this.#ended.length, JOB_WAITS_MAX) && bytes < RESPONSE_BYTES.limit) {
       bytes += this.#ended[count++]?.value?.length ?? 0;
     }
     this.#endedBytes -= bytes;
@@ -131,7 +132,7 @@ export class WaitSession implements FeedListener {
       for (const wait of this.#byJobId.get(name) ?? []) {
         if (isFailure) {
           wait.pausesMs = [...FAILURE_PAUSES_MS];
-        } else if (!this.#due.has(wait) && (value?.length ?? 0) <= FED_BYTES_MAX) {
+        } else if (!this.#due.has(wait) && (value?.length ?? 0) <= FED_BYTES_MAX.limit) {
           wait.fed = { ...result, value: value && new Uint8Array(value) };
         }
         this.#hurry(wait);
@@ -207,7 +208,7 @@ export class WaitSession implements FeedListener {
 
   #startChecks(): void {
     for (const wait of this.#due) {
-      if (this.#checkCount === CHECKS_AT_ONCE || this.#endedBytes >= RESPONSE_BYTES) {
+      if (this.#checkCount === CHECKS_AT_ONCE.limit || this.#endedBytes >= RESPONSE_BYTES.limit) {
         return;
       }
       if (!wait.isChecking) {
