@@ -5,14 +5,13 @@ import { firstRecords } from "@millrace/client-consumer/internal";
 import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
-import { type AbortSignalLike, createTextDecoder } from "@millrace/runtime";
+import type { AbortSignalLike } from "@millrace/runtime";
 import { withDeadline } from "../keys/requests/key-leader.js";
+import { shownBytes } from "../typed/shown-bytes.js";
 import { type Decoding, readTyped } from "../typed/typed-consumer.js";
 
 /** The state is known already, so the call waits no longer for the data. */
 const FETCH_TIMEOUT_MS = 5_000;
-
-const decoder = createTextDecoder();
 
 interface DataSource<Data> {
   readonly cluster: ClusterClient;
@@ -24,7 +23,7 @@ interface DataSource<Data> {
 const shownForm: PropertyDescriptor = {
   value(this: QueueJob): object {
     const { key, value: _, ...rest } = this;
-    return { ...rest, key: key && decoder.decode(key) };
+    return { ...rest, key: shownBytes(key) };
   },
 };
 

@@ -14,11 +14,9 @@ import {
   reasonOf,
   type TimestampMs,
 } from "@millrace/protocol";
-import { createTextDecoder } from "@millrace/runtime";
 import { InvalidDataError, type Serde } from "./serde.js";
+import { shownBytes } from "./shown-bytes.js";
 import type { Issue } from "./standard-schema.js";
-
-const decoder = createTextDecoder();
 
 /** A serde that also sees the record, whose headers may name the schema. */
 export interface PartSerde<In, Out> extends Pick<Serde<In, Out>, "serialize"> {
@@ -131,8 +129,8 @@ class DecodedRecord<Key, Value> implements TypedRecord<Key, Value> {
     const fields = Object.entries(rest).filter(([, field]) => typeof field !== "function");
     return {
       ...Object.fromEntries(fields),
-      ...(this.key instanceof Uint8Array && { key: untyped.keyText() }),
-      headers: headers.map(({ key, value }) => ({ key, value: value && decoder.decode(value) })),
+      ...(this.key instanceof Uint8Array && { key: shownBytes(untyped.key) }),
+      headers: headers.map(({ key, value }) => ({ key, value: shownBytes(value) })),
     };
   }
 

@@ -1,4 +1,4 @@
-// The mark beside an append id says whether the id is the record's own (ADR 50).
+// The mark beside an append id says whether the id is the record's own (ADR 52).
 //
 //   mark                      in a plain batch   in a transaction
 //   ------------------------  -----------------  ----------------
