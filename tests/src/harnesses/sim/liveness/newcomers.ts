@@ -7,7 +7,8 @@ import { KafkaClient } from "../everything/users/kafka-client.js";
 import { type Cluster, type Member, urlOf } from "./cluster.js";
 
 const TOPIC = "orders";
-const PAGES_MAX = 5;
+/** A small budget makes many pages, so only those without records count. */
+const EMPTY_PAGES_MAX = 5;
 
 export interface Visit {
   readonly cluster: Cluster;
@@ -41,13 +42,14 @@ async function readPages({ cluster, member }: Visit, partition: number): Promise
   const url = `http://${member.machine.name}:${member.port}/v1/topics/${TOPIC}`;
   let query = `offset=-1&partition=${partition}`;
   let reached = 0;
-  for (let count = 0; count < PAGES_MAX; count++) {
+  for (let emptyPages = 0; emptyPages < EMPTY_PAGES_MAX; ) {
     const { body } = await cluster.simulation.node("newcomer").request(`${url}?${query}`);
     const { cursor, records = [], upToDate }: Page = JSON.parse(Buffer.from(body).toString());
     reached = Math.max(reached, ...records.map(({ offset }) => offset + 1));
     if (upToDate === true) {
       return reached;
     }
+    emptyPages += records.length === 0 ? 1 : 0;
     query = cursor === undefined ? query : `offset=${cursor}`;
   }
   throw new Error("no page is up to date");

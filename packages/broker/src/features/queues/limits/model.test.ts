@@ -43,7 +43,7 @@ function logOf(random) {
         .slice(0, 3)
         .map(({ bytes }) => bytes),
     });
-  const wholeLog = { prepare: () => "ready", isRemote: () => false };
+  const wholeLog = { needsDownload: () => false, isRemote: () => false };
   const partition = {
     read,
     wholeLog,
