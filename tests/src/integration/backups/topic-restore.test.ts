@@ -531,3 +531,25 @@ describe("a topic's restore", () => {
       { broker: smallChunks },
     ));
 });
+
+it("gets a retriable error from a broker that has missed the topic's deletion", () =>
+  World.run(
+    async ({ prod, simulation }) => {
+      await prod.admin.createTopic(TOPIC, { partitions: 1 });
+      await prod.admin.backups.create();
+      const { controllerId } = await prod.admin.describeCluster();
+      const index = prod.host.hosts.findIndex(({ node }) => node.nodeId !== controllerId);
+      for (const other of prod.machines.toSpliced(index, 1)) {
+        simulation.network.partition(prod.machines[index], other);
+      }
+      const { nodeId } = prod.host.hosts[index].node;
+      const requestId = "00000000-0000-4000-8000-000000000001";
+      const request = { requestId, topic: TOPIC, name: TOPIC, atMs: null };
+      const asked = prod.client
+        .request({ nodeId }, "restoreTopic", request)
+        .catch((error) => error);
+      await prod.admin.deleteTopic(TOPIC);
+      expect(await asked).toMatchObject({ code: "LEADER_NOT_AVAILABLE", retriable: true });
+    },
+    { nodes: 3 },
+  ));

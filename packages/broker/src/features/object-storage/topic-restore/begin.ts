@@ -119,7 +119,10 @@ export async function beginRestore(
     const message = `atMs must be a time in milliseconds since 1970, not ${request.atMs}`;
     throw new MillraceError("INVALID_REQUEST", message);
   }
-  await freshMetadata.whenCurrent();
+  if (!(await freshMetadata.confirm()) && controller.image.topicsByName.has(request.name)) {
+    const message = `this broker cannot reach the controller to learn whether ${request.name} still exists`;
+    throw new MillraceError("LEADER_NOT_AVAILABLE", message);
+  }
   assertUpgraded(broker);
   const repeated = repeatedBy(broker, request);
   if (repeated !== undefined) {
