@@ -105,7 +105,11 @@ export class DeadLetterMarks {
     const groupId =
       deadLetterMarksGroup(this.#topic).slice(0, GROUP_ID_LENGTH_MAX - LOCK_SUFFIX.length) +
       LOCK_SUFFIX;
-    return withGroupLock(this.#client, { groupId, signal }, async (isLocked) => {
+    const onLapsed = (): void =>
+      warn(
+        "This replay may have lost its lock. If a second one ran meanwhile, both can have sent the same letters.",
+      );
+    return withGroupLock(this.#client, { groupId, signal, onLapsed }, async (isLocked) => {
       if (!isLocked) {
         warn(
           `A second replay at this time would send the same letters. To take turns, replays need the right to read the group ${groupId}.`,

@@ -7,6 +7,8 @@ import { type AbortSignalLike, randomUuid } from "@millrace/runtime";
 import { CoordinatorLink } from "./coordinator-link.js";
 
 const HEARTBEAT_MS = 2_000;
+/** A session can end after this time without a heartbeat. */
+const LAPSE_MS = 3 * HEARTBEAT_MS;
 /** Longer than the session of a silent holder, and than the delivery of a living one's records. */
 const ACQUIRE_TIMEOUT_MS = 180_000;
 
@@ -21,10 +23,17 @@ const settings = {
 
 const ignore = (): void => {};
 
+export interface GroupLockOptions {
+  readonly groupId: string;
+  readonly signal: AbortSignalLike | undefined;
+  /** Called after the work if a heartbeat has failed or was late, so another may have held the lock. */
+  readonly onLapsed: () => void;
+}
+
 /** A caller without the right to the group works without the lock. */
 export async function withGroupLock<T>(
   client: ClusterClient,
-  { groupId, signal }: { readonly groupId: string; readonly signal: AbortSignalLike | undefined },
+  { groupId, onLapsed, signal }: GroupLockOptions,
   work: (isLocked: boolean) => Promise<T>,
 ): Promise<T> {
   const { clock, random } = client.runtime;
@@ -46,10 +55,21 @@ export async function withGroupLock<T>(
     return await work(false);
   }
   const done = new AbortSource();
+  let renewedMs = clock.monotonicMs();
+  let hasLapsed = false;
+  const noteRenewal = (isRenewed: boolean): void => {
+    hasLapsed ||= !isRenewed || clock.monotonicMs() - renewedMs >= LAPSE_MS;
+    renewedMs = clock.monotonicMs();
+  };
   const keepAlive = async (): Promise<void> => {
     for (;;) {
       await clock.sleep(HEARTBEAT_MS, done.signal);
-      await heartbeat().catch(ignore);
+      noteRenewal(
+        await heartbeat().then(
+          () => true,
+          () => false,
+        ),
+      );
     }
   };
   const keeping = keepAlive().catch(ignore);
@@ -58,6 +78,9 @@ export async function withGroupLock<T>(
   } finally {
     done.abort("the work has ended");
     await keeping;
+    if (hasLapsed || clock.monotonicMs() - renewedMs >= LAPSE_MS) {
+      onLapsed();
+    }
     // If this fails, the lock ends with its connection or its session.
     const members = [{ memberId, instanceId: null }];
     await link.request("leaveGroup", { groupId, members, isRestarting: false }).catch(ignore);
