@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
@@ -38,6 +38,21 @@ it("deletes the files of an application that was reset, and names a corrupt file
   writeFileSync(join(directory, "app", "task-0.bad.v1.sqlite"), "no database".repeat(100));
   expect(() => open("bad")).toThrow(failure);
 });
+
+// Only Linux lists a process's open files.
+it.runIf(process.platform === "linux")(
+  "closes its file at once, so that Windows can delete it",
+  () => {
+    const isOpen = () =>
+      readdirSync("/proc/self/fd")
+        .map((name) => `/proc/self/fd/${name}`)
+        .some((path) => existsSync(path) && readlinkSync(path).startsWith(directory));
+    const store = open();
+    expect(isOpen()).toBe(true);
+    store.close();
+    expect(isOpen()).toBe(false);
+  },
+);
 
 it("fires more timers than one page holds, each once and in order", () => {
   const store = open();

@@ -87,8 +87,9 @@ async function runSeeds(suite: Suite, first: number, count: number): Promise<num
 }
 
 async function runSearch(chosen: readonly Suite[], minutes: number): Promise<number> {
-  if (values.planted || values.seed !== undefined || values.bug !== undefined) {
-    refuse("--minutes draws its own seeds, so it does not go with --seed, --bug or --planted");
+  const other = process.argv.find((word) => /^--(bug|from|planted|seeds?|trace)\b/.test(word));
+  if (other !== undefined) {
+    refuse(`--minutes draws its own seeds, so it does not go with ${other}`);
   }
   const search = new Search(chosen, minutes);
   await onThreads(values.jobs, (run) => search.work(run, printFailure));

@@ -12,7 +12,14 @@ it("stores no batch whose check ends after another broker has taken the lead", (
       await held;
       return await runtime.compute.decompress(...input);
     };
-    return { ...runtime, compute: withMethod(runtime.compute, "decompress", decompress) };
+    return {
+      ...runtime,
+      compute: withMethod(
+        withMethod(runtime.compute, "decompressBorrowed"),
+        "decompress",
+        decompress,
+      ),
+    };
   };
   return simulation.run(async () => {
     const site = await Site.start(simulation, "eu", { nodes: 3, planted: { changeRuntime } });
