@@ -15,3 +15,8 @@ it("counts the partitions that it cannot measure on this node", () => {
   );
   expect(lag).toMatchObject({ topics: [{ topic: "orders", records: 6 }], omittedPartitions: 2 });
 });
+
+it("reports no lag of zero for a topic of which it can measure nothing", () => {
+  const group = { groupId: "billing", offsets: new Map([["id", new Map([[0, { offset: 4 }]])]]) };
+  expect(lagOf(group, () => undefined)).toMatchObject({ topics: [], omittedPartitions: 1 });
+});

@@ -1,5 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { type FetchedPartition, type FetchRequest, FetchSessions } from "./fetch-session.js";
+import {
+  type FetchedPartition,
+  type FetchRequest,
+  FetchSessions,
+  SESSION_PARTITIONS_MAX,
+} from "./fetch-session.js";
 
 const topicId = "00000000-0000-4000-8000-000000000001";
 
@@ -225,5 +230,26 @@ describe("a fetch session", () => {
     const call = { owner: {}, nowMs: 0, newId: () => ids.shift() ?? 0 };
     cache.resolve(request(0, 0), call);
     expect(cache.resolve(request(0, 0), call)).toMatchObject({ session: { id: 6 } });
+  });
+});
+
+describe("a session of one partition", () => {
+  function begin() {
+    const sessions = new FetchSessions({ maxSessions: 1, maxPartitions: Infinity, evictionMs: 1 });
+    const call = { owner: {}, nowMs: 0, newId: () => 7 };
+    sessions.resolve(request(0, 0, { partitions: [wanted(0)] }), call);
+    return { sessions, change: (rest) => sessions.resolve(request(7, 1, rest), call) };
+  }
+
+  it("ends when it grows beyond its limit", () => {
+    const { change, sessions } = begin();
+    const partitions = Array.from({ length: SESSION_PARTITIONS_MAX }, (_, n) => wanted(n + 1));
+    expect(change({ partitions })).toEqual({ ok: false, error: "INVALID_REQUEST" });
+    expect(sessions.size).toBe(0);
+  });
+
+  it("ignores a request to forget another", () => {
+    const { session } = begin().change({ forgotten: [{ topicId, partition: 1 }] });
+    expect(session.wanted()).toEqual([wanted(0)]);
   });
 });

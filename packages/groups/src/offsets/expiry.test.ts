@@ -1,3 +1,4 @@
+import { withBudgets } from "@millrace/runtime/internal";
 import { describe, expect, it } from "vitest";
 import { brokerWith, topicIdOf } from "../test-support/model-broker.js";
 
@@ -17,6 +18,25 @@ it("never expires the marks of finished dead letters", async () => {
   const { answer } = await broker.settle(broker.groups.list());
   expect(answer?.groups.map(({ groupId }) => groupId)).toEqual(["millrace-dead-letters-dead"]);
 });
+
+it("expires a group whose offsets exceed one step", () =>
+  withBudgets(
+    () => 1,
+    async () => {
+      const broker = await brokerWith({ orders: 3 });
+      const topicId = topicIdOf("orders");
+      const offsets = [0, 1, 2].map((partition) => ({
+        partition,
+        offset: 5,
+        metadata: null,
+        progress: null,
+      }));
+      await broker.settle(broker.groups.restoreOffsets({ groupId: "billing", topicId, offsets }));
+      expect(broker.groups.stateBytes).toBeGreaterThan(0);
+      await broker.advance(8 * 24 * 3_600_000);
+      expect(broker.groups.stateBytes).toBe(0);
+    },
+  ));
 
 describe("by default, the offsets of an idle group", () => {
   const DAY_MS = 24 * 3_600_000;

@@ -79,3 +79,12 @@ it("a group that is deleted takes them along", async () => {
   expect(await offsets(broker)).toEqual([-1, -1]);
   expect((await broker.settle(broker.groups.list())).answer?.groups).toEqual([]);
 });
+
+it("remembers the ends of the latest 10,000 producers", async () => {
+  const broker = await brokerWith({ a: 1 });
+  for (let producerId = 0; producerId <= 10_000; producerId++) {
+    await broker.groups.transactionEnded({ ...end, producerId });
+  }
+  expect(await commit(broker, 5, { producerId: 1, epoch: 0 })).toBe("INVALID_TXN_STATE");
+  expect(await commit(broker, 5, { producerId: 0, epoch: 0 })).toBe("NONE");
+});

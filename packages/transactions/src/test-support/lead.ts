@@ -70,7 +70,7 @@ export async function lead({
     runtime.clock.advance(ms);
     await settled();
   };
-  return { advance, ask, log, markers, runtime, settled };
+  return { advance, ask, coordinator, log, markers, runtime, settled };
 }
 
 export const partitions = (...numbers: readonly number[]) => [
