@@ -210,11 +210,11 @@ export class LogManager {
       throw new MillraceError("STORAGE_FULL", reason);
     }
     const name = partitionDirectoryName(id.topic, id.partition);
+    await this.#finishRemoval(name, id);
     const pending = this.#creating.get(name);
     if (pending !== undefined) {
       await pending;
     }
-    await this.#finishRemoval(name, id);
     const existing = this.#logs.get(name);
     if (existing !== undefined) {
       return await adoptLog(this.#runtime.fileSystem, existing, { id, config });
