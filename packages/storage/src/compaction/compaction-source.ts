@@ -10,10 +10,10 @@ import {
 } from "@millrace/protocol";
 import type { Compute, FileHandle } from "@millrace/runtime";
 import { CHUNK_BYTES } from "../files/files.js";
-import { SegmentDamage } from "../read/segment-reader.js";
 import { BatchSequence } from "../segment/batch-sequence.js";
 import type { LeaderEpochs } from "../segment/leader-epochs.js";
 import type { Segment } from "../segment/segment.js";
+import { SegmentDamage } from "../segment/segment-damage.js";
 import type { CompactionPacer } from "./compaction-pacer.js";
 
 export interface SourceBatch {

@@ -18,7 +18,7 @@ import {
 import { isFileError } from "../files/files.js";
 import type { Log } from "../log/log.js";
 import { compactionLagMs, isCompacted } from "../log-config.js";
-import { SegmentDamage } from "../read/segment-reader.js";
+import { SegmentDamage } from "../segment/segment-damage.js";
 import { type LogState, logName } from "../state/log-state.js";
 import type { StorageRuntime } from "../storage-config.js";
 

@@ -13,6 +13,7 @@ import { BatchSequence } from "../segment/batch-sequence.js";
 import { INDEX_STATE_SUFFIX } from "../segment/index-state.js";
 import { rewind } from "../segment/rewind.js";
 import { Segment } from "../segment/segment.js";
+import { SegmentDamage } from "../segment/segment-damage.js";
 import { SegmentIndexes } from "../segment/segment-indexes.js";
 import { type LogState, segmentLocation } from "../state/log-state.js";
 import { replayProducers } from "../state/producer-replay.js";
@@ -175,12 +176,16 @@ export async function trimFront(log: LogState, startOffset: number): Promise<num
  * Cuts everything from the batch that contains `offset` on; nothing may be pending. The lowered
  * recovery point is stored first: a log that is shorter than its recovery point would count as
  * damaged. A full disk moves leaders, and so causes truncations: their writes may use the reserve.
+ * Returns the damage that it met. If that hides the place to cut, nothing is cut.
  */
-export async function trimBack(log: LogState, offset: number): Promise<void> {
+export async function trimBack(log: LogState, offset: number): Promise<SegmentDamage | undefined> {
   const { reserve } = log.services;
   await reserve.useAll(() => leaveJournal(log));
   const segment = log.segments.at(offset);
   const indexes = await indexPrefix(log, segment, offset);
+  if (indexes instanceof SegmentDamage) {
+    return indexes;
+  }
   const end = Math.max(indexes.endOffset, segment.baseOffset);
   await dropBegunSegment(log);
   forgetBehind(log, end);
@@ -203,7 +208,7 @@ export async function trimBack(log: LogState, offset: number): Promise<void> {
   log.epochs.truncateFromEnd(end);
   await reserve.useAll(() => log.epochs.store());
   const location = { fileSystem, compute, directory: log.directory };
-  await replayProducers(log, end, await removeSnapshotsBeyond(location, end));
+  return await replayProducers(log, end, await removeSnapshotsBeyond(location, end));
 }
 
 /**
@@ -282,7 +287,7 @@ async function indexPrefix(
   log: LogState,
   segment: Segment,
   offset: number,
-): Promise<SegmentIndexes> {
+): Promise<SegmentIndexes | SegmentDamage> {
   const { indexIntervalBytes } = log.config;
   const found = segment.runs === undefined ? await segment.indexes(indexIntervalBytes) : undefined;
   const rewound = found?.copy();
@@ -291,7 +296,7 @@ async function indexPrefix(
     const indexes = isRewound
       ? rewound
       : new SegmentIndexes(segmentLocation(log, segment.baseOffset));
-    await scanBatches({
+    const { position, problem } = await scanBatches({
       file,
       from: indexes.logBytes,
       to: segment.sizeBytes,
@@ -304,7 +309,8 @@ async function indexPrefix(
         return undefined;
       },
     });
-    return indexes;
+    const isShort = problem !== undefined && indexes.endOffset < offset;
+    return isShort ? new SegmentDamage(segment.path, position, problem) : indexes;
   });
 }
 

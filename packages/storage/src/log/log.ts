@@ -24,9 +24,9 @@ import type {
 } from "../log-types.js";
 import { LogDamage } from "../read/log-damage.js";
 import { LogReader } from "../read/log-reader.js";
-import { SegmentDamage } from "../read/segment-reader.js";
 import { findReachedOffset } from "../read/timestamp-search.js";
 import type { EpochEnd, LeaderEpochs } from "../segment/leader-epochs.js";
+import { SegmentDamage } from "../segment/segment-damage.js";
 import type { LogDependent, LogState } from "../state/log-state.js";
 import type { ProducerEntries } from "../state/producer-state.js";
 import { CommittedMark } from "./committed-mark.js";
@@ -341,11 +341,20 @@ export class Log {
   /**
    * Cuts all from the batch with `offset` on, durably. Appends are refused meanwhile, those cut get
    * `NOT_LEADER_OR_FOLLOWER`.
+   * @throws MillraceError `CORRUPT_MESSAGE` when damage hides the place to cut. The log is then
+   *   quarantined, and keeps its records.
    */
   async truncateTo(offset: number): Promise<void> {
     await this.#truncating(async () => {
-      if (offset < this.#parts.marks.end) {
-        await this.#cut(() => trimBack(this.#parts, offset));
+      if (offset >= this.logEndOffset) {
+        return;
+      }
+      const damage = await this.#cut(() => trimBack(this.#parts, offset));
+      if (damage !== undefined) {
+        await this.#damage.found(damage);
+        if (offset < this.logEndOffset) {
+          throw new MillraceError("CORRUPT_MESSAGE", damage.message);
+        }
       }
     });
   }
@@ -474,14 +483,15 @@ export class Log {
     }
   }
 
-  async #cut(work: () => Promise<void>): Promise<void> {
+  async #cut<T>(work: () => Promise<T>): Promise<T> {
     this.#assertOpen();
     this.#writer.discardPending(
       new MillraceError("NOT_LEADER_OR_FOLLOWER", "the log was truncated"),
     );
     this.#reader.forgetCursors();
-    await this.#writer.orFail(work);
+    const result = await this.#writer.orFail(work);
     this.#writer.notify();
+    return result;
   }
 
   /** @internal What the log cleaner works on. */

@@ -2,10 +2,10 @@
 // needs it. Damage is reported like a read's.
 
 import type { LogDamage } from "../read/log-damage.js";
-import { SegmentDamage } from "../read/segment-reader.js";
 import { scanBatches } from "../segment/batch-scanner.js";
 import { BatchSequence } from "../segment/batch-sequence.js";
 import type { Segment } from "../segment/segment.js";
+import { SegmentDamage } from "../segment/segment-damage.js";
 import type { LogState } from "../state/log-state.js";
 
 /** Where to go on. */

@@ -4,9 +4,9 @@
 
 import { storeQuarantine } from "../files/quarantine-marker.js";
 import type { Segment } from "../segment/segment.js";
+import type { SegmentDamage } from "../segment/segment-damage.js";
 import { surveyDamaged } from "../segment/survey.js";
 import { type LogState, logName } from "../state/log-state.js";
-import type { SegmentDamage } from "./segment-reader.js";
 
 export class LogDamage {
   readonly #log: LogState;

@@ -7,11 +7,12 @@ import { Budget } from "@millrace/runtime/internal";
 import { CHUNK_BYTES } from "../files/files.js";
 import type { LogSlice, ReadOptions, TimestampOffset } from "../log-types.js";
 import type { Segment, UndamagedRun } from "../segment/segment.js";
+import { SegmentDamage } from "../segment/segment-damage.js";
 import { type Hold, releaseAll } from "../state/hold.js";
 import type { LogState } from "../state/log-state.js";
 import type { TailBatch } from "../state/tail-cache.js";
 import type { LogDamage } from "./log-damage.js";
-import { readSegment, SegmentDamage, type SegmentReadOptions } from "./segment-reader.js";
+import { readSegment, type SegmentReadOptions } from "./segment-reader.js";
 import { findMaxTimestamp, findSearchStart, findTimestamp } from "./timestamp-search.js";
 import { visibleSlice } from "./visible-slice.js";
 

@@ -13,19 +13,7 @@ import type { LogSlice } from "../log-types.js";
 import { BatchSequence } from "../segment/batch-sequence.js";
 import type { LeaderEpochs } from "../segment/leader-epochs.js";
 import type { Segment } from "../segment/segment.js";
-
-/** The file does not hold what was written. */
-export class SegmentDamage extends Error {
-  override readonly name = "SegmentDamage";
-  readonly path: string;
-  readonly position: number;
-
-  constructor(path: string, position: number, problem: string) {
-    super(`${path}: the batch at byte ${position} is damaged: ${problem}`);
-    this.path = path;
-    this.position = position;
-  }
-}
+import { SegmentDamage } from "../segment/segment-damage.js";
 
 export interface SegmentReadOptions {
   readonly segment: Segment;

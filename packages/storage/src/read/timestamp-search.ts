@@ -11,9 +11,10 @@ import {
 import type { TimestampOffset } from "../log-types.js";
 import { scanBatches } from "../segment/batch-scanner.js";
 import type { Segment } from "../segment/segment.js";
+import { SegmentDamage } from "../segment/segment-damage.js";
 import type { SegmentIndexes } from "../segment/segment-indexes.js";
 import type { LogState } from "../state/log-state.js";
-import { readSegment, SegmentDamage } from "./segment-reader.js";
+import { readSegment } from "./segment-reader.js";
 
 /** A compressed batch may not expand to more while its records are searched. */
 const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;

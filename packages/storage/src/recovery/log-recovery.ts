@@ -176,9 +176,10 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   }
   const snapshots = await removeSnapshotsBeyond(location, logEnd);
   await storeFoundEpochs(parts);
-  await replayProducers(parts, logEnd, snapshots);
+  const skipped = await replayProducers(parts, logEnd, snapshots);
+  parts.damage ??= await durableDamage({ ...options, marked: undefined }, skipped?.message);
   const { verifiedBytes, cutBytes, cutReason } = active;
-  const report = { ...id, verifiedBytes, cutBytes, cutReason, damage };
+  const report = { ...id, verifiedBytes, cutBytes, cutReason, damage: parts.damage };
   return { parts, report };
 }
 

@@ -2,21 +2,23 @@
 
 import { isCommitMarker } from "@millrace/protocol";
 import { readFully } from "../files/files.js";
-import { type ScannedBatch, scanBatches } from "../segment/batch-scanner.js";
+import { type ScanEnd, type ScannedBatch, scanBatches } from "../segment/batch-scanner.js";
 import type { Segment } from "../segment/segment.js";
+import { SegmentDamage } from "../segment/segment-damage.js";
+import { surveyDamaged } from "../segment/survey.js";
 import type { LogState } from "./log-state.js";
 import { loadProducerSnapshot } from "./producer-snapshots.js";
-import type { ProducerState } from "./producer-state.js";
 
 /**
- * Makes `log.producers` what they are when the log ends at `endOffset`.
+ * Makes `log.producers` what they are when the log ends at `endOffset`. Returns the first damage
+ * that it had to skip, for which the caller must quarantine the log.
  * @param snapshots the offsets of those that are there
  */
 export async function replayProducers(
   log: LogState,
   endOffset: number,
   snapshots: readonly number[],
-): Promise<void> {
+): Promise<SegmentDamage | undefined> {
   const state = log.producers;
   const { fileSystem, compute } = log.runtime;
   const location = { fileSystem, compute, directory: log.directory };
@@ -28,32 +30,59 @@ export async function replayProducers(
   const from = snapshot?.offset ?? 0;
   state.restore(snapshot?.producers ?? [], snapshot?.transactions);
   log.bytesSinceSnapshot = 0;
+  let damage: SegmentDamage | undefined;
   for (const segment of log.segments.all) {
     if (segment.endOffset > from) {
-      await replaySegment(log, segment, { from, endOffset, state });
+      const found = await replaySegment(log, segment, { from, endOffset });
+      damage ??= found;
     }
   }
+  return damage;
+}
+
+interface OffsetRange {
+  readonly from: number;
+  readonly endOffset: number;
 }
 
 async function replaySegment(
   log: LogState,
   segment: Segment,
-  range: { readonly from: number; readonly endOffset: number; readonly state: ProducerState },
-): Promise<void> {
-  const nowMs = log.runtime.clock.nowMs();
+  range: OffsetRange,
+): Promise<SegmentDamage | undefined> {
   const indexes = await segment.indexes(log.config.indexIntervalBytes);
   const entry = indexes.offsets.lookup(range.from);
-  await segment.reading((file) => {
+  const bytes = { segment, from: entry?.position ?? 0, to: segment.sizeBytes };
+  const { position, problem } = await replayBytes(log, bytes, range);
+  if (problem === undefined) {
+    return undefined;
+  }
+  // The batches behind the damage are still served, so their aborted transactions must be known.
+  const known = { epochs: log.epochs, compute: log.runtime.compute };
+  const runs = segment.runs ?? (await surveyDamaged(segment, known)).good;
+  for (const { from, to } of runs.filter((run) => run.from > position)) {
+    await replayBytes(log, { segment, from, to }, range);
+  }
+  return new SegmentDamage(segment.path, position, problem);
+}
+
+function replayBytes(
+  log: LogState,
+  { segment, from, to }: { readonly segment: Segment; readonly from: number; readonly to: number },
+  range: OffsetRange,
+): Promise<ScanEnd> {
+  const nowMs = log.runtime.clock.nowMs();
+  return segment.reading((file) => {
     const replay = (header: ScannedBatch["header"], isCommit?: boolean): undefined => {
-      range.state.replay(isCommit === undefined ? header : { ...header, isCommit }, nowMs);
+      log.producers.replay(isCommit === undefined ? header : { ...header, isCommit }, nowMs);
       if (header.producerId >= 0) {
-        range.state.keepNewest(log.storage.producersPerLogMax);
+        log.producers.keepNewest(log.storage.producersPerLogMax);
       }
     };
     return scanBatches({
       file,
-      from: entry?.position ?? 0,
-      to: segment.sizeBytes,
+      from,
+      to,
       visit: ({ header, position }) => {
         if (header.lastOffset >= range.endOffset) {
           return false;
