@@ -2,11 +2,11 @@
 // response or why it cannot be read. Waits for nothing but the disk. When there is something to
 // read is the fetch handler's.
 
-import { ensureDownload, type ReadPosition } from "../partitions/ensure-download.js";
 import { errorCode, type MillraceError, type WireErrorName, wireErrors } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { EpochEnd, LogSlice } from "@millrace/storage";
 import type { Needs } from "../broker-services.js";
+import { ensureDownload, type ReadPosition } from "../partitions/ensure-download.js";
 import type { Isolation, Partition } from "../partitions/partition.js";
 import { damageEndOf } from "../partitions/whole-log.js";
 import { divergence } from "../replication/follower-step.js";

@@ -45,7 +45,12 @@ function work(schedule: RunSchedule, state: PartitionState, count: number): numb
   return count;
 }
 
-const options = { concurrency: 1_000, orderBy: "key", maxPendingBytes: 1_000_000, maxPrefetchBytes: 1 } as const;
+const options = {
+  concurrency: 1_000,
+  orderBy: "key",
+  maxPendingBytes: 1_000_000,
+  maxPrefetchBytes: 1,
+} as const;
 
 describe("the schedule of a run", () => {
   it("takes in no more of a partition than can be committed beside its offset", () => {

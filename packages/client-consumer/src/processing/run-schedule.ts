@@ -12,7 +12,7 @@ import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { ReadyLanes } from "./ready-lanes.js";
-import { reachedLimit, type RunLimit, type RunRoomOptions } from "./run-capacity.js";
+import { type RunLimit, type RunRoomOptions, reachedLimit } from "./run-capacity.js";
 import {
   type Lane,
   newLane,

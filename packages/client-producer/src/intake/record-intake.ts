@@ -2,8 +2,6 @@
 // buffer. With all at hand it is one synchronous step; else the call waits in line, first come,
 // first served within its partition.
 
-import type { InContext } from "@millrace/runtime/internal";
-import type { ClientRuntime } from "@millrace/runtime";
 import { AbortSource, type TopicMetadata } from "@millrace/client-core";
 import {
   isMillraceError,
@@ -12,7 +10,8 @@ import {
   RecordBatchBuilder,
   reasonOf,
 } from "@millrace/protocol";
-import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
+import type { AbortSignalLike, ClientRuntime, Clock, Timer } from "@millrace/runtime";
+import type { InContext } from "@millrace/runtime/internal";
 import type { Accumulator } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";
@@ -243,7 +242,10 @@ export class RecordIntake {
     const record = call.record as TakenRecord;
     let usedBytes = 0;
     try {
-      const partition = this.#options.contexts === undefined ? choosePartition(record, topic.partitions, partitioner) : this.#chooseInContext(call, topic);
+      const partition =
+        this.#options.contexts === undefined
+          ? choosePartition(record, topic.partitions, partitioner)
+          : this.#chooseInContext(call, topic);
       const { name, maxMessageBytes } = topic;
       const destination = { topic: name, partition, estimatedBytes: bytes, maxMessageBytes };
       const batch = accumulator.append(destination, record, sinceMs);
@@ -260,7 +262,8 @@ export class RecordIntake {
   }
 
   #chooseInContext(call: SendCall, { partitions }: TopicMetadata): number {
-    const choose = (): number => choosePartition(call.record as TakenRecord, partitions, this.#options.partitioner);
+    const choose = (): number =>
+      choosePartition(call.record as TakenRecord, partitions, this.#options.partitioner);
     return this.#contextOf.get(call)?.(choose) ?? choose();
   }
 

@@ -61,7 +61,8 @@ export function deleteGroup(
     records: isDone
       ? [...records, { kind: "group", groupId, body: null }]
       : records.slice(0, STEP_RECORDS_MAX.limit),
-    mayUseReserve: true, isDivisible: true,
+    mayUseReserve: true,
+    isDivisible: true,
   };
 }
 
@@ -98,6 +99,7 @@ export function topicsRemoved(
   return {
     answer: records.length < STEP_RECORDS_MAX.limit,
     records: records.slice(0, STEP_RECORDS_MAX.limit),
-    mayUseReserve: true, isDivisible: true,
+    mayUseReserve: true,
+    isDivisible: true,
   };
 }

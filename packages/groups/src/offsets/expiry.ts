@@ -69,7 +69,8 @@ export function expireOffsets(
     answer: { expired, isDone: records.length < STEP_RECORDS_MAX.limit },
     records,
     volatile: [{ kind: "clock", aheadMs, steadySinceMs }],
-    mayUseReserve: true, isDivisible: true,
+    mayUseReserve: true,
+    isDivisible: true,
   };
 }
 

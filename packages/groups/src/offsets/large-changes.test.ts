@@ -17,7 +17,9 @@ const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({
 
 async function commit(broker, transaction) {
   const request = { groupId, memberId: null, partitions };
-  const { error } = await broker.settle(broker.groups.commit(request, broker.connect(), transaction));
+  const { error } = await broker.settle(
+    broker.groups.commit(request, broker.connect(), transaction),
+  );
   expect(error).toBeUndefined();
 }
 

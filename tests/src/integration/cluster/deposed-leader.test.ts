@@ -6,7 +6,7 @@ import { Site } from "../../harnesses/sim/mirrors/site.js";
 
 it("stores no batch whose check ends after another broker has taken the lead", () => {
   const simulation = new Simulation({ seed: 1 });
-  let held;
+  let held = Promise.resolve();
   const changeRuntime = (runtime) => {
     const decompress = async (...input) => {
       await held;

@@ -14,7 +14,9 @@ const range = (length) => Array.from({ length }, (_, index) => index);
 describe("an HTTP reader", () => {
   async function nextPage({ simulation }, reader, query = "") {
     const url = `http://prod-1:9092/v1/topics/events?offset=${reader.cursor}${query}`;
-    const { cursor, records } = JSON.parse(String((await simulation.node("web").request(url)).body));
+    const { cursor, records } = JSON.parse(
+      String((await simulation.node("web").request(url)).body),
+    );
     reader.cursor = cursor;
     reader.partitions.push(...records.map(({ partition }) => partition));
   }
@@ -105,7 +107,11 @@ describe("tiered partitions that outnumber the cached blocks", () => {
   const PARTITIONS = 12;
   const RECORDS = 8 * PARTITIONS;
   const value = new Uint8Array(64_000);
-  const limits = { "tier.cache.bytes": 1_100_000, "backup.block.bytes": 250_000, "queue.ahead.bytes": 1 };
+  const limits = {
+    "tier.cache.bytes": 1_100_000,
+    "backup.block.bytes": 250_000,
+    "queue.ahead.bytes": 1,
+  };
   const small = { topics: "events", from: "earliest", maxPrefetchBytes: 100_000 };
 
   const withHistory = (body) =>
@@ -144,7 +150,9 @@ describe("tiered partitions that outnumber the cached blocks", () => {
       let count = 0;
       void client.consumer(options).run(() => world.simulation.sleep(700).then(() => count++));
       await world.prod.until(() => count === RECORDS + PARTITIONS);
-      const [, downloaded] = /^millrace_tiered_read_bytes_total\S* (\S+)/m.exec(await world.metrics());
+      const [, downloaded] = /^millrace_tiered_read_bytes_total\S* (\S+)/m.exec(
+        await world.metrics(),
+      );
       const ratio = Number(downloaded) / (RECORDS * value.length);
       expect(ratio).toBeGreaterThan(0.99);
       expect(ratio).toBeLessThan(1.5);
@@ -158,7 +166,9 @@ describe("tiered partitions that outnumber the cached blocks", () => {
       const startMs = simulation.nowMs;
       const partitions = [9, 10, 11].map((partition) => ({ topic: "events", partition }));
       let count = 0;
-      for await (const _ of client.consumer({ partitions, from: "earliest" }).records({ until: "end" })) {
+      for await (const _ of client
+        .consumer({ partitions, from: "earliest" })
+        .records({ until: "end" })) {
         count++;
       }
       expect(count).toBe(27);

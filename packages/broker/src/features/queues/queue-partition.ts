@@ -16,7 +16,6 @@
 //      therefore never returns.
 //   3. Locks are only in memory. Closing can make a running job start again, but cannot lose one.
 
-import type { ReadPosition } from "../../partitions/ensure-download.js";
 import {
   type DecodedRecord,
   isMillraceError,
@@ -25,6 +24,7 @@ import {
 } from "@millrace/protocol";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
+import type { ReadPosition } from "../../partitions/ensure-download.js";
 import type { Partition } from "../../partitions/partition.js";
 import { ClaimPeriod, FIND_LEADER_MS } from "./claims/claim-period.js";
 import type { QueueGate } from "./control/queue-gate.js";

@@ -2,7 +2,6 @@
 // session's), then a wait until enough is there, then one reading pass within the byte bounds.
 // Records go out as the log's own chunks.
 
-import { ensureDownload } from "../../partitions/ensure-download.js";
 import { MillraceError } from "@millrace/protocol";
 import type { LogSlice } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
@@ -16,6 +15,7 @@ import {
 import type { FetchPartition, FetchSession } from "../../fetching/fetch-session.js";
 import { endsWith, type WatchedPartition } from "../../fetching/parked-fetches.js";
 import { chunksOf } from "../../fetching/slice-chunks.js";
+import { ensureDownload } from "../../partitions/ensure-download.js";
 import type { Isolation } from "../../partitions/partition.js";
 import type { Steps } from "../../requests/caller.js";
 import type { Call } from "../../requests/operation.js";

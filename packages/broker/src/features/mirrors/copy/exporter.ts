@@ -2,12 +2,12 @@
 // assigns the offsets, so each record carries its own in a header. The positions are the offsets
 // of a consumer group, committed after each acknowledged pass: delivery is at least once.
 
-import { ensureDownload } from "../../../partitions/ensure-download.js";
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
+import { ensureDownload } from "../../../partitions/ensure-download.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 import { groupBy } from "../../../util/group-by.js";
 import { partitionKey } from "../../../util/partition-map.js";

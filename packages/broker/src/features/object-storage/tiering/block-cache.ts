@@ -77,7 +77,12 @@ export class BlockCache {
   }
 
   /** Starts the download when there is memory for it. */
-  add(log: WholeLog, place: PlacedBlock, download: Download, kind: DownloadKind = "demand"): Promise<CachedBlock> {
+  add(
+    log: WholeLog,
+    place: PlacedBlock,
+    download: Download,
+    kind: DownloadKind = "demand",
+  ): Promise<CachedBlock> {
     return this.#waiting.run(async () => {
       for (;;) {
         const entry = this.#admit(log, place, download, kind);
@@ -105,7 +110,12 @@ export class BlockCache {
     }
   }
 
-  #admit(log: WholeLog, place: PlacedBlock, download: Download, kind: DownloadKind): CachedBlock | undefined {
+  #admit(
+    log: WholeLog,
+    place: PlacedBlock,
+    download: Download,
+    kind: DownloadKind,
+  ): CachedBlock | undefined {
     const known = this.find(log, place.endOffset - 1);
     if (known?.place.name === place.name) {
       return known;
@@ -151,7 +161,9 @@ export class BlockCache {
   #makeRoom(bytes: number, kind: DownloadKind): boolean {
     const nowMs = this.#clock.monotonicMs();
     const rankOf = (entry: CachedBlock): number => Number(kind === "prefetch" && !isRead(entry));
-    const entries = [...this.#entries].sort((one, other) => rankOf(one) - rankOf(other) || one.usedMs - other.usedMs);
+    const entries = [...this.#entries].sort(
+      (one, other) => rankOf(one) - rankOf(other) || one.usedMs - other.usedMs,
+    );
     let neededBytes = entries.reduce((sum, { place }) => sum + weightOf(place), bytes);
     for (const entry of entries) {
       if (neededBytes > CAPACITY_BYTES.limit && entry.reservedUntilMs <= nowMs) {

@@ -3,7 +3,12 @@
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ReadOptions } from "@millrace/storage";
 import { visibleSlice } from "@millrace/storage/internal";
-import type { DownloadKind, RemoteState, WholeLog, WholeSlice } from "../../../partitions/whole-log.js";
+import type {
+  DownloadKind,
+  RemoteState,
+  WholeLog,
+  WholeSlice,
+} from "../../../partitions/whole-log.js";
 import { firstIndexWhere } from "../../../util/first-index.js";
 import { withDamageEnd } from "../backups/archive.js";
 import { BLOCK_BYTES, type OpenBlock, openBlock, type PlacedBlock } from "../backups/blocks.js";
@@ -142,9 +147,9 @@ export class TierReader {
   async #request(log: WholeLog, offset: Offset, kind: DownloadKind): Promise<CachedBlock> {
     this.#requestCount++;
     try {
-    for await (const place of this.#blocks(log, { fromOffset: offset, toOffset: offset + 1 })) {
-      return await this.#cache.add(log, place, (into) => this.#download(log, place, into), kind);
-    }
+      for await (const place of this.#blocks(log, { fromOffset: offset, toOffset: offset + 1 })) {
+        return await this.#cache.add(log, place, (into) => this.#download(log, place, into), kind);
+      }
     } finally {
       this.#requestCount--;
     }
@@ -183,7 +188,7 @@ export class TierReader {
     const query = { fromOffset: endOffset, toOffset: log.local.logStartOffset };
     for await (const place of this.#blocks(log, query)) {
       if (this.#hasSpareRoom(place.sizeBytes)) {
-      this.#cache.prefetch(log, place, (into) => this.#download(log, place, into));
+        this.#cache.prefetch(log, place, (into) => this.#download(log, place, into));
       }
       if (++count === BLOCKS_AHEAD) {
         return;
