@@ -699,3 +699,25 @@ it("drops the entries that a deposed leader's disk had not written yet", () =>
     await world.simulation.sleep(5_000);
     expect(topicsOn(world, 0)).toEqual(topicsOn(world, 1));
   }));
+
+it("confirms no entry after a truncation has failed", () =>
+  QuorumWorld.run(async (world) => {
+    await three(world);
+    const [log] = world.nodes.get(0).logs.logs();
+    await world.simulation.sleep(1_000);
+    const commonEnd = log.logEndOffset;
+    log.truncateTo = () => Promise.reject(new Error("the log is damaged"));
+    world.cuts.add("0");
+    void world
+      .controller(0)
+      .submit("createTopics", newTopic("lost"))
+      .catch(() => undefined);
+    await world.until(() => world.controller(1).controllerId > 0);
+    await world.controller(1).submit("createTopics", newTopic("kept"));
+    world.cuts.clear();
+    await world.simulation.sleep(5_000);
+    const { progress } = world.controller(world.controller(1).controllerId).quorum;
+    expect(progress.find(({ nodeId }) => nodeId === 0).matchedOffset).toBeLessThanOrEqual(
+      commonEnd,
+    );
+  }));

@@ -11,7 +11,7 @@
 //   stepping  `#run` feeds the waiting inputs to Raft, one after the other.
 //   busy      An asynchronous change of the log is under way, such as a truncation or the installation
 //             of a snapshot. Inputs wait.
-//   broken    A step has thrown. Raft's memory may differ from the disk, so this broker takes no part
+//   broken    A step or a truncation has failed. Raft's memory may differ from the disk, so this broker takes no part
 //             until it is restarted, and the other voters continue without it.
 //
 // Invariants:
@@ -273,13 +273,17 @@ export class Quorum {
       }
     } catch (error) {
       // The vote that this node has given may differ from the stored one, so it must not vote again.
-      const reason = "this node takes no part any more: start it again";
-      this.#options.runtime.logger.fatal({ error }, `metadata quorum: ${reason}`);
-      this.#isBroken = true;
-      this.#options.onRole({ role: "follower", term: this.term, leaderId: -1, reason });
+      this.#withdraw(error);
     } finally {
       this.#isStepping = false;
     }
+  }
+
+  #withdraw(error: unknown): void {
+    const reason = "this node takes no part any more: start it again";
+    this.#options.runtime.logger.fatal({ error }, `metadata quorum: ${reason}`);
+    this.#isBroken = true;
+    this.#options.onRole({ role: "follower", term: this.term, leaderId: -1, reason });
   }
 
   #next(): Arrived | undefined {
@@ -335,7 +339,11 @@ export class Quorum {
         if (isFirstOfOthers) {
           await store.votes.store({ term: this.#raft.term, votedFor: null });
         }
-        await store.truncateTo(truncateTo ?? store.log.logEndOffset);
+        await store.truncateTo(truncateTo ?? store.log.logEndOffset).catch((error: unknown) => {
+          // Raft would take the entries that remain for its leader's, and confirm them.
+          this.#withdraw(error);
+          throw error;
+        });
         this.#append(appendFrom, bytes);
       });
     } else if (appendFrom !== undefined) {
