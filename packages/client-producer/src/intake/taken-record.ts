@@ -102,10 +102,7 @@ function take(
   if (partition !== undefined && typeof partition !== "number") {
     throw mismatch("partition", "a number", partition);
   }
-  if (!Number.isSafeInteger(timestamp) || timestamp < NO_TIMESTAMP) {
-    const got = typeof timestamp === "number" ? timestamp : kindOf(timestamp);
-    throw new Misfit("timestamp", `expected whole milliseconds since 1970, got ${got}`);
-  }
+  checkTimestamp(timestamp);
   checkFields(input, warn, kept);
   const given = headers === undefined ? undefined : takeHeaders(headers);
   const taken = given === undefined || IMPORTED in input ? given : withCopiedAppendId(given);
@@ -122,6 +119,13 @@ function take(
   const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
   const timed = isTimed ? withTimes(record, input, nowMs) : record;
   return input.replace === undefined ? timed : withReplace(timed, input.replace, warn);
+}
+
+function checkTimestamp(timestamp: number): void {
+  if (!Number.isSafeInteger(timestamp) || timestamp < NO_TIMESTAMP) {
+    const got = typeof timestamp === "number" ? timestamp : kindOf(timestamp);
+    throw new Misfit("timestamp", `expected whole milliseconds since 1970, got ${got}`);
+  }
 }
 
 function withTimes(
