@@ -2,7 +2,7 @@ import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { DeadLetterTopic } from "./dead-letter-topic.js";
 
-/** As `DeadLetterTopic.read`. */
+/** Reads the letters of a dead-letter topic. */
 export async function readDeadLetters(
   client: ClusterClient,
   topic: string,

@@ -107,7 +107,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #keys: ReadonlyMap<string, Uint8Array> | undefined;
   readonly #onInvalid: OnInvalid;
   readonly #onUnconfirmedEnd: "fail" | "accept" | undefined;
-  /** The codecs and `onInvalid` run in the context that has opened the table, whoever causes a reload. */
+  /** The codecs and `onInvalid` run in the context that has opened the table, also at a reload. */
   readonly #inContext: InContext;
   readonly #turns: Turns;
   readonly #closing: Closing;

@@ -7,7 +7,7 @@ const config = { maxMessageBytes: 1_000, segmentBytes: 1_000 };
 const log = { config, logStartOffset: 0, logEndOffset: 0, flushedOffset: 0 };
 const partition = { topic: "__counters", partition: 0, highWatermark: 0, log };
 
-/** Returns a host whose only partition gets its log when somebody waits for it. */
+/** Returns a host whose only partition gets its log when a caller waits for it. */
 function setUp(onLoaded) {
   const led = new Map();
   let lead: (partition: object) => object;
@@ -41,7 +41,7 @@ it("waits for a log that is being created, and refuses once the broker stops", a
   await expect(load()).rejects.toMatchObject({ code: "COORDINATOR_NOT_AVAILABLE" });
 });
 
-it("does not wait for a topic that nobody has created", async () => {
+it("does not wait for a topic that does not exist", async () => {
   const { load, topicsByName } = setUp();
   topicsByName.clear();
   await expect(load()).rejects.toMatchObject({ code: "NOT_COORDINATOR" });

@@ -30,7 +30,7 @@ async function commit(
   given: readonly HeldOutput[],
   offsets: RequestOf<"offsetCommit">,
 ): Promise<void> {
-  // Of the appends to one key the oldest goes first, so none is put off for ever.
+  // A key's oldest append goes first, so none is put off for ever.
   const held = given.some(({ output }) => output.hasAppends)
     ? [...given].sort((one, other) => one.sequence - other.sequence)
     : given;

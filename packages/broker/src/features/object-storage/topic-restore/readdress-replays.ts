@@ -46,7 +46,7 @@ async function readdressBatch(
     const stored = codec === "none" ? payload : await compute.compress(codec, payload);
     return withPayload(bytes, stored, compute);
   } catch (error) {
-    // A client may have stored a batch that nobody can read. It must not stop the restore.
+    // A client may have stored an unreadable batch. It must not stop the restore.
     if (isMillraceError(error)) {
       return bytes;
     }
