@@ -24,7 +24,8 @@ const compressedCopies = {
 };
 
 /** The imports of the admin client's parts that the first page does not need. */
-const LATER_IMPORTS = /import \{ ((?:Queue|Mirror|Schedule|Scheduled)Admin) \} from (".+?");/g;
+const LATER_IMPORTS =
+  /import \{ ((?:Acl|Mirror|Queue|Quota|Schedule|Scheduled|Token|Transaction|User)Admin) \} from (".+?");/g;
 
 /** All methods of these classes return promises, so each call can wait for its code. */
 const LATER_CLASS = `
@@ -43,6 +44,22 @@ const laterAdmins = {
     /client-admin.dist.admin\.js$/.test(id) ? code.replace(LATER_IMPORTS, LATER_CLASS) : undefined,
 };
 
+const CODEC_IMPORT = /import \{ (.+) \} from ("\.\/block-codecs\.js");/;
+
+/** @param {string} _ @param {string} names @param {string} path */
+const laterFunctions = (_, names, path) =>
+  names
+    .split(", ")
+    .map((name) => `const ${name} = async (...args) => (await import(${path})).${name}(...args);`)
+    .join("\n");
+
+/** Loads the codecs with the first compressed batch. Their callers return promises anyway. */
+const laterCodecs = {
+  name: "later-codecs",
+  transform: (code, id) =>
+    id.endsWith("browser-compute.js") ? code.replace(CODEC_IMPORT, laterFunctions) : undefined,
+};
+
 /** All that the first page imports statically, which is smaller in one file than in several. */
 const first = { name: "first", tags: ["$initial"] };
 /** The other half of the client: for views with records. It loads dead letters and transactions later. */
@@ -55,7 +72,7 @@ export default defineConfig({
   root: fileURLToPath(new URL("src/page/", import.meta.url)),
   // Relative: the page also works behind a proxy that adds a path.
   base: "./",
-  plugins: [laterAdmins, compressedCopies],
+  plugins: [laterAdmins, laterCodecs, compressedCopies],
   build: {
     outDir,
     emptyOutDir: true,

@@ -2,11 +2,9 @@
 // other codecs are JavaScript; zstd only reads, since a compressor would be 240 KiB.
 
 import { malformed, tooLarge } from "../codecs/codec-errors.js";
-import { atOnce } from "../codecs/steps.js";
-import { decompressZstd } from "../codecs/zstd-decompress.js";
 import { type CompressionCodec, type Compute, ComputeError } from "../compute.js";
 import { crc32c } from "../crc32c.js";
-import { compressBlocks, decompressBlocks } from "./block-codecs.js";
+import { compressBlocks, decompressBlocks, readZstd } from "./block-codecs.js";
 
 const unsupported = (what: string): ComputeError =>
   new ComputeError("UNSUPPORTED_CODEC", `this browser has no codec ${what}`);
@@ -145,7 +143,7 @@ class BrowserCompute implements Compute {
       case "lz4":
         return decompressBlocks(codec, bytes, maxBytes);
       case "zstd":
-        return atOnce(decompressZstd(bytes, maxBytes));
+        return readZstd(bytes, maxBytes);
     }
   }
 
