@@ -54,8 +54,8 @@ export const gateSteps = [
   verify("kafka-java", "kafka-clients --only java@4.4.0", "maven"),
   npm("loading", "check:loading"),
   verify("install", "installs npm tarballs"),
-  verify("kill", "crash --rounds 2", "shipped-node"),
-  verify("power-cut", "crash --rounds 2 --power-cut", "shipped-node", "gcc"),
+  verify("kill", "crash --rounds 10", "shipped-node"),
+  verify("power-cut", "crash --rounds 10 --power-cut", "shipped-node", "gcc"),
 ];
 
 /** @type {readonly Step[]} */
@@ -77,10 +77,8 @@ export const fullSteps = [
   verify("windows", "windows", "wine"),
   verify("s3", "s3", "seaweedfs"),
   verify("fuzz", "fuzz"),
-  verify("kills", "crash --rounds 10", "shipped-node"),
-  verify("kills-compacted", "crash --rounds 5 --compacted"),
-  verify("power-cuts", "crash --rounds 10 --power-cut", "shipped-node", "gcc"),
-  verify("power-cuts-compacted", "crash --rounds 5 --compacted --power-cut", "shipped-node", "gcc"),
+  verify("kill-compacted", "crash --rounds 5 --compacted"),
+  verify("power-cut-compacted", "crash --rounds 5 --compacted --power-cut", "shipped-node", "gcc"),
   verify("exactly-once", "exactly-once --rounds 5", "shipped-node", "gcc"),
   verify("outbox", "outbox", "postgresql"),
   verify("chaos", "chaos --minutes 0.5 --seed 2704", "iproute", "gcc"),
