@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { expect, it } from "vitest";
 import { YoungMap, YoungSet } from "./young-collections.js";
 
@@ -44,12 +45,41 @@ it("lets a loop see the changes that it makes, however many", () => {
 
 it("moves its members into a new collection after enough removals", async () => {
   const set = new YoungSet<number>();
-  const first = set.members;
   for (let item = 0; item < 100; item++) {
     set.add(item);
     set.delete(item - 1);
   }
+  const first = set.others;
   await Promise.resolve();
-  expect(set.members).not.toBe(first);
+  expect(set.others).not.toBe(first);
   expect([...set]).toEqual([99]);
+});
+
+it("iterates like the native collections, whatever changes between two steps", () => {
+  const steps = fc.array(
+    fc.tuple(
+      fc.constantFrom("add", "add", "delete", "delete", "next", "next", "clear"),
+      fc.constantFrom(undefined, 1, 2),
+    ),
+    { minLength: 40 },
+  );
+  const play = (set, map, list) => {
+    let loops = [set[Symbol.iterator](), map[Symbol.iterator]()];
+    return list.map(([action, key], index) => {
+      if (action === "next") {
+        const results = loops.map((loop) => loop.next());
+        loops = results[0].done ? [set[Symbol.iterator](), map[Symbol.iterator]()] : loops;
+        return results;
+      }
+      set[action](key);
+      map[action === "add" ? "set" : action](key, index);
+      const members = set.toArray?.() ?? [...set];
+      return [members, set.size, set.has(undefined), map.get(1), [...map.values()]];
+    });
+  };
+  fc.assert(
+    fc.property(steps, (list) => {
+      expect(play(new YoungSet(), new YoungMap(), list)).toEqual(play(new Set(), new Map(), list));
+    }),
+  );
 });
