@@ -16,3 +16,4 @@ export { RETRY_PAUSE_MS, type RetryReport, retry, stallReport } from "../timing/
 export { sleepOn } from "../timing/sleep.js";
 export { type Stall, StallMonitor, type Work, withStallMonitor } from "../timing/stall-monitor.js";
 export { timeSlices } from "../timing/time-slices.js";
+export { totalBytes } from "../total-bytes.js";

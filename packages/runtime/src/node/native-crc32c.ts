@@ -34,10 +34,10 @@ function load(): unknown {
 }
 
 function isRight(native: Crc32c): boolean {
-  const bytes = Uint8Array.from(
-    { length: Math.max(...PROBE_BYTES) + 1 },
-    (_, at) => at * 31 + (at >> 8),
-  );
+  const bytes = new Uint8Array(Math.max(...PROBE_BYTES) + 1);
+  for (let at = 0; at < bytes.length; at++) {
+    bytes[at] = at * 31 + (at >> 8);
+  }
   try {
     return PROBE_BYTES.every((length, index) => {
       // From the second byte on: not aligned.

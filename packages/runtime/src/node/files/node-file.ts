@@ -4,18 +4,11 @@
 
 import * as fs from "node:fs";
 import { FileError, type FileHandle } from "../../file-system.js";
+import { totalBytes } from "../../total-bytes.js";
 import { toFileError } from "../file-errors.js";
 import { InlineReads } from "./inline-reads.js";
 
 type Callback<Value> = (error: Error | null, value: Value) => void;
-
-const totalBytes = (chunks: readonly Uint8Array[]): number => {
-  let total = 0;
-  for (const chunk of chunks) {
-    total += chunk.length;
-  }
-  return total;
-};
 
 /** All files share one event loop. */
 const inlineReads = new InlineReads(() => performance.now());

@@ -2,9 +2,8 @@
 // unfinished message has arrived, and whether a message announces more than it may have. Pure;
 // keeps no payload.
 
-import { payloadLength } from "./frame-header.js";
+import { FrameHeader } from "./frame-header.js";
 
-const MAX_HEADER_BYTES = 14;
 /** The overhead of one piece of an unfinished message in ws's list. */
 const PIECE_OVERHEAD_BYTES = 128;
 
@@ -22,8 +21,7 @@ export class FrameMeter {
   /** A message announced more than `maxFrameBytes`. Final. */
   isTooLarge = false;
 
-  readonly #header = new Uint8Array(MAX_HEADER_BYTES);
-  #headerBytes = 0;
+  readonly #header = new FrameHeader();
   #payloadLeft = 0;
   #announcedBytes = 0;
   #isControl = false;
@@ -55,8 +53,8 @@ export class FrameMeter {
         position += count;
         this.dataBytes += this.#isControl ? 0 : count;
       } else {
-        this.#header[this.#headerBytes++] = chunk[position++] ?? 0;
-        if (this.#headerBytes < this.#headerLength()) {
+        position = this.#header.read(chunk, position);
+        if (!this.#header.isWhole) {
           continue;
         }
         this.#startFrame();
@@ -65,7 +63,7 @@ export class FrameMeter {
         messageStart = this.#endFrame() ? position : messageStart;
       }
     }
-    const isUnfinished = this.#isInMessage || this.#headerBytes > 0;
+    const isUnfinished = this.#isInMessage || this.#header.sizeBytes > 0;
     const kept = this.messageCount === before ? this.partialBytes : 0;
     this.partialBytes = isUnfinished
       ? kept + chunk.length - messageStart + PIECE_OVERHEAD_BYTES
@@ -73,25 +71,14 @@ export class FrameMeter {
     return this.dataBytes > dataBytesBefore && this.messageCount === before;
   }
 
-  /** How long the header is, as far as its first two bytes tell. */
-  #headerLength(): number {
-    if (this.#headerBytes < 2) {
-      return 2;
-    }
-    const second = this.#header[1] ?? 0;
-    const length = second & 127;
-    const lengthBytes = length < 126 ? 0 : length === 126 ? 2 : 8;
-    return 2 + lengthBytes + (second & 128 ? 4 : 0);
-  }
-
   #startFrame(): void {
-    const first = this.#header[0] ?? 0;
-    this.#isFinal = (first & 128) !== 0;
-    this.#isControl = (first & 8) !== 0;
-    this.#payloadLeft = payloadLength(this.#header);
+    const { kind, payloadBytes, sizeBytes } = this.#header;
+    this.#isFinal = (kind & 128) !== 0;
+    this.#isControl = (kind & 8) !== 0;
+    this.#payloadLeft = payloadBytes;
     if (!this.#isControl) {
       this.#isInMessage = true;
-      this.dataBytes += this.#headerBytes;
+      this.dataBytes += sizeBytes;
       this.#announcedBytes += this.#payloadLeft;
       this.isTooLarge = this.#announcedBytes > this.maxFrameBytes;
     }
@@ -99,7 +86,7 @@ export class FrameMeter {
 
   /** True when a message ended with this frame. */
   #endFrame(): boolean {
-    this.#headerBytes = 0;
+    this.#header.reset();
     if (this.#isControl) {
       // Between messages a control frame leaves nothing behind; within one its bytes are gone as
       // well, but counting them on costs little and keeps this simple.

@@ -5,15 +5,12 @@
 // depends on what it makes of that frame. Pure.
 
 import { MessageAssembly, type MessageAssemblyOptions } from "../sockets/message-assembly.js";
-import { payloadLength } from "./frame-header.js";
+import { FrameHeader } from "./frame-header.js";
 
 const BINARY_MESSAGE = 0x82;
 const PING = 0x89;
 const PONG = 0x8a;
-const MASKED = 0x80;
 const CONTROL_BYTES_MAX = 125;
-const MASK_BYTES = 4;
-const MAX_HEADER_BYTES = 14;
 
 export interface FrameSplitterOptions extends MessageAssemblyOptions {
   /** Payload bytes allowed per message. From a frame that announces more on, all is handed on. */
@@ -30,13 +27,11 @@ export interface FrameSplitterOptions extends MessageAssemblyOptions {
 export class FrameSplitter {
   maxFrameBytes: number;
   readonly #options: FrameSplitterOptions;
-  readonly #header = new Uint8Array(MAX_HEADER_BYTES);
+  readonly #header = new FrameHeader();
   readonly #isMasked: boolean;
-  #headerBytes = 0;
   /** The remaining bytes of the frame that is passed on. */
   #otherLeft = 0;
   readonly #assembly: MessageAssembly;
-  readonly #mask = new Uint8Array(MASK_BYTES);
 
   constructor(options: FrameSplitterOptions) {
     this.#options = options;
@@ -45,7 +40,7 @@ export class FrameSplitter {
     this.#assembly = new MessageAssembly({
       ...options,
       onMessage: (message, release) => {
-        unmask(message, this.#mask);
+        unmask(message, this.#header.mask);
         options.onMessage(message, release);
       },
     });
@@ -63,8 +58,8 @@ export class FrameSplitter {
         this.#options.onOther(bytes.subarray(at, at + count));
         at += count;
       } else {
-        this.#header[this.#headerBytes++] = bytes[at++] ?? 0;
-        if (this.#headerBytes >= 2 && this.#headerBytes === this.#headerLength()) {
+        at = this.#header.read(bytes, at);
+        if (this.#header.isWhole) {
           this.#startFrame(bytes.length - at);
         }
       }
@@ -76,40 +71,27 @@ export class FrameSplitter {
     this.#assembly.drop();
   }
 
-  #headerLength(): number {
-    const second = this.#header[1] ?? 0;
-    const length = second & 127;
-    const lengthBytes = length < 126 ? 0 : length === 126 ? 2 : 8;
-    return 2 + lengthBytes + (second & MASKED ? MASK_BYTES : 0);
-  }
-
   /** `atHand`: bytes that follow the header right away. */
   #startFrame(atHand: number): void {
-    const first = this.#header[0] ?? 0;
-    const isMasked = ((this.#header[1] ?? 0) & MASKED) !== 0;
+    const { isMasked, kind, payloadBytes } = this.#header;
     const isRight = isMasked === this.#isMasked;
-    const payloadBytes = payloadLength(this.#header);
-    const headerBytes = this.#headerBytes;
-    this.#headerBytes = 0;
-    if (first !== BINARY_MESSAGE || !isRight || payloadBytes > this.maxFrameBytes) {
-      const isBeat = (first === PING || first === PONG) && payloadBytes <= CONTROL_BYTES_MAX;
+    this.#header.reset();
+    if (kind !== BINARY_MESSAGE || !isRight || payloadBytes > this.maxFrameBytes) {
+      const isBeat = (kind === PING || kind === PONG) && payloadBytes <= CONTROL_BYTES_MAX;
       this.#otherLeft = isBeat && isRight ? payloadBytes : Number.POSITIVE_INFINITY;
-      this.#options.onOther(this.#header.subarray(0, headerBytes));
+      this.#options.onOther(this.#header.toBytes());
       return;
-    }
-    if (isMasked) {
-      this.#mask.set(this.#header.subarray(headerBytes - MASK_BYTES, headerBytes));
     }
     this.#assembly.begin(payloadBytes, atHand);
   }
 }
 
 /** RFC 6455, section 5.3. Clients of ours on Node use the key 0, which changes nothing. */
-function unmask(bytes: Uint8Array, [a = 0, b = 0, c = 0, d = 0]: Uint8Array): void {
-  if ((a | b | c | d) === 0) {
+function unmask(bytes: Uint8Array, key: number): void {
+  if (key === 0) {
     return;
   }
-  const mask = [a, b, c, d];
+  const mask = [key >>> 24, key >>> 16, key >>> 8, key & 255];
   for (let at = 0; at < bytes.length; at++) {
     bytes[at] = (bytes[at] ?? 0) ^ (mask[at & 3] ?? 0);
   }

@@ -154,7 +154,7 @@ export class WebSocketConnection implements Connection {
     if (this.#isPaused && this.#isOpen) {
       this.#held.push({ message, release });
     } else if (this.#isOpen) {
-      this.#deliver((events) => events.onMessage(message, release));
+      this.#deliverMessage(message, release);
     } else {
       release?.();
     }
@@ -179,7 +179,7 @@ export class WebSocketConnection implements Connection {
     this.#held = [];
     while (delivered < held.length && !this.#isPaused && this.#isOpen) {
       const { message, release } = held[delivered++] as Received;
-      this.#deliver((events) => events.onMessage(message, release));
+      this.#deliverMessage(message, release);
     }
     this.#held = held.slice(delivered);
     if (!this.#isOpen) {
@@ -200,6 +200,14 @@ export class WebSocketConnection implements Connection {
     const closeReason: CloseReason =
       error === undefined ? { code, reason } : { code, reason, error };
     this.#deliver((events) => events.onClose(closeReason));
+  }
+
+  #deliverMessage(message: Uint8Array, release: (() => void) | undefined): void {
+    try {
+      this.#events?.onMessage(message, release);
+    } catch (error) {
+      this.fail(toError(error));
+    }
   }
 
   /** A handler that throws costs its own connection and nothing else. */

@@ -11,6 +11,7 @@
 //   | Masking key, when M is set (dialer to listener) | payload ... |
 
 import type { Writable } from "node:stream";
+import { totalBytes } from "../../total-bytes.js";
 import { nextTick } from "../real-time.js";
 
 const FINAL_BINARY = 0x82;
@@ -58,13 +59,13 @@ function writeHeader(target: Buffer, payloadBytes: number, masked: boolean): voi
 
 type Corkable = Pick<Writable, "cork" | "uncork" | "writableCorked">;
 
-let corked: Corkable[] = [];
+let corked: Corkable[] | undefined;
 
 function uncorkAll(): void {
-  const sockets = corked;
-  corked = [];
-  for (const socket of sockets) {
-    socket.uncork();
+  const sockets = corked ?? [];
+  corked = undefined;
+  for (let index = 0; index < sockets.length; index++) {
+    sockets[index]?.uncork();
   }
 }
 
@@ -72,9 +73,11 @@ function uncorkAll(): void {
 export function joinWritesOfTurn(socket: Corkable): void {
   if (socket.writableCorked === 0) {
     socket.cork();
-    corked.push(socket);
-    if (corked.length === 1) {
+    if (corked === undefined) {
+      corked = [socket];
       nextTick(uncorkAll);
+    } else {
+      corked.push(socket);
     }
   }
 }
@@ -105,10 +108,7 @@ export function writeMessage(
   chunks: readonly Uint8Array[],
   { masked, onLeft }: WriteMessageOptions,
 ): void {
-  let payloadBytes = 0;
-  for (const chunk of chunks) {
-    payloadBytes += chunk.length;
-  }
+  const payloadBytes = totalBytes(chunks);
   const payloadAt = headerBytes(payloadBytes, masked);
   const frame = frameMemory(payloadAt, payloadBytes);
   writeHeader(frame, payloadBytes, masked);
@@ -134,10 +134,10 @@ export interface Framed {
 
 /** Writes a header and chunks: joined when there is room for them, else as they are. */
 export function writeFramed(sink: FrameSink, { frame, payloadAt, chunks, onLeft }: Framed): void {
-  const last = chunks.findLastIndex((chunk) => chunk.length > 0);
-  if (last < 0 || frame.length > payloadAt) {
+  if (frame.length > payloadAt || totalBytes(chunks) === 0) {
     let position = payloadAt;
-    for (const chunk of chunks) {
+    for (let index = 0; index < chunks.length; index++) {
+      const chunk = chunks[index] as Uint8Array;
       frame.set(chunk, position);
       position += chunk.length;
     }
@@ -145,6 +145,7 @@ export function writeFramed(sink: FrameSink, { frame, payloadAt, chunks, onLeft 
     sink.write(frame);
     return;
   }
+  const last = chunks.findLastIndex((chunk) => chunk.length > 0);
   sink.write(frame);
   for (let index = 0; index < last; index++) {
     const chunk = chunks[index] as Uint8Array;
