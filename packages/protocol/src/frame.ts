@@ -2,6 +2,7 @@
 // records?]`, response: `[correlationId, errorCode, body, records?]`. Written as a list of chunks,
 // so that records are never copied; read as a checked head with the records as a view.
 
+import { totalBytes } from "@millrace/runtime/internal";
 import { type ApiName, apis, type RequestOf, type ResponseOf } from "./apis.js";
 import { CborChecker, type CborLimits } from "./cbor/check.js";
 import { beginMessage, encodeCbor, plain } from "./cbor/codec.js";
@@ -156,8 +157,8 @@ function writeEnvelope(
     return writer;
   }
   writer.array(head.length + (hasRecords ? 2 : 1));
-  for (const number of head) {
-    writer.integer(number);
+  for (let index = 0; index < head.length; index++) {
+    writer.integer(head[index] as number);
   }
   schema.write(writer, body);
   if (hasRecords) {
@@ -179,12 +180,14 @@ function chunksOf(writer: CborWriter, records: readonly Uint8Array[] | undefined
   if (records === undefined) {
     return [writer.finish()];
   }
-  let length = 0;
-  for (const chunk of records) {
-    length += chunk.length;
-  }
+  const length = totalBytes(records);
   writer.fillBytesHead(length);
-  return length === 0 ? [writer.finish()] : [writer.finish(), ...records];
+  const chunks = new Array<Uint8Array>(length === 0 ? 1 : 1 + records.length);
+  chunks[0] = writer.finish();
+  for (let index = 1; index < chunks.length; index++) {
+    chunks[index] = records[index - 1] as Uint8Array;
+  }
+  return chunks;
 }
 
 /**

@@ -4,15 +4,15 @@
 const TWO_32 = 0x100000000;
 
 export function readInt16(bytes: Uint8Array, at: number): number {
-  return (((byte(bytes, at) << 8) | byte(bytes, at + 1)) << 16) >> 16;
+  return ((((bytes[at] as number) << 8) | (bytes[at + 1] as number)) << 16) >> 16;
 }
 
 export function readInt32(bytes: Uint8Array, at: number): number {
   return (
-    (byte(bytes, at) << 24) |
-    (byte(bytes, at + 1) << 16) |
-    (byte(bytes, at + 2) << 8) |
-    byte(bytes, at + 3)
+    ((bytes[at] as number) << 24) |
+    ((bytes[at + 1] as number) << 16) |
+    ((bytes[at + 2] as number) << 8) |
+    (bytes[at + 3] as number)
   );
 }
 
@@ -49,9 +49,4 @@ export function writeInt32(bytes: Uint8Array, at: number, value: number): void {
 export function writeInt64(bytes: Uint8Array, at: number, value: number): void {
   writeInt32(bytes, at, Math.floor(value / TWO_32));
   writeInt32(bytes, at + 4, value >>> 0);
-}
-
-/** A byte within bounds that the caller checked (outside them it reads as 0). */
-function byte(bytes: Uint8Array, at: number): number {
-  return bytes[at] as number;
 }

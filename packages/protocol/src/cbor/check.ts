@@ -14,6 +14,7 @@ import {
   BYTES,
   FALSE,
   MAP,
+  MINUS_ONE,
   NEGATIVE,
   NULL,
   readArgument,
@@ -76,9 +77,9 @@ export class CborChecker {
 
   /** Steps over one item of any kind, all checked. `depth` counts the arrays and maps around it. */
   skipItem(depth: number): void {
-    const at = this.position;
-    const initial = this.#byte();
-    if (initial < 24) {
+    const at = this.position++;
+    const initial = this.bytes[at] ?? this.#cutOff(at);
+    if (initial < 24 || initial === MINUS_ONE) {
       return;
     }
     switch (initial >> 5) {
@@ -115,8 +116,8 @@ export class CborChecker {
    * left.
    */
   openArray(expected: string): number {
-    const at = this.position;
-    const initial = this.#byte();
+    const at = this.position++;
+    const initial = this.bytes[at] ?? this.#cutOff(at);
     if (initial >> 5 !== ARRAY) {
       throw this.refuse(`expected ${expected}`, at);
     }
@@ -127,8 +128,8 @@ export class CborChecker {
 
   /** Reads an integer. */
   readInteger(expected: string): number {
-    const at = this.position;
-    const initial = this.#byte();
+    const at = this.position++;
+    const initial = this.bytes[at] ?? this.#cutOff(at);
     if (initial >> 5 > NEGATIVE) {
       throw this.refuse(`expected ${expected}`, at);
     }
@@ -138,8 +139,8 @@ export class CborChecker {
 
   /** Steps over the head and content of a byte string; returns a view of the content. */
   readBytes(expected: string): Uint8Array {
-    const at = this.position;
-    const initial = this.#byte();
+    const at = this.position++;
+    const initial = this.bytes[at] ?? this.#cutOff(at);
     if (initial >> 5 !== BYTES) {
       throw this.refuse(`expected ${expected}`, at);
     }
@@ -155,11 +156,8 @@ export class CborChecker {
     }
   }
 
-  #byte(): number {
-    if (this.position >= this.bytes.length) {
-      throw this.refuse("the item is cut off");
-    }
-    return this.bytes[this.position++] as number;
+  #cutOff(at: number): never {
+    throw this.refuse("the item is cut off", at);
   }
 
   /** The argument of an initial byte: the value itself, or the 1, 2, 4 or 8 bytes behind it. */
@@ -177,7 +175,7 @@ export class CborChecker {
     const at = this.position;
     const end = at + argumentSize(information);
     if (end > this.bytes.length) {
-      throw this.refuse("the item is cut off");
+      this.#cutOff(at);
     }
     this.position = end;
     const value = readArgument(this.bytes, at, information);
@@ -195,12 +193,14 @@ export class CborChecker {
     this.position += length;
   }
 
-  #skipText(initial: number, at: number): void {
+  /** Returns the position of the text's content. */
+  #skipText(initial: number, at: number): number {
     const length = this.#argument(initial);
     this.#skipString(length, at);
     if (!isUtf8(this.bytes, this.position - length, this.position)) {
       throw this.refuse("text that is not UTF-8", at);
     }
+    return this.position - length;
   }
 
   #skipArray(length: number, depth: number): void {
@@ -217,13 +217,12 @@ export class CborChecker {
     const keys = size > COMPARED_KEYS_MAX ? new Set<string>() : undefined;
     const placesAt = this.#placesEnd;
     for (let index = 0; index < size; index++) {
-      const at = this.position;
-      const initial = this.#byte();
+      const at = this.position++;
+      const initial = this.bytes[at] ?? this.#cutOff(at);
       if (initial >> 5 !== TEXT) {
         throw this.refuse("a key that is not text", at);
       }
-      this.#skipText(initial, at);
-      const start = at + 1 + argumentSize(initial & 0x1f);
+      const start = this.#skipText(initial, at);
       this.#checkKey(start, this.position);
       if (keys === undefined) {
         if (this.#isAmong(placesAt, start)) {

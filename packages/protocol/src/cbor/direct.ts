@@ -1,241 +1,277 @@
 // The direct path of produce and fetch: it writes and reads the same bytes as cbor-x, without a
 // wire value in between. The codec is derived from the schema, and tests compare it with cbor-x
 // (ADR 21).
+//
+// A schema becomes a tree of plans, which two functions interpret. All plans have one shape, so V8
+// compiles those functions once, and a field costs no call of a closure.
 
-import type { Schema } from "../schema.js";
+import type { Schema, SchemaNode } from "../schema.js";
 import { below, mismatch, unwritable } from "../schema-mismatch.js";
-import type { CborCodec } from "./codec.js";
 import type { CborReader } from "./reader.js";
 import { readUuid, writeUuid } from "./uuid-item.js";
 import { writeWire } from "./wire-value.js";
 import type { CborWriter } from "./writer.js";
 
-type Codec = CborCodec<unknown>;
 type Values = Record<string, unknown>;
 
-/** An object, not a pair: destructuring pairs is slow in code that has not run often. */
-interface Field extends Codec {
+interface Plan {
+  readonly kind: SchemaNode["kind"];
+  /** The field's name in its map or tuple. */
   readonly name: string;
   readonly schema: Schema<unknown>;
+  /** The bounds of an integer, or of a list's length. */
+  readonly min: number;
+  readonly max: number;
+  /** The fields of a map or tuple; otherwise the one element or inner value, if there is any. */
+  readonly parts: readonly Plan[];
+  readonly absent: unknown;
+  readonly isLeftOut: ((value: unknown) => boolean) | undefined;
+  /** Creates the objects of a map or tuple. */
+  readonly Blank: new () => Values;
 }
 
 /** Returns the schema with a `write` and a `read` that bypass cbor-x. */
 export function direct<T>(schema: Schema<T>): Schema<T> {
-  return { ...schema, ...(codecOf(schema as Schema<unknown>) as CborCodec<T>), isDirect: true };
+  const plan = planOf(schema as Schema<unknown>);
+  return {
+    ...schema,
+    write: (writer, value) => write(writer, plan, value),
+    read: (reader) => read(reader, plan) as T,
+    isDirect: true,
+  };
 }
 
-function codecOf(schema: Schema<unknown>): Codec {
-  const { node } = schema;
+function planOf(schema: Schema<unknown>, name = "", mayBeLeftOut = false): Plan {
+  const { absent, node } = schema;
+  const maxLength = node.kind === "array" ? node.maxLength : 0;
+  const { min, max } = node.kind === "integer" ? node : { min: 0, max: maxLength };
+  const isLeftOut = mayBeLeftOut ? schema.isLeftOut?.bind(schema) : undefined;
+  const parts = partsOf(node);
+  return { kind: node.kind, name, schema, min, max, parts, absent, isLeftOut, Blank: blankType() };
+}
+
+function partsOf(node: SchemaNode): Plan[] {
   switch (node.kind) {
-    case "integer":
-      return integerCodec(node.min, node.max);
-    case "uuid":
-      return uuidCodec;
     case "nullable":
-      return nullableCodec(codecOf(node.inner));
+      return [planOf(node.inner)];
     case "array":
-      return arrayCodec(codecOf(node.element), node.maxLength);
+      return [planOf(node.element)];
     case "map":
+      return node.fields.map(([name, field]) => planOf(field, name, true));
     case "tuple":
-      return compositeCodec(
-        node.kind,
-        node.fields.map(([name, field]) => ({ name, schema: field, ...codecOf(field) })),
+      // A tuple leaves out only its last field.
+      return node.fields.map(([name, field], index, all) =>
+        planOf(field, name, index === all.length - 1),
       );
-    case "boolean":
-      return checkedCodec(schema, (writer, wire: boolean) => writer.simple(wire));
-    case "bytes":
-      return checkedCodec(schema, (writer, wire: Uint8Array) => writer.bytes(wire));
-    case "text":
-      return checkedCodec(schema, (writer, wire: string) => writer.text(wire));
     default:
-      return checkedCodec(schema, writeWire);
+      return [];
   }
 }
 
-/** The schema checks the value, and `write` gets its wire value. */
-function checkedCodec<Wire>(
-  schema: Schema<unknown>,
-  write: (writer: CborWriter, wire: Wire) => void,
-): Codec {
-  return {
-    write: (writer, value) => write(writer, schema.toWire(value) as Wire),
-    read: (reader) => schema.fromWire(reader.value(), ""),
-  };
+/** Returns a constructor of plain objects. `{}` has room for four fields, and then grows in steps. */
+function blankType(): new () => Values {
+  function Blank(): void {}
+  Blank.prototype = Object.prototype;
+  return Blank as unknown as new () => Values;
 }
 
-function integerCodec(min: number, max: number): Codec {
-  return {
-    write(writer, value: number) {
-      writer.integer(value);
-      if (value < min || value > max) {
-        throw unwritable("", `an integer from ${min} to ${max}, got ${value}`);
+function write(writer: CborWriter, plan: Plan, value: unknown): void {
+  switch (plan.kind) {
+    case "integer":
+      writer.integer(value as number);
+      if ((value as number) < plan.min || (value as number) > plan.max) {
+        throw unwritable("", `an integer from ${plan.min} to ${plan.max}, got ${value as number}`);
       }
-    },
-    read(reader) {
-      const value = reader.integer();
-      if (value === undefined || value < min || value > max) {
-        throw mismatch("", value === undefined ? "an integer" : `an integer from ${min} to ${max}`);
-      }
-      return value;
-    },
-  };
-}
-
-const uuidCodec: Codec = {
-  write: writeUuid,
-  read(reader) {
-    const value = readUuid(reader);
-    if (value === undefined) {
-      throw mismatch("", "a UUID (16 bytes)");
-    }
-    return value;
-  },
-};
-
-function nullableCodec(inner: Codec): Codec {
-  return {
-    write(writer, value) {
+      break;
+    case "uuid":
+      writeUuid(writer, value as string);
+      break;
+    case "nullable":
       if (value === null || value === undefined) {
         writer.simple(null);
       } else {
-        inner.write(writer, value);
+        write(writer, plan.parts[0] as Plan, value);
       }
-    },
-    read: (reader) => (reader.null() ? null : inner.read(reader)),
-  };
+      break;
+    case "array":
+      writeArray(writer, plan, value);
+      break;
+    case "map":
+    case "tuple":
+      writeFields(writer, plan, value as Values);
+      break;
+    case "boolean":
+      writer.simple(plan.schema.toWire(value) as boolean);
+      break;
+    case "bytes":
+      writer.bytes(plan.schema.toWire(value) as Uint8Array);
+      break;
+    case "text":
+    case "oneOf":
+      writer.text(plan.schema.toWire(value) as string);
+      break;
+    default:
+      writeWire(writer, plan.schema.toWire(value));
+  }
 }
 
-function arrayCodec(element: Codec, maxLength: number): Codec {
-  return {
-    write(writer, value) {
-      if (!Array.isArray(value) || value.length > maxLength) {
-        throw unwritable("", `a list of at most ${maxLength}`);
-      }
-      writer.array(value.length);
-      let index = 0;
-      try {
-        for (; index < value.length; index++) {
-          element.write(writer, value[index]);
-        }
-      } catch (error) {
-        throw below(error, String(index));
-      }
-    },
-    read(reader) {
-      const length = reader.array();
-      if (length === undefined || length > maxLength) {
-        throw mismatch("", `a list of at most ${maxLength}`);
-      }
-      const value = new Array<unknown>(length);
-      let index = 0;
-      try {
-        for (; index < length; index++) {
-          value[index] = element.read(reader);
-        }
-      } catch (error) {
-        throw below(error, String(index));
-      }
-      return value;
-    },
-  };
-}
-
-function compositeCodec(kind: "map" | "tuple", fields: readonly Field[]): Codec {
-  const isMap = kind === "map";
-  const isSparse = fields.some(({ schema }) => schema.isLeftOut !== undefined);
-  const isWritten = ({ name, schema }: Field, value: Values): boolean =>
-    schema.isLeftOut?.(value[name]) !== true;
-  const allButLast = fields.slice(0, -1);
-  /** A tuple leaves out only its last field. Tuples come by the thousand, so it allocates nothing. */
-  const writtenOf = (value: Values): readonly Field[] => {
-    if (isMap) {
-      return fields.filter((field) => isWritten(field, value));
+function writeArray(writer: CborWriter, { max, parts }: Plan, value: unknown): void {
+  if (!Array.isArray(value) || value.length > max) {
+    throw unwritable("", `a list of at most ${max}`);
+  }
+  writer.array(value.length);
+  let index = 0;
+  try {
+    for (; index < value.length; index++) {
+      write(writer, parts[0] as Plan, value[index]);
     }
-    return isWritten(fields.at(-1) as Field, value) ? fields : allButLast;
-  };
-  return {
-    write(writer, value: Values) {
-      if (typeof value !== "object" || value === null) {
-        throw unwritable("", "an object");
+  } catch (error) {
+    throw below(error, String(index));
+  }
+}
+
+function writeFields(writer: CborWriter, { kind, parts }: Plan, value: Values): void {
+  if (typeof value !== "object" || value === null) {
+    throw unwritable("", "an object");
+  }
+  const isMap = kind === "map";
+  if (isMap) {
+    writer.map(writtenCount(parts, value));
+  } else {
+    writer.array(writtenCount(parts, value));
+  }
+  let index = 0;
+  try {
+    for (; index < parts.length; index++) {
+      const field = parts[index] as Plan;
+      const item = value[field.name];
+      if (field.isLeftOut?.(item) === true) {
+        continue;
       }
-      const written = isSparse ? writtenOf(value) : fields;
-      writer[isMap ? "map" : "array"](written.length);
-      let name = "";
-      try {
-        for (let index = 0; index < written.length; index++) {
-          const field = written[index] as Field;
-          name = field.name;
-          if (isMap) {
-            writer.text(name);
-          }
-          const item = value[name];
-          field.write(writer, item === undefined ? field.schema.absent : item);
-        }
-      } catch (error) {
-        throw below(error, name);
+      if (isMap) {
+        writer.name(field.name);
       }
-    },
-    read: (reader) => (isMap ? readMap : readTuple)(reader, fields),
-  };
+      write(writer, field, item === undefined ? field.absent : item);
+    }
+  } catch (error) {
+    throw below(error, (parts[index] as Plan).name);
+  }
+}
+
+function writtenCount(fields: readonly Plan[], value: Values): number {
+  let count = 0;
+  for (let index = 0; index < fields.length; index++) {
+    const field = fields[index] as Plan;
+    count += field.isLeftOut?.(value[field.name]) === true ? 0 : 1;
+  }
+  return count;
+}
+
+function read(reader: CborReader, plan: Plan): unknown {
+  switch (plan.kind) {
+    case "integer": {
+      const value = reader.integer() ?? refuse("an integer");
+      return value >= plan.min && value <= plan.max
+        ? value
+        : refuse(`an integer from ${plan.min} to ${plan.max}`);
+    }
+    case "uuid":
+      return readUuid(reader) ?? refuse("a UUID (16 bytes)");
+    case "nullable":
+      return reader.null() ? null : read(reader, plan.parts[0] as Plan);
+    case "array":
+      return readArray(reader, plan);
+    case "tuple":
+      return readTuple(reader, plan);
+    case "map":
+      return readMap(reader, plan);
+    case "boolean":
+      return reader.boolean() ?? refuse("true or false");
+    default:
+      return plan.schema.fromWire(reader.text() ?? reader.value(), "");
+  }
+}
+
+function refuse(expected: string): never {
+  throw mismatch("", expected);
+}
+
+function readArray(reader: CborReader, { max, parts }: Plan): unknown[] {
+  const length = reader.array();
+  if (length === undefined || length > max) {
+    refuse(`a list of at most ${max}`);
+  }
+  const value = new Array<unknown>(length);
+  let index = 0;
+  try {
+    for (; index < length; index++) {
+      value[index] = read(reader, parts[0] as Plan);
+    }
+  } catch (error) {
+    throw below(error, String(index));
+  }
+  return value;
 }
 
 /** The value of a missing field: its default, or `null` if it may be that. */
-export const absentValue = ({ schema }: Pick<Field, "schema">): unknown =>
+export const absentValue = ({ schema }: Pick<Plan, "schema">): unknown =>
   schema.isOptional ? schema.absent : schema.fromWire(undefined, "");
 
-function readTuple(reader: CborReader, fields: readonly Field[]): Values {
-  const length = reader.array();
-  if (length === undefined) {
-    throw mismatch("", "a list");
-  }
-  const value: Values = {};
-  let name = "";
+function readTuple(reader: CborReader, { Blank, parts }: Plan): Values {
+  const length = reader.array() ?? refuse("a list");
+  const value = new Blank();
+  let index = 0;
   try {
-    for (let index = 0; index < fields.length; index++) {
-      const field = fields[index] as Field;
-      name = field.name;
-      value[name] = index < length ? field.read(reader) : absentValue(field);
+    for (; index < parts.length; index++) {
+      const field = parts[index] as Plan;
+      value[field.name] = index < length ? read(reader, field) : absentValue(field);
     }
   } catch (error) {
-    throw below(error, name);
+    throw below(error, (parts[index] as Plan).name);
   }
-  reader.skip(length - fields.length);
+  reader.skip(length - parts.length);
   return value;
 }
 
-function readMap(reader: CborReader, fields: readonly Field[]): Values {
-  const size = reader.map();
-  if (size === undefined) {
-    throw mismatch("", "a map");
-  }
-  const value: Values = {};
-  let found = 0;
-  let name = "";
+function readMap(reader: CborReader, { Blank, parts }: Plan): Values {
+  const size = reader.map() ?? refuse("a map");
+  const value = new Blank();
+  /** The fields before this index have been read. */
+  let readCount = 0;
+  let at = -1;
   try {
-    for (let index = 0, next = 0; index < size; index++, next++) {
-      // Most senders write the fields in this order.
-      if (next >= fields.length || !reader.isText((fields[next] as Field).name)) {
-        next = fields.findIndex((field) => reader.isText(field.name));
-      }
-      const field = fields[next];
-      if (field === undefined) {
+    for (let left = size; left > 0; left--) {
+      at = readName(reader, parts, at + 1);
+      if (at < 0) {
         reader.skip(2);
       } else {
-        name = field.name;
-        value[name] = field.read(reader);
-        found++;
+        const field = parts[at] as Plan;
+        value[field.name] = read(reader, field);
+        readCount += at === readCount ? 1 : 0;
       }
     }
-    if (found < fields.length) {
-      for (const field of fields) {
-        name = field.name;
-        if (!Object.hasOwn(value, name)) {
-          value[name] = absentValue(field);
-        }
+    for (at = readCount; at < parts.length; at++) {
+      const field = parts[at] as Plan;
+      if (readCount === size || !Object.hasOwn(value, field.name)) {
+        value[field.name] = absentValue(field);
       }
     }
   } catch (error) {
-    throw below(error, name);
+    throw below(error, parts[at]?.name ?? "");
   }
   return value;
+}
+
+/**
+ * Steps over a key, and returns the index of its field. Returns -1, and stays, at an unknown key.
+ * Most senders keep the schema's order, so the search begins at `expected`.
+ */
+function readName(reader: CborReader, fields: readonly Plan[], expected: number): number {
+  for (let step = 0; step < fields.length; step++) {
+    const index = (expected + step) % fields.length;
+    if (reader.isText((fields[index] as Plan).name)) {
+      return index;
+    }
+  }
+  return -1;
 }

@@ -19,6 +19,8 @@ export const ARRAY = 4;
 export const MAP = 5;
 export const TAG = 6;
 
+/** The whole item of -1, which stands for "none" in many fields. */
+export const MINUS_ONE = 0x20;
 export const FALSE = 0xf4;
 export const TRUE = 0xf5;
 export const NULL = 0xf6;

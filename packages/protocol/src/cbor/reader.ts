@@ -11,6 +11,7 @@ import {
   BYTES,
   FALSE,
   MAP,
+  MINUS_ONE,
   NEGATIVE,
   NULL,
   readArgument,
@@ -37,11 +38,11 @@ export class CborReader {
 
   integer(): number | undefined {
     const initial = this.bytes[this.position] as number;
-    if (initial < 24) {
+    if (initial < 24 || initial === MINUS_ONE) {
       this.position++;
-      return initial;
+      return initial < 24 ? initial : -1;
     }
-    const type = typeOf(this);
+    const type = initial >> 5;
     if (type > NEGATIVE) {
       return undefined;
     }

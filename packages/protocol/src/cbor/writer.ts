@@ -59,6 +59,17 @@ export class CborWriter {
     this.#bytes[this.#position++] = value === null ? NULL : value ? TRUE : FALSE;
   }
 
+  /** The name of a schema's field, which is ASCII. */
+  name(name: string): void {
+    this.reserve(HEAD_BYTES_MAX + name.length);
+    const bytes = this.#bytes;
+    const at = writeHead(bytes, this.#position, TEXT, name.length);
+    for (let index = 0; index < name.length; index++) {
+      bytes[at + index] = name.charCodeAt(index);
+    }
+    this.#position = at + name.length;
+  }
+
   /** Half of a surrogate pair without the other becomes U+FFFD. */
   text(value: string): void {
     // UTF-8 takes at most three bytes a UTF-16 unit.
@@ -133,6 +144,10 @@ export class CborWriter {
     if (this.#position + HEAD_BYTES_MAX > this.#bytes.length) {
       this.reserve(HEAD_BYTES_MAX);
     }
-    this.#position = writeHead(this.#bytes, this.#position, type, argument);
+    if (argument < 24) {
+      this.#bytes[this.#position++] = (type << 5) | argument;
+    } else {
+      this.#position = writeHead(this.#bytes, this.#position, type, argument);
+    }
   }
 }

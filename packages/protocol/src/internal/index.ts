@@ -3,7 +3,7 @@
  * @packageDocumentation
  */
 
-export { writeInt64 } from "../bytes/big-endian.js";
+export { writeInt16, writeInt32, writeInt64 } from "../bytes/big-endian.js";
 export { joined } from "../bytes/joined.js";
 export { partitionForText } from "../bytes/murmur2.js";
 export { utf8Of } from "../bytes/utf8.js";
