@@ -118,7 +118,7 @@ function batchProblem(
 /** The response to a retry, a refusal, or undefined when all batches are new and in order. */
 function checkSequences(log: LogState, headers: readonly BatchHeader[]): AppendOutcome | undefined {
   const { producers } = log;
-  const [only] = headers;
+  const only = headers[0];
   if (only !== undefined && headers.length === 1) {
     return sequenceProblem(log, only);
   }

@@ -18,7 +18,7 @@
 //   3. A round uses the journal only if all earlier bytes are durable, so a replay leaves no gap.
 
 import type { BatchHeader } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant, totalBytes } from "@millrace/runtime/internal";
 import { isFileError, removeIfPresent, replaceFile } from "../files/files.js";
 import { FLUSH_OS_FILE } from "../files/segment-name.js";
 import { RoundRefused, SyncFailed } from "../files/write-faults.js";
@@ -81,7 +81,7 @@ function deferWrite(log: LogState, chunks: readonly Uint8Array[], holds: readonl
   }
   const { writeBehind } = log.services;
   const { openFile, sizeBytes: position } = log.segments.active;
-  const sizeBytes = chunks.reduce((sum, { length }) => sum + length, 0);
+  const sizeBytes = totalBytes(chunks);
   if (openFile === undefined || sizeBytes === 0 || !writeBehind.hasRoomFor(sizeBytes)) {
     return false;
   }

@@ -22,8 +22,8 @@ export interface CommitTarget {
   readonly fitsJournal: boolean;
   /**
    * Writes and syncs what is queued, up to a bound. Must not reject: a log deals with its own
-   * faults. `isAlone`: no other log has a round now, waits for one, or had one since this log's
-   * last.
+   * faults. `isAlone`: the latest rounds came one at a time, so nothing is likely to wait if this
+   * one blocks the event loop.
    */
   commitRound(way: CommitWay, isAlone: boolean): Promise<void>;
 }
@@ -58,6 +58,8 @@ const JOURNAL_THREADS = 2;
 const FEW_LOGS = 3;
 /** The same for logs that commit one after the other. */
 const FEW_RECENT_LOGS = 7;
+/** Two senders take turns unseen while syncs block. So one round of this many leaves the loop free. */
+const PROBE_INTERVAL_ROUNDS = 32;
 
 export class CommitScheduler {
   readonly #options: CommitSchedulerOptions;
@@ -73,8 +75,8 @@ export class CommitScheduler {
   readonly #inJournal = new YoungSet<CommitTarget>();
   readonly #recent = new RecentLogs(FEW_RECENT_LOGS);
   #isWoken = false;
-  /** The log whose commit began last. */
-  #last: CommitTarget | undefined;
+  /** The rounds that have begun since one of them last met another. */
+  #loneCount = 0;
 
   constructor(options: CommitSchedulerOptions) {
     this.#options = options;
@@ -89,6 +91,9 @@ export class CommitScheduler {
    * handled, so that all its appends share one sync; what arrives during a round forms the next.
    */
   schedule(target: CommitTarget): void {
+    if (this.runningCount > 0) {
+      this.#loneCount = 0;
+    }
     const isKnown =
       this.#inFile.has(target) ||
       this.#inJournal.has(target) ||
@@ -102,12 +107,14 @@ export class CommitScheduler {
     const mayStart = target.isUrgent || this.#inFile.size < this.#fileRoundsMax || this.#mayJournal;
     if (!this.#isWoken && mayStart) {
       this.#isWoken = true;
-      this.#options.clock.defer(() => {
-        this.#isWoken = false;
-        this.#startRounds();
-      });
+      this.#options.clock.defer(this.#wake);
     }
   }
+
+  readonly #wake = (): void => {
+    this.#isWoken = false;
+    this.#startRounds();
+  };
 
   #enqueue(target: CommitTarget): void {
     (target.isUrgent ? this.#urgent : this.#queue).add(target);
@@ -147,14 +154,20 @@ export class CommitScheduler {
     if (this.#mayJournal && (this.#isCrowded || this.#recent.areMany(nowMs))) {
       this.#divide(nowMs);
     }
-    for (const queue of [this.#forFile, this.#queue]) {
-      for (const target of queue) {
-        if (this.#inFile.size >= this.#fileRoundsMax) {
-          return;
-        }
-        queue.delete(target);
-        this.#run(target, "file", nowMs);
+    this.#startInFiles(this.#forFile, nowMs);
+    this.#startInFiles(this.#queue, nowMs);
+  }
+
+  #startInFiles(queue: YoungSet<CommitTarget>, nowMs: number): void {
+    if (queue.size === 0) {
+      return;
+    }
+    for (const target of queue) {
+      if (this.#inFile.size >= this.#fileRoundsMax) {
+        return;
       }
+      queue.delete(target);
+      this.#run(target, "file", nowMs);
     }
   }
 
@@ -178,11 +191,9 @@ export class CommitScheduler {
     running.add(target);
     const { clock, onRound } = this.#options;
     this.#recent.add(target, startedAtMs);
-    const isAlone =
-      this.#last === target &&
-      this.runningCount === 1 &&
-      this.#queue.size + this.#forFile.size === 0;
-    this.#last = target;
+    const hasCompany = this.runningCount + this.#queue.size + this.#forFile.size > 1;
+    this.#loneCount = hasCompany ? 0 : this.#loneCount + 1;
+    const isAlone = this.#loneCount > 1 && this.#loneCount % PROBE_INTERVAL_ROUNDS !== 0;
     void target.commitRound(way, isAlone).then(() => {
       running.delete(target);
       onRound?.({

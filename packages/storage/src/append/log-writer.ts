@@ -261,6 +261,7 @@ export class LogWriter implements CommitTarget {
       const isDurableSoFar = marks.synced === marks.written;
       const writing = this.#write(holds, way);
       const extent = writing instanceof Promise ? await writing : writing;
+      const mayBlock = this.#mayBlock(extent, isAlone);
       if (parts.storedFlush !== "sync") {
         // Also what waited for a sync when the topic's `flush` changed.
         this.#mustSync = false;
@@ -269,12 +270,14 @@ export class LogWriter implements CommitTarget {
       } else if (way === "file") {
         this.#tell(this.#writeListeners);
         this.#mustSync = false;
-        await this.#sync(extent, isAlone);
+        await syncRound(parts, mayBlock ? extent?.sizeBytes : undefined);
       } else {
         this.#tell(this.#writeListeners);
         const { written } = marks;
         const isJournaled =
-          isDurableSoFar && extent !== undefined && (await services.journal.append(extent, this));
+          isDurableSoFar &&
+          extent !== undefined &&
+          (await services.journal.append(extent, this, mayBlock));
         if (isJournaled && !parts.isOffline) {
           marks.journaledTo(written);
         }
@@ -326,13 +329,14 @@ export class LogWriter implements CommitTarget {
       : writeRound(this.#parts, holds, journaled);
   }
 
-  #sync(extent: Written, isAlone: boolean): Promise<void> {
+  /** Returns whether the event loop itself may sync this round. */
+  #mayBlock(extent: Written, isAlone: boolean): boolean {
     // Several senders are served sooner while the disk works, and write listeners send the batches
     // to replicas meanwhile.
     const isSingle = extent?.chunks.length === 1;
     const mayBlock = isAlone && isSingle && this.#wasSingle && this.#writeListeners.size === 0;
     this.#wasSingle = isSingle;
-    return syncRound(this.#parts, mayBlock ? extent?.sizeBytes : undefined);
+    return mayBlock;
   }
 
   /** Rolls back everything unwritten (log end, producers, epochs), and rejects its waiters. */
@@ -363,6 +367,9 @@ export class LogWriter implements CommitTarget {
   }
 
   #tell(listeners: ReadonlySet<() => void>): void {
+    if (listeners.size === 0) {
+      return;
+    }
     for (const listener of listeners) {
       try {
         listener();

@@ -39,9 +39,7 @@ async function withDisk(
               return file.write(chunks, position);
             },
             sync: async (options) => {
-              if (file.path.endsWith(".log")) {
-                disk.waitedForSync.push(options?.mayBlock === true);
-              }
+              disk.waitedForSync.push(options?.mayBlock === true);
               blockedMs += disk.syncMs;
               await file.sync();
             },
@@ -151,6 +149,19 @@ describe("a sync of few bytes", () => {
       await sleep(400);
       expect(await appended(log, disk)).toEqual([true]);
     }));
+
+  it.each([2, 12])("happens there too for one sender that goes round %i logs", (length) =>
+    withDisk(async (manager, disk) => {
+      const logs = await Promise.all(Array.from({ length }, (_, at) => createLog(manager, {}, at)));
+      disk.syncMs = 0;
+      const waited = [];
+      for (let count = 0; count < 96; count++) {
+        waited.push(...(await appended(logs[count % length], disk)));
+      }
+      // One sync in 32 leaves the event loop free, so that a second sender is noticed.
+      expect(waited.slice(-64).filter(Boolean)).toHaveLength(62);
+    }),
+  );
 
   it("never holds up the event loop while replicas wait for the records, or other logs do", () =>
     withDisk(

@@ -7,6 +7,7 @@
 // another process causes those too.
 
 import type { Clock, FileHandle } from "@millrace/runtime";
+import { totalBytes } from "@millrace/runtime/internal";
 import { assertWhole } from "./files.js";
 
 const BLOCKED_BY_WRITE_MS = 5;
@@ -43,7 +44,7 @@ export class SmallIo {
    * rejects with a FileError; `STORAGE_FULL` also when only a part was written.
    */
   write(file: FileHandle, chunks: readonly Uint8Array[], at: number): Promise<void> | undefined {
-    const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    const sizeBytes = totalBytes(chunks);
     const startedMs = this.#clock.monotonicMs();
     if (sizeBytes > this.#bytesMax || startedMs < this.#poolWritesUntilMs) {
       return file.write(chunks, at).then((written) => assertWhole(file, sizeBytes, written));

@@ -13,7 +13,7 @@
 //   entry    0 kind uint8 (1 extent, 2 forget, 3 epochs)   1 reserved uint8   2 name bytes uint16   4 extent bytes uint32
 //            8 segment's base offset int64      16 position in its log file int64     24 name, then the extent
 
-import { writeInt64 } from "@millrace/protocol/internal";
+import { writeInt16, writeInt32, writeInt64 } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder } from "@millrace/runtime";
 
 export const JOURNAL_FILES = ["commit-journal-0", "commit-journal-1"] as const;
@@ -125,33 +125,27 @@ export function encodeJournalFrame(
   const frameBytes = JOURNAL_FRAME_HEADER_BYTES + sizeBytes;
   const fits = memory !== undefined && memory.length >= frameBytes;
   const bytes = fits ? memory.subarray(0, frameBytes) : new Uint8Array(frameBytes);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, frameBytes);
   let at = JOURNAL_FRAME_HEADER_BYTES;
   for (const entry of entries) {
-    at = putEntry({ bytes, view }, entry, at);
+    at = putEntry(bytes, entry, at);
   }
-  view.setUint32(0, sizeBytes);
-  view.setUint32(4, compute.crc32c(bytes.subarray(0, 4), salt));
-  view.setUint32(8, compute.crc32c(bytes.subarray(JOURNAL_FRAME_HEADER_BYTES), salt));
+  writeInt32(bytes, 0, sizeBytes);
+  writeInt32(bytes, 4, compute.crc32c(bytes.subarray(0, 4), salt));
+  writeInt32(bytes, 8, compute.crc32c(bytes.subarray(JOURNAL_FRAME_HEADER_BYTES), salt));
   return bytes;
 }
 
-function putEntry(
-  frame: { readonly bytes: Uint8Array; readonly view: DataView },
-  entry: JournalEntry,
-  start: number,
-): number {
-  const { bytes, view } = frame;
+function putEntry(bytes: Uint8Array, entry: JournalEntry, start: number): number {
   const { name } = entry;
   bytes.fill(0, start, start + ENTRY_HEADER_BYTES);
-  view.setUint8(start, KIND_NUMBERS[entry.kind]);
-  view.setUint16(start + 2, name.length);
+  bytes[start] = KIND_NUMBERS[entry.kind];
+  writeInt16(bytes, start + 2, name.length);
   let at = start + ENTRY_HEADER_BYTES;
   for (let index = 0; index < name.length; index++) {
     bytes[at++] = name.charCodeAt(index);
   }
   if (entry.kind !== "forget") {
-    view.setUint32(start + 4, entry.sizeBytes);
+    writeInt32(bytes, start + 4, entry.sizeBytes);
     writeInt64(bytes, start + 8, entry.baseOffset);
     writeInt64(bytes, start + 16, entry.position);
     for (const chunk of entry.chunks) {

@@ -135,10 +135,11 @@ export class CommitJournal {
   /**
    * Resolves with true when these bytes are durable here; with false when there is no room, and
    * nothing is promised.
+   * @param mayBlock no other round is expected, so the event loop may write and sync it at once
    * @throws SyncFailed, which is final
    */
-  append(extent: JournalExtent, log: JournaledLog): Promise<boolean> {
-    return this.#enqueue(extent, log);
+  append(extent: JournalExtent, log: JournaledLog, mayBlock = false): Promise<boolean> {
+    return this.#enqueue(extent, log, mayBlock);
   }
 
   /**
@@ -173,7 +174,7 @@ export class CommitJournal {
     }
   }
 
-  #enqueue(entry: JournalEntry, log: JournaledLog | undefined): Promise<boolean> {
+  #enqueue(entry: JournalEntry, log: JournaledLog | undefined, mayBlock = false): Promise<boolean> {
     let frame = this.#waiting.at(-1);
     if (frame?.tryAdd(entry, log) !== true) {
       frame = new WaitingFrame(entry, log);
@@ -181,8 +182,13 @@ export class CommitJournal {
     }
     if (!this.#isWriting) {
       this.#isWriting = true;
-      // All rounds that begin in this turn share a frame.
-      this.#options.runtime.clock.defer(() => void this.#writeAll());
+      frame.mayBlock = mayBlock;
+      if (mayBlock) {
+        void this.#writeAll();
+      } else {
+        // All rounds that begin in this turn share a frame.
+        this.#options.runtime.clock.defer(() => void this.#writeAll());
+      }
     }
     return frame.isDurable;
   }
@@ -203,6 +209,7 @@ export class CommitJournal {
     entries,
     kind,
     logs,
+    mayBlock,
     sizeBytes,
   }: WaitingFrame<JournaledLog>): Promise<boolean> {
     if (this.#syncFailure !== undefined) {
@@ -232,7 +239,7 @@ export class CommitJournal {
       });
       await this.#write(
         generation,
-        Array.from({ length: copies }, () => frame),
+        isRecords ? [frame] : new Array<Uint8Array>(copies).fill(frame),
       );
     } catch (error) {
       const isExhausted =
@@ -248,7 +255,8 @@ export class CommitJournal {
       }
       throw error;
     }
-    await sync(generation.file);
+    const { file } = generation;
+    await (mayBlock ? this.#options.io.sync(file, frameBytes) : file.sync()).catch(syncFailed);
     return true;
   }
 
@@ -268,7 +276,7 @@ export class CommitJournal {
   /** Returns the generation with space for `sizeBytes`; undefined when neither has it. */
   async #roomFor(sizeBytes: number, mustFit: boolean): Promise<Generation | undefined> {
     const halfBytes = Math.floor(this.#options.storage.journalBytes / 2);
-    let generation = await this.#generation(this.#current);
+    let generation = this.#generations[this.#current] ?? (await this.#generation(this.#current));
     const turnBytes = mustFit ? halfBytes : Math.min(halfBytes, this.#earlyTurnBytes(generation));
     if (generation.position + sizeBytes > turnBytes && this.#recycling === undefined) {
       generation = await this.#turn(generation);
@@ -343,7 +351,7 @@ export class CommitJournal {
     const { file } = generation;
     const bytes = encodeJournalHeader(header, compute);
     assertWhole(file, bytes.length, await file.write([bytes], 0));
-    await sync(file);
+    await file.sync().catch(syncFailed);
     generation.salt = salt;
     generation.position = JOURNAL_HEADER_BYTES;
     generation.logs.clear();
@@ -389,10 +397,6 @@ export class CommitJournal {
   }
 }
 
-async function sync(file: FileHandle): Promise<void> {
-  try {
-    await file.sync();
-  } catch (error) {
-    throw new SyncFailed(error);
-  }
+function syncFailed(error: unknown): never {
+  throw new SyncFailed(error);
 }

@@ -17,6 +17,8 @@ export class WaitingFrame<Log> {
   resolve!: (isDurable: boolean) => void;
   reject!: (error: unknown) => void;
   sizeBytes = 0;
+  /** Whether the event loop itself may sync the frame. */
+  mayBlock = false;
 
   /** The first entry may have any size. */
   constructor(entry: JournalEntry, log: Log | undefined) {

@@ -161,13 +161,7 @@ export class ProducerState {
     }
     const previous = this.#entries.get(batch.producerId);
     const isSameEpoch = previous?.producerEpoch === batch.producerEpoch;
-    const kept = isSameEpoch ? previous.batches.slice(1 - IN_FLIGHT_BATCHES_MAX) : [];
-    const { baseSequence, lastSequence, baseOffset, lastOffset, maxTimestamp: timestamp } = batch;
-    // Unlike `push`, `concat` leaves no spare room in an array that lives long.
-    const batches =
-      batch.isControl === true
-        ? kept
-        : kept.concat([{ baseSequence, lastSequence, baseOffset, lastOffset, timestamp }]);
+    const batches = withBatch(isSameEpoch ? previous.batches : [], batch);
     // Goes to the end: the entries are in the order in which the producers wrote last.
     if (batch.producerId !== this.#newestId) {
       this.#entries.delete(batch.producerId);
@@ -230,6 +224,9 @@ export class ProducerState {
    * transaction is open.
    */
   keepNewest(count: number): void {
+    if (this.#entries.size <= count) {
+      return;
+    }
     for (const producerId of this.#entries.keys()) {
       if (this.#entries.size <= count) {
         return;
@@ -251,6 +248,20 @@ export class ProducerState {
   copy(): ProducerState {
     return new ProducerState(this.#entries, this.transactions.snapshot());
   }
+}
+
+/** Returns the newest batches. Unlike `push`, it leaves no spare room in an array that lives long. */
+function withBatch(earlier: readonly ProducerBatch[], batch: SequencedBatch): ProducerBatch[] {
+  const keptCount = Math.min(earlier.length, IN_FLIGHT_BATCHES_MAX - 1);
+  const batches = new Array<ProducerBatch>(batch.isControl === true ? keptCount : keptCount + 1);
+  for (let index = 0; index < keptCount; index++) {
+    batches[index] = earlier[earlier.length - keptCount + index] as ProducerBatch;
+  }
+  if (batch.isControl !== true) {
+    const { baseSequence, lastSequence, baseOffset, lastOffset, maxTimestamp: timestamp } = batch;
+    batches[keptCount] = { baseSequence, lastSequence, baseOffset, lastOffset, timestamp };
+  }
+  return batches;
 }
 
 function outOfOrder(

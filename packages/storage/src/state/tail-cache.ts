@@ -280,6 +280,9 @@ export class LogTail {
 
   /** Drops the written batches that end at or before `lastOffset`. */
   dropThrough(lastOffset: number): void {
+    if (this.#cachedBytes === 0) {
+      return;
+    }
     const dropped: TailBatch[] = [];
     while ((this.#written[this.#head]?.lastOffset ?? Number.POSITIVE_INFINITY) <= lastOffset) {
       dropped.push(this.dropOldest() as TailBatch);
@@ -309,8 +312,13 @@ export class LogTail {
       return undefined;
     }
     const end = this.#written.length + this.#pending.length;
-    let low = this.#head;
+    // Most readers are near the end, so the search gallops back from there.
+    let low = end - 1;
     let high = end;
+    while (low > this.#head && (this.at(low) as TailBatch).baseOffset > offset) {
+      high = low;
+      low = Math.max(this.#head, 2 * low - end);
+    }
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.at(middle) as TailBatch).lastOffset < offset) {
