@@ -86,7 +86,7 @@ export class FetchSession {
 
   /** All partitions of the session, in reading order. */
   wanted(): FetchPartition[] {
-    return [...this.#partitions].map((entry) => entry.request);
+    return this.#partitions.toArray().map((entry) => entry.request);
   }
 
   /** Returns the marks that the reader has, if they say that it has read everything. */

@@ -21,7 +21,7 @@ export interface ParkOptions {
   /** Bytes that end the wait, over all partitions. */
   readonly minBytes: number;
   readonly maxWaitMs: number;
-  /** Given a function that ends the wait early; returns the unsubscribe function. */
+  /** Given a function that ends the wait early, for a later call; returns the unsubscribe function. */
   readonly onCancel: (end: () => void) => () => void;
 }
 
@@ -56,24 +56,27 @@ export class ParkedFetches {
     if (this.#isClosed || options.maxWaitMs === 0) {
       return Promise.resolve();
     }
+    const watchedCount = options.watched.length;
     return new Promise((resolve) => {
-      const exits: (() => void)[] = [];
       const end = (): void => {
         if (this.#parked.delete(end)) {
-          for (const exit of exits) {
-            exit();
+          timer.cancel();
+          unsubscribe();
+          for (const unwatch of unwatchers) {
+            unwatch();
           }
+          this.#watchedCount -= watchedCount;
           this.#clock.defer(resolve);
         }
       };
-      this.#parked.add(end);
-      this.#watchedCount += options.watched.length;
       const timer = this.#clock.setTimer(options.maxWaitMs, end);
-      exits.push(() => timer.cancel(), options.onCancel(end), ...watchAll(options, end));
-      exits.push(() => {
-        this.#watchedCount -= options.watched.length;
-      });
-      this.#endLongest();
+      const unsubscribe = options.onCancel(end);
+      const unwatchers = watchAll(options, end);
+      this.#parked.add(end);
+      this.#watchedCount += watchedCount;
+      if (this.#watchedCount > this.#maxWatched) {
+        this.#endLongest();
+      }
     });
   }
 

@@ -99,7 +99,7 @@ export class KafkaConnection extends BaseConnection {
     this.#waiting.push({
       message,
       countedBytes: message.length,
-      releaseRequest: undefined,
+      releaseMessage: undefined,
       atMs,
       answer: undefined,
       release: undefined,

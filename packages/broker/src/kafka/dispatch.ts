@@ -10,7 +10,7 @@ import {
 import { encodeResponseSliced } from "@millrace/kafka-protocol/internal";
 import { errorCode, isMillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
-import { sizeOf } from "../network/dispatch.js";
+import { sizeOf } from "../network/reply.js";
 import { execute } from "../requests/execute.js";
 import { hasLongList, runSliced } from "../requests/slices.js";
 import type { KafkaApis } from "./kafka-operations.js";

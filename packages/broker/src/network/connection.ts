@@ -4,25 +4,19 @@
 //   new --hello--> open --(error, stop, idle)--> closing --> closed
 
 import {
-  type ApiName,
-  apiName,
   correlationIdOf,
   decodeRequestFrame,
   encodeErrorResponse,
   NODE_FRAME_BYTES_MAX,
   type RequestFrame,
-  type RequestOf,
-  reasonOf,
 } from "@millrace/protocol";
 import { type CloseReason, type Logger, printable, type Timer } from "@millrace/runtime";
-import type { ConnectionCall, Introduction } from "../handlers/base/handler.js";
-import { noRoom } from "../requests/byte-budget.js";
-import { assertOpen, type Steps } from "../requests/caller.js";
+import type { Introduction } from "../handlers/base/handler.js";
+import type { Steps } from "../requests/caller.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import { refusalOf } from "./admission.js";
 import { BaseConnection, type ConnectionOptions } from "./base-connection.js";
-import { decodeBody, dispatch, errorReply, LONG_BODY_BYTES, type Reply } from "./dispatch.js";
-import type { Held } from "./outstanding.js";
+import { type CallHost, NativeCall } from "./native-call.js";
 import { Receipts } from "./receipts.js";
 
 /**
@@ -35,20 +29,14 @@ const PUSH_BACKLOG_BYTES = 16 * 1024;
 const CLOSE_PROTOCOL_ERROR = 1002;
 const CLOSE_POLICY_VIOLATION = 1008;
 
-interface Received extends Held {
-  /** The message fits into the broker's budget. */
-  readonly fits: boolean;
-  /** When it arrived, by the monotonic clock. */
-  readonly atMs: number;
-}
-
 export class ClientConnection extends BaseConnection {
+  readonly #host: CallHost;
   readonly #helloTimer: Timer;
   readonly #receipts = new Receipts();
   #logger: Logger;
   #state: "new" | "open" | "closing" | "closed" = "new";
   /** Requests that wait for their turn, or for the client to take its responses. */
-  readonly #queue: Received[] = [];
+  readonly #queue: NativeCall[] = [];
   /**
    * The long messages whose decoding or encoding is paused. Later requests wait meanwhile, so that
    * requests start in the order of their arrival, and unsent responses cannot pile up.
@@ -63,6 +51,17 @@ export class ClientConnection extends BaseConnection {
       maxBytes: broker.config["connection.max.in.flight.bytes"],
     });
     this.#logger = options.logger.child({ remoteAddress: this.remoteAddress });
+    this.#host = {
+      broker,
+      operations: options.operations,
+      caller: this,
+      output: this.output,
+      outstanding: this.outstanding,
+      logger: () => this.#logger,
+      exclusiveSteps: this.#exclusiveSteps,
+      onLoginFailed: (reason) => this.#refuse(CLOSE_POLICY_VIOLATION, reason),
+      cut: (reason) => this.cut(reason),
+    };
     this.#helloTimer = clock.setTimer(broker.config["connection.hello.timeout.ms"], () => {
       const missing = this.#state === "new" ? "hello" : "proof";
       this.#refuse(CLOSE_POLICY_VIOLATION, `no ${missing} in time`);
@@ -80,21 +79,13 @@ export class ClientConnection extends BaseConnection {
       this.output.noteReceipt();
       return;
     }
-    this.outstanding.add();
-    const fits = this.outstanding.hold(message.length);
-    const received: Received = {
-      message,
-      countedBytes: message.length,
-      releaseRequest,
-      fits,
-      atMs,
-    };
+    const call = new NativeCall(this.#host, message, releaseRequest, atMs);
     const { turns } = this.options;
     if (this.#queue.length > 0 || !this.#canServe || turns.areBusy) {
-      this.#queue.push(received);
+      this.#queue.push(call);
       this.awaitTurn();
     } else {
-      this.#process(received);
+      this.#process(call);
       turns.count(this.options.broker.runtime.clock.monotonicMs() - atMs);
     }
     this.outstanding.adjustReading();
@@ -223,13 +214,13 @@ export class ClientConnection extends BaseConnection {
   /** Nothing more of this client is served. */
   #dropQueue(): void {
     this.options.turns.leave(this);
-    for (const received of this.#queue.splice(0)) {
-      this.#release(received);
+    for (const call of this.#queue.splice(0)) {
+      call.end();
     }
   }
 
-  #process(received: Received): void {
-    const { message, fits } = received;
+  #process(call: NativeCall): void {
+    const { message, fits } = call;
     let frame: RequestFrame;
     try {
       frame = decodeRequestFrame(message);
@@ -239,7 +230,7 @@ export class ClientConnection extends BaseConnection {
       if (correlationId !== undefined) {
         this.output.send(encodeErrorResponse(correlationId, name, text));
       }
-      this.#release(received);
+      call.end();
       this.#refuse(CLOSE_PROTOCOL_ERROR, `malformed frame: ${text}`);
       return;
     }
@@ -252,78 +243,13 @@ export class ClientConnection extends BaseConnection {
     });
     if (refusal !== undefined) {
       this.output.send(encodeErrorResponse(frame.correlationId, refusal.error, refusal.message));
-      this.#release(received);
+      call.end();
       if (refusal.isFatal) {
         this.#refuse(CLOSE_POLICY_VIOLATION, refusal.message);
       }
       return;
     }
-    this.#serve(frame, received);
-  }
-
-  #serve(frame: RequestFrame, received: Received): void {
-    const api = apiName(frame.apiKey) as ApiName;
-    const { correlationId, body, records } = frame;
-    let held: Promise<unknown> | undefined;
-    const call: Omit<ConnectionCall, "access"> = {
-      caller: this,
-      correlationId,
-      startedAtMs: received.atMs,
-      records,
-      releaseRecords: received.releaseRequest,
-      releaseRequest: (stillHeldBytes) => this.outstanding.releaseRequest(received, stillHeldBytes),
-      holdUntil: (work) => {
-        held = work;
-      },
-    };
-    const finish = (reply: Reply): void => {
-      const { chunks, release } = this.output.mayTake(reply) ? reply : fail(noRoom());
-      this.output.send(chunks, release);
-      if (held === undefined) {
-        this.#release(received);
-      } else {
-        const settled = (): void => this.#release(received);
-        held.then(settled, settled);
-      }
-    };
-    const fail = (error: unknown): Reply =>
-      errorReply(this.options.broker, { api, correlationId, logger: this.#logger }, error);
-    const refuse = (error: unknown): void => {
-      finish(fail(error));
-      if (api === "authenticate") {
-        this.#refuse(CLOSE_POLICY_VIOLATION, reasonOf(error));
-      }
-    };
-    const isLong = received.message.length - records.length > LONG_BODY_BYTES;
-    const encodingSteps = this.#exclusiveSteps;
-    const start = (request: RequestOf<ApiName>): Reply | Promise<Reply> =>
-      dispatch(this.options, { api, correlationId, request, call, isLong, encodingSteps });
-    try {
-      const request = decodeBody(api, body, isLong ? this.#exclusiveSteps() : undefined);
-      const answer =
-        request instanceof Promise
-          ? request.then((decoded) => {
-              assertOpen(this);
-              return start(decoded);
-            })
-          : start(request);
-      if (answer instanceof Promise) {
-        answer.then(finish, refuse).catch((error: unknown) => {
-          this.#logger.error({ api, error }, "a response could not be sent");
-          this.cut("internal error");
-        });
-      } else {
-        finish(answer);
-      }
-    } catch (error) {
-      refuse(error);
-    }
-  }
-
-  /** The request has been served, or never will be. */
-  #release(received: Received): void {
-    this.outstanding.releaseRequest(received, 0);
-    this.outstanding.remove();
+    call.serve(frame);
   }
 
   /** Ends the connection because of what the client did. Completed responses are still sent. */

@@ -5,8 +5,9 @@
 
 import { encodePieces, PIECE_BYTES } from "@millrace/protocol/internal";
 import type { Clock, Connection, Timer } from "@millrace/runtime";
+import { totalBytes } from "@millrace/runtime/internal";
 import type { ByteBudget } from "../requests/byte-budget.js";
-import type { Reply } from "./dispatch.js";
+import type { Reply } from "./reply.js";
 
 /** Less than this in one socket is not counted: it may never say that it drained. */
 const COUNTED_FROM_BYTES = 128 * 1024;
@@ -88,8 +89,7 @@ export class OutputGate {
 
   /** Whether the broker has room for this response. */
   mayTake({ chunks, isBounded }: Pick<Reply, "chunks" | "isBounded">): boolean {
-    const bytes = (): number => chunks.reduce((sum, { length }) => sum + length, 0);
-    return isBounded || !this.#budget.isTight || this.#budget.hasRoomFor(bytes());
+    return isBounded || !this.#budget.isTight || this.#budget.hasRoomFor(totalBytes(chunks));
   }
 
   /** `onLeft` as with `Connection.send`. */
@@ -98,12 +98,10 @@ export class OutputGate {
       onLeft?.();
       return;
     }
-    const before = this.#sentBytes;
-    for (const chunk of chunks) {
-      this.#sentBytes += chunk.length;
-    }
-    this.#options.onSent(this.#sentBytes - before);
-    if (this.sendsPieces && this.#sentBytes - before > PIECE_BYTES) {
+    const bytes = totalBytes(chunks);
+    this.#sentBytes += bytes;
+    this.#options.onSent(bytes);
+    if (this.sendsPieces && bytes > PIECE_BYTES) {
       this.#sendPieces(chunks, onLeft);
     } else {
       this.#options.connection.send(chunks, onLeft);
@@ -197,8 +195,8 @@ export class OutputGate {
   }
 
   get #mustWatch(): boolean {
-    const { bufferedBytes } = this.#options.connection;
-    return this.isFull || (!this.#isClosed && bufferedBytes > WATCHED_FROM_BYTES);
+    const { connection, maxBytes } = this.#options;
+    return !this.#isClosed && connection.bufferedBytes > Math.min(maxBytes, WATCHED_FROM_BYTES);
   }
 
   /** How long the buffered bytes may stay as they are. */
@@ -211,8 +209,10 @@ export class OutputGate {
   #count(): void {
     const bytes = this.#isClosed ? 0 : this.#options.connection.bufferedBytes;
     const counted = bytes > COUNTED_FROM_BYTES ? bytes : 0;
-    this.#budget.count(counted - this.#countedBytes);
-    this.#countedBytes = counted;
+    if (counted !== this.#countedBytes) {
+      this.#budget.count(counted - this.#countedBytes);
+      this.#countedBytes = counted;
+    }
   }
 
   #watch(): void {

@@ -10,7 +10,7 @@ export interface Held {
   /** The bytes that it counts against the budgets. */
   countedBytes: number;
   /** Returns the request's buffer for reuse. */
-  releaseRequest: (() => void) | undefined;
+  releaseMessage: (() => void) | undefined;
 }
 
 const noBytes = new Uint8Array(0);
@@ -50,8 +50,10 @@ export class Outstanding {
     this.#requests += 1;
     const { maxRequests, waits } = this.#options;
     // Reading pauses beyond the limit, so a disconnect would go unnoticed during a long poll.
-    for (const end of this.#requests > maxRequests ? [...waits] : []) {
-      end();
+    if (this.#requests > maxRequests) {
+      for (const end of [...waits]) {
+        end();
+      }
     }
   }
 
@@ -66,13 +68,16 @@ export class Outstanding {
 
   /** Releases the message. The request then counts at most `stillHeldBytes`. */
   releaseRequest(held: Held, stillHeldBytes: number): void {
-    held.releaseRequest?.();
+    held.releaseMessage?.();
     held.message = noBytes;
-    held.releaseRequest = undefined;
+    held.releaseMessage = undefined;
     const freedBytes = Math.max(0, held.countedBytes - stillHeldBytes);
-    held.countedBytes -= freedBytes;
-    this.#bytes -= freedBytes;
-    this.#budget.count(-freedBytes);
+    // Adding -0 would turn the budget's count into a float, which V8 allocates at each access.
+    if (freedBytes > 0) {
+      held.countedBytes -= freedBytes;
+      this.#bytes -= freedBytes;
+      this.#budget.count(-freedBytes);
+    }
   }
 
   /** A request was served, or never will be; its bytes were freed. */
@@ -100,15 +105,11 @@ export class Outstanding {
     if (this.#isClosed) {
       return;
     }
-    const budget = this.#budget;
+    const { isTight } = this.#budget;
     const { connection, maxRequests, maxBytes, isStuck } = this.#options;
-    const mustWait =
-      this.#requests > maxRequests || this.#bytes > maxBytes || isStuck() || budget.isTight;
-    if (budget.isTight && this.#leaveBudget === undefined) {
-      this.#leaveBudget = budget.whenRoom(() => {
-        this.#leaveBudget = undefined;
-        this.adjustReading();
-      });
+    const mustWait = this.#requests > maxRequests || this.#bytes > maxBytes || isStuck() || isTight;
+    if (isTight) {
+      this.#leaveBudget ??= this.#budget.whenRoom(this.#onRoom);
     }
     if (mustWait === this.#isPaused) {
       return;
@@ -120,6 +121,11 @@ export class Outstanding {
       connection.resumeReading();
     }
   }
+
+  readonly #onRoom = (): void => {
+    this.#leaveBudget = undefined;
+    this.adjustReading();
+  };
 
   /** Resolves when nothing is outstanding any more. */
   whenIdle(): Promise<void> {

@@ -293,15 +293,13 @@ export class Leadership {
     if (isr.length < Math.min(this.#minInsyncReplicas, replicas.length)) {
       return;
     }
-    let least = Number.POSITIVE_INFINITY;
-    for (const nodeId of isr) {
-      least = Math.min(least, this.#countedOffset(nodeId));
-    }
-    for (const nodeId of this.#proposed) {
-      least = Math.min(least, this.#countedOffset(nodeId));
-    }
+    const counted = this.#proposed.size === 0 ? isr : [...isr, ...this.#proposed];
+    const least = counted.reduce(this.#lowerTo, Number.POSITIVE_INFINITY);
     this.#highWatermark = Math.max(this.#highWatermark, least);
   }
+
+  readonly #lowerTo = (least: Offset, nodeId: NodeId): Offset =>
+    Math.min(least, this.#countedOffset(nodeId));
 
   /** Up to here the replica surely has this leader's log, flushed. */
   #countedOffset(nodeId: NodeId): Offset {

@@ -20,12 +20,14 @@ export const noRoom = (): MillraceError =>
 
 export class ByteBudget {
   readonly #maxBytes: number;
+  readonly #tightBytes: number;
   #usedBytes = 0;
   /** To be told, once each, when there is room again. */
   readonly #waiting = new Set<() => void>();
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
+    this.#tightBytes = Math.floor(maxBytes * TIGHT_SHARE);
   }
 
   get usedBytes(): number {
@@ -38,7 +40,7 @@ export class ByteBudget {
 
   /** Nearly used up: who can wait had better do so, until `whenRoom` calls back. */
   get isTight(): boolean {
-    return this.#usedBytes > this.#maxBytes * TIGHT_SHARE;
+    return this.#usedBytes > this.#tightBytes;
   }
 
   /** Whether a response of this size may be sent. */

@@ -103,7 +103,8 @@ function authorized<Request, Response, Context extends Call, Services extends Pi
     access.demand(authorize.whole(request));
   }
   // The same object, because the adapter reads what the handler sets in it.
-  return handle(broker, request, Object.assign(call, { access }) as Context);
+  (call as { access?: Call["access"] }).access = access;
+  return handle(broker, request, call as Context);
 }
 
 /** Returns the part with the error codes. Native responses wrap it, beside their records. */

@@ -23,14 +23,15 @@ export function hasLongList(body: object, depth = 0): boolean {
     if (!Array.isArray(field)) {
       continue;
     }
-    const holdsLongList = (entry: unknown): boolean =>
-      typeof entry === "object" && entry !== null && hasLongList(entry, depth - 1);
-    if (field.length > LONG_LIST_ENTRIES || (depth > 0 && field.some(holdsLongList))) {
+    if (field.length > LONG_LIST_ENTRIES || (depth > 0 && holdsLongList(field, depth - 1))) {
       return true;
     }
   }
   return false;
 }
+
+const holdsLongList = (entries: readonly unknown[], depth: number): boolean =>
+  entries.some((entry) => typeof entry === "object" && entry !== null && hasLongList(entry, depth));
 
 /** Runs the work to its end. At its pauses, other callers are served if it has used up its turn. */
 export function runSliced<T>(work: Sliced<T>, steps: Steps): T | Promise<T> {

@@ -300,14 +300,23 @@ export class Appender {
     const { hasJoined: mayBeTransactional, idSender, keyPrefixes, nowMs } = request;
     const ids = idSender && new SentIds(recordIds, idSender);
     const names = new BatchNames(recordIds.nameHash, ids, this.#target.names.keyPlacement);
-    return Object.assign(admission.batchLimits(nowMs), {
+    const rules = admission.batchLimits(nowMs);
+    // A spread would cost as much as the validation of a small batch.
+    return {
+      maxMessageBytes: rules.maxMessageBytes,
+      requireKeys: rules.requireKeys,
+      visit: rules.visit,
+      oldest: rules.oldest,
+      logAppendTimeMs: rules.logAppendTimeMs,
+      minTimestampMs: rules.minTimestampMs,
+      maxTimestampMs: rules.maxTimestampMs,
       compute,
       mayBeTransactional,
       keyPrefixes,
       ids,
       names,
       keyNames: names.placement && names,
-    });
+    };
   }
 }
 
