@@ -94,7 +94,8 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
 
   /** @internal A run checks each record's expiry when its turn comes. */
   withExpired(): IterableIterator<ConsumerRecord> {
-    return this.#records({ ...this.#filter, expiry: undefined });
+    const { groupId, onOwnSkipped, replaysFrom } = this.#filter;
+    return this.#records({ groupId, onOwnSkipped, replaysFrom });
   }
 
   /** @internal Whether a replay for one group is left out. */

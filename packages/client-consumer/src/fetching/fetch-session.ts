@@ -45,6 +45,22 @@ export class FetchSession {
     return { sessionId: this.#sessionId, sessionEpoch: this.#epoch, partitions, forgotten };
   }
 
+  /** Whether the broker knows the partitions of the last request. */
+  get isEstablished(): boolean {
+    return this.#epoch > 0;
+  }
+
+  /** Notes a known partition's new position, for `planChanges`, and returns it. */
+  change(key: string, partition: FetchPartition): FetchPartition {
+    this.#known.set(key, partition);
+    return partition;
+  }
+
+  /** The next request of an established session, for the same partitions as the last. */
+  planChanges(partitions: readonly FetchPartition[]): SessionRequest {
+    return { sessionId: this.#sessionId, sessionEpoch: this.#epoch, partitions, forgotten: [] };
+  }
+
   /** Returns the request that ends the session; undefined if the broker has named none. */
   ending(): SessionRequest | undefined {
     return this.#sessionId === 0

@@ -1,5 +1,7 @@
 import { Simulation } from "@millrace/simulation";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { PartitionState } from "../partitions/partition-state.js";
+import { create, Partition } from "../test-support/scripted-cluster.js";
 import { Fetcher } from "./fetcher.js";
 
 /** Takes 2,000 batches without a pause, waits, and returns how often the fetcher planned. */
@@ -35,4 +37,35 @@ it("visits many partitions rarely, and still plans soon after the last batch", a
   const { whileTaking, afterwards } = await countPlans(1_000);
   expect(whileTaking).toBeLessThan(40);
   expect(afterwards).toBe(1);
+});
+
+it("visits only the partition of a lone record, and still follows a seek at once", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const visits = vi.spyOn(PartitionState.prototype, "wantsRecords", "get");
+  onTestFinished(() => visits.mockRestore());
+  await simulation.run(async () => {
+    const { cluster, consumer } = create({}, simulation.node("client").runtime());
+    cluster.partitions = Array.from({ length: 200 }, () => new Partition());
+    const seen = [];
+    const running = consumer.run((record) => void seen.push(record.text()));
+    const send = async (partition) => {
+      cluster.partitions[partition].append([`${partition}`]);
+      cluster.wake();
+      await simulation.sleep(2);
+    };
+    await simulation.sleep(200);
+    await send(0);
+    visits.mockClear();
+    for (let partition = 1; partition <= 20; partition++) {
+      await send(partition);
+    }
+    expect(seen).toHaveLength(21);
+    expect(visits).toHaveBeenCalledTimes(20);
+
+    consumer.seek("t", 3, 0);
+    await simulation.sleep(2);
+    expect(seen.slice(21)).toEqual(["3"]);
+    await consumer.close();
+    await running;
+  });
 });

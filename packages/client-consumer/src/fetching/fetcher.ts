@@ -22,7 +22,8 @@ const VISITS_PER_BATCH = 16;
 /** The longest time that freed buffer space waits for a plan. */
 const PLAN_DELAY_MS = 5;
 
-export interface FetcherOptions extends Omit<LeaderOptions, "backoff" | "onIdle" | "wakeAt"> {
+export interface FetcherOptions
+  extends Omit<LeaderOptions, "backoff" | "onChange" | "onIdle" | "wakeAt"> {
   partitions(): Iterable<PartitionState>;
   /** A loop or `run` asks for records. */
   isActive(): boolean;
@@ -35,6 +36,8 @@ export class Fetcher {
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #isPlanned = false;
+  /** Whether `wake` was called since all partitions were last visited. */
+  #hasChanged = false;
   /** The partitions of the last plan, less those that delivered batches have paid for since. */
   #visitsOwed = 0;
   #isPlanDelayed = false;
@@ -78,6 +81,16 @@ export class Fetcher {
 
   /** Plans the next fetches, because a position, a leader or the demand has changed. */
   wake(): void {
+    if (!this.#hasChanged) {
+      this.#hasChanged = true;
+      for (const leader of this.#leaders.values()) {
+        leader.expirePlan();
+      }
+    }
+    this.#schedule();
+  }
+
+  #schedule(): void {
     if (!this.#isPlanned) {
       this.#isPlanned = true;
       void Promise.resolve().then(() => this.#fetchAll());
@@ -138,6 +151,23 @@ export class Fetcher {
     if (this.#isClosed || !this.#options.isActive()) {
       return;
     }
+    if (this.#hasChanged || !this.#fetchAgain()) {
+      this.#planAll();
+    }
+  }
+
+  /** Returns whether each leader has a request afterwards. */
+  #fetchAgain(): boolean {
+    for (const leader of this.#leaders.values()) {
+      if (!leader.isAsked && !leader.fetchAgain()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  #planAll(): void {
+    this.#hasChanged = false;
     const wantedByLeader = new Map<number, PartitionState[]>();
     this.#visitsOwed = 0;
     for (const state of this.#options.partitions()) {
@@ -147,7 +177,7 @@ export class Fetcher {
       this.#visitsOwed++;
       const wanted = wantedByLeader.get(state.leaderId) ?? [];
       wantedByLeader.set(state.leaderId, wanted);
-      if (isWanted(state)) {
+      if (state.wantsRecords) {
         wanted.push(state);
       }
     }
@@ -177,7 +207,8 @@ export class Fetcher {
       leader = new Leader(nodeId, {
         ...this.#options,
         backoff: this.#backoff,
-        onIdle: () => this.wake(),
+        onIdle: () => this.#schedule(),
+        onChange: () => this.wake(),
         wakeAt: (atMs) => this.#wakeAt(atMs),
       });
       this.#leaders.set(nodeId, leader);
@@ -201,11 +232,6 @@ export class Fetcher {
     const { clock } = this.#options.client.runtime;
     this.#timer = clock.setTimer(delayMs, onTime, { keepsAlive: true });
   }
-}
-
-function isWanted(state: PartitionState): boolean {
-  const { fetchOffset, isPaused, isStarted, isUnreadable, stopOffset } = state;
-  return isStarted && !isPaused && !isUnreadable && fetchOffset < stopOffset;
 }
 
 function pauseReason({ heldBy, isPausedByUser }: PartitionState): "user" | "starting" | "revoked" {

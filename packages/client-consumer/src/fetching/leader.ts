@@ -1,5 +1,8 @@
 // The fetches to one leader: one request at a time, from what to ask for to the state of its
 // partitions.
+//
+// A plan lists the partitions to ask for. It serves for the following requests too, until anything
+// but the arrival of records happens. So a record costs the same among a thousand partitions.
 
 import { AbortSource, type Answer, type Backoff, type RequestOptions } from "@millrace/client-core";
 import {
@@ -32,6 +35,8 @@ const LARGE_ANSWER_BYTES = 64 * 1024;
 const CROWDED_POLL_MS = 25;
 /** A shorter poll must end on time, and a broker that pushes would hold it for longer. */
 const PUSHES_FROM_WAIT_MS = 500;
+/** Some changes announce themselves to no one, such as a pause, so a plan is made anew this often. */
+const PLAN_AGE_MS_MAX = 100;
 
 const NO_RECORDS = {
   replicaId: -1,
@@ -59,8 +64,10 @@ export interface LeaderOptions {
   onPartitionError(state: PartitionState, error: MillraceError): void;
   /** The request failed: perhaps another node leads now. */
   onStaleMetadata(): void;
-  /** The last request has ended, or has brought a push. */
+  /** The last request has ended. */
   onIdle(): void;
+  /** A push, an error or a new leader has outdated the plans. */
+  onChange(): void;
   /** Call `fetch` again at this time of the monotonic clock. */
   wakeAt(atMs: number): void;
 }
@@ -74,8 +81,13 @@ interface Asked {
 
 interface Plan {
   readonly asked: ReadonlyMap<string, Asked>;
-  readonly request: SessionRequest;
-  readonly maxBytes: number;
+  request: SessionRequest;
+  maxBytes: number;
+  readonly maxPartitionBytes: number;
+  /** From this time on, no further request may use the plan. */
+  readonly expiresAtMs: number;
+  /** The partitions that the last response has brought records for. */
+  advanced: PartitionState[];
   readonly maxWaitMs: number;
   /** Infinite after a push. */
   endsAtMs: number;
@@ -92,6 +104,8 @@ export class Leader {
   readonly #keyed: KeyedFetch | undefined;
   /** The request that is under way. */
   #current: { readonly plan: Plan; readonly abort: AbortSource } | undefined;
+  /** The plan of that request, or of the last one. */
+  #lastPlan: Plan | undefined;
   /** Positions or pauses have changed since that request left. */
   #mayBeOutdated = false;
   /** Its response, or one in front of it, is arriving on a slow line. */
@@ -128,6 +142,42 @@ export class Leader {
     } else if (this.#isHeldUp(this.#current.plan, states)) {
       this.interrupt();
     }
+  }
+
+  /** Asks for the records behind the last response. Returns false instead if that needs a new plan. */
+  fetchAgain(): boolean {
+    const { buffer, config } = this.#options;
+    const plan = this.#lastPlan;
+    const nowMs = this.#nowMs();
+    const isValid =
+      plan !== undefined &&
+      nowMs < plan.expiresAtMs &&
+      this.#session.isEstablished &&
+      !buffer.isFull &&
+      plan.advanced.length > 0 &&
+      plan.advanced.every(
+        (state) =>
+          state.wantsRecords &&
+          state.generation === plan.asked.get(state.key)?.generation &&
+          buffer.hasRoomFor(state, plan.maxPartitionBytes),
+      );
+    if (!isValid) {
+      return false;
+    }
+    const changes = plan.advanced.map((state) =>
+      this.#session.change(state.key, fetchPartition(state, plan.maxPartitionBytes)),
+    );
+    plan.request = this.#session.planChanges(changes);
+    plan.advanced = [];
+    plan.maxBytes = Math.min(config.maxBytes, buffer.roomBytes);
+    plan.endsAtMs = nowMs + plan.maxWaitMs;
+    void this.#request(plan);
+    return true;
+  }
+
+  /** Makes the next request begin with a new plan. */
+  expirePlan(): void {
+    this.#lastPlan = undefined;
   }
 
   /** Whether the long poll outlasts the rest of a partition that has started or moved here since. */
@@ -216,7 +266,18 @@ export class Leader {
       return undefined;
     }
     const maxWaitMs = isCrowded ? 0 : Math.min(config.maxWaitMs, Math.ceil(endsAtMs - nowMs));
-    return { asked, request: this.#session.plan(wanted), maxBytes, maxWaitMs, endsAtMs, resting };
+    const isReusable = asked.size === states.length && this.#keyed === undefined;
+    return {
+      asked,
+      request: this.#session.plan(wanted),
+      maxBytes,
+      maxPartitionBytes,
+      maxWaitMs,
+      endsAtMs,
+      resting,
+      expiresAtMs: isReusable ? nowMs + PLAN_AGE_MS_MAX : nowMs,
+      advanced: [],
+    };
   }
 
   /**
@@ -237,10 +298,12 @@ export class Leader {
     const { config } = this.#options;
     const abort = new AbortSource();
     this.#current = { plan, abort };
+    this.#lastPlan = plan;
     this.#mayBeOutdated = false;
     this.#isArriving = false;
     const askedAtMs = this.#nowMs();
     this.contact.asked(askedAtMs + plan.maxWaitMs);
+    const { forgotten, partitions, sessionEpoch, sessionId } = plan.request;
     const takesPushes = this.#takesPushes(plan) || undefined;
     try {
       const { body, records } = await this.#send(
@@ -253,7 +316,10 @@ export class Leader {
           isolationLevel: isolationLevels[config.isolation],
           rack: null,
           takesPushes,
-          ...plan.request,
+          sessionId,
+          sessionEpoch,
+          partitions,
+          forgotten,
         },
         {
           channel: "fetch",
@@ -304,7 +370,8 @@ export class Leader {
         this.interrupt();
       }
     }
-    this.#options.onIdle();
+    plan.advanced = [];
+    this.#options.onChange();
   }
 
   #send(
@@ -322,32 +389,37 @@ export class Leader {
   /** Takes a response in. Returns whether it brought records. */
   #apply(plan: Plan, entries: readonly FetchedPartition[], records: Uint8Array): boolean {
     let at = 0;
-    let hasRecords = false;
     for (const entry of entries) {
       const bytes = records.subarray(at, at + entry.recordsLength);
       at += entry.recordsLength;
       const asked = plan.asked.get(partitionKey(entry.topicId, entry.partition));
       // Sent elsewhere meanwhile: what came for the old position counts no more.
       if (asked === undefined || asked.generation !== asked.state.generation) {
+        this.expirePlan();
         continue;
       }
       const error = applyFetched(asked.state, entry, bytes, this.#options.buffer);
       // A response that names another leader needs no rest and no question: that one is asked next
       // (KIP-951).
       const isMoved = asked.state.follow(entry);
-      if (error === undefined) {
-        hasRecords ||= bytes.length > 0;
-      } else if (!isMoved) {
+      if (error !== undefined || isMoved) {
+        this.#options.onChange();
+      }
+      if (error === undefined && bytes.length > 0) {
+        plan.advanced.push(asked.state);
+      } else if (error !== undefined && !isMoved) {
         this.#options.onPartitionError(asked.state, error);
       }
     }
-    return hasRecords;
+    return plan.advanced.length > 0;
   }
 
   #announce(bytes: number): void {
     if (bytes < LARGE_ANSWER_BYTES) {
       this.#options.onRecords();
     } else {
+      // The partitions' shares follow the size of the responses.
+      this.expirePlan();
       this.#options.client.runtime.clock.defer(() => this.#options.onRecords());
     }
   }

@@ -94,6 +94,11 @@ export class PartitionState {
     return this.isPausedByUser || this.heldBy !== undefined || this.isAtStop;
   }
 
+  get wantsRecords(): boolean {
+    const { fetchOffset, isPaused, isStarted, isUnreadable, stopOffset } = this;
+    return isStarted && !isPaused && !isUnreadable && fetchOffset < stopOffset;
+  }
+
   /** The offset at which a fetch by keys must return even without a record; -1 for none. */
   get awaitedOffset(): Offset {
     const offset = Number.isFinite(this.stopOffset) ? this.stopOffset : this.knownEnd;
