@@ -3,26 +3,42 @@
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { YoungSet } from "@millrace/runtime/internal";
 
 const nothing = (): void => {};
 
+class Signal implements AbortSignalLike {
+  aborted = false;
+  reason: unknown;
+  #listeners: YoungSet<() => void> | undefined;
+
+  get listenerCount(): number {
+    return this.#listeners?.size ?? 0;
+  }
+
+  addEventListener(_type: "abort", listener: () => void): void {
+    this.#listeners ??= new YoungSet();
+    this.#listeners.add(listener);
+  }
+
+  removeEventListener(_type: "abort", listener: () => void): void {
+    this.#listeners?.delete(listener);
+  }
+
+  static abort(signal: Signal, reason: unknown): void {
+    const listeners = signal.#listeners ?? [];
+    signal.aborted = true;
+    signal.reason = reason;
+    signal.#listeners = undefined;
+    for (const listener of listeners) {
+      listener();
+    }
+  }
+}
+
 /** The side that aborts; the counterpart of `AbortController`. */
 export class AbortSource {
-  /** An empty set is dropped, because a long-lived one would fill V8's old generation (ADR 23). */
-  #listeners: Set<() => void> | undefined;
-  readonly #signal = {
-    aborted: false,
-    reason: undefined as unknown,
-    addEventListener: (_type: "abort", listener: () => void): void => {
-      this.#listeners ??= new Set();
-      this.#listeners.add(listener);
-    },
-    removeEventListener: (_type: "abort", listener: () => void): void => {
-      if (this.#listeners?.delete(listener) === true && this.#listeners.size === 0) {
-        this.#listeners = undefined;
-      }
-    },
-  };
+  readonly #signal = new Signal();
 
   get signal(): AbortSignalLike {
     return this.#signal;
@@ -30,20 +46,13 @@ export class AbortSource {
 
   /** How many listen; for tests that look for leaks. */
   get listenerCount(): number {
-    return this.#listeners?.size ?? 0;
+    return this.#signal.listenerCount;
   }
 
   /** Only the first call counts. */
   abort(reason: unknown): void {
-    if (this.#signal.aborted) {
-      return;
-    }
-    this.#signal.aborted = true;
-    this.#signal.reason = reason;
-    const listeners = this.#listeners ?? [];
-    this.#listeners = undefined;
-    for (const listener of listeners) {
-      listener();
+    if (!this.#signal.aborted) {
+      Signal.abort(this.#signal, reason);
     }
   }
 }
@@ -54,7 +63,7 @@ interface Listening {
 }
 
 /**
- * One listener for all waits under a signal: Node warns of a leak when a signal has more than ten,
+ * One listener for all waits under a user's signal: Node warns of a leak when it has more than ten,
  * and a program has one for SIGTERM.
  */
 const listening = new WeakMap<AbortSignalLike, Listening>();
@@ -84,6 +93,10 @@ function listenTo(signal: AbortSignalLike): Listening {
 export function onAbort(signal: AbortSignalLike | undefined, listener: () => void): () => void {
   if (signal === undefined || signal.aborted) {
     return nothing;
+  }
+  if (signal instanceof Signal) {
+    signal.addEventListener("abort", listener);
+    return () => signal.removeEventListener("abort", listener);
   }
   const { listeners, stop } = listening.get(signal) ?? listenTo(signal);
   listeners.add(listener);

@@ -277,7 +277,7 @@ class World {
         requestsInFlight: () => this.#onWire.length,
         maxRequestBytes: () => 1_000_000,
       });
-      const batches = requests.get(this.#leaderId)?.batches ?? [];
+      const batches = requests[0]?.batches ?? [];
       if (batches.length === 0) {
         return;
       }

@@ -220,9 +220,9 @@ export class BrokerConnection implements RequestHolder {
       request.fail(brokenError(this.url, { code: 1006, reason: "" }));
       return;
     }
-    this.#lastUseAtMs = this.#settings.runtime.clock.monotonicMs();
     const version = this.#versions.get(apis[request.api].key) ?? apis[request.api].minVersion;
     const chunks = request.takeChunks(version);
+    this.#lastUseAtMs = request.sentAtMs;
     request.ordinal = this.#sentCount++;
     request.heldBy(this);
     this.#connection.send(chunks);

@@ -37,7 +37,8 @@ const UNUSED_CHANNELS_MAX = 64;
 export class ConnectionPool {
   readonly #options: ConnectionPoolOptions;
   readonly #log: ConnectionLog;
-  readonly #channels = new Map<string, NodeChannel>();
+  /** A client has few, so a search costs less than building a key for each request. */
+  #channels: NodeChannel[] = [];
   readonly #searches = new Map<string, NodeSearch>();
 
   constructor(options: ConnectionPoolOptions) {
@@ -56,9 +57,12 @@ export class ConnectionPool {
    * @param isPreferred whether an open connection to a node may be used. Default: to any node.
    */
   toAny(request: PendingRequest, isPreferred = (_nodeId: NodeId): boolean => true): void {
-    const suffix = `/${request.channel}`;
-    for (const [key, channel] of this.#channels) {
-      if (key.endsWith(suffix) && channel.connection !== undefined && isPreferred(channel.nodeId)) {
+    for (const channel of this.#channels) {
+      if (
+        channel.name === request.channel &&
+        channel.connection !== undefined &&
+        isPreferred(channel.nodeId)
+      ) {
         this.#enqueue(channel, request);
         return;
       }
@@ -68,7 +72,7 @@ export class ConnectionPool {
 
   /** Largest request the node said it takes; `undefined` while there is no connection to it. */
   maxFrameBytes(nodeId: NodeId): number | undefined {
-    for (const channel of this.#channels.values()) {
+    for (const channel of this.#channels) {
       if (channel.nodeId === nodeId && channel.connection !== undefined) {
         return channel.connection.hello.limits.maxFrameBytes;
       }
@@ -79,7 +83,7 @@ export class ConnectionPool {
   /** Returns the monotonic time of the node's last message on any open connection. */
   lastMessageAtMs(nodeId: NodeId): number {
     let atMs = Number.NEGATIVE_INFINITY;
-    for (const channel of this.#channels.values()) {
+    for (const channel of this.#channels) {
       if (channel.nodeId === nodeId) {
         atMs = Math.max(atMs, channel.connection?.lastMessageAtMs ?? atMs);
       }
@@ -89,7 +93,7 @@ export class ConnectionPool {
 
   /** Cuts every connection to a node that is gone, although the socket has not noticed. */
   giveUp(nodeId: NodeId, error: MillraceError): void {
-    for (const channel of this.#channels.values()) {
+    for (const channel of this.#channels) {
       if (channel.nodeId === nodeId) {
         channel.giveUp(error);
       }
@@ -101,7 +105,7 @@ export class ConnectionPool {
     for (const search of this.#searches.values()) {
       search.rejectAll(error);
     }
-    for (const channel of this.#channels.values()) {
+    for (const channel of this.#channels) {
       channel.rejectWaiting(error);
     }
     const live = [...this.#options.settings.live];
@@ -122,8 +126,7 @@ export class ConnectionPool {
   }
 
   #channel(nodeId: NodeId, name: string): NodeChannel {
-    const key = `${nodeId}/${name}`;
-    const known = this.#channels.get(key);
+    const known = this.#channels.find((each) => each.nodeId === nodeId && each.name === name);
     if (known !== undefined) {
       return known;
     }
@@ -134,18 +137,13 @@ export class ConnectionPool {
       log: this.#log,
       ...this.#options,
     });
-    this.#channels.set(key, channel);
+    this.#channels.push(channel);
     return channel;
   }
 
   #forgetUnused(): void {
-    if (this.#channels.size < UNUSED_CHANNELS_MAX) {
-      return;
-    }
-    for (const [key, channel] of this.#channels) {
-      if (channel.isUnused) {
-        this.#channels.delete(key);
-      }
+    if (this.#channels.length >= UNUSED_CHANNELS_MAX) {
+      this.#channels = this.#channels.filter(({ isUnused }) => !isUnused);
     }
   }
 

@@ -4,6 +4,7 @@
 // is a promise. Pure.
 
 import { NODE_FRAME_BYTES_MAX } from "@millrace/protocol";
+import { YoungSet } from "@millrace/runtime/internal";
 
 export interface CreditLimits {
   /** Requests without a response. */
@@ -19,7 +20,7 @@ export interface Costed {
 /** Without limits (no connection yet) everything waits. */
 export class CreditQueue<Item extends Costed> {
   /** A set: insertion order is arrival order, and leaving the middle is cheap. */
-  readonly #waiting = new Set<Item>();
+  readonly #waiting = new YoungSet<Item>();
   #limits: CreditLimits | undefined;
   #outstandingRequests = 0;
   #outstandingBytes = 0;

@@ -50,6 +50,8 @@ export interface NodeChannelOptions {
 }
 
 export class NodeChannel implements RequestHolder {
+  readonly nodeId: NodeId;
+  readonly name: string;
   readonly #options: NodeChannelOptions;
   readonly #queue = new CreditQueue<PendingRequest>();
   #connection: BrokerConnection | undefined;
@@ -68,6 +70,8 @@ export class NodeChannel implements RequestHolder {
   readonly #askedFor = new WeakSet<PendingRequest>();
 
   constructor(options: NodeChannelOptions) {
+    this.nodeId = options.nodeId;
+    this.name = options.channel;
     this.#options = options;
     const { closing, pingIds, settings } = options;
     this.#check =
@@ -79,10 +83,6 @@ export class NodeChannel implements RequestHolder {
         send: (request) => this.enqueue(request),
         probe: (connection) => this.#probe(connection),
       });
-  }
-
-  get nodeId(): NodeId {
-    return this.#options.nodeId;
   }
 
   /** The connection, while it takes requests. */
@@ -195,7 +195,7 @@ export class NodeChannel implements RequestHolder {
       this.#startConnecting();
       return;
     }
-    while (connection.isOpen && !this.#isAskingLimit) {
+    while (this.#queue.waitingCount > 0 && connection.isOpen && !this.#isAskingLimit) {
       const first = this.#queue.peek();
       const refusal = first === undefined ? undefined : refusalOf(first, connection);
       if (first !== undefined && refusal !== undefined) {

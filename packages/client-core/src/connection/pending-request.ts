@@ -11,6 +11,7 @@ import {
 } from "@millrace/protocol";
 import { PUSH_SILENCE_MS } from "@millrace/protocol/internal";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
+import { totalBytes } from "@millrace/runtime/internal";
 import { abortedError, onAbort } from "../abort.js";
 import { FROZEN_FROM_MS, IdleTimer } from "../idle-timeout.js";
 import type { Answer, RequestOptions } from "../request.js";
@@ -83,7 +84,7 @@ export class PendingRequest implements Costed {
     this.correlationId = options.correlationId;
     this.channel = options.channel;
     this.#chunks = this.#encode(apis[options.api].maxVersion);
-    this.sizeBytes = this.#chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    this.sizeBytes = totalBytes(this.#chunks);
     this.startedAtMs = options.clock.monotonicMs();
     const timeoutMs = Math.min(Math.max(0, options.timeoutMs), TIMER_MS_MAX);
     const timeOut = (): void => this.#timeOut();

@@ -39,8 +39,8 @@ function append(accumulator: Accumulator, partition: number, nowMs: number): Pro
   return accumulator.append(place, { key: null, value, timestamp: nowMs }, nowMs);
 }
 
-const partitionsOf = (requests: ReadonlyMap<number, NodeRequest>): number[] =>
-  (requests.get(1)?.batches ?? []).map(({ partition }) => partition);
+const partitionsOf = (requests: readonly NodeRequest[]): number[] =>
+  (requests[0]?.batches ?? []).map(({ partition }) => partition);
 
 describe("a drain of many partitions", () => {
   it("puts the batches of all partitions that are ready into one request", () => {
@@ -51,7 +51,7 @@ describe("a drain of many partitions", () => {
     }
     const node = nodeWith(10_000_000);
     expect(partitionsOf(accumulator.drain(0, node))).toEqual(all);
-    expect(accumulator.drain(0, node).size).toBe(0);
+    expect(accumulator.drain(0, node).length).toBe(0);
   });
 
   it("serves those first, the next time, whose batches did not fit", () => {
@@ -64,7 +64,7 @@ describe("a drain of many partitions", () => {
       }
       const requests = accumulator.drain(0, room);
       served.push(...partitionsOf(requests));
-      for (const batch of requests.get(1)?.batches ?? []) {
+      for (const batch of requests[0]?.batches ?? []) {
         accumulator.acknowledged(batch, ACKNOWLEDGED);
       }
     }
@@ -80,7 +80,7 @@ describe("a drain of many partitions", () => {
     const accumulator = accumulatorOf();
     append(accumulator, 0, 10);
     append(accumulator, 1, 12);
-    expect(accumulator.drain(12, nodeWith(10_000, 5)).size).toBe(0);
+    expect(accumulator.drain(12, nodeWith(10_000, 5)).length).toBe(0);
     expect(accumulator.nextWakeMs(12)).toBe(10 + LINGER_MS);
     expect(partitionsOf(accumulator.drain(15, nodeWith(10_000, 4)))).toEqual([0, 1]);
   });
@@ -91,7 +91,7 @@ describe("a drain of many partitions", () => {
     for (const partition of [0, 1, 2]) {
       append(accumulator, partition, 10 + partition);
     }
-    expect(accumulator.drain(9 + LINGER_MS, busy).size).toBe(0);
+    expect(accumulator.drain(9 + LINGER_MS, busy).length).toBe(0);
     expect(partitionsOf(accumulator.drain(10 + LINGER_MS, busy))).toEqual([0, 1, 2]);
   });
 });
@@ -151,7 +151,7 @@ describe("the delivery timeout", () => {
     accumulator.expire(TIMEOUT_MS + 300, undefined);
     expect(told.splice(0)).toEqual(["300 DELIVERY_TIMEOUT true"]);
     expect(refused).toEqual([1]);
-    expect(accumulator.drain(TIMEOUT_MS + 300, nodeWith(10_000)).get(1)?.batches).toEqual([batch]);
+    expect(accumulator.drain(TIMEOUT_MS + 300, nodeWith(10_000))[0]?.batches).toEqual([batch]);
     expect([batch.recordCount, batch.sequence?.baseSequence]).toEqual([4, 0]);
     accumulator.acknowledged(batch, { ...ACKNOWLEDGED, baseOffset: 50 });
     expect(told).toEqual(["600 at 50", "900 at 52", "list 1+1 at 1", "list 2+1 at 3"]);

@@ -6,7 +6,7 @@ import {
   type MillraceError,
   type RecordInput,
 } from "@millrace/protocol";
-import { YoungSet } from "@millrace/runtime/internal";
+import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 import type { BatchAcknowledgement } from "../producer-record.js";
 import type { BatchBuffers } from "./batch-buffers.js";
 import { expiryError } from "./batch-expiry.js";
@@ -53,6 +53,7 @@ export interface RecordDestination {
 
 /** The next request to one node. */
 export interface NodeRequest {
+  readonly nodeId: number;
   readonly batches: readonly ProducerBatch[];
   /** The size of the batches before compression. */
   readonly sizeBytes: number;
@@ -73,7 +74,7 @@ interface OpenRequest extends NodeRequest {
   isFull: boolean;
 }
 
-const nothing: ReadonlyMap<number, NodeRequest> = new Map();
+const nothing: readonly NodeRequest[] = [];
 
 export class Accumulator {
   /** Given to partitions that have none (or have used theirs up). */
@@ -81,7 +82,7 @@ export class Accumulator {
   /** True while batches must not linger: a flush is waiting, or the buffer is full. */
   isUrgent = false;
   readonly #options: AccumulatorOptions;
-  readonly #queues = new Map<string, (PartitionQueue | undefined)[]>();
+  readonly #queues = new YoungMap<string, (PartitionQueue | undefined)[]>();
   /** Queues that hold batches. */
   readonly #active = new YoungSet<PartitionQueue>();
   /** Queues with a batch that waits for its turn, in the order of service. */
@@ -156,23 +157,23 @@ export class Accumulator {
    * The next request to each node that may get one; each partition at most once in it. Call again
    * until empty.
    */
-  drain(nowMs: number, leaders: Leaders): ReadonlyMap<number, NodeRequest> {
+  drain(nowMs: number, leaders: Leaders): readonly NodeRequest[] {
     if (this.#unsent.size === 0) {
       return nothing;
     }
-    const requests = new Map<number, OpenRequest>();
+    const requests: OpenRequest[] = [];
     const served: PartitionQueue[] = [];
     for (const queue of this.#unsent) {
       const nodeId = leaders.leaderOf(queue.topic, queue.partition);
       if (nodeId === undefined) {
         continue;
       }
-      const request = requests.get(nodeId) ?? begin(requests, nodeId, leaders);
+      const request = requestTo(nodeId, requests, leaders);
       const { batches, requestsOut } = request;
       if (request.isFull || requestsOut >= this.#options.maxInFlight) {
         continue;
       }
-      if (!hasRoom(request, queue.nextBytes, () => leaders.maxRequestBytes(nodeId))) {
+      if (!hasRoom(request, queue, leaders)) {
         request.isFull = true;
         continue;
       }
@@ -189,12 +190,7 @@ export class Accumulator {
       this.#unsent.delete(queue);
       this.#track(queue);
     }
-    for (const [nodeId, { batches }] of requests) {
-      if (batches.length === 0) {
-        requests.delete(nodeId);
-      }
-    }
-    return requests;
+    return requests.filter(hasBatches);
   }
 
   /** Updates the sets of queues after a batch has left, failed or ended. */
@@ -395,9 +391,17 @@ export class Accumulator {
   }
 }
 
-function begin(requests: Map<number, OpenRequest>, nodeId: number, leaders: Leaders): OpenRequest {
+const hasBatches = ({ batches }: NodeRequest): boolean => batches.length > 0;
+
+/** Returns the node's request, which it adds to the list if that has none. */
+function requestTo(nodeId: number, requests: OpenRequest[], leaders: Leaders): OpenRequest {
+  const known = requests.find((request) => request.nodeId === nodeId);
+  if (known !== undefined) {
+    return known;
+  }
   const requestsOut = leaders.requestsInFlight(nodeId);
   const request = {
+    nodeId,
     requestsOut,
     takesAll: requestsOut === 0,
     batches: [],
@@ -405,15 +409,15 @@ function begin(requests: Map<number, OpenRequest>, nodeId: number, leaders: Lead
     maxBytes: undefined,
     isFull: false,
   };
-  requests.set(nodeId, request);
+  requests.push(request);
   return request;
 }
 
 /** The first batch always goes. */
-function hasRoom(request: OpenRequest, bytes: number, maxBytes: () => number): boolean {
+function hasRoom(request: OpenRequest, queue: PartitionQueue, leaders: Leaders): boolean {
   if (request.batches.length === 0) {
     return true;
   }
-  request.maxBytes ??= maxBytes();
-  return request.sizeBytes + bytes <= request.maxBytes;
+  request.maxBytes ??= leaders.maxRequestBytes(request.nodeId);
+  return request.sizeBytes + queue.nextBytes <= request.maxBytes;
 }

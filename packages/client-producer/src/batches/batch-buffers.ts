@@ -4,6 +4,8 @@
 // collector: with a thousand partitions that is one for each record or two. Kept by size, so that
 // taking one is quick however many there are. Pure.
 
+import { YoungMap } from "@millrace/runtime/internal";
+
 /** Smaller buffers are of no batch: its header alone takes 61 bytes. */
 const WORTH_KEEPING_BYTES = 96;
 /**
@@ -24,7 +26,7 @@ interface Shelf {
 
 export class BatchBuffers {
   readonly #maxBytes: number;
-  readonly #shelves = new Map<number, Shelf>();
+  readonly #shelves = new YoungMap<number, Shelf>();
   #givenCount = 0;
   #keptCount = 0;
   #keptBytes = 0;

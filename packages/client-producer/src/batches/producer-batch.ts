@@ -405,9 +405,16 @@ export class ProducerBatch {
       listener();
     }
     // An array in the old generation would keep its elements alive after the batch has gone.
-    this.#singles.length = 0;
-    this.#runs.length = 0;
-    this.#listeners.length = 0;
+    empty(this.#singles);
+    empty(this.#runs);
+    empty(this.#listeners);
+  }
+}
+
+/** Setting the length would be a call into V8's runtime, even for an empty array. */
+function empty(list: unknown[]): void {
+  while (list.length > 0) {
+    list.pop();
   }
 }
 

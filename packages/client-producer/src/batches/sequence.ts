@@ -49,7 +49,8 @@ export class SequenceCounter {
     if (this.#identity === undefined) {
       return undefined;
     }
-    const sequence = { baseSequence: this.#next, ...this.#identity };
+    const { producerEpoch, producerId } = this.#identity;
+    const sequence = { producerId, producerEpoch, baseSequence: this.#next };
     this.#next = advanceSequence(this.#next, recordCount);
     return sequence;
   }

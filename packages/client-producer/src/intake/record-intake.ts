@@ -11,7 +11,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Clock, Timer } from "@millrace/runtime";
-import type { InContext } from "@millrace/runtime/internal";
+import { type InContext, YoungMap } from "@millrace/runtime/internal";
 import type { Accumulator } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";
@@ -76,9 +76,9 @@ interface Waiting {
 
 export class RecordIntake {
   readonly #options: IntakeOptions;
-  readonly #lines = new Map<string, TopicLine>();
+  readonly #lines = new YoungMap<string, TopicLine>();
   /** All who wait, in either line: the one that has waited longest comes first. */
-  readonly #waiting = new Map<SendCall, Waiting>();
+  readonly #waiting = new YoungMap<SendCall, Waiting>();
   readonly #flushes = new Set<{ readonly pending: Set<SendCall>; readonly done: () => void }>();
   readonly #contextOf = new WeakMap<SendCall, InContext>();
   #timer: Timer | undefined;

@@ -10,6 +10,7 @@ import {
   type RequestOf,
   rewriteProducer,
 } from "@millrace/protocol";
+import { YoungMap } from "@millrace/runtime/internal";
 import type { ProducerBatch } from "../batches/producer-batch.js";
 import { tooLargeText } from "../batches/record-size.js";
 import type { ClusterPort } from "../cluster-port.js";
@@ -44,11 +45,13 @@ const NOTHING_PROMISED: BatchAcknowledgement = {
   fsynced: false,
 };
 
+const UNNUMBERED = { producerId: -1, producerEpoch: -1, baseSequence: -1 };
+
 export class ProduceRequester {
   readonly #options: RequesterOptions;
-  readonly #inFlight = new Map<number, number>();
+  readonly #inFlight = new YoungMap<number, number>();
   /** Requests to a node that wait for a batch being compressed. */
-  readonly #preparing = new Map<number, Promise<void>>();
+  readonly #preparing = new YoungMap<number, Promise<void>>();
   readonly #responses: ProduceResponses;
   readonly #progressAtMs = new Map<number, number>();
   #totalInFlight = 0;
@@ -225,7 +228,8 @@ export class ProduceRequester {
     const { compute } = this.#options.client.runtime;
     const sequence = batch.sequence;
     if (batch.bytes === undefined) {
-      batch.bytes = batch.builder.build({ compute, ...sequence });
+      const { baseSequence, producerEpoch, producerId } = sequence ?? UNNUMBERED;
+      batch.bytes = batch.builder.build({ compute, producerId, producerEpoch, baseSequence });
     } else if (batch.builtFor !== sequence && sequence !== undefined) {
       // A copy: the bytes of the earlier attempt may still lie in a socket.
       batch.bytes = batch.bytes.slice();

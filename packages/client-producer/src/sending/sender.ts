@@ -7,7 +7,7 @@ import { Backoff, type TopicMetadata } from "@millrace/client-core";
 import { logRetry } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { Budget, contextsOf } from "@millrace/runtime/internal";
+import { Budget, contextsOf, YoungSet } from "@millrace/runtime/internal";
 import type { Accumulator, Leaders } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { Freezes } from "../batches/freezes.js";
@@ -38,6 +38,7 @@ export interface SenderOptions {
  * references the producer, so it must be short, or a dropped producer stays in memory with it.
  */
 const TIMER_MS_MAX = 1_000;
+const resolved = Promise.resolve();
 
 export class Sender {
   readonly #options: SenderOptions;
@@ -45,7 +46,7 @@ export class Sender {
   readonly #requester: ProduceRequester;
   readonly #leaders: Leaders;
   /** Topics whose leaders were not found during the current drain. */
-  readonly #leaderless = new Set<string>();
+  readonly #leaderless = new YoungSet<string>();
   readonly #refreshing = new Set<string>();
   #isObtainingIdentity = false;
   #isDrainPlanned = false;
@@ -120,7 +121,7 @@ export class Sender {
 
   /** A request carries the records of many callers, so it runs in the async context of none. */
   readonly #planDrain = (): void => {
-    void Promise.resolve().then(() => this.#drain());
+    void resolved.then(this.#drain);
   };
 
   /** Sends nothing more. */
@@ -129,7 +130,7 @@ export class Sender {
     this.#timer?.cancel();
   }
 
-  #drain(): void {
+  readonly #drain = (): void => {
     this.#isDrainPlanned = false;
     if (this.#isStopped) {
       return;
@@ -137,9 +138,7 @@ export class Sender {
     const { accumulator, client } = this.#options;
     const nowMs = client.runtime.clock.monotonicMs();
     accumulator.isUrgent = this.#options.isUrgent();
-    if (this.#leaderless.size > 0) {
-      this.#leaderless.clear();
-    }
+    this.#leaderless.clear();
     this.#sendReady(nowMs);
     if (accumulator.needsIdentity) {
       this.#start(this.#obtainIdentity());
@@ -148,7 +147,7 @@ export class Sender {
       this.#start(this.#refreshTopic(topic));
     }
     this.#armTimer(accumulator.nextWakeMs(nowMs), nowMs);
-  }
+  };
 
   /**
    * Sends requests until nothing is ready, or a turn's bytes have left. The broker then works on
@@ -158,10 +157,10 @@ export class Sender {
     const { accumulator, client } = this.#options;
     for (let sentBytes = 0; sentBytes < TURN_BYTES.limit; ) {
       const requests = accumulator.drain(nowMs, this.#leaders);
-      if (requests.size === 0) {
+      if (requests.length === 0) {
         return;
       }
-      for (const [nodeId, { batches, sizeBytes }] of requests) {
+      for (const { batches, nodeId, sizeBytes } of requests) {
         sentBytes += sizeBytes;
         this.#requester.send(nodeId, batches);
       }
@@ -243,7 +242,9 @@ export class Sender {
         this.#start(this.#refreshTopic(batch.topic));
       }
     }
-    this.wake();
+    if (!accumulator.isEmpty) {
+      this.wake();
+    }
   }
 
   /** Records a failed attempt for `health()`, for the log and for the delivery timeout. */
