@@ -45,6 +45,44 @@ describe("a key over HTTP", () => {
     expect(valuesOf(await ask({}, "?latest=true"))).toEqual(["4"]);
   });
 
+  it("forbids a proxy to change its ETag, and takes a changed one", async () => {
+    const server = await start({ topics });
+    for (const coding of ["gzip", "zstd", "br"]) {
+      const { body, headers } = await call(server, "t/keys/k");
+      expect(headers.get("cache-control")).toContain("no-transform");
+      const append = () => call(server, "t/keys/k", ifMatch(`${body.version}-${coding}`));
+      expect([(await append()).status, (await append()).status]).toEqual([200, 412]);
+    }
+  });
+
+  it("takes the wildcard and lists of tags, and sends a shortened history again", async () => {
+    const server = await start({ topics });
+    const post = (tags: string, headers = {}) =>
+      call(server, "t/keys/k", { body: "a", headers: { "if-match": tags, ...headers } });
+    const race = async (tags: string) =>
+      (await Promise.all([post(tags), post(tags)]))
+        .map(({ status }) => status)
+        .sort((a, b) => a - b);
+    const get = async (tags: string, query = "") => {
+      const headers = { "if-none-match": tags };
+      return (await fetch(`${originOf(server)}/v1/topics/t/keys/k${query}`, { headers })).status;
+    };
+    const present = async () => (await call(server, "t/keys/k")).headers.get("etag");
+    expect(await get("*")).toBe(200);
+    const old = (await post('"none"')).headers.get("etag");
+    expect(await get("*")).toBe(304);
+    expect(await race("*")).toEqual([200, 200]);
+    expect(await race(`"none", ${old}`)).toEqual([412, 412]);
+    expect(await race(`${old}, ${await present()}`)).toEqual([200, 412]);
+    const named = [`${old}, ${await present()}`, { "idempotency-key": "once" }] as const;
+    const { version } = (await post(...named)).body;
+    expect((await post(...named)).body).toEqual({ version, duplicate: true });
+    await clientOf(server)
+      .admin()
+      .deleteRecords("t", [{ partition: 0, beforeOffset: 1 }]);
+    expect([await get(version), await get(version, "?latest=true")]).toEqual([200, 304]);
+  });
+
   it("gives a repeat with an Idempotency-Key its first answer", async () => {
     const server = await start({ topics });
     const named = (version: string, body: string) =>
@@ -67,6 +105,8 @@ describe("a key over HTTP", () => {
       ["a", "a"],
       ["a/", "a/"],
       ["/a//b", "/a//b"],
+      ["?key=https%3A%2F%2Fa%2F..+b", "https://a/.. b"],
+      ["?key=_w&keyEncoding=base64url", Uint8Array.of(255)],
       ["links", "links"],
       ["ü+%3F%25", "ü+?%"],
       ["%00%ff", Uint8Array.of(0, 255)],
@@ -92,7 +132,11 @@ describe("a key over HTTP", () => {
       ["t/keys/k", ifMatch("undefined"), 400, "malformed"],
       ["t/keys/k", ifMatch(""), 400, "malformed"],
       ["t/keys/k", ifMatch(version), 400, "another key"],
-      ["t/keys/k", { body: "a", headers: { "if-match": "*" } }, 400, "any"],
+      ["t/keys/k", { body: "a", headers: { "if-match": "*" } }, 412, "has none"],
+      ["t/keys/k", { body: "a", headers: { "if-match": '"none", "any"' } }, 400, "malformed"],
+      ["t/keys/k", ifMatch("*"), 400, "malformed"],
+      ["t/keys/?key=a&key=b", ifMatch("any"), 400, "repeated"],
+      ["t/keys/?key=", ifMatch("any"), 400, "no key"],
       ["t/keys/k", anyLines({ value: "a" }, { key: "x", value: "b" }), 400, "line 2"],
       ["t/keys/k", anyLines({ value: "a", recordId: "r" }), 400, "Idempotency-Key"],
       ["t/keys/k", anyLines(""), 400, "no record"],
@@ -161,6 +205,9 @@ describe("a key over HTTP", () => {
     for (const [url, init, status] of [
       ["t/keys/u1/a", ifMatch("none", "own", headers), 200],
       ["t/keys/u2/a", ifMatch("none", "a", headers), 403],
+      ["t/keys/u2/a", { body: "a", headers: { ...headers, "if-match": "*" } }, 403],
+      [`t/keys/?key=u1/b&link=${link}`, {}, 200],
+      [`t/keys/?key=u2/a&link=${link}`, {}, 403],
       ["t/keys/u1/c", { headers }, 200],
       ["t/keys/u2/a", { headers }, 403],
       ["t/links", { headers, body: "" }, 403],

@@ -1,5 +1,6 @@
 // Keys in URLs. A key is percent-encoded, or written in base64url with `keyEncoding=base64url`.
-// Clients and proxies remove the segments "." and ".." from a path, so these keys need base64url.
+// Clients and proxies remove the segments "." and ".." from a path, and some proxies merge its
+// slashes. They leave the query alone, so the key can stand there too.
 
 import { textBytes } from "@millrace/client-core";
 import { quoteInput } from "@millrace/client-core/internal";
@@ -32,13 +33,30 @@ function percentDecode(text: string): Uint8Array {
   );
 }
 
-/** Returns the key that follows `/v1/topics/TOPIC/keys/`, with all of its slashes. */
-export function keyInPath(request: RouteRequest): Uint8Array {
-  const [, text = ""] = /^(?:\/+[^/?]+){4}\/([^?]*)/.exec(request.http.path) ?? [];
+/** Returns the text that follows `/v1/topics/TOPIC/keys/`, with all of its slashes. */
+const restOfPath = ({ http }: RouteRequest): string =>
+  /^(?:\/+[^/?]+){4}\/([^?]*)/.exec(http.path)?.[1] ?? "";
+
+/** Returns the names of the parameters that can describe this request's key. */
+export const keyParameters = (request: RouteRequest): string[] =>
+  restOfPath(request) === "" ? ["key", "keyEncoding"] : ["keyEncoding"];
+
+function keyInPath(request: RouteRequest): Uint8Array {
+  const text = restOfPath(request);
   if (text === "" && !isBase64(request)) {
-    throw invalid("the path has no key behind /keys/; the empty key needs keyEncoding=base64url");
+    throw invalid(
+      "the URL has no key behind /keys/ or in the parameter key; the empty key needs keyEncoding=base64url",
+    );
   }
-  const key = isBase64(request) ? decodeBase64(text.replace(/%3d/gi, "=")) : percentDecode(text);
+  return isBase64(request) ? decodeBase64(text.replace(/%3d/gi, "=")) : percentDecode(text);
+}
+
+export function keyInUrl(request: RouteRequest): Uint8Array {
+  const [inQuery, another] = keysInQuery(request);
+  if (another !== undefined) {
+    throw invalid("the parameter key is repeated: send a request for each key");
+  }
+  const key = inQuery !== undefined && inQuery.length > 0 ? inQuery : keyInPath(request);
   if (key.length > keyLimits.keyBytes) {
     throw invalid(`the key has ${key.length} bytes, and the limit is ${keyLimits.keyBytes}`);
   }

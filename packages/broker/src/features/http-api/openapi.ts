@@ -326,7 +326,10 @@ const readKey = (): Json => ({
     ),
     ...readParameters,
     requestHeader("Last-Event-ID", "A version that replaces after and latest."),
-    requestHeader("If-None-Match", "The ETag of an earlier response."),
+    requestHeader(
+      "If-None-Match",
+      "The ETags of earlier responses, or * for any key with records.",
+    ),
   ],
   security: read()["security"],
   responses: {
@@ -336,7 +339,10 @@ const readKey = (): Json => ({
       headers: etag,
       content: { "application/json": { schema: ref("KeyPage") }, "text/event-stream": {} },
     },
-    304: { description: "The key still has the version in If-None-Match.", headers: etag },
+    304: {
+      description: "The key still has the version in If-None-Match, and has lost no record.",
+      headers: etag,
+    },
     ...failures({
       403: keyRefusal,
       410: "The key's history has lost the version, or the topic was created again.",
@@ -350,7 +356,10 @@ const appendKey = (): Json => ({
   summary: "Appends one record, or many as NDJSON, if the key has the expected version.",
   parameters: [
     ...contentParameters,
-    requestHeader("If-Match", 'The expected ETag, "none" for a new key, or "any" for no check.'),
+    requestHeader(
+      "If-Match",
+      'The expected ETag or a list of them, * for a key with records, "none" for a new key, or "any" for no check.',
+    ),
     requestHeader("If-None-Match", 'The value * stands for If-Match: "none".'),
     requestHeader(
       "Idempotency-Key",
@@ -403,7 +412,14 @@ export function openApi(): Json {
       schema: { ...string, pattern: "^[a-zA-Z0-9._-]{1,249}$" },
     },
   ];
-  const key = { name: "key", in: "path", required: true, schema: { ...string, minLength: 1 } };
+  const key = {
+    name: "key",
+    in: "path",
+    description:
+      "Some proxies merge the slashes of a path. They leave base64url and the form /keys/?key=KEY unchanged.",
+    required: true,
+    schema: { ...string, minLength: 1 },
+  };
   return {
     openapi: "3.1.0",
     info: { title: "Millrace HTTP API", version: "1" },

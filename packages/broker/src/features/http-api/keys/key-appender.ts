@@ -6,16 +6,23 @@ import type { TopicImage } from "@millrace/controller";
 import {
   isMillraceError,
   MillraceError,
+  type NodeId,
   RecordBatchBuilder,
   type RequestOf,
 } from "@millrace/protocol";
-import { headersOfCopy, keyLimits, provesNotAppended } from "@millrace/protocol/internal";
+import {
+  headersOfCopy,
+  keyLimits,
+  NO_VERSION,
+  provesNotAppended,
+} from "@millrace/protocol/internal";
 import type { HttpResponse } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import { topicNamed } from "../../../handlers/base/topic-named.js";
 import { errorResponse, failure, json } from "../../../http/responses.js";
 import type { Call } from "../../../requests/operation.js";
 import { forwardedUserOf } from "../../../security/login.js";
+import { demandWritableKey } from "../../../security/writable-key.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { JsonEncoding } from "../../registry/shared.js";
 import { MAY_BE_STORED } from "../errors.js";
@@ -27,7 +34,9 @@ import { recordsOf } from "../schema-encoding.js";
 import type { SentRecord } from "../send-request.js";
 import type { HttpApiBroker } from "../services.js";
 import { leaderOfKey } from "./key-leader.js";
+import { READ_TIMEOUT_MS } from "./key-reader.js";
 import type { KeyAppend } from "./key-requests.js";
+import { expectationFor, WILDCARD } from "./preconditions.js";
 
 const PRECONDITION_REQUIRED = 428;
 const ID_BYTES = 18;
@@ -49,9 +58,9 @@ export class KeyAppender {
 
   /** @throws MillraceError only if nothing was stored */
   async append(request: KeyAppend, call: Call): Promise<HttpResponse> {
-    const { expect, idempotencyKey, key } = request;
+    const { allowed, idempotencyKey, key } = request;
     const topic = await topicNamed(this.#broker, request.topic);
-    if (expect === undefined) {
+    if (allowed.length === 0) {
       return failure(
         PRECONDITION_REQUIRED,
         'an append needs the header If-Match: with the ETag of a read, "none" for a new key, or "any" for no check',
@@ -61,13 +70,49 @@ export class KeyAppender {
     const entry = {
       topicId: topic.topicId,
       key,
-      expect,
+      expect: await expectationFor(allowed, key, () => this.#readVersion(topic, key, call)),
       recordCount: builder.recordCount,
       appendId: this.#idOf(request),
       isNamed: idempotencyKey !== undefined,
     };
     const records = builder.build({ compute: this.#broker.runtime.compute });
-    return await this.#deliver({ topic, entry, records }, call);
+    try {
+      return await this.#deliver({ topic, entry, records }, call);
+    } catch (error) {
+      const isConflict = isMillraceError(error) && error.code === "VERSION_CONFLICT";
+      throw isConflict && allowed.includes(WILDCARD)
+        ? new MillraceError(
+            "VERSION_CONFLICT",
+            "If-Match: * needs a key with records, and this key has none",
+          )
+        : error;
+    }
+  }
+
+  /** Reads with a node's permissions. The caller learns no more than the outcome of its append. */
+  async #readVersion(topic: TopicImage, key: Uint8Array, call: Call): Promise<string> {
+    const { topicId } = topic;
+    demandWritableKey(call.access, topicId, key);
+    const request = { topicId, key, after: NO_VERSION, limit: 1, isLatest: true };
+    const options = { channel: "clients", timeoutMs: READ_TIMEOUT_MS } as const;
+    const { body } = await this.#retry(
+      call,
+      async () =>
+        await this.#broker.nodes.request(this.#leaderOf(topic, key), "readKey", request, options),
+    );
+    return body.version;
+  }
+
+  #leaderOf(topic: TopicImage, key: Uint8Array): NodeId {
+    const current = this.#broker.controller.image.topicsById.get(topic.topicId) ?? topic;
+    return leaderOfKey(this.#broker, current, key).leader;
+  }
+
+  #retry<T>({ caller }: Call, attempt: () => Promise<T>): Promise<T> {
+    const isRetriable = (error: unknown): boolean =>
+      isMillraceError(error) && error.retriable && caller.isOpen;
+    const { clock } = this.#broker.runtime;
+    return retry({ clock, pause: RETRY_MS, limitMs: RETRY_FOR_MS, isRetriable }, attempt);
   }
 
   /** As for a topic, an Idempotency-Key with other content names another request. */
@@ -111,11 +156,8 @@ export class KeyAppender {
         mayBeStored ||= !isMillraceError(error) || !provesNotAppended(error.code);
         throw error;
       });
-    const isRetriable = (error: unknown): boolean =>
-      isMillraceError(error) && error.retriable && call.caller.isOpen;
-    const { clock } = this.#broker.runtime;
     try {
-      return await retry({ clock, pause: RETRY_MS, limitMs: RETRY_FOR_MS, isRetriable }, attempt);
+      return await this.#retry(call, attempt);
     } catch (error) {
       // The leader reports a conflict only after it has searched for the earlier attempts.
       if (mayBeStored && isMillraceError(error) && error.code !== "VERSION_CONFLICT") {
@@ -130,9 +172,8 @@ export class KeyAppender {
     isRepeat: boolean,
     { caller }: Call,
   ): Promise<HttpResponse> {
-    const { controller, nodes } = this.#broker;
-    const current = controller.image.topicsById.get(topic.topicId) ?? topic;
-    const { leader } = leaderOfKey(this.#broker, current, entry.key);
+    const { nodes } = this.#broker;
+    const leader = this.#leaderOf(topic, entry.key);
     const forwarded = {
       user: forwardedUserOf(caller.credentials.user),
       request: { timeoutMs: ACKS_TIMEOUT_MS, appends: [{ ...entry, isRepeat }] },

@@ -31,7 +31,7 @@ import { leaderOfKey } from "./key-leader.js";
 import type { KeyRead } from "./key-requests.js";
 
 /** A leader waits less long for an open transaction or for its index. */
-const READ_TIMEOUT_MS = 8_000;
+export const READ_TIMEOUT_MS = 8_000;
 
 export interface KeyLine {
   readonly version: string;

@@ -1,14 +1,15 @@
-// Converts the requests to a key's URL. The key's version is its entity tag (RFC 9110, section 13).
+// Converts the requests to a key's URL.
 
 import { quoteInput } from "@millrace/client-core/internal";
-import { expectationProblem, NO_VERSION, versionProblem } from "@millrace/protocol/internal";
+import { NO_VERSION, versionProblem } from "@millrace/protocol/internal";
 import type { RouteRequest } from "../../../http/route.js";
 import { type Encoding, encodings } from "../encode-line.js";
-import { keyInPath } from "../key-urls.js";
+import { keyInUrl, keyParameters } from "../key-urls.js";
 import { choiceIn, invalid, numberIn, refuseUnknown } from "../parameters.js";
 import { LIMIT_MAX, liveModes } from "../read-request.js";
 import { topicOf } from "../route-options.js";
 import { decodeContent, type SendRequest } from "../send-request.js";
+import { allowedVersions, versionOfTag, versionsIn } from "./preconditions.js";
 
 export interface KeyRead {
   readonly topic: string;
@@ -27,12 +28,9 @@ export interface KeyRead {
 
 export interface KeyAppend extends SendRequest {
   readonly key: Uint8Array;
-  /** Undefined if the request has no precondition. */
-  readonly expect: string | undefined;
+  /** The versions in `If-Match`. It is empty if the request has no precondition. */
+  readonly allowed: readonly string[];
 }
-
-/** A proxy that compresses a response marks its tag as weak, and a shell user may omit the quotes. */
-const versionOfTag = (tag: string): string => tag.trim().replace(/^(?:W\/)?"(.*)"$/, "$1");
 
 export function decodeKeyRead(request: RouteRequest): KeyRead {
   const { http, query } = request;
@@ -44,10 +42,10 @@ export function decodeKeyRead(request: RouteRequest): KeyRead {
     "limit",
     "live",
     "encoding",
-    "keyEncoding",
+    ...keyParameters(request),
     "link",
   ]);
-  const key = keyInPath(request);
+  const key = keyInUrl(request);
   const isLatest = choiceIn(query, "latest", ["true", "false"]) === "true";
   if (isLatest && query.has("after")) {
     throw invalid("the parameters latest and after exclude each other");
@@ -70,7 +68,7 @@ export function decodeKeyRead(request: RouteRequest): KeyRead {
     limit: numberIn(query, "limit", 1, LIMIT_MAX),
     live: choiceIn(query, "live", liveModes),
     encoding: choiceIn(query, "encoding", encodings) ?? "text",
-    knownVersions: http.headers["if-none-match"]?.split(",").map(versionOfTag) ?? [],
+    knownVersions: versionsIn(http.headers["if-none-match"]),
   };
 }
 
@@ -96,30 +94,13 @@ function backwardRange({ query }: RouteRequest, key: Uint8Array): Pick<KeyRead, 
 }
 
 export function decodeKeyAppend(request: RouteRequest, body: Uint8Array): KeyAppend {
-  refuseUnknown(request.query, ["headers", "encoding", "message", "keyEncoding"]);
-  const key = keyInPath(request);
-  return { ...decodeContent(request, body), key, expect: expectationOf(request, key) };
-}
-
-function expectationOf({ http }: RouteRequest, key: Uint8Array): string | undefined {
-  const { "if-match": match, "if-none-match": noneMatch } = http.headers;
-  if (noneMatch !== undefined) {
-    if (noneMatch !== "*" || match !== undefined) {
-      throw invalid(
-        "an append takes either If-Match with a version, or If-None-Match: * for a new key",
-      );
-    }
-    return NO_VERSION;
-  }
-  if (match === undefined) {
-    return undefined;
-  }
-  const expect = versionOfTag(match);
-  const problem = /[*,]/.test(match)
-    ? 'name one version, or "any" to append without a check'
-    : expectationProblem(expect, key);
-  if (problem !== undefined) {
-    throw invalid(`If-Match ${quoteInput(expect)}: ${problem}`);
-  }
-  return expect;
+  refuseUnknown(request.query, ["headers", "encoding", "message", ...keyParameters(request)]);
+  const key = keyInUrl(request);
+  // A send would take the parameter as its record's key, without regard to keyEncoding.
+  const query = new Map([...request.query].filter(([name]) => name !== "key"));
+  return {
+    ...decodeContent({ ...request, query }, body),
+    key,
+    allowed: allowedVersions(request, key),
+  };
 }

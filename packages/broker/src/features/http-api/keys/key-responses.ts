@@ -10,6 +10,7 @@ import { LIMIT_MAX } from "../read-request.js";
 import { WAIT_MS } from "../shared-reads.js";
 import type { KeyReader, KeyStep, ReaderParts } from "./key-reader.js";
 import type { KeyRead } from "./key-requests.js";
+import { matches } from "./preconditions.js";
 
 const NOT_MODIFIED = 304;
 /** A larger page is encoded while its client reads it. */
@@ -48,7 +49,9 @@ function pageOf(
     );
   }
   const headers = { "content-type": "application/json", etag: `"${step.version}"` };
-  if (!step.hasMore && step.mayBeOutdated !== true && knownVersions.includes(step.version)) {
+  // A history that loses its oldest records keeps its version.
+  const isWhole = !step.hasMore && !step.mayBeIncomplete && step.mayBeOutdated !== true;
+  if (isWhole && matches(knownVersions, step.version)) {
     return text(NOT_MODIFIED, "", headers);
   }
   return step.sizeBytes > WHOLE_PAGE_BYTES

@@ -25,7 +25,7 @@ import type { Answer } from "../../../handlers/base/handler.js";
 import type { Services as ProduceServices } from "../../../handlers/records/produce.js";
 import type { Call } from "../../../requests/operation.js";
 import type { Access } from "../../../security/access.js";
-import { sameBytes } from "../../../util/same-bytes.js";
+import { demandWritableKey } from "../../../security/writable-key.js";
 import { itemError } from "../../../util/wire-error.js";
 import { type KeyFigures, type TargetServices, targetOf } from "../log/key-target.js";
 import { PATIENCE_MS } from "../log/led-log.js";
@@ -92,19 +92,7 @@ export function demandExpectation(
   topicId: TopicId,
   { expect, key }: Pick<Entry, "expect" | "key">,
 ): void {
-  const forbidden = access.topicProblem(topicId);
-  if (forbidden !== undefined) {
-    throw forbidden;
-  }
-  const isAllowed = access
-    .keyPrefixes(topicId)
-    ?.some((prefix) => sameBytes(prefix, key.subarray(0, prefix.length)));
-  if (isAllowed === false) {
-    throw new MillraceError(
-      "TOPIC_AUTHORIZATION_FAILED",
-      "the key lacks a prefix that this token allows",
-    );
-  }
+  demandWritableKey(access, topicId, key);
   const problem = expectationProblem(expect, key);
   if (problem !== undefined) {
     throw new MillraceError("INVALID_REQUEST", `expect: ${problem}`);

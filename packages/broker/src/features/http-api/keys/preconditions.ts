@@ -1,0 +1,78 @@
+// The conditional headers of a request to a key, whose version is its entity tag (RFC 9110, section 13).
+
+import { quoteInput } from "@millrace/client-core/internal";
+import { murmur2 } from "@millrace/protocol";
+import {
+  ANY_VERSION,
+  expectationProblem,
+  NO_VERSION,
+  versionProblem,
+} from "@millrace/protocol/internal";
+import type { RouteRequest } from "../../../http/route.js";
+import { invalid } from "../parameters.js";
+
+/** The tag that matches every key with records. */
+export const WILDCARD = "*";
+
+/**
+ * A proxy that compresses a response marks its tag as weak, or adds the coding to it. A shell user
+ * may omit the quotes.
+ */
+export const versionOfTag = (tag: string): string =>
+  tag
+    .trim()
+    .replace(/^(?:W\/)?"(.*)"$/, "$1")
+    .replace(/-(?:br|deflate|gzip|zstd)$/, "");
+
+export const versionsIn = (header: string | undefined): string[] =>
+  header?.split(",").map(versionOfTag) ?? [];
+
+export const matches = (versions: readonly string[], version: string): boolean =>
+  versions.includes(version) || (versions.includes(WILDCARD) && version !== NO_VERSION);
+
+/** Returns the versions at which an append is allowed; none if the request has no precondition. */
+export function allowedVersions({ http }: RouteRequest, key: Uint8Array): string[] {
+  const { "if-match": match, "if-none-match": noneMatch } = http.headers;
+  if (noneMatch !== undefined) {
+    if (noneMatch !== WILDCARD || match !== undefined) {
+      throw invalid(
+        "an append takes either If-Match with a version, or If-None-Match: * for a new key",
+      );
+    }
+    return [NO_VERSION];
+  }
+  if (match === WILDCARD) {
+    return [WILDCARD];
+  }
+  const versions = versionsIn(match);
+  const problemOf = versions.length === 1 ? expectationProblem : versionProblem;
+  for (const version of versions) {
+    const problem = problemOf(version, key);
+    if (problem !== undefined) {
+      throw invalid(`If-Match ${quoteInput(version)}: ${problem}`);
+    }
+  }
+  return versions;
+}
+
+/**
+ * Resolves to the one expectation that a leader takes. An append that cannot match goes there too,
+ * because it may repeat a stored one.
+ */
+export async function expectationFor(
+  allowed: readonly string[],
+  key: Uint8Array,
+  readVersion: () => Promise<string>,
+): Promise<string> {
+  const [first = NO_VERSION] = allowed;
+  if (first === WILDCARD) {
+    // No other append can take a key's records away, so concurrent ones need not conflict.
+    return (await readVersion()) === NO_VERSION ? versionOfNoRecord(key) : ANY_VERSION;
+  }
+  const present = allowed.length === 1 ? first : await readVersion();
+  return allowed.includes(present) ? present : first;
+}
+
+/** Real versions have no leading zeros. */
+const versionOfNoRecord = (key: Uint8Array): string =>
+  `0.${(murmur2(key) >>> 0).toString(36)}.00.00`;
