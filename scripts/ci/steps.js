@@ -69,6 +69,7 @@ export const fullSteps = [
   npm("site", "docs -- --check", "chromium"),
   { name: "round-bytes", command: "node bench/dist/round-guard.js" },
   verify("browser", "browser", "chromium"),
+  verify("proxies", "browser --proxies", "caddy", "chromium", "curl", "nginx"),
   verify("kafka-clients", "kafka-clients --only java@3.4.1,kafka-go", "maven", "go"),
   // What differs between releases of Node.js lies below the clients.
   verify("newest-node", "runtime node apps/sdk/ packages/client-core/ packages/runtime/"),

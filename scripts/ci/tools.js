@@ -79,7 +79,9 @@ async function shippedNode() {
 
 /** @type {Record<string, Tool>} */
 export const tools = {
+  caddy: debian("caddy", "caddy"),
   chromium: debian("chromium", "chromium"),
+  curl: debian("curl", "curl"),
   gcc: debian("gcc", "gcc", "libc6-dev"),
   go: debian("go", "golang-go"),
   helm: condaForge("helm", "kubernetes-helm", "4.2.0"),

@@ -7,6 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { Browser } from "playwright-core";
 import { commandOptions } from "../../support/command/options.js";
 import { accountsScenario } from "./accounts-scenario.js";
 import { bundlePage, bundleProblems, bundleSdk, bundleSize } from "./bundle.js";
@@ -17,12 +18,18 @@ import { groupScenario } from "./group-scenario.js";
 import { httpScenario } from "./http-scenario.js";
 import { loginScenario } from "./login-scenario.js";
 import { pageScenario } from "./page-scenario.js";
+import { proxyScenario } from "./proxy-scenario.js";
 import { queueScenario } from "./queue-scenario.js";
 import { Report } from "./report.js";
 
-const { quick } = commandOptions("browser", "Tests the SDK and the dashboard in Chromium.", {
-  quick: { kind: "flag", help: "only one page that sends and reads through a restart" },
-});
+const { proxies, quick } = commandOptions(
+  "browser",
+  "Tests the SDK and the dashboard in Chromium.",
+  {
+    quick: { kind: "flag", help: "only one page that sends and reads through a restart" },
+    proxies: { kind: "flag", help: "only the HTTP guide's examples, behind nginx and Caddy" },
+  },
+);
 
 const pageSource = fileURLToPath(new URL("../../../src/harnesses/browser/page", import.meta.url));
 const exampleSource = fileURLToPath(new URL("../../../../examples/browser", import.meta.url));
@@ -47,24 +54,30 @@ async function bundles(folder: string, report: Report): Promise<{ page: string; 
   return { page, example };
 }
 
+async function directScenarios(browser: Browser, report: Report, folder: string): Promise<void> {
+  const { page, example } = await bundles(folder, report);
+  await pageScenario({ browser, report, bundle: page, dataDirectory: join(folder, "data") });
+  if (!quick) {
+    const groups = join(folder, "groups");
+    await groupScenario({ browser, report, bundle: page, dataDirectory: groups });
+    await queueScenario({ browser, report, bundle: page });
+    await exampleScenario({ browser, report, bundle: example });
+    await accountsScenario({ browser, report, directory: join(folder, "accounts") });
+    await dashboardScenario({ browser, report, dataDirectory: join(folder, "dashboard") });
+    await httpScenario({ browser, report, dataDirectory: join(folder, "http") });
+    await loginScenario({ browser, report, dataDirectory: join(folder, "login") });
+  }
+}
+
 async function main(): Promise<boolean> {
   const report = new Report();
   const folder = await mkdtemp(join(tmpdir(), "millrace-browser-"));
   const browser = await launchChromium();
   try {
     console.log(`browser: Chromium ${browser.version()}`);
-    const { page, example } = await bundles(folder, report);
-    await pageScenario({ browser, report, bundle: page, dataDirectory: join(folder, "data") });
-    if (!quick) {
-      const groups = join(folder, "groups");
-      await groupScenario({ browser, report, bundle: page, dataDirectory: groups });
-      await queueScenario({ browser, report, bundle: page });
-      await exampleScenario({ browser, report, bundle: example });
-      await accountsScenario({ browser, report, directory: join(folder, "accounts") });
-      await dashboardScenario({ browser, report, dataDirectory: join(folder, "dashboard") });
-      await httpScenario({ browser, report, dataDirectory: join(folder, "http") });
-      await loginScenario({ browser, report, dataDirectory: join(folder, "login") });
-    }
+    await (proxies
+      ? proxyScenario({ browser, report, dataDirectory: folder })
+      : directScenarios(browser, report, folder));
   } finally {
     await browser.close();
     await rm(folder, { recursive: true, force: true });

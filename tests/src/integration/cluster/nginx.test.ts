@@ -1,8 +1,7 @@
 // Three brokers behind one host name: nginx, configured as docs/operate/deployment.md says, sends each client to the broker that it
 // asks for.
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
@@ -10,6 +9,7 @@ import { type RunningServer, startServer } from "@millrace/server";
 import { Millrace } from "millrace";
 import { afterEach, describe, expect, it } from "vitest";
 import { freePort } from "../../support/process/ports.js";
+import { startNginx } from "../../support/process/proxies.js";
 import { lacksTool } from "../../support/process/tools.js";
 
 const page = new URL("../../../../docs/operate/deployment.md", import.meta.url);
@@ -18,15 +18,11 @@ const names = ["one", "two", "three"] as const;
 /** The page's configuration, with the addresses of these brokers. */
 function configuration(port: number, servers: readonly RunningServer[]): string {
   const [, text = ""] = /```nginx\n(.*?)```/s.exec(readFileSync(page, "utf8")) ?? [];
-  const http = names.reduce(
+  return names.reduce(
     (changed, name, index) =>
       changed.replaceAll(`${name}:9092`, `127.0.0.1:${servers[index]?.port}`),
     text.replace("listen 80;", `listen 127.0.0.1:${port};`),
   );
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-    .map((kind) => `${kind}_temp_path ${kind};`)
-    .join("\n");
-  return `daemon off;\npid nginx.pid;\nevents {}\nhttp {\naccess_log off;\n${paths}\n${http}\n}\n`;
 }
 
 describe.skipIf(lacksTool("nginx", "-v"))("brokers behind nginx", () => {
@@ -56,25 +52,12 @@ describe.skipIf(lacksTool("nginx", "-v"))("brokers behind nginx", () => {
     return servers;
   }
 
-  async function startNginx(directory: string, text: string): Promise<void> {
-    const file = join(directory, "nginx.conf");
-    writeFileSync(file, text);
-    const child: ChildProcess = spawn("nginx", ["-p", directory, "-c", file, "-e", "stderr"], {
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-    const ended = new Promise<void>((resolve) => child.once("exit", () => resolve()));
-    closings.push(() => {
-      child.kill("SIGTERM");
-      return ended;
-    });
-  }
-
   it("are reached one by one under one name", async () => {
     const directory = mkdtempSync(join(tmpdir(), "millrace-nginx-"));
     closings.push(() => rmSync(directory, { recursive: true, force: true }));
     const port = await freePort();
     const servers = await startBrokers(directory, port);
-    await startNginx(directory, configuration(port, servers));
+    closings.push(await startNginx(directory, configuration(port, servers)));
     const client = new Millrace({ bootstrap: `ws://127.0.0.1:${port}`, logger: silentLogger });
     closings.push(() => client.close());
     await client.admin().createTopic("t", { partitions: 3, replicationFactor: 1 });
