@@ -170,7 +170,7 @@ describe("key.index", () => {
     for (const [compression, delayMs] of [["none"], ["gzip"], ["none", 1_000]]) {
       await expect(
         keyed.client.producer({ compression }).send({ ...misplaced, delayMs }),
-      ).rejects.toThrow("murmur2_random");
+      ).rejects.toThrow(/murmur2_random.*compatibilityPartitioner/);
     }
   });
 });

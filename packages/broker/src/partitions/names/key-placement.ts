@@ -10,7 +10,7 @@ export interface KeyPlacement {
 }
 
 export const PLACEMENT_REMEDY =
-  "Leave the partition to the client's murmur2 partitioner: librdkafka needs partitioner=murmur2_random, and kafkajs its DefaultPartitioner";
+  "Leave the partition to the client's murmur2 partitioner: librdkafka needs partitioner=murmur2_random, kafkajs its DefaultPartitioner, and @platformatic/kafka its compatibilityPartitioner";
 
 /** @throws ProtocolError `INVALID_RECORD` if the key belongs to another partition */
 export function demandPlacement(key: Uint8Array, placement: KeyPlacement): void {
