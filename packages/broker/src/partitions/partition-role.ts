@@ -20,6 +20,8 @@ export interface PartitionRoleOptions {
   readonly replication: Replication | undefined;
   /** The high watermark moved, or the start of the log. */
   readonly onMoved: () => void;
+  /** Whether the replica is still indexing the keys of its tiered records. */
+  readonly isIndexing: () => boolean;
 }
 
 export class PartitionRole {
@@ -69,7 +71,7 @@ export class PartitionRole {
 
   /** The partition's entry in the metadata changed, or the topic's configuration. */
   update(image: PartitionImage): void {
-    const { replication, onMoved } = this.#options;
+    const { isIndexing, replication, onMoved } = this.#options;
     const { leader, leaderEpoch, replicas } = image;
     this.#log.hasOtherReplicas = image.isr.length > 1;
     if (this.#isSuspended) {
@@ -95,7 +97,7 @@ export class PartitionRole {
       this.#current =
         leads || leader < 0
           ? { highWatermark }
-          : replication.follow(this.#log, image, highWatermark);
+          : replication.follow(this.#log, image, highWatermark, isIndexing);
     }
   }
 

@@ -97,6 +97,7 @@ export class Partition {
       image,
       replication,
       onMoved: () => this.#notify(),
+      isIndexing: () => this.names.backfill?.isPending === true,
     });
     this.#unsubscribe = log.subscribe(() => {
       if (this.leader === undefined) {

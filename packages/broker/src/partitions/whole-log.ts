@@ -155,7 +155,7 @@ export class WholeLog {
     return state === "loading" || state === "deferred";
   }
 
-  /** As `Log.read`. A remote read waits for its download. */
+  /** As `Log.read`. A remote read waits for its download, and a look-up soon fails with `KEY_PENDING`. */
   read(options: ReadOptions): WholeSlice | Promise<WholeSlice> {
     return this.isRemote(options.offset)
       ? this.#remote.read(this, options)

@@ -86,6 +86,8 @@ export class ReplicaFetcher {
   readonly #flushWait: FlushWait;
   /** These replicas have a flushed offset that the leader does not know yet. */
   readonly #flushed = new YoungSet<ReplicaFollower>();
+  /** These replicas withhold their flushed offset. Each fetch checks whether that has ended. */
+  readonly #withholding = new Set<ReplicaFollower>();
   /** The number of fetches in this session. It is 0 while the leader has no session for us. */
   #sessionEpoch = 0;
   /** This broker's epoch when the session began. A new registration needs a new session. */
@@ -151,6 +153,7 @@ export class ReplicaFetcher {
       this.#followed.delete(follower.log);
       this.#toAsk.delete(follower);
       this.#flushed.delete(follower);
+      this.#withholding.delete(follower);
       this.#options.runtime.stalls?.resolved(this.#workOf(follower));
       const { topicId, partition } = follower.log;
       this.#forgotten.set(follower.log, { topicId, partition });
@@ -330,13 +333,23 @@ export class ReplicaFetcher {
 
   /** Returns the partitions of the next fetch. One that is being truncated joins a later fetch. */
   #takeWanted(): RequestOf<"fetch">["partitions"] {
+    for (const follower of this.#withholding) {
+      if (follower.confirmedOffset() === follower.log.flushedOffset) {
+        this.#withholding.delete(follower);
+        this.#toAsk.add(follower);
+      }
+    }
     const wanted = [];
     for (const follower of this.#toAsk) {
       if (follower.truncation !== undefined) {
         void follower.truncation.then(() => this.#ask(follower));
       } else if (follower.log.damage === undefined && !this.#isHeld(follower)) {
-        wanted.push(follower.wanted());
+        const entry = follower.wanted();
+        wanted.push(entry);
         this.#flushed.delete(follower);
+        if (entry.flushedOffset < follower.log.flushedOffset) {
+          this.#withholding.add(follower);
+        }
       }
     }
     this.#toAsk.clear();
@@ -444,12 +457,13 @@ export class ReplicaFetcher {
   }
 }
 
-function progressOf({ log, leaderEpoch }: ReplicaFollower): Progress[number] {
-  const { topicId, partition, flushedOffset, damage } = log;
+function progressOf(follower: ReplicaFollower): Progress[number] {
+  const { leaderEpoch, log } = follower;
+  const { topicId, partition, damage } = log;
   return {
     topicId,
     partition,
     leaderEpoch,
-    flushedOffset: damage === undefined ? flushedOffset : -1,
+    flushedOffset: damage === undefined ? follower.confirmedOffset() : -1,
   };
 }

@@ -32,6 +32,8 @@ export interface ReplicaFollowerOptions {
   readonly askLocalStart: () => Promise<LocalStart>;
   /** Only a moving replica has one. */
   readonly gate?: MoveGate | undefined;
+  /** Whether the replica should stay out of the ISR for now, although it copies the log. */
+  readonly delaysJoin?: () => boolean;
 }
 
 /** The first offset on the disk of a tiered log's leader, and the producers' state there. */
@@ -57,6 +59,9 @@ export class ReplicaFollower {
   /** Fetches beside those that are in sync, and not behind those that catch up. */
   isKeepingUp: boolean;
   readonly #askLocalStart: ReplicaFollowerOptions["askLocalStart"];
+  readonly #delaysJoin: ReplicaFollowerOptions["delaysJoin"];
+  /** False once the leader may count on this log, because a delay would then hold up producers. */
+  #mayDelayJoin = true;
   #leaderHighWatermark: Offset;
   #leaderStartOffset: Offset = 0;
   #askedOffset: Offset = -1;
@@ -73,6 +78,7 @@ export class ReplicaFollower {
     this.gate = options.gate;
     this.isKeepingUp = options.isInSync;
     this.#askLocalStart = options.askLocalStart;
+    this.#delaysJoin = options.delaysJoin;
     this.#leaderHighWatermark = options.highWatermark;
   }
 
@@ -113,9 +119,17 @@ export class ReplicaFollower {
     this.gate?.release();
   }
 
+  /** Returns the flushed offset for the leader. A replica that confirms nothing cannot join the ISR. */
+  confirmedOffset(): Offset {
+    if (this.#mayDelayJoin && this.#delaysJoin?.() === true) {
+      return 0;
+    }
+    this.#mayDelayJoin &&= this.#truncation !== undefined;
+    return this.log.flushedOffset;
+  }
+
   wanted(): Wanted {
-    const { topicId, partition, logEndOffset, latestEpoch, flushedOffset, logStartOffset } =
-      this.log;
+    const { topicId, partition, logEndOffset, latestEpoch, logStartOffset } = this.log;
     this.#askedOffset = logEndOffset;
     return {
       topicId,
@@ -124,7 +138,7 @@ export class ReplicaFollower {
       maxBytes: FETCH_BYTES_MAX.limit,
       currentLeaderEpoch: this.leaderEpoch,
       lastFetchedEpoch: latestEpoch,
-      flushedOffset,
+      flushedOffset: this.confirmedOffset(),
       logStartOffset,
     };
   }
@@ -192,6 +206,7 @@ export class ReplicaFollower {
         : await this.#askLocalStart();
     // This node may lead by now.
     if (!this.#isOver) {
+      this.#mayDelayJoin = true;
       await this.log.truncateFullyAndStartAt(offset, producers);
     }
   }

@@ -100,7 +100,12 @@ export class Replication {
   }
 
   /** Another node leads from now on. */
-  follow(log: Log, partition: PartitionImage, highWatermark: Offset): ReplicaFollower {
+  follow(
+    log: Log,
+    partition: PartitionImage,
+    highWatermark: Offset,
+    isIndexing?: () => boolean,
+  ): ReplicaFollower {
     const { leader: leaderId, leaderEpoch, isr } = partition;
     const isInSync = isr.includes(this.#options.controller.nodeId);
     const askLocalStart = () => this.#askLocalStart(partition);
@@ -112,6 +117,7 @@ export class Replication {
       isInSync,
       askLocalStart,
       gate: this.moves.gateFor(log, this.nodeId),
+      delaysJoin: () => this.#isPlannedMove(log) && isIndexing?.() === true,
     });
     this.#followers.add(follower);
     this.#fetcherOf(follower).add(follower);
@@ -134,6 +140,20 @@ export class Replication {
     for (const follower of [...this.#followers]) {
       this.stopFollowing(follower);
     }
+  }
+
+  /** Whether a move adds this replica to a partition that is safe and writable without it. */
+  #isPlannedMove({ partition, topicId }: Log): boolean {
+    const { image } = this.#options.controller;
+    const state = image.topicsById.get(topicId)?.partitions[partition];
+    if (state === undefined || state.isr.includes(this.nodeId)) {
+      return false;
+    }
+    const { addingReplicas, isr, replicas } = state;
+    return (
+      replicas.every((nodeId) => isr.includes(nodeId) || addingReplicas.includes(nodeId)) &&
+      isr.length >= minInsyncReplicas(image, state)
+    );
   }
 
   async #askLocalStart({

@@ -42,7 +42,7 @@ export class IndexBuilder {
     try {
       await this.#store.load();
       for (let gaps = this.gaps(range); gaps[0] !== undefined; gaps = this.gaps(range)) {
-        await this.#step(gaps[0].from);
+        await this.step(gaps[0].from);
         const left = this.gaps(range).reduce((sum, { from, to }) => sum + to - from, 0);
         if (left > 0) {
           stalls?.retrying(work, `look-ups wait until ${left} more offsets are read`);
@@ -72,7 +72,7 @@ export class IndexBuilder {
       await turns.reading.run(async () => {
         const gap = next();
         if (gap !== undefined) {
-          await this.#step(gap.from);
+          await this.step(gap.from);
         }
         await new Promise<void>((resolve) => runtime.clock.defer(resolve));
       });
@@ -97,7 +97,8 @@ export class IndexBuilder {
     }
   }
 
-  #step(offset: number): Promise<void> {
+  /** Indexes the batches of one read, from the start of a gap. */
+  step(offset: number): Promise<void> {
     let step = this.#steps.get(offset);
     if (step === undefined) {
       step = this.#indexFrom(offset).finally(() => this.#steps.delete(offset));

@@ -107,6 +107,18 @@ export class NameIndex implements LogDependent {
     }
   }
 
+  /**
+   * Indexes a few batches at the start of a gap, also from an object store. Call `load` first.
+   * @throws MillraceError
+   */
+  async extendAt(offset: number): Promise<void> {
+    try {
+      await this.#builder.step(offset);
+    } catch (error) {
+      throw this.#failure(error);
+    }
+  }
+
   /** Takes the names of a batch that was just appended, which saves reading it. It may decline. */
   noteAppended(batch: AppendedBatch, { entries }: PendingNames): void {
     const { baseOffset: from, lastOffset, maxTimestamp, sizeBytes } = batch;

@@ -3,6 +3,7 @@
 import type { ClusterMetadata } from "@millrace/controller";
 import { isIndexedTopic } from "@millrace/controller/internal";
 import type { ServerRuntime } from "@millrace/runtime";
+import { Mutex } from "@millrace/runtime/internal";
 import type { NameIndexes } from "@millrace/storage/internal";
 import { VersionBudget } from "./key-heads.js";
 
@@ -10,12 +11,14 @@ import { VersionBudget } from "./key-heads.js";
 const MARK_RETRY_MS = 30_000;
 const MISPLACED_REPORT_MS = 10_000;
 
-type NamesRuntime = Pick<ServerRuntime, "clock" | "logger">;
+type NamesRuntime = Pick<ServerRuntime, "clock" | "logger" | "stalls">;
 
 export class BrokerNames {
   readonly runtime: NamesRuntime;
   readonly indexes: NameIndexes;
   readonly versions = new VersionBudget();
+  /** One partition at a time indexes its tiered records, so that readers keep most of the block cache. */
+  readonly backfills: Mutex = new Mutex();
   readonly #controller: ClusterMetadata;
   /** The topics whose mark was requested since `#requestedSinceMs`. */
   readonly #requested = new Set<string>();

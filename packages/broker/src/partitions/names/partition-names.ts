@@ -1,5 +1,6 @@
 // Decides whether a replica keeps a name index, and for which records (ADR 47):
-// - all local records, if keys, jobs, results or dead letters are looked up in the topic;
+// - all records, also the tiered ones, if the topic has `key.index`;
+// - else all local records, if jobs, results or dead letters are looked up in the topic;
 // - else those from the window of record ids on, if the topic has one;
 // - else none.
 // A look-up of other records indexes them on demand.
@@ -14,6 +15,7 @@ import type { BrokerNames } from "./broker-names.js";
 import { EarlierEnds } from "./earlier-ends.js";
 import { KeyHeads } from "./key-heads.js";
 import type { KeyPlacement } from "./key-placement.js";
+import { TierBackfill } from "./tier-backfill.js";
 
 /** A follower indexes once a second, and whenever it has stored this many offsets. */
 const FOLLOW_OFFSETS = 1024;
@@ -33,6 +35,7 @@ export class PartitionNames {
   #index: NameIndex | undefined;
   #heads: KeyHeads | undefined;
   #earlierEnds: EarlierEnds | undefined;
+  #backfill: TierBackfill | undefined;
   #expectsLookUps = false;
   /** The offset at which the window began, when the replica first saw this length of it. */
   #window: { readonly windowMs: number; from?: Offset } | undefined;
@@ -56,6 +59,16 @@ export class PartitionNames {
   get earlierEnds(): EarlierEnds {
     this.#earlierEnds ??= new EarlierEnds(this.#partition.wholeLog.local);
     return this.#earlierEnds;
+  }
+
+  /** Undefined unless the topic is tiered and has `key.index`. */
+  get backfill(): TierBackfill | undefined {
+    const { wholeLog } = this.#partition;
+    const { config, state } = wholeLog.local;
+    if (wholeLog.copy !== undefined && config.hasKeyIndex === true && state === "online") {
+      this.#backfill ??= new TierBackfill(wholeLog, this.index, this.#broker);
+    }
+    return this.#backfill;
   }
 
   /** Undefined without `key.index`. */
@@ -111,6 +124,7 @@ export class PartitionNames {
   maintain(): void {
     if (this.#partition.wholeLog.local.config.hasKeyIndex === true) {
       this.earlierEnds.note(this.#broker.runtime.clock.nowMs(), this.#partition.highWatermark);
+      this.backfill?.maintain();
     }
     if (this.#expectsLookUps) {
       this.#broker.mark(this.#partition.wholeLog.local.topicId);
