@@ -133,7 +133,7 @@ class KeyReading {
   async #takeLast(before: Offset, limit: number): Promise<Offset> {
     let end = before;
     while (this.#count < limit && this.#bytes < PAGE_BYTES.limit) {
-      const head = await this.#search.last(end);
+      const head = await this.#search.last(end, { wanted: limit - this.#count });
       if (head === undefined) {
         end = 0;
         break;
@@ -165,7 +165,9 @@ class KeyReading {
       if (next >= this.#view.end) {
         return this.#answer({ hasMore: false, nextOffset: next }, start);
       }
-      const { found, nextOffset } = await this.#search.step(next, this.#view.end);
+      // One further record tells whether the page is the last.
+      const wanted = limit - this.#count + 1;
+      const { found, nextOffset } = await this.#search.step(next, this.#view.end, wanted);
       const outcome = this.#takeAll(eventsIn(found, this.#log.partition.topic), limit);
       if (outcome !== undefined) {
         return "header" in outcome ? outcome : this.#answer(outcome, start);

@@ -64,7 +64,7 @@ async function compare(
   const isOwn = ({ header }: BatchFacts): boolean =>
     header.producerId === asker.producerId && log.isOpen(header);
   const search = new KeySearch(log, new KeySet([key]), asker.patienceMs);
-  const head = await search.last(before, isOwn);
+  const head = await search.last(before, { isSkipped: isOwn });
   const holder = head && (await holderOf(log, search, head.batch, asker));
   if (holder !== undefined) {
     await waits.whenEnded(log, holder.header, asker.patienceFor(holder.header));

@@ -21,6 +21,8 @@ import { type LedLog, type OpenTransactions, PATIENCE_MS, SCAN_BYTES } from "./l
 const PAGE_OFFSETS = new Budget("keys.search.offsets", 256);
 /** The reads of one step that overlap. The thread pool's other threads stay free for syncs. */
 const READS_AT_ONCE = 4;
+/** The same for the object store, whose reads take no thread and have a long latency. */
+const DOWNLOADS_AT_ONCE = 8;
 /** A step ends when it has read this much of the log. */
 const STEP_BYTES = new Budget("keys.search.bytes", 1024 * 1024);
 
@@ -49,11 +51,19 @@ export interface LastBatch extends Head {
   readonly events: PlacedRecord[];
 }
 
+interface BackwardOptions {
+  readonly isSkipped?: (batch: BatchFacts) => boolean;
+  /** The number of records that the caller will ask for, in this call and the next ones. */
+  readonly wanted?: number;
+}
+
 export class KeySearch {
   readonly #log: LedLog;
   readonly #keys: KeySet;
   readonly #patienceMs: number;
   #lastGapOffset: Offset = -1;
+  /** The batches that a search backwards has read ahead, by the offset in the index. */
+  #readAhead: Map<Offset, KeyRecords> | undefined;
 
   /** @param patienceMs how long to wait for an index that is being built */
   constructor(log: LedLog, keys: KeySet, patienceMs: number = PATIENCE_MS) {
@@ -62,17 +72,21 @@ export class KeySearch {
     this.#patienceMs = patienceMs;
   }
 
-  /** Searches a bounded part of the range, from its start. @param to the end of a batch */
-  step(from: Offset, to: Offset): Promise<SearchStep> {
+  /**
+   * Searches a bounded part of the range, from its start.
+   * @param to the end of a batch
+   * @param wanted the number of records that the caller can use
+   */
+  step(from: Offset, to: Offset, wanted: number = Number.POSITIVE_INFINITY): Promise<SearchStep> {
     return this.#log.partition.log.config.hasKeyIndex
-      ? this.#lookUp(from, to)
+      ? this.#lookUp(from, to, Math.min(wanted, PAGE_OFFSETS.limit))
       : this.#scan(from, to);
   }
 
   /** Resolves to the last event of the only key below `before`. It passes over aborted records. */
   async last(
     before: Offset,
-    isSkipped?: (batch: BatchFacts) => boolean,
+    { isSkipped, wanted = 1 }: BackwardOptions = {},
   ): Promise<LastBatch | undefined> {
     const { partition } = this.#log;
     const [hash = 0] = this.#hashes;
@@ -81,7 +95,11 @@ export class KeySearch {
       if (offset === undefined || offset < partition.logStartOffset) {
         return undefined;
       }
-      const { batch, records } = (await this.at(offset)).events(partition.topic);
+      if (wanted > 1 && partition.wholeLog.isRemote(offset) && !this.#readAhead?.has(offset)) {
+        await this.#readBackFrom(offset, hash, Math.min(wanted, DOWNLOADS_AT_ONCE));
+      }
+      const found = this.#readAhead?.get(offset) ?? (await this.at(offset));
+      const { batch, records } = found.events(partition.topic);
       const events = records.filter(
         (each) => each.offset < end && each.offset >= partition.logStartOffset,
       );
@@ -171,6 +189,22 @@ export class KeySearch {
     return (await this.#firstOffsetOf(hash, from)) !== undefined;
   }
 
+  /** Reads the batches of a key's offsets together: that of `newest`, and those before it. */
+  async #readBackFrom(newest: Offset, hash: number, count: number): Promise<void> {
+    const { partition } = this.#log;
+    const offsets = [newest];
+    while (offsets.length < count) {
+      const end = offsets.at(-1) as Offset;
+      const offset = await this.#askIndex(0, () => partition.names.index.findLast(hash, end));
+      if (offset === undefined || offset < partition.logStartOffset) {
+        break;
+      }
+      offsets.push(offset);
+    }
+    const reads = offsets.map(async (offset) => [offset, await this.at(offset)] as const);
+    this.#readAhead = new Map(await Promise.all(reads));
+  }
+
   async #firstOffsetOf(hash: number, from: Offset): Promise<Offset | undefined> {
     const { index } = this.#log.partition.names;
     const query = { from, sinceMs: 0, limit: 1 };
@@ -184,14 +218,14 @@ export class KeySearch {
     return Array.from(this.#keys.byName.values(), (key) => names.hashOf(key, nameKinds.key));
   }
 
-  async #lookUp(from: Offset, to: Offset): Promise<SearchStep> {
-    const query = { from, sinceMs: 0, limit: PAGE_OFFSETS.limit };
+  async #lookUp(from: Offset, to: Offset, limit: number): Promise<SearchStep> {
+    const query = { from, sinceMs: 0, limit };
     const matches = await this.#askIndex(from, () =>
       this.#log.partition.names.index.find(this.#hashes, query),
     );
     const lists = [...matches.values()];
     // Behind a full page, that key's offsets are unknown.
-    const end = Math.min(to, ...lists.map((list) => (list[PAGE_OFFSETS.limit - 1] ?? to) + 1));
+    const end = Math.min(to, ...lists.map((list) => (list[limit - 1] ?? to) + 1));
     let offsets = lists
       .flat()
       .filter((offset) => offset < end)
@@ -200,7 +234,9 @@ export class KeySearch {
     let readTo = from;
     let batchOffsets = Number.POSITIVE_INFINITY;
     for (let bytes = 0; offsets.length > 0 && bytes < STEP_BYTES.limit; ) {
-      const together = inSeparateBatches(offsets, batchOffsets);
+      const isRemote = this.#log.partition.wholeLog.isRemote(offsets[0] as Offset);
+      const next = offsets.slice(0, isRemote ? DOWNLOADS_AT_ONCE : READS_AT_ONCE);
+      const together = inSeparateBatches(next, batchOffsets);
       for (const records of await Promise.all(together.map((offset) => this.at(offset)))) {
         const { baseOffset, lastOffset, sizeBytes } = records.batch.header;
         found.push(records.from(readTo));
@@ -241,8 +277,7 @@ export class KeySearch {
 const hasRecords = ({ records }: KeyRecords): boolean => records.length > 0;
 
 /** Returns the first offsets, as long as they lie further apart than those of the last batch did. */
-function inSeparateBatches(offsets: readonly Offset[], batchOffsets: number): Offset[] {
-  const first = offsets.slice(0, READS_AT_ONCE);
+function inSeparateBatches(first: Offset[], batchOffsets: number): Offset[] {
   const near = first.findIndex(
     (offset, at) => at > 0 && offset - (first[at - 1] as Offset) <= batchOffsets,
   );

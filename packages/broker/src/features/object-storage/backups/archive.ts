@@ -240,9 +240,9 @@ export class Archive {
   }
 
   /** Works in slices, so that a large chunk does not delay the broker's clients. */
-  async crc(bytes: Uint8Array): Promise<number> {
+  async crc(bytes: Uint8Array, crcBefore = 0): Promise<number> {
     const { clock, compute } = this.runtime;
-    let crc = compute.crc32c(bytes.subarray(0, CHECKED_BYTES_PER_TURN));
+    let crc = compute.crc32c(bytes.subarray(0, CHECKED_BYTES_PER_TURN), crcBefore);
     for (let at = CHECKED_BYTES_PER_TURN; at < bytes.length; at += CHECKED_BYTES_PER_TURN) {
       await new Promise<void>((resolve) => clock.defer(resolve));
       crc = compute.crc32c(bytes.subarray(at, at + CHECKED_BYTES_PER_TURN), crc);

@@ -129,8 +129,10 @@ export class ChunkList {
     }
   }
 
-  async append(bytes: Uint8Array, fields: Omit<Chunk, keyof ObjectRef>): Promise<void> {
-    await this.adopt({ ...(await this.#write("log", bytes)), ...fields });
+  async append(bytes: Uint8Array, fields: Omit<Chunk, keyof ObjectRef>): Promise<Chunk> {
+    const chunk = { ...(await this.#write("log", bytes)), ...fields };
+    await this.adopt(chunk);
+    return chunk;
   }
 
   /** Appends a chunk that the store has already. */

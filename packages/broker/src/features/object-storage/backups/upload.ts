@@ -8,9 +8,11 @@ import type { Log, LogSlice } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
 import type { StorageBroker } from "../services.js";
+import type { BlockLayouts } from "../tiering/block-layouts.js";
 import { type Archive, isDamage } from "./archive.js";
-import { encodeBlocks, noIndex } from "./blocks.js";
+import { blocksOf, encodeBlocks, noIndex, openBlock } from "./blocks.js";
 import { bytesOf, ChunkList } from "./chunk-list.js";
+import type { Chunk } from "./formats.js";
 
 export interface UploadContext {
   readonly broker: Pick<StorageBroker, "config" | "controller" | "runtime">;
@@ -18,6 +20,7 @@ export interface UploadContext {
   readonly generation: string;
   /** The memory of chunks. Reusing it spares the broker page faults and garbage collections. */
   readonly buffers: BufferPool;
+  readonly layouts: BlockLayouts;
   /** `full` replaces every chunk that the disk can replace. `backlog` serves eviction only. */
   readonly scope: "full" | "new" | "backlog";
   readonly signal: AbortSignalLike;
@@ -141,12 +144,15 @@ export class Upload {
       const { bytes, index } = withBlocks
         ? await encodeBlocks(archive, batches, this.#abortedBetween(offset, nextOffset))
         : { bytes: batches, index: noIndex };
-      await this.list.append(bytes, {
+      const chunk = await this.list.append(bytes, {
         ...index,
         startOffset: offset,
         endOffset: nextOffset,
         lastEpoch,
       });
+      if (log.config.hasKeyIndex === true) {
+        await this.#noteLayouts(chunk, bytes);
+      }
       // After a failure the store may still read the bytes, so they are not reused.
       release();
     }
@@ -159,6 +165,16 @@ export class Upload {
     const request = { topicId, partition, leaderEpoch: this.#leaderEpoch, copy };
     await this.#context.broker.controller.submit("commitCopy", request);
     this.#tier = copy.tier;
+  }
+
+  /** Spares the first reads by key the download of whole blocks. */
+  async #noteLayouts(chunk: Chunk, bytes: Uint8Array): Promise<void> {
+    const { broker, layouts } = this.#context;
+    for (const block of blocksOf(chunk)) {
+      const { position, sizeBytes } = block;
+      layouts.add(block, openBlock(block, bytes.subarray(position, position + sizeBytes)));
+      await new Promise<void>((resolve) => broker.runtime.clock.defer(resolve));
+    }
   }
 
   /** An eviction forgets aborted ranges, and a full disk can take a transaction's marker back. */

@@ -10,6 +10,7 @@ import type { Partition } from "../../../partitions/partition.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import { within } from "../../../util/within.js";
 import type { StorageBroker } from "../services.js";
+import { BlockLayouts } from "../tiering/block-layouts.js";
 import type { Archive } from "./archive.js";
 import { CopyChecks } from "./check-copy.js";
 import type { UploadContext } from "./upload.js";
@@ -41,6 +42,7 @@ interface KnownDamage {
 }
 
 export class Uploader {
+  readonly layouts: BlockLayouts;
   readonly #context: BackupContext;
   readonly #faults: KnownDamage;
   readonly #buffers = new BufferPool({ maxFreeBytes: FREE_BUFFER_BYTES });
@@ -53,6 +55,7 @@ export class Uploader {
   constructor(context: BackupContext, faults: KnownDamage) {
     this.#context = context;
     this.#faults = faults;
+    this.layouts = new BlockLayouts(context.broker.runtime.compute);
   }
 
   /** Starts the job unless it is known, and waits a few seconds for its end. */
@@ -89,7 +92,7 @@ export class Uploader {
       if (!isLeading) {
         throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
       }
-      const context = { ...job, broker, signal, buffers: this.#buffers };
+      const context = { ...job, broker, signal, buffers: this.#buffers, layouts: this.layouts };
       await this.#checks.upload(partition, context, (it) => uploadPartition(partition, it));
       return highWatermark;
     });

@@ -71,8 +71,21 @@ export class ReadFaults {
     return new MillraceError("KAFKA_STORAGE_ERROR", message);
   }
 
-  succeeded(log: WholeLog, range: { startOffset: Offset; endOffset: Offset }): void {
+  /** Reports a download that takes long. */
+  delayed(log: WholeLog): void {
+    this.#context.broker.runtime.stalls?.retrying(
+      reading(log),
+      "the object store does not respond",
+    );
+  }
+
+  /** Ends the report of an outage. Only a whole block can end that of damage. */
+  reached(log: WholeLog): void {
     this.#context.broker.runtime.stalls?.resolved(reading(log));
+  }
+
+  succeeded(log: WholeLog, range: { startOffset: Offset; endOffset: Offset }): void {
+    this.reached(log);
     const offset = this.#damaged.get(log)?.offset ?? -1;
     if (range.startOffset <= offset && offset < range.endOffset) {
       this.#forget(log);

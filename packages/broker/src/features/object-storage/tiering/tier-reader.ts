@@ -1,6 +1,6 @@
 // Reads tiered records. A miss starts a download, and its end wakes the partition's readers.
 
-import { MillraceError, type Offset } from "@millrace/protocol";
+import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
 import type { ReadOptions } from "@millrace/storage";
 import { visibleSlice } from "@millrace/storage/internal";
 import type {
@@ -10,10 +10,13 @@ import type {
   WholeSlice,
 } from "../../../partitions/whole-log.js";
 import { firstIndexWhere } from "../../../util/first-index.js";
-import { withDamageEnd } from "../backups/archive.js";
+import { type PartitionFolder, withDamageEnd } from "../backups/archive.js";
 import { BLOCK_BYTES, type OpenBlock, openBlock, type PlacedBlock } from "../backups/blocks.js";
 import type { BackupContext } from "../backups/uploader.js";
 import { BlockCache, type CachedBlock } from "./block-cache.js";
+import type { BlockLayouts } from "./block-layouts.js";
+import { LookUpWaits } from "./look-up-waits.js";
+import { RangeReader } from "./range-reader.js";
 import type { ReadFaults } from "./read-faults.js";
 import { type BlockQuery, TierIndex } from "./tier-index.js";
 
@@ -31,19 +34,31 @@ type Load =
 const keyOf = ({ local }: WholeLog, offset: Offset): string =>
   `${local.topicId}-${local.partition}@${offset}`;
 
+const folderOf = ({ copy, local }: WholeLog): PartitionFolder => ({
+  generation: copy?.generation ?? "",
+  topicId: local.topicId,
+  partition: local.partition,
+});
+
 export class TierReader {
   readonly faults: ReadFaults;
   downloadedBytes = 0;
   readonly #context: BackupContext;
   readonly #cache: BlockCache;
+  readonly #layouts: BlockLayouts;
+  readonly #ranges: RangeReader;
+  readonly #lookUps: LookUpWaits;
   readonly #index = new TierIndex();
   readonly #loads = new Map<string, Load>();
   /** The blocks that are requested, and have no place in the cache yet. */
   #requestCount = 0;
 
-  constructor(context: BackupContext, faults: ReadFaults) {
+  constructor(context: BackupContext, faults: ReadFaults, layouts: BlockLayouts) {
     this.#context = context;
     this.#cache = new BlockCache(context.broker.runtime.clock, context.signal);
+    this.#lookUps = new LookUpWaits(context.broker.runtime.clock);
+    this.#layouts = layouts;
+    this.#ranges = new RangeReader(context, layouts);
     this.faults = faults;
   }
 
@@ -65,11 +80,7 @@ export class TierReader {
     if (slice !== undefined) {
       return slice;
     }
-    const load = this.#load(log, options.offset, "demand");
-    if (load.state !== "loading") {
-      throw load.error;
-    }
-    return load.attempt.then((entry) => this.#slice(entry, options) ?? this.read(log, options));
+    return options.isLookUp === true ? this.#lookUp(log, options) : this.#readBlock(log, options);
   }
 
   /** Returns the block at an offset. Unlike `read`, it makes a new attempt after a failure. */
@@ -110,6 +121,56 @@ export class TierReader {
     return this.#cache.spareBytes - this.#requestCount * BLOCK_BYTES.limit >= bytes;
   }
 
+  #readBlock(log: WholeLog, options: ReadOptions): Promise<WholeSlice> {
+    const load = this.#load(log, options.offset, "demand");
+    if (load.state !== "loading") {
+      throw load.error;
+    }
+    return load.attempt.then((entry) => {
+      if (options.isLookUp === true) {
+        entry.reservedUntilMs = 0;
+      }
+      return this.#slice(entry, options) ?? this.#readBlock(log, options);
+    });
+  }
+
+  async #lookUp(log: WholeLog, { endOffset, offset }: ReadOptions): Promise<WholeSlice> {
+    const oneBatch = { offset, endOffset, maxBytes: 1, minOneBatch: true, isLookUp: true };
+    try {
+      return await this.#lookUps.run(
+        `${keyOf(log, offset)}/${log.leaderEpoch}`,
+        async () =>
+          (await this.#readRange(log, offset)) ?? detached(await this.#readBlock(log, oneBatch)),
+      );
+    } catch (error) {
+      if (isMillraceError(error) && error.code === "KEY_PENDING") {
+        this.faults.delayed(log);
+      }
+      throw error;
+    }
+  }
+
+  /** Resolves to undefined if the look-up needs the whole block. */
+  async #readRange(log: WholeLog, offset: Offset): Promise<WholeSlice | undefined> {
+    // The block is on its way, or its read keeps a failure for the readers that ask again.
+    if (this.#loads.has(keyOf(log, offset))) {
+      return undefined;
+    }
+    const read = { offset, manifest: log.copy?.manifest?.name };
+    try {
+      const block = { ...folderOf(log), ...(await this.#blockAt(log, offset)) };
+      return await this.#ranges.read(block, offset, (bytes) => this.#noteDownloaded(log, bytes));
+    } catch (error) {
+      throw await this.faults.failed(log, read, error);
+    }
+  }
+
+  #noteDownloaded(log: WholeLog, bytes: number): void {
+    this.downloadedBytes += bytes;
+    this.faults.reached(log);
+    this.#lookUps.noteDownloaded();
+  }
+
   #load(log: WholeLog, offset: Offset, kind: DownloadKind): Load {
     const key = keyOf(log, offset);
     const known = this.#loads.get(key);
@@ -147,11 +208,16 @@ export class TierReader {
   async #request(log: WholeLog, offset: Offset, kind: DownloadKind): Promise<CachedBlock> {
     this.#requestCount++;
     try {
-      for await (const place of this.#blocks(log, { fromOffset: offset, toOffset: offset + 1 })) {
-        return await this.#cache.add(log, place, (into) => this.#download(log, place, into), kind);
-      }
+      const place = await this.#blockAt(log, offset);
+      return await this.#cache.add(log, place, (into) => this.#download(log, place, into), kind);
     } finally {
       this.#requestCount--;
+    }
+  }
+
+  async #blockAt(log: WholeLog, offset: Offset): Promise<PlacedBlock> {
+    for await (const place of this.#blocks(log, { fromOffset: offset, toOffset: offset + 1 })) {
+      return place;
     }
     throw new MillraceError("OFFSET_NOT_AVAILABLE", "the tier does not have the offset yet");
   }
@@ -164,23 +230,18 @@ export class TierReader {
     }
   }
 
-  async #download(
-    { copy, local }: WholeLog,
-    block: PlacedBlock,
-    into: Uint8Array,
-  ): Promise<OpenBlock> {
+  async #download(log: WholeLog, block: PlacedBlock, into: Uint8Array): Promise<OpenBlock> {
     const archive = await this.#context.openArchive();
-    const place = {
-      generation: copy?.generation ?? "",
-      topicId: local.topicId,
-      partition: local.partition,
-    };
     const part = { position: block.position, into };
-    const bytes = await archive.read(place, block, part).catch((error: unknown) => {
+    const bytes = await archive.read(folderOf(log), block, part).catch((error: unknown) => {
       throw withDamageEnd(error, block.endOffset);
     });
-    this.downloadedBytes += bytes.length;
-    return openBlock(block, bytes);
+    this.#noteDownloaded(log, bytes.length);
+    const opened = openBlock(block, bytes);
+    if (log.local.config.hasKeyIndex === true) {
+      this.#layouts.add(block, opened);
+    }
+    return opened;
   }
 
   async #prefetchAfter({ log, place: { endOffset } }: CachedBlock): Promise<void> {
@@ -204,7 +265,8 @@ export class TierReader {
     }
     const { endOffset, maxBytes, minOneBatch, offset, view = "batches" } = options;
     const { abortedOffsets, batches, ends } = block;
-    if (!entry.isFollowed && entry.place.endOffset < entry.log.local.logStartOffset) {
+    const readsAhead = !entry.isFollowed && options.isLookUp !== true;
+    if (readsAhead && entry.place.endOffset < entry.log.local.logStartOffset) {
       entry.isFollowed = true;
       // A reader that reaches these blocks reports their failure.
       this.#prefetchAfter(entry).catch(() => undefined);
@@ -244,4 +306,11 @@ export class TierReader {
       ? slice
       : visibleSlice(slice, { aborted: view === "committed" ? aborted : undefined, compute });
   }
+}
+
+/** Releases the slice, and returns a copy that needs no release. */
+function detached({ release, ...slice }: WholeSlice): WholeSlice {
+  const chunks = slice.chunks.map((chunk) => new Uint8Array(chunk));
+  release?.();
+  return { ...slice, chunks };
 }

@@ -58,7 +58,7 @@ export class TieringService {
     const { config, partitions, runtime } = context.broker;
     this.#context = context;
     this.#uploader = uploader;
-    this.reader = new TierReader(context, faults);
+    this.reader = new TierReader(context, faults, uploader.layouts);
     this.remoteLogs = this.#createRemoteLogs();
     this.#led = partitions.whileLeading(
       ({ log }) => log.config.localRetention !== undefined,

@@ -1,0 +1,111 @@
+// Downloads single batches of the blocks whose layout is known.
+
+import { batchHeaders, type Offset } from "@millrace/protocol";
+import { Budget } from "@millrace/runtime/internal";
+import type { WholeSlice } from "../../../partitions/whole-log.js";
+import { Slots } from "../../../util/slots.js";
+import type { PartitionFolder } from "../backups/archive.js";
+import type { PlacedBlock } from "../backups/blocks.js";
+import type { BackupContext } from "../backups/uploader.js";
+import { type BatchRange, type BlockLayouts, blockKey } from "./block-layouts.js";
+import { SizedCache } from "./sized-cache.js";
+
+/** The append that follows a read, and the repeat of a request, find their ranges in memory. */
+const CACHE_BYTES = new Budget("tier.ranges.bytes", 8 * 1024 * 1024);
+const DOWNLOADS_AT_ONCE = new Budget("tier.ranges.downloads", 64);
+/** After this many ranges of a block within one period, the whole block is cheaper than further ones. */
+const RANGES_PER_BLOCK = new Budget("tier.ranges.per.block", 64);
+const PERIOD_MS = 5_000;
+
+export class RangeReader {
+  readonly #layouts: BlockLayouts;
+  readonly #context: BackupContext;
+  readonly #cache = new SizedCache<Uint8Array>(CACHE_BYTES, ({ length }) => length);
+  readonly #downloads = new Map<string, Promise<Uint8Array | undefined>>();
+  readonly #slots = new Slots<"store">(DOWNLOADS_AT_ONCE.limit);
+  /** The downloads from each block since `#countedSinceMs`. */
+  readonly #counts = new Map<string, number>();
+  #countedSinceMs = 0;
+
+  constructor(context: BackupContext, layouts: BlockLayouts) {
+    this.#context = context;
+    this.#layouts = layouts;
+  }
+
+  /**
+   * Resolves to the verified batch with the offset, or to undefined if the caller must read the
+   * whole block. That read also reports any damage.
+   * @throws ObjectStoreError
+   */
+  async read(
+    block: PartitionFolder & PlacedBlock,
+    offset: Offset,
+    onDownloaded: (bytes: number) => void,
+  ): Promise<WholeSlice | undefined> {
+    const range = this.#layouts.rangeAt(block, offset);
+    if (range === undefined) {
+      return undefined;
+    }
+    const key = `${blockKey(block)}+${range.position}+${range.length}`;
+    const cached = this.#cache.get(key);
+    if (cached === undefined && !this.#downloads.has(key) && this.#admits(block)) {
+      const download = this.#slots
+        .run("store", () => this.#download(block, range, onDownloaded))
+        .finally(() => this.#downloads.delete(key));
+      this.#downloads.set(key, download);
+    }
+    const bytes = cached ?? (await this.#downloads.get(key));
+    if (bytes === undefined) {
+      return undefined;
+    }
+    this.#cache.set(key, bytes);
+    return batchAt(bytes, offset, range);
+  }
+
+  /** Counts a download, and returns whether the block is still read in ranges. */
+  #admits(block: PlacedBlock): boolean {
+    const nowMs = this.#context.broker.runtime.clock.monotonicMs();
+    if (nowMs - this.#countedSinceMs >= PERIOD_MS) {
+      this.#countedSinceMs = nowMs;
+      this.#counts.clear();
+    }
+    const count = (this.#counts.get(blockKey(block)) ?? 0) + 1;
+    this.#counts.set(blockKey(block), count);
+    return count <= RANGES_PER_BLOCK.limit;
+  }
+
+  async #download(
+    block: PartitionFolder & PlacedBlock,
+    { crcAfter, crcBefore, length, position }: BatchRange,
+    onDownloaded: (bytes: number) => void,
+  ): Promise<Uint8Array | undefined> {
+    const archive = await this.#context.openArchive();
+    const part = { position: block.position + position, length, into: new Uint8Array(length) };
+    const bytes = await archive.readUnverified(block, block.name, part);
+    if (bytes.length !== length || (await archive.crc(bytes, crcBefore)) !== crcAfter) {
+      this.#layouts.forget(block);
+      return undefined;
+    }
+    onDownloaded(length);
+    return bytes;
+  }
+}
+
+function batchAt(
+  bytes: Uint8Array,
+  offset: Offset,
+  { abortedOffsets }: BatchRange,
+): WholeSlice | undefined {
+  for (const { header, position } of batchHeaders(bytes)) {
+    const { lastOffset, sizeBytes } = header;
+    if (lastOffset >= offset) {
+      return {
+        chunks: [bytes.subarray(position, position + sizeBytes)],
+        sizeBytes,
+        nextOffset: lastOffset + 1,
+        aborted: { has: (_producerId, at) => abortedOffsets.has(at) },
+      };
+    }
+  }
+  return undefined;
+}
