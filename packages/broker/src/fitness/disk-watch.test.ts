@@ -69,3 +69,14 @@ it("does not blame the disk for a process that hardly runs", () =>
       expect(watch.read().slowForMs).toBe(0);
     }
   }));
+
+it("leaves out the first pause of a process, and counts a hang that outlasts it", () =>
+  withFile(async ({ disk, file, node, sleep, watch }) => {
+    disk.hang();
+    void file.sync();
+    node.pause(7_000);
+    await sleep(7_000);
+    expect(watch.read().longestMs).toBeLessThan(500);
+    await sleep(3_000);
+    expect(watch.read().pendingMs).toBeGreaterThanOrEqual(3_000);
+  }));

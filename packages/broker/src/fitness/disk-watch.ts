@@ -86,7 +86,7 @@ export class DiskWatch {
   #longest = { durationMs: 0, atMs: 0 };
 
   constructor(clock: Pick<Clock, "monotonicMs" | "setTimer">) {
-    this.#time = new RunningTime(clock);
+    this.#time = new RunningTime(clock, () => this.#pending.size > 0);
   }
 
   reportTo(listener: DiskListener): void {
@@ -242,6 +242,7 @@ export class DiskWatch {
   ): Promise<Result> {
     const operation = { startMs };
     this.#pending.add(operation);
+    this.#time.watchWhileBusy();
     const end = (): void => {
       this.#pending.delete(operation);
       this.#ended(kind, startMs);
