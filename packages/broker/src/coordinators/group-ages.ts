@@ -13,13 +13,16 @@ export interface GroupAge extends Omit<GroupLag, "topics"> {
 
 interface Looked {
   readonly offset: number;
-  /** Milliseconds since 1970; undefined: it cannot be read. */
-  readonly writtenAtMs: number | undefined;
+  /** Milliseconds since 1970; undefined: it has not been read. */
+  writtenAtMs: number | undefined;
 }
 
 export class GroupAges {
   /** By group and partition. */
   #looked: ReadonlyMap<string, Looked> = new Map();
+  /** The looks that wait for the object store. One download runs at a time. */
+  readonly #downloads = new Map<Looked, Partition>();
+  #isDownloading = false;
 
   /** Lags with ages. A record is as old as the first one of its batch. */
   async figures({
@@ -31,6 +34,7 @@ export class GroupAges {
     const nowMs = runtime.clock.nowMs();
     const looked = new Map<string, Looked>();
     const figures: GroupAge[] = [];
+    this.#downloads.clear();
     for (const overview of groups.all().flatMap((all) => [...all.overview()])) {
       const ages = new Map<string, number>();
       for (const [topicId, partitions] of overview.offsets) {
@@ -38,8 +42,10 @@ export class GroupAges {
           const partition = find(topicId, number);
           const key = `${overview.groupId} ${topicId} ${number}`;
           const found = partition && (await this.#look(partition, offset, key));
-          if (partition !== undefined && found?.writtenAtMs !== undefined) {
+          if (found !== undefined && found.writtenAtMs !== Number.POSITIVE_INFINITY) {
             looked.set(key, found);
+          }
+          if (partition !== undefined && found?.writtenAtMs !== undefined) {
             const ageMs = Math.max(0, nowMs - found.writtenAtMs);
             ages.set(partition.topic, Math.max(ageMs, ages.get(partition.topic) ?? 0));
           }
@@ -50,30 +56,55 @@ export class GroupAges {
       figures.push({ ...group, topics: withAges });
     }
     this.#looked = looked;
+    void this.#download();
     return figures;
   }
 
   async #look(partition: Partition, committed: number, key: string): Promise<Looked> {
-    const { count, end: endOffset, from: offset } = openRecords(partition, committed);
+    const { count, from: offset } = openRecords(partition, committed);
     if (count === 0) {
       return { offset, writtenAtMs: Number.POSITIVE_INFINITY };
     }
     const known = this.#looked.get(key);
-    if (known?.offset === offset) {
-      return known;
+    const looked = known?.offset === offset ? known : { offset, writtenAtMs: undefined };
+    if (looked.writtenAtMs === undefined) {
+      if (partition.wholeLog.needsDownload(offset)) {
+        this.#downloads.set(looked, partition);
+      } else {
+        looked.writtenAtMs = await batchTimeAt(partition, offset);
+      }
     }
-    if (partition.wholeLog.needsDownload(offset)) {
-      return { offset, writtenAtMs: undefined };
+    return looked;
+  }
+
+  /** A prefetch does not begin while the cache of blocks is full, but a read does. */
+  async #download(): Promise<void> {
+    if (this.#isDownloading) {
+      return;
     }
-    try {
-      const range = { offset, endOffset, maxBytes: 1, minOneBatch: true };
-      const { chunks, release } = await partition.wholeLog.read(range);
-      const [first] = chunks.flatMap((chunk) => [...batchHeaders(chunk)]);
-      release?.();
-      return { offset, writtenAtMs: first?.header.baseTimestamp };
-    } catch {
-      // The record is corrupt or was deleted meanwhile; consumers get that error.
-      return { offset, writtenAtMs: undefined };
+    this.#isDownloading = true;
+    for (const [looked, partition] of this.#downloads) {
+      this.#downloads.delete(looked);
+      looked.writtenAtMs ??= await batchTimeAt(partition, looked.offset);
     }
+    this.#isDownloading = false;
+  }
+}
+
+async function batchTimeAt(partition: Partition, offset: number): Promise<number | undefined> {
+  try {
+    const range = {
+      offset,
+      endOffset: openRecords(partition, offset).end,
+      maxBytes: 1,
+      minOneBatch: true,
+    };
+    const { chunks, release } = await partition.wholeLog.read(range);
+    const [first] = chunks.flatMap((chunk) => [...batchHeaders(chunk)]);
+    release?.();
+    return first?.header.baseTimestamp;
+  } catch {
+    // The record is corrupt or was deleted meanwhile; consumers get that error.
+    return undefined;
   }
 }
