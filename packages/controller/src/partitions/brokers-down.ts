@@ -74,22 +74,42 @@ function alternativeOf(image: MetadataImage, { down, held }: Outage): string {
   if (held.length > 0 && staying.length === 0) {
     return ", or wait until its replicas have moved";
   }
-  const hosts = [
-    ...new Set(
-      placeableBrokers(image)
-        .filter(({ isFenced }) => !isFenced)
-        .map(hostOf),
-    ),
-  ];
-  const canMove = (partition: PartitionImage): boolean => {
-    const taken = goalOf(partition)
-      .flatMap((nodeId) => image.brokers.get(nodeId) ?? [])
-      .map(hostOf);
-    return hosts.some((host) => !taken.includes(host));
-  };
-  if (!staying.every(canMove)) {
+  if (!haveSpareHosts(image, staying)) {
     return ", or add a host that can take its replicas";
   }
   const verb = held.length === 0 ? "remove" : "drain";
   return `, or give it up (${down.map(({ nodeId }) => `millrace brokers ${verb} ${nodeId}`).join("; ")})`;
+}
+
+/** Whether each partition has a running host that could take one of its replicas. */
+function haveSpareHosts(image: MetadataImage, partitions: readonly PartitionImage[]): boolean {
+  const running = placeableBrokers(image).filter(({ isFenced }) => !isFenced);
+  const hosts = [...new Set(running.map(hostOf))];
+  return partitions.every((partition) => {
+    const taken = goalOf(partition)
+      .flatMap((nodeId) => image.brokers.get(nodeId) ?? [])
+      .map(hostOf);
+    return hosts.some((host) => !taken.includes(host));
+  });
+}
+
+/** Returns the advice to give up the brokers that these partitions wait for, where that can succeed. */
+export function drainAdvice(
+  image: MetadataImage,
+  waiting: readonly Found[],
+  all: readonly Found[],
+): string {
+  const needed = new Set(waiting.flatMap(({ partition }) => goalOf(partition)));
+  const commands = [...image.brokers.values()]
+    .filter((broker) => isDown(broker) && needed.has(broker.nodeId))
+    .filter(({ nodeId }) => {
+      const held = all
+        .map(({ partition }) => partition)
+        .filter((it) => goalOf(it).includes(nodeId));
+      return held.every(({ leader }) => leader !== -1) && haveSpareHosts(image, held);
+    })
+    .map(({ nodeId }) => `millrace brokers drain ${nodeId}`);
+  return commands.length === 0
+    ? ""
+    : ` If a broker is lost for good, move its replicas to the others: ${commands.join("; ")}`;
 }

@@ -9,7 +9,7 @@ import {
   minInsyncReplicas,
 } from "../image/metadata-image.js";
 import { brokerFaults } from "./broker-faults.js";
-import { brokersDown } from "./brokers-down.js";
+import { brokersDown, drainAdvice } from "./brokers-down.js";
 import { configurationProblems } from "./configuration-problems.js";
 import { isFault, takesRecords } from "./fitness.js";
 import { strandedOn } from "./former-disks.js";
@@ -58,7 +58,7 @@ export function clusterProblems(
   const problems = [
     ...controllerGone(image, partitions, outage),
     ...leaderless(image, partitions, takesCommands),
-    ...belowMinimum(image, partitions),
+    ...belowMinimum(image, partitions, takesCommands),
     ...disksFull(image, partitions),
     ...brokersDown(image, partitions, takesCommands).map(warning("broker-down")),
     ...refusals.map(warning("node-refused")),
@@ -150,7 +150,14 @@ function* leaderless(
     const verb = [...new Set(nodes)].every((node) => isOnRunningHost(image, node))
       ? "the host must restart"
       : "start";
-    const message = `${what(waiting)}: ${verb} ${brokerNames(nodes, "or")}, which has all that was committed.`;
+    const hasSurvivor = waiting.some(({ partition }) =>
+      partition.replicas.some((node) => image.brokers.get(node)?.isFenced === false),
+    );
+    const otherwise =
+      takesCommands && hasSurvivor && verb === "start"
+        ? " Only if it is lost for good, let another replica lead and lose what it lacks: millrace partitions elect --unclean"
+        : "";
+    const message = `${what(waiting)}: ${verb} ${brokerNames(nodes, "or")}, which has all that was committed.${otherwise}`;
     yield { code: "offline", severity: "error", message };
   }
   if (lost.length > 0) {
@@ -169,7 +176,11 @@ function* leaderless(
   }
 }
 
-function* belowMinimum(image: MetadataImage, partitions: readonly Found[]): Iterable<Problem> {
+function* belowMinimum(
+  image: MetadataImage,
+  partitions: readonly Found[],
+  takesCommands: boolean,
+): Iterable<Problem> {
   const found = partitions.filter(
     ({ partition }) =>
       partition.leader !== -1 && partition.isr.length < minInsyncReplicas(image, partition),
@@ -179,7 +190,9 @@ function* belowMinimum(image: MetadataImage, partitions: readonly Found[]): Iter
       replicas.filter((node) => !isr.includes(node)),
     );
     const advice = returnAdvice(image, missing);
-    const message = `${counted(found.length, "partition")} take no records with acks=all, and show only those that were confirmed before, because too few replicas are in sync (${examples(found)}): ${advice}.`;
+    const [take, show] = found.length === 1 ? ["takes", "shows"] : ["take", "show"];
+    const otherwise = takesCommands ? drainAdvice(image, found, partitions) : "";
+    const message = `${counted(found.length, "partition")} ${take} no records with acks=all, and ${show} only those that were confirmed before, because too few replicas are in sync (${examples(found)}): ${advice}.${otherwise}`;
     yield { code: "below-minimum", severity: "error", message };
   }
 }

@@ -16,6 +16,14 @@ interface RecoverOptions extends OutputOptions {
   readonly yes?: boolean;
 }
 
+const NEXT_STEPS = [
+  "Start this broker, then the other survivors, then a new broker for each lost one.",
+  "Run millrace cluster health, which names the lost brokers, and any partition without a leader.",
+  "If such a partition waits for a lost broker, accept the loss of what only that had: millrace partitions elect --unclean",
+  "Move the replicas of each lost broker: millrace brokers drain ID",
+  "When they have moved, forget each lost broker: millrace brokers remove ID",
+];
+
 function describe(context: CommandContext, quorum: RecoveredQuorum): void {
   const { clusterId, endOffset, epoch, lastChangeMs, nodeId, topicCount, voters } = quorum;
   const { terminal } = context;
@@ -53,8 +61,11 @@ async function recover(
     terminal.out(jsonText(outcome));
   } else if (outcome.isApplied) {
     terminal.out(
-      `${terminal.colors.green("✓")} Broker ${plan.nodeId} decides alone from its next start on. Start it first, then the others.`,
+      `${terminal.colors.green("✓")} Broker ${plan.nodeId} decides alone from its next start on. To take writes again:`,
     );
+    for (const [index, step] of NEXT_STEPS.entries()) {
+      terminal.out(`  ${index + 1}. ${step}`);
+    }
   } else {
     terminal.note(
       "Nothing was changed. Inspect all surviving brokers, and add --apply on the one with the highest epoch, and of those the highest offset.",
