@@ -144,7 +144,7 @@ export async function beginRestore(
   }
   const { atMs, name, requestId } = request;
   if (name === source.name) {
-    warnings.push(...queueWarnings(found, controller.image));
+    warnings.push(...queueWarnings(found, controller.image, atMs));
   }
   const config = restoredConfig(backup, source.name, controller.image);
   const planned = {
