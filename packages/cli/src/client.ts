@@ -120,9 +120,10 @@ export async function withSuggestion(client: ClusterClient, error: unknown): Pro
     ? admin.listGroups().then((groups) => groups.map(({ groupId }) => groupId))
     : admin.listTopics().then((topics) => topics.map((topic) => topic.name));
   const meant = nearestOf(name, await names.catch(() => []));
+  const create = String(details["createCommand"] ?? pasteable`millrace topics create ${name}`);
   const next = isGroup
     ? "`millrace groups list` shows what there is."
-    : `\`${pasteable`millrace topics create ${name}`}\` creates it; \`millrace topics list\` shows what there is.`;
+    : `\`${create}\` creates it; \`millrace topics list\` shows what there is.`;
   const hint = meant === undefined ? next : `Did you mean ${meant}?`;
   const text = `There is no ${isGroup ? "group" : "topic"} ${name}.`;
   return new CliError(text, { code, hint, cause: error });

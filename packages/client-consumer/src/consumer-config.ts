@@ -20,7 +20,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { commonPosition, duration } from "@millrace/client-core/internal";
+import { commonPosition, duration, warnOfUndefinedKeys } from "@millrace/client-core/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { AroundAttempt } from "./attempts/record-handler.js";
 import type { OnSlowClose } from "./attempts/supervisor.js";
@@ -301,6 +301,7 @@ export function readConsumerOptions(options: ConsumerConstructorOptions<Duration
     hasChosenStart:
       options.from !== undefined || partitions.some(({ offset }) => offset !== undefined),
   };
+  warnOfUndefinedKeys(options, client.runtime.logger);
   return { client, ownsClient, config };
 }
 

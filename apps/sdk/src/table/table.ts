@@ -17,7 +17,13 @@ import {
   textOf,
   underSignal,
 } from "@millrace/client-core";
-import { Closing, demandGuarantees, warnerOf, writeHints } from "@millrace/client-core/internal";
+import {
+  Closing,
+  demandGuarantees,
+  warnerOf,
+  warnOfUndefinedKeys,
+  writeHints,
+} from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
@@ -156,6 +162,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       lookUps,
       runtime: cluster.runtime,
     });
+    warnOfUndefinedKeys(options, cluster.runtime.logger);
     const keys = serializedKeys(this.#parts, given.keys);
     this.#keys = keys && new Map(keys.map((key) => [idOf(key), key]));
     this.#keyLogs = keyLogs;
@@ -406,7 +413,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const consumer = new Consumer({
       client: this.#cluster,
       topics: [this.name],
-      keys: this.#keys && [...this.#keys.values()],
+      ...(this.#keys && { keys: [...this.#keys.values()] }),
       // Every replica of a table must hold the same rows, whenever it reads them.
       onExpired: "deliver",
       from: "earliest",

@@ -205,7 +205,8 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
       partitions === undefined
         ? { topics: [name] }
         : { partitions: partitions.map((partition) => ({ topic: name, partition })) };
-    const all = { ...rest, ...place, keys: serializedKeys(Topic.partsOf(topic), keys) };
+    const filter = "keys" in options && { keys: serializedKeys(Topic.partsOf(topic), keys) };
+    const all = { ...rest, ...place, ...filter };
     const serdes = { ...topic.#serdes, registry: client.schemas };
     return isQueue(all)
       ? new TypedQueueConsumer(serdes, client.consumer(all), onInvalid)

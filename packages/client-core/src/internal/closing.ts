@@ -45,6 +45,9 @@ export function readCloseOptions(
   if (kind === "client" || kind === "writer") {
     return readOptions(options, kind === "client" ? clientOptions : writerOptions, {}, warn);
   }
+  if (options === null) {
+    return {};
+  }
   if (warn !== undefined) {
     warnOfUnknown(options, Object.keys(clientOptions), warn);
   }

@@ -15,6 +15,7 @@ export {
   type KeyReport,
   keyReportsIn,
 } from "../keys/key-poll.js";
+export { throwForKeys } from "../keys/missing-topic.js";
 export { type KeyAttempts, PendingKeys } from "../keys/pending-keys.js";
 export { later } from "../options/options.js";
 export {
@@ -22,6 +23,7 @@ export {
   nearMissOf,
   type Warn,
   warnerOf,
+  warnOfUndefinedKeys,
   warnOfUnknown,
 } from "../options/unknown-options.js";
 export { printableName } from "../options/wording.js";

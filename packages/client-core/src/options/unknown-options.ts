@@ -35,6 +35,19 @@ export function warnerOf(logger: WarnLogger = consoleLogger): Warn {
   };
 }
 
+/** A filter that is present and undefined is often a request's missing parameter. */
+export function warnOfUndefinedKeys(
+  options: { readonly keys?: unknown },
+  logger: WarnLogger,
+): void {
+  if ("keys" in options && options.keys === undefined) {
+    warnerOf(logger)(
+      "keys: the option is undefined; pass a key, or leave the option out if you mean all",
+      "all keys are read",
+    );
+  }
+}
+
 /** Released programs may pass a near miss of these options, such as `key`, so that stays a warning. */
 const laterNames: ReadonlySet<string> = new Set([
   "abortAfterMs",

@@ -2,6 +2,7 @@
 // records into envelopes, and finds those that can never be stored.
 
 import { type TopicMetadata, underSignal } from "@millrace/client-core";
+import { throwForKeys } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import { type Enclosed, Envelopes } from "../intake/envelopes.js";
@@ -119,11 +120,12 @@ export class TransactionIntake {
         names.add(topic);
       }
     }
+    const appendsTo = (name: string): boolean =>
+      writes.flat().some(({ expect, topic }) => topic === name && expect !== undefined);
     const found = [...names].map(async (name) => {
-      const topic = await this.#client.retry(
-        () => metadata.topic(name, { signal: options.signal }),
-        { ...limit, timeoutMs },
-      );
+      const topic = await this.#client
+        .retry(() => metadata.topic(name, { signal: options.signal }), { ...limit, timeoutMs })
+        .catch((error: unknown) => (appendsTo(name) ? throwForKeys(error) : Promise.reject(error)));
       return [name, topic] as const;
     });
     try {

@@ -8,6 +8,7 @@ import {
   type RetryOptions,
   throwIfAborted,
 } from "@millrace/client-core";
+import { throwForKeys } from "@millrace/client-core/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -41,7 +42,7 @@ export function atKeyLeader<T>(
   const { metadata } = cluster;
   const { signal } = options;
   return cluster.retry(async () => {
-    const { partitions, topicId } = await metadata.topic(topic, { signal });
+    const { partitions, topicId } = await metadata.topic(topic, { signal }).catch(throwForKeys);
     const partition = partitionForKey(key, partitions.length);
     const nodeId = partitions[partition]?.leaderId ?? -1;
     if (nodeId < 0) {

@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
-import { replacedTopicText } from "@millrace/client-core/internal";
+import { replacedTopicText, throwForKeys } from "@millrace/client-core/internal";
 import { type Command, Option } from "commander";
 import type { KeyHistory, KeyLog } from "millrace";
 import { keyOn } from "millrace/internal";
@@ -36,7 +36,7 @@ const withKey = (
 ): Promise<void> =>
   withClient(context, options, async (client) => {
     const { signal } = context;
-    const { isReplaced } = await client.metadata.topic(topic, { signal });
+    const { isReplaced } = await client.metadata.topic(topic, { signal }).catch(throwForKeys);
     if (isReplaced === true && !options.json) {
       context.terminal.note(`Warning: ${replacedTopicText(topic)}.`);
     }

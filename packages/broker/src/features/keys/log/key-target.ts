@@ -70,8 +70,10 @@ function presentTarget(broker: TargetServices, topicId: TopicId, key: Uint8Array
   }
   const { partition } = lookup;
   if (partition.log.config.hasKeyIndex !== true) {
-    const command = pasteable`millrace topics alter ${partition.topic} --set key.index=true`;
-    const remedy = keyCheckProblems.get(image, topicId) ?? `turn it on with ${command}`;
+    const command = pasteable`millrace topics alter ${partition.topic} --set key.index=true --set retention.ms=-1`;
+    const remedy =
+      keyCheckProblems.get(image, topicId) ??
+      `turn it on, with a retention that keeps the histories or with one of your choice: ${command}`;
     const message = `topic ${partition.topic} has no key.index, which reads and appends by key need: ${remedy}`;
     throw new MillraceError("POLICY_VIOLATION", message);
   }
