@@ -157,6 +157,7 @@ const sumOf = (one: TopicStats, other: TopicStats): TopicStats => ({
   lastAppendMs: Math.max(one.lastAppendMs, other.lastAppendMs),
   cleanupPolicy: one.cleanupPolicy === "" ? other.cleanupPolicy : one.cleanupPolicy,
   state: one.state === "online" ? other.state : one.state,
+  ...(other.historyExpiresBy !== undefined && { historyExpiresBy: other.historyExpiresBy }),
 });
 
 function sumSeries(nodes: readonly NodeStats[], name: string): readonly number[] {

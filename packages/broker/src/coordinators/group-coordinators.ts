@@ -113,7 +113,7 @@ export class GroupCoordinators {
       runtime.stalls?.resolved(work);
       return;
     }
-    const cause = `groups fill ${Math.round(100 * share)} % of the coordinator's memory, and beyond ${100 * CROWDED_SHARE} % the offsets of the longest idle groups expire: delete the groups that are no longer needed, or set offsets.retention.minutes`;
+    const cause = `groups fill ${Math.round(100 * share)} % of the coordinator's memory, and beyond ${100 * CROWDED_SHARE} % the offsets of the longest idle groups expire: delete the consumer groups that are no longer needed, remove unused queues with millrace queues delete, or set offsets.retention.minutes`;
     runtime.logger.warn({}, cause);
     runtime.stalls?.blocked(work, cause);
   }

@@ -147,14 +147,42 @@ export function listGroupOffsets(
   groupId: string,
   options: CallOptions<Duration>,
 ): Promise<readonly GroupOffset[]> {
-  return atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
-    const request = { groupId, partitions: null, withProgress: false };
+  return listCommits(context, { groupId }, options);
+}
+
+/** A committed offset. Queues and brokers up to 0.7.0 give no standstill. */
+export interface Commit extends GroupOffset {
+  readonly standstill?: {
+    readonly sinceMs: TimestampMs;
+    readonly failedOffset: Offset;
+    readonly attempts: number;
+  };
+}
+
+export function listCommits(
+  context: AdminContext,
+  query: { readonly groupId: string; readonly withStandstills?: boolean },
+  options: CallOptions<Duration>,
+): Promise<readonly Commit[]> {
+  return atCoordinator(context, { groupId: query.groupId, options }, async (nodeId, attempt) => {
+    const request = { ...query, partitions: null, withProgress: false };
     const { body } = await context.client.request({ nodeId }, "offsetFetch", request, attempt);
     const names = await topicNames(context, body.partitions, attempt);
+    const standstills = new Map(
+      body.standstills?.map((it) => [`${it.topicId} ${it.partition}`, it]),
+    );
     return body.partitions
       .flatMap(({ committedAtMs, metadata, offset, partition, topicId }) => {
         const topic = names.get(topicId);
-        return topic === undefined ? [] : [{ topic, partition, offset, metadata, committedAtMs }];
+        const standstill = standstills.get(`${topicId} ${partition}`);
+        const commit = {
+          partition,
+          offset,
+          metadata,
+          committedAtMs,
+          ...(standstill && { standstill }),
+        };
+        return topic === undefined ? [] : [{ topic, ...commit }];
       })
       .sort((a, b) =>
         a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,

@@ -135,11 +135,8 @@ export class DeadLetterCounter {
     openRanges: readonly OffsetRange[],
     { nowMs, signal }: Reading,
   ): Promise<boolean> {
-    const oldest = [...(await this.#sources.probe.firstRecords(openRanges, signal)).values()];
-    const ageMs = oldest.reduce(
-      (most, each) => Math.max(most, nowMs - (each?.timestamp ?? nowMs)),
-      0,
-    );
+    const oldest = [...(await this.#sources.recordTimes(openRanges, signal)).values()];
+    const ageMs = oldest.reduce<number>((most, each) => Math.max(most, nowMs - (each ?? nowMs)), 0);
     const ages = new Map(ageMs > 0 ? [[topic, ageMs]] : []);
     return (await pastHalfOfRetention(this.#sources, ages, signal)).length > 0;
   }

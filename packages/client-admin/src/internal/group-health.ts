@@ -1,20 +1,26 @@
 // The lag of a consumer group in records and in time, and whether the group has stalled.
 
-import { isMillraceError, MillraceError } from "@millrace/protocol";
+import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { GroupLag } from "../groups/group-progress.js";
-import type { GroupDescription, GroupListing } from "../groups/groups.js";
+import type { Commit, GroupDescription, GroupListing } from "../groups/groups.js";
 import {
   type OffsetExpiry,
   offsetExpiryOf,
   pastHalfOfDeleteRetention,
   pastHalfOfRetention,
 } from "./expiry-warnings.js";
-import type { RecordFacts, WorkSources } from "./work-sources.js";
+import { nameOf, type WorkSources } from "./work-sources.js";
 
 export interface PartitionLag extends GroupLag {
   /** The age of the first unprocessed record; null if there is none or it cannot be read. */
   readonly lagMs: number | null;
+  /** How long that record has waited at the committed offset; null if that is unknown, or there is none. */
+  readonly waitedMs: number | null;
+  /** The first unprocessed record with failed attempts that its consumer has committed; null for none. */
+  readonly failedOffset: number | null;
+  /** The number of those attempts. */
+  readonly attempts: number;
 }
 
 export type GroupSummary = Pick<GroupListing, "groupId" | "state" | "memberCount">;
@@ -30,6 +36,8 @@ export interface GroupHealth extends GroupSummary {
   readonly lagMs: number | null;
   /** The reason why the group does not process its records; null if the group works or is idle. */
   readonly stall: "no-members" | "no-progress" | "missing-topic" | null;
+  /** The partitions that a group with members is stuck in, the longest first. Absent if there is none. */
+  readonly stuck?: readonly PartitionLag[];
   /** The topics that members subscribe to, and that do not exist. Absent if there is none. */
   readonly missingTopics?: readonly string[];
   /** A queue's topics with an unfinished job past half of `retention.ms`. Absent if there is none. */
@@ -46,11 +54,17 @@ export interface GroupHealth extends GroupSummary {
   readonly isUncertain?: true;
 }
 
-/** A group with members has stalled when a record has waited this long without a commit. */
+/** A group with members has stalled when a record has waited this long at the committed offset. */
 const STALLED_AFTER_MS = 60_000;
 
-const nameOf = ({ partition, topic }: Pick<GroupLag, "topic" | "partition">): string =>
-  `${topic}-${partition}`;
+/** Returns the partitions whose member does not get past one record, the longest wait first. */
+export const stuckPartitions = (rows: readonly PartitionLag[]): PartitionLag[] =>
+  rows
+    .filter(
+      ({ memberId, queue, waitedMs }) =>
+        memberId !== null && !queue && (waitedMs ?? 0) >= STALLED_AFTER_MS,
+    )
+    .sort((one, other) => (other.waitedMs ?? 0) - (one.waitedMs ?? 0));
 
 /** Running and delayed records of a queue wait for no worker. */
 const isWaiting = ({ lag, queue }: GroupLag): boolean =>
@@ -64,7 +78,8 @@ function areWorkersBusy(rows: readonly GroupLag[], memberCount: number): boolean
 
 interface Measured {
   readonly rows: readonly PartitionLag[];
-  readonly firstRecords: ReadonlyMap<string, RecordFacts | null>;
+  readonly times: ReadonlyMap<string, number | null>;
+  readonly commits: readonly Commit[];
 }
 
 export interface LagOptions {
@@ -77,11 +92,12 @@ export interface LagOptions {
 }
 
 async function measure(
-  { admin, probe }: WorkSources,
+  { admin, brokers, recordTimes }: WorkSources,
   groupId: string,
   { nowMs, signal, withAgeLimit }: LagOptions,
 ): Promise<Measured> {
   const lags = await admin.groupLag(groupId, { signal, allowOffline: true });
+  const commits = await brokers.commits(groupId, signal);
   const waiting = lags
     .filter(({ lag, queue }) => lag > 0 && queue === undefined)
     .map(({ endOffset: end, lag, partition, topic }) => ({
@@ -90,20 +106,23 @@ async function measure(
       offset: end - lag,
       end,
     }));
-  const reading = withAgeLimit((limit) => probe.firstRecords(waiting, limit));
-  const firstRecords = await reading.catch((error: unknown) => {
-    // A user who may describe a topic but not read it still gets the lag in records.
-    if (isMillraceError(error) && error.code === "TOPIC_AUTHORIZATION_FAILED") {
-      return new Map<string, RecordFacts | null>();
-    }
-    throw error;
-  });
+  const times = await withAgeLimit((limit) => recordTimes(waiting, limit));
+  const commitsByName = new Map(commits.map((each) => [nameOf(each), each]));
   const rows = lags.map((row) => {
-    const timestamp = row.queue?.oldestTimestamp ?? firstRecords.get(nameOf(row))?.timestamp ?? -1;
-    return { ...row, lagMs: timestamp < 0 ? null : Math.max(0, nowMs - timestamp) };
+    const timestamp = row.queue?.oldestTimestamp ?? times.get(nameOf(row)) ?? -1;
+    const lagMs = timestamp < 0 ? null : Math.max(0, nowMs - timestamp);
+    const commit = commitsByName.get(nameOf(row));
+    // An old record proves no stall while the offset moves: the group is catching up.
+    const waitedMs = lagMs === null ? null : Math.min(lagMs, standstillMs(commit, nowMs));
+    const { attempts = 0, failedOffset = null } = commit?.standstill ?? {};
+    return { ...row, lagMs, waitedMs, failedOffset: attempts > 0 ? failedOffset : null, attempts };
   });
-  return { rows, firstRecords };
+  return { rows, times, commits };
 }
+
+/** Without the coordinator's figure, the offset has stood at least since its last commit. */
+const standstillMs = (commit: Commit | undefined, nowMs: number): number =>
+  Math.max(0, nowMs - (commit?.standstill?.sinceMs ?? commit?.committedAtMs ?? nowMs));
 
 /** Returns the group's lag in each partition, in records and in time. */
 export async function partitionLags(
@@ -196,9 +215,8 @@ export class GroupCheck {
   async check(group: GroupSummary, options: LagOptions): Promise<GroupHealth> {
     const { groupId, memberCount, state } = group;
     const { nowMs, signal } = options;
-    const [{ firstRecords, rows }, commits, missingTopics] = await Promise.all([
+    const [{ commits, rows, times }, missingTopics] = await Promise.all([
       measure(this.#sources, groupId, options),
-      this.#sources.admin.listGroupOffsets(groupId, { signal }),
       memberCount === 0
         ? []
         : this.#sources.admin.describeGroup(groupId, { signal }).then(missingTopicsOf),
@@ -211,23 +229,28 @@ export class GroupCheck {
       this.#advancedAtMs = nowMs;
     }
     this.#committed = new Map(commits.map((each) => [nameOf(each), each.offset]));
-    const committedAt = new Map(commits.map((each) => [nameOf(each), each.committedAtMs]));
-    // Transaction markers and rolled-back records count as lag, but they wait for no consumer.
-    const waiting = rows.filter((row) => isWaiting(row) && firstRecords.get(nameOf(row)) !== null);
+    const commitsByName = new Map(commits.map((each) => [nameOf(each), each]));
     const waitingSince = new Map<string, number>();
-    let longestWaitMs = 0;
-    let mayHaveWaitedLong = false;
-    for (const row of waiting) {
-      // A queue makes progress behind a slow record, so any commit counts there.
-      const place = `${nameOf(row)}@${row.queue ? committedAt.get(nameOf(row)) : row.committedOffset}`;
-      const seenAtMs = this.#waitingSince.get(place) ?? nowMs;
-      waitingSince.set(place, seenAtMs);
-      // An old record proves no stall while the group still commits: the group is catching up.
-      const sinceCommitMs = nowMs - (committedAt.get(nameOf(row)) ?? nowMs);
-      const idleMs = Math.min(row.lagMs ?? 0, sinceCommitMs);
-      mayHaveWaitedLong ||= row.lagMs === null && sinceCommitMs >= STALLED_AFTER_MS;
-      longestWaitMs = Math.max(longestWaitMs, idleMs, nowMs - seenAtMs);
-    }
+    const waiting = rows
+      // Transaction markers and rolled-back records count as lag, but they wait for no consumer.
+      .filter((row) => isWaiting(row) && times.get(nameOf(row)) !== null)
+      .map((row) => {
+        // A queue makes progress behind a slow record, so any commit counts there.
+        const mark = row.queue
+          ? commitsByName.get(nameOf(row))?.committedAtMs
+          : row.committedOffset;
+        const place = `${nameOf(row)}@${mark}`;
+        const seenAtMs = this.#waitingSince.get(place) ?? nowMs;
+        waitingSince.set(place, seenAtMs);
+        return { ...row, waitedMs: Math.max(row.waitedMs ?? 0, nowMs - seenAtMs) };
+      });
+    const longestWaitMs = waiting.reduce((most, { waitedMs }) => Math.max(most, waitedMs), 0);
+    const mayHaveWaitedLong = waiting.some(
+      (row) =>
+        row.lagMs === null &&
+        standstillMs(commitsByName.get(nameOf(row)), nowMs) >= STALLED_AFTER_MS,
+    );
+    const stuck = stuckPartitions(waiting);
     this.#waitingSince = waitingSince;
     // Consumers that assign partitions themselves commit without being members.
     const isAbandoned = memberCount === 0 && nowMs - this.#advancedAtMs >= STALLED_AFTER_MS;
@@ -255,6 +278,7 @@ export class GroupCheck {
       lagMs: oldestAgeOf(rows),
       stall,
       ...(missingTopics.length > 0 && { stall: stall ?? "missing-topic", missingTopics }),
+      ...(stuck.length > 0 && { stuck }),
       ...expiries,
       ...offsetExpiry,
       isQueue,

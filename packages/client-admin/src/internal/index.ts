@@ -15,6 +15,7 @@ export type {
 export { hasMetOlderBrokers } from "../features/jobs/older-brokers/find-job.js";
 export { ResultPolls } from "../features/jobs/older-brokers/result-polls.js";
 export { changeRecord } from "../features/scheduled-changes.js";
+export { brokerFactsOf } from "./broker-facts.js";
 export {
   type ClusterFigures,
   clusterFigures,
@@ -32,10 +33,12 @@ export {
   missingTopicsOf,
   missingTopicsText,
   type PartitionLag,
+  stuckPartitions,
 } from "./group-health.js";
 export { hasLogin } from "./has-login.js";
 export { readableConfigs } from "./readable-config.js";
 export type { RemovalPlan } from "./removal-losses.js";
 export { planRemoval, type Removal } from "./removal-plan.js";
+export { stuckText, type WorkProblem } from "./work-problems.js";
 export { mapBounded } from "./work-sources.js";
-export { type WorkProblem, type WorkReading, WorkWatch } from "./work-watch.js";
+export { type WorkReading, WorkWatch } from "./work-watch.js";

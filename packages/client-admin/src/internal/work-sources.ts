@@ -2,6 +2,7 @@
 
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Admin } from "../admin.js";
+import type { Commit } from "../groups/groups.js";
 
 /** The offsets from `offset` to just before `end`. */
 export interface OffsetRange {
@@ -9,6 +10,21 @@ export interface OffsetRange {
   readonly partition: number;
   readonly offset: number;
   readonly end: number;
+}
+
+export const nameOf = ({ partition, topic }: Pick<OffsetRange, "topic" | "partition">): string =>
+  `${topic}-${partition}`;
+
+/** Returns the first records' timestamps by `topic-partition`: null for a range without records, none if unknown. */
+export type RecordTimes = (
+  ranges: readonly OffsetRange[],
+  signal: AbortSignalLike,
+) => Promise<ReadonlyMap<string, number | null>>;
+
+/** The answers that `brokerFactsOf` provides. */
+export interface BrokerFacts {
+  commits(groupId: string, signal: AbortSignalLike): Promise<readonly Commit[]>;
+  readonly recordTimes: RecordTimes;
 }
 
 export interface RecordFacts {
@@ -34,7 +50,9 @@ export interface WorkSources {
     readonly acls: Pick<Admin["acls"], "check">;
     readonly queues: Pick<Admin["queues"], "settings">;
   };
+  readonly brokers: BrokerFacts;
   readonly probe: RecordProbe;
+  readonly recordTimes: RecordTimes;
 }
 
 const CONCURRENCY = 8;

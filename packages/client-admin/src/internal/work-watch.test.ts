@@ -65,6 +65,13 @@ function setUp(change = {}) {
         { partition: 0, offset: at === "latest" ? state.end : 0 },
       ],
     },
+    // They answer as those of 0.7.0 do.
+    brokers: {
+      commits: async () => [
+        { ...place, offset: state.committed, committedAtMs: state.committedAtMs },
+      ],
+      recordTimes: async () => new Map(),
+    },
     probe: {
       firstRecords: async (ranges: { topic: string }[]) => {
         state.reads += ranges.length;

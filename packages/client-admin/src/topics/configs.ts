@@ -2,8 +2,11 @@
 
 import type { Duration, Target } from "@millrace/client-core";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
+import { printable } from "@millrace/runtime";
 import type { AdminContext, Attempt, CallOptions } from "../calls/call.js";
 import { callForEach, type Outcome, outcomeOf, unanswered } from "../calls/item-outcomes.js";
+
+const WARNING_LENGTH_MAX = 1_000;
 
 /** Travels as text: `604_800_000`, `"604800000"` and `"7d"` are the same. Sizes take `"1GiB"`. */
 export type ConfigValue = string | number | boolean;
@@ -100,6 +103,7 @@ export async function alterConfigs(
       validateOnly,
     };
     const answer = await context.client.request("controller", "alterConfigs", body, attempt);
+    logWarnings(context, answer.body.resources);
     return matched(resources, answer.body.resources, (answered, name) =>
       outcomeOf(withUpgradeAdvice(answered), detailsOf(answered), () => ({ name })),
     );
@@ -107,6 +111,21 @@ export async function alterConfigs(
   const outcomes = await callForEach(context, { items: [...operations.keys()], options, send });
   context.client.metadata.invalidate("configurations changed");
   return outcomes;
+}
+
+/** Logs the broker's warnings about the settings of topics. */
+export function logWarnings(
+  { client }: AdminContext,
+  topics: readonly { readonly name: string; readonly warning?: string | undefined }[],
+): void {
+  for (const { name, warning } of topics) {
+    if (warning !== undefined) {
+      client.runtime.logger.warn(
+        { topic: name, source: "broker" },
+        printable(warning, WARNING_LENGTH_MAX),
+      );
+    }
+  }
 }
 
 /** A controller up to 0.3.0 has no settings, and its refusal names no remedy. */

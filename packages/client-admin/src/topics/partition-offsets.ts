@@ -14,6 +14,7 @@ import {
   type ResponseOf,
   type TimestampMs,
 } from "@millrace/protocol";
+import { BY_OFFSET_TIMESTAMP } from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type Attempt,
@@ -71,18 +72,25 @@ const UNCOMMITTED = 0;
 /** A consumer that has read all committed records is at the end. */
 const COMMITTED = 1;
 
+/** The first committed record from each partition's offset on. Brokers up to 0.7.0 refuse it. */
+interface ByOffset {
+  readonly offsets: ReadonlyMap<number, Offset>;
+}
+
 export async function listOffsets(
   context: AdminContext,
   request: {
     readonly topic: string;
-    readonly at: OffsetSpec;
+    readonly at: OffsetSpec | ByOffset;
     /** The latest offset is the high watermark, behind any markers and uncommitted records. */
     readonly isUncommitted?: boolean;
     readonly partitions?: readonly number[] | undefined;
   },
   options: CallOptions<Duration>,
 ): Promise<readonly PartitionOffset[]> {
-  const timestamp = wireTimestamp(request.at);
+  const { at } = request;
+  const timestamp = wireTimestamp(at);
+  const offsets = timestamp === BY_OFFSET_TIMESTAMP ? (at as ByOffset).offsets : undefined;
   return atLeaders<number, PartitionOffset>(context, {
     topic: request.topic,
     items: request.partitions ?? (await allPartitions(context, request.topic, options)),
@@ -98,6 +106,7 @@ export async function listOffsets(
             partition,
             timestamp,
             currentLeaderEpoch: topic.partitions[partition]?.leaderEpoch ?? -1,
+            ...(offsets && { fromOffset: offsets.get(partition) }),
           })),
         };
         const answer = await context.client.request({ nodeId }, "listOffsets", body, attempt);
@@ -157,9 +166,9 @@ export async function deleteRecords(
   });
 }
 
-function wireTimestamp(at: OffsetSpec): number {
+function wireTimestamp(at: OffsetSpec | ByOffset): number {
   if (typeof at === "object") {
-    return at.timestamp;
+    return "timestamp" in at ? at.timestamp : BY_OFFSET_TIMESTAMP;
   }
   switch (at) {
     case "earliest":

@@ -24,7 +24,7 @@ import {
   startStep,
 } from "../calls/call.js";
 import { callForEach, type Outcome, outcomeOf, unanswered } from "../calls/item-outcomes.js";
-import type { ConfigValue } from "./configs.js";
+import { type ConfigValue, logWarnings } from "./configs.js";
 import { existingTopic } from "./existing-topic.js";
 
 export type { ConfigValue };
@@ -197,6 +197,7 @@ async function sendCreateTopics(
     timeoutMs: Math.ceil(attempt.timeoutMs),
   };
   const answer = await context.client.request("controller", "createTopics", body, attempt);
+  logWarnings(context, answer.body.topics);
   const byName = new Map(answer.body.topics.map((topic) => [topic.name, topic]));
   return new Map(
     topics.map((topic) => {

@@ -130,6 +130,7 @@ export {
 } from "../mirrors/mirror-entries.js";
 export { hasPlainSecrets } from "../mirrors/plain-secrets.js";
 export { schemaIdRange } from "../mirrors/schema-id-range.js";
+export { SOURCE_NOT_BLOCKED, unblockedSources } from "../mirrors/unblocked-sources.js";
 export { faultCode, faultText } from "../partitions/broker-faults.js";
 export {
   type DiskReport,

@@ -41,6 +41,7 @@ export const problemCodes = [
   "config-local",
   "config-missing",
   "config-undecided",
+  "source-not-blocked",
 ] as const;
 
 export interface Problem extends ClusterProblem {

@@ -1,10 +1,10 @@
 // Committed offsets, read.
 
-import { errorCode } from "@millrace/protocol";
+import { decodeOffsetProgress, errorCode } from "@millrace/protocol";
 import { withoutFailurePages } from "@millrace/protocol/internal";
 import type { CommandOf, GroupDecision } from "../command.js";
 import { pagesOf } from "../queues/queue-pages.js";
-import type { Group, GroupState } from "../state/group-state.js";
+import type { CommittedOffset, Group, GroupState } from "../state/group-state.js";
 import { pendingIn } from "./pending.js";
 
 type Answered = { readonly topicId: string; readonly partition: number };
@@ -52,8 +52,39 @@ export function fetchOffsets(
         return { ...place, ...stored, errorCode: 0, errorMessage: null };
       }),
       ...(request.withProgress && group?.share && { queueDefaults: group.share }),
+      ...(request.withStandstills &&
+        group &&
+        !group.share && { standstills: standstillsOf(group, partitions) }),
     },
   };
+}
+
+const standstillsOf = ({ offsets }: Group, partitions: readonly Answered[]) =>
+  partitions.flatMap(({ partition, topicId }) => {
+    const committed = offsets.get(topicId)?.get(partition);
+    return committed === undefined
+      ? []
+      : {
+          topicId,
+          partition,
+          sinceMs: committed.reachedAtMs,
+          ...firstFailureOf(committed),
+        };
+  });
+
+const NO_FAILURE = { failedOffset: -1, attempts: 0 };
+
+function firstFailureOf({ offset, progress }: CommittedOffset): typeof NO_FAILURE {
+  try {
+    const first =
+      progress && decodeOffsetProgress(progress).attempts.find(({ attempts }) => attempts > 0);
+    return first && Number.isSafeInteger(offset + first.distance)
+      ? { failedOffset: offset + first.distance, attempts: first.attempts }
+      : NO_FAILURE;
+  } catch {
+    // A client may commit any bytes.
+    return NO_FAILURE;
+  }
 }
 
 function* committedPartitions(group: Group | undefined): Generator<Answered, void, void> {

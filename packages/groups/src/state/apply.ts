@@ -161,10 +161,12 @@ const appliers: Appliers = {
       topic = state.store.map(`offsets/${groupId}/${topicId}`);
       offsets.set(topicId, topic);
     }
-    fill(state, sizeOfOffset(body) - sizeOf(topic.get(partition), sizeOfOffset));
+    const before = topic.get(partition);
+    const reachedAtMs = before?.offset === body.offset ? before.reachedAtMs : timestampMs;
+    fill(state, sizeOfOffset(body) - sizeOf(before, sizeOfOffset));
     // Copy `progress`: as a view it would keep the whole buffer alive.
     const progress = body.progress === null ? null : body.progress.slice();
-    topic.set(partition, { ...body, progress, committedAtMs: timestampMs });
+    topic.set(partition, { ...body, progress, committedAtMs: timestampMs, reachedAtMs });
   },
 
   page(state, record) {

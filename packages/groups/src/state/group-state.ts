@@ -14,7 +14,11 @@ import type { OwnedPartitions, TopicPartitions } from "../partitions.js";
 
 export type Member = GroupRecordBody<"member">;
 export type QueueDefaults = NonNullable<GroupRecordBody<"group">["share"]>;
-export type CommittedOffset = GroupRecordBody<"offset"> & { readonly committedAtMs: TimestampMs };
+export type CommittedOffset = GroupRecordBody<"offset"> & {
+  readonly committedAtMs: TimestampMs;
+  /** The first commit of this offset. It is only for display, because compaction can remove that commit. */
+  readonly reachedAtMs: TimestampMs;
+};
 
 /** A member's current assignment. */
 export interface Holding {

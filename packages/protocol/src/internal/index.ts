@@ -199,3 +199,4 @@ export {
   RECEIPT_INTERVAL_MS,
 } from "../transfer.js";
 export type { UndeliveredReason } from "../undelivered.js";
+export { BY_OFFSET_TIMESTAMP } from "./by-offset.js";

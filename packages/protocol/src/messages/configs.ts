@@ -81,6 +81,16 @@ export const alterConfigsRequest = map({
 
 export const alterConfigsResponse = map({
   resources: array(
-    map({ type: configResourceType, name: text(), errorCode: errorNumber, errorMessage }),
+    withOptional(
+      map({
+        type: configResourceType,
+        name: text(),
+        errorCode: errorNumber,
+        errorMessage,
+        /** A consequence of the settings that the user should know. */
+        warning: sparse<string | undefined>(text(), undefined),
+      }),
+      "warning",
+    ),
   ),
 });

@@ -133,13 +133,18 @@ export const listOffsetsRequest = map({
   isolationLevel: optional(integer(0, 1), 0),
   /** Each partition at most once. */
   partitions: array(
-    tuple({
-      topicId,
-      partition: count,
-      /** Milliseconds, or -1 latest, -2 earliest, -3 largest timestamp. */
-      timestamp: safeInteger,
-      currentLeaderEpoch: optional(int32, -1),
-    }),
+    withOptional(
+      tuple({
+        topicId,
+        partition: count,
+        /** Milliseconds, or -1 latest, -2 earliest, -3 largest timestamp, -1000 by `fromOffset`. */
+        timestamp: safeInteger,
+        currentLeaderEpoch: optional(int32, -1),
+        /** With the timestamp -1000: finds the first committed record from this offset on. */
+        fromOffset: sparse<number | undefined>(safeInteger, undefined),
+      }),
+      "fromOffset",
+    ),
   ),
 });
 

@@ -134,7 +134,7 @@ export const leaveGroupResponse = map({
 
 /**
  * A consumer's progress in a partition beyond its committed offset. It travels and is stored as a
- * byte string that holds this as one CBOR item; the broker does not read it.
+ * byte string that holds this as one CBOR item; the broker reads only its attempts.
  */
 export const offsetProgress = withOptional(
   map({
@@ -197,8 +197,11 @@ export const offsetFetchRequest = withOptional(
     withProgress: optional(boolean, false),
     /** The caller can store the pages of a queue's failed jobs. Others do not get them. */
     knowsFailures: sparse<boolean | undefined>(boolean, undefined),
+    /** The response has `standstills`. */
+    withStandstills: sparse<boolean | undefined>(boolean, undefined),
   }),
   "knowsFailures",
+  "withStandstills",
 );
 
 /**
@@ -225,6 +228,17 @@ export const queuePages = sparse<readonly QueuePage[] | undefined>(
   undefined,
 );
 
+const standstill = tuple({
+  topicId,
+  partition: count,
+  /** The first commit of the present offset. A new coordinator knows only the commits that compaction has left. */
+  sinceMs: safeInteger,
+  /** The first record that was tried without success; -1 if the consumer has committed no attempts. */
+  failedOffset: safeInteger,
+  /** The attempts at that record. */
+  attempts: count,
+});
+
 export const offsetFetchResponse = withOptional(
   map({
     partitions: array(
@@ -250,8 +264,14 @@ export const offsetFetchResponse = withOptional(
     ),
     /** Only for a share group, and only with `withProgress`. */
     queueDefaults: sparse<Infer<typeof queueDefaults> | undefined>(queueDefaults, undefined),
+    /** With `withStandstills`: how long each committed offset has stayed the same. A share group has none. */
+    standstills: sparse<readonly Infer<typeof standstill>[] | undefined>(
+      array(standstill),
+      undefined,
+    ),
   }),
   "queueDefaults",
+  "standstills",
 );
 
 /** "empty", "assigning" (members changed), "reconciling" (partitions move) or "stable". */

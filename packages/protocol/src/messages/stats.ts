@@ -56,26 +56,31 @@ export const groupStats = tuple({
  * This node's statistics of a topic: sums over the partitions that it leads, and counts since its
  * start.
  */
-export const topicStats = tuple({
-  name: text(249),
-  topicId: uuid,
-  isInternal: boolean,
-  /** All of the topic, led here or not. */
-  partitionCount: count,
-  ledCount: count,
-  /** Committed records, without transaction markers. A compacted topic may hold fewer. */
-  records: safeInteger,
-  sizeBytes: safeInteger,
-  appendedRecords: safeInteger,
-  appendedBytes: safeInteger,
-  fetchedBytes: safeInteger,
-  /** Milliseconds since 1970; from before the node's start the newest record's time. -1: there are none. */
-  lastAppendMs: safeInteger,
-  /** The topic's `cleanup.policy`. */
-  cleanupPolicy: text(64),
-  /** "online", or the worst state among its partitions here. */
-  state: text(64),
-});
+export const topicStats = withOptional(
+  tuple({
+    name: text(249),
+    topicId: uuid,
+    isInternal: boolean,
+    /** All of the topic, led here or not. */
+    partitionCount: count,
+    ledCount: count,
+    /** Committed records, without transaction markers. A compacted topic may hold fewer. */
+    records: safeInteger,
+    sizeBytes: safeInteger,
+    appendedRecords: safeInteger,
+    appendedBytes: safeInteger,
+    fetchedBytes: safeInteger,
+    /** Milliseconds since 1970; from before the node's start the newest record's time. -1: there are none. */
+    lastAppendMs: safeInteger,
+    /** The topic's `cleanup.policy`. */
+    cleanupPolicy: text(64),
+    /** "online", or the worst state among its partitions here. */
+    state: text(64),
+    /** On a topic with `key.index`: the inherited `retention.ms` or `retention.bytes` that is about to delete records. */
+    historyExpiresBy: sparse<string | undefined>(text(64), undefined),
+  }),
+  "historyExpiresBy",
+);
 
 /** `reason` is as in the metric `millrace_undelivered_records_total`. */
 const undeliveredRecords = tuple({ topic: text(249), reason: text(64), records: safeInteger });

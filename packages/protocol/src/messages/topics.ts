@@ -97,14 +97,19 @@ export const createTopicsRequest = map({
 
 export const createTopicsResponse = map({
   topics: array(
-    map({
-      name: topicName,
-      topicId: nullable(topicId),
-      errorCode: errorNumber,
-      errorMessage,
-      partitions: int32,
-      replicationFactor: int32,
-    }),
+    withOptional(
+      map({
+        name: topicName,
+        topicId: nullable(topicId),
+        errorCode: errorNumber,
+        errorMessage,
+        partitions: int32,
+        replicationFactor: int32,
+        /** A consequence of the settings that the user should know. */
+        warning: sparse<string | undefined>(text(), undefined),
+      }),
+      "warning",
+    ),
   ),
 });
 

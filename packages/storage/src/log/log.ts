@@ -166,6 +166,11 @@ export class Log {
     return this.#parts.segments.all.length;
   }
 
+  /** The timestamp by which retention judges the oldest segment; -1 when that has none. */
+  get oldestSegmentTimestamp(): number {
+    return this.#parts.segments.all[0]?.maxTimestamp ?? -1;
+  }
+
   /** The timestamp of its newest records, in milliseconds since 1970; -1 when it has none. */
   get newestTimestamp(): number {
     return Math.max(-1, ...this.#parts.segments.all.slice(-2).map((each) => each.maxTimestamp));

@@ -1,73 +1,16 @@
 // Each problem that health knows is provoked, its remedy is run, and the problem must go. A remedy
 // with a command is typed as health prints it. In virtual time.
 
+import { loadMirrors } from "@millrace/broker/internal";
 import { problemCodes } from "@millrace/controller/internal";
-import { silentLogger } from "@millrace/runtime";
-import { SimObjectStore } from "@millrace/runtime/sim";
 import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { Machine } from "../../harnesses/sim/operator/machines.js";
-import { Shell } from "../../harnesses/sim/operator/shell.js";
 import { earlierRelease } from "../settings/earlier-release.js";
+import { cluster } from "./operated-cluster.js";
 
-const SEVERITIES = ["error", "warning", "notice"];
-
-let shell: Shell;
-beforeAll(async () => {
-  shell = await Shell.open();
-});
-
-/** Returns a cluster of `count` brokers, and one spare machine. */
-async function cluster(simulation, count, flags = {}, options = {}) {
-  const store = new SimObjectStore(simulation.node("bucket").runtime());
-  const runtime = { ...simulation.node("desk").runtime(), logger: silentLogger };
-  const machines = Array.from(
-    { length: count + 1 },
-    (_, at) => new Machine(simulation, `b${at}`, store),
-  );
-  const urls = machines.slice(0, count).map(({ url }) => url);
-  const client = new Millrace({ runtime, bootstrap: urls });
-  const start = async (at, own = flags, more = {}) => {
-    await machines[at].stop();
-    await machines[at].start(own, urls, more);
-  };
-  const type = (command) => {
-    const bootstrap = machines.flatMap(({ isServing, url }) => (isServing ? [url] : [])).join(",");
-    return shell.run(command, { runtime, bootstrap });
-  };
-  const run = async (command) => {
-    const { isSuccess, text } = await type(command);
-    expect(isSuccess, `${command}: ${text}`).toBe(true);
-  };
-  /** Resolves to the problems when they meet the condition. */
-  const healthUntil = async (isMet) => {
-    const endMs = simulation.nowMs + 120_000;
-    for (; ; await simulation.sleep(1_000)) {
-      const { text } = await type("cluster health --brokers-only --json");
-      const problems = text.startsWith("{") ? JSON.parse(text).problems : undefined;
-      const ranks = problems?.map(({ severity }) => SEVERITIES.indexOf(severity));
-      expect(ranks, text).toEqual(ranks?.toSorted());
-      if (problems !== undefined && isMet(problems)) {
-        return problems;
-      }
-      expect(simulation.nowMs, text).toBeLessThan(endMs);
-    }
-  };
-  for (let at = 0; at < count; at++) {
-    await machines[at].start(flags, at === 0 ? [urls[0]] : urls, options);
-  }
-  await healthUntil((problems) => problems.every(({ severity }) => severity === "notice"));
-  const fill = (topic, records = 20) =>
-    client.producer().send(
-      Array.from({ length: records }, (_, at) => ({
-        topic,
-        key: `${at}`,
-        value: "x".repeat(5_000),
-      })),
-    );
-  return { client, fill, healthUntil, machines, run, simulation, start };
-}
+await loadMirrors();
 
 /** Types the command at this place in the problem's message. */
 const printed =
@@ -297,6 +240,36 @@ const cases = {
       }
     },
     remedies: { "restart it": restart(2, forEver), "set the value": printed() },
+  },
+  "source-not-blocked": {
+    brokers: 1,
+    async provoke({ client, machines: [own], runtime, simulation }) {
+      const source = new Machine(simulation, "source");
+      await source.start({}, [source.url]);
+      const admin = new Millrace({ runtime, bootstrap: source.url }).admin();
+      await admin.createTopic("orders");
+      // A source with a mirror of the same name refuses the block.
+      await admin.mirrors.create("orders", { topics: "other-*", from: own.url });
+      await client.admin().mirrors.create("orders", { from: source.url });
+      const { mirror } = await client.admin().mirrors.promote("orders");
+      expect(mirror.notes).toContainEqual(expect.stringContaining("could not block the source"));
+    },
+    remedies: {
+      "delete the mirror": printed(0, " --yes"),
+      async "reverse it, and then delete it"(scene, message) {
+        const [own] = scene.machines;
+        const admin = new Millrace({
+          runtime: scene.runtime,
+          bootstrap: "ws://source:9092",
+        }).admin();
+        await admin.mirrors.delete("orders");
+        await admin.mirrors.reverse("orders", { from: own.url });
+        await printed(0, " --yes")(scene, message);
+        await scene.fill("orders");
+        await scene.simulation.sleep(10_000);
+        expect(await admin.listOffsets("orders", "latest")).toMatchObject([{ offset: 20 }]);
+      },
+    },
   },
 };
 

@@ -9,8 +9,9 @@ import { clusterResource, topicResource } from "../../requests/authorization.js"
 import type { Resource } from "../../security/access.js";
 import { HiddenNames } from "../../security/hidden-names.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
+import { warnOfRetention } from "./history-retention.js";
 
-type Services = Needs<"controller" | "extensions">;
+type Services = Needs<"controller" | "extensions" | "partitions" | "runtime">;
 
 export const configResource = (resource: {
   readonly name: string;
@@ -46,15 +47,32 @@ export const alterConfigs: NativeOperation<"alterConfigs", Services> = {
         : resource;
     return {
       body: {
-        resources: altered.map((resource) => ({
+        resources: altered.map((resource, index) => ({
           type: resource.type,
           name: resource.name,
           ...wireResult(shown(resource)),
+          ...(changesHistory(request, index) &&
+            resource.error === "NONE" &&
+            warnOfRetention(broker, resource.name)),
         })),
       },
     };
   },
 };
+
+const historyKeys = new Set([KEY_INDEX_KEY, "cleanup.policy", "retention.bytes", "retention.ms"]);
+
+function changesHistory(
+  { resources, validateOnly }: RequestOf<"alterConfigs">,
+  index: number,
+): boolean {
+  const resource = resources[index];
+  return (
+    !validateOnly &&
+    resource?.type === "topic" &&
+    resource.operations.some(({ key }) => historyKeys.has(key))
+  );
+}
 
 /** The check of a topic's records can turn `key.index` off again, and the caller must learn that. */
 async function alter(

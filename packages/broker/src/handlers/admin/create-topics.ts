@@ -9,6 +9,7 @@ import { namedTopic } from "../../requests/authorization.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
+import { warnOfRetention } from "./history-retention.js";
 import { brokersJoined, logsReady } from "./metadata-waits.js";
 
 type Services = Needs<"config" | "controller" | "partitions" | "runtime">;
@@ -44,6 +45,9 @@ export const createTopics: NativeOperation<"createTopics", Services> = {
           ...wireResult(topic),
           partitions: topic.partitions,
           replicationFactor: topic.replicationFactor,
+          ...(topic.error === "NONE" &&
+            !request.validateOnly &&
+            warnOfRetention(broker, topic.name)),
         })),
       },
     };

@@ -13,6 +13,7 @@ import { onCluster } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
 import { shown } from "../groups/groups.js";
+import { historyExpiresBy } from "./history-retention.js";
 
 type Services = Needs<
   | "clients"
@@ -62,7 +63,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
           estimated.add(topic.name);
         }
       }
-      items.push(encodeCbor(describeTopic(topic, led, records), topicStats));
+      items.push(encodeCbor(describeTopic(broker, topic, led, records), topicStats));
       await steps.next();
     }
     return {
@@ -132,6 +133,7 @@ function countBudget({ runtime: { clock } }: Services): CountBudget {
 }
 
 function describeTopic(
+  broker: Services,
   topic: TopicImage,
   led: readonly Partition[],
   records: number,
@@ -155,5 +157,6 @@ function describeTopic(
     lastAppendMs: lastAppendOf(led),
     cleanupPolicy: led[0]?.log.config.cleanupPolicy ?? "",
     state: statesByHarm[worst] ?? "online",
+    historyExpiresBy: historyExpiresBy(broker, led),
   };
 }

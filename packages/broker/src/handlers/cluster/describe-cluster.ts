@@ -7,7 +7,13 @@ import {
   type MetadataImage,
   type QuorumStatus,
 } from "@millrace/controller";
-import { balanceHints, faultCode, isInService, roundsOf } from "@millrace/controller/internal";
+import {
+  balanceHints,
+  faultCode,
+  isInService,
+  roundsOf,
+  unblockedSources,
+} from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { suspicions } from "../../fitness/suspicions.js";
@@ -97,7 +103,11 @@ export function problemsOf(broker: Services, hidden?: HiddenNames): readonly Clu
     stalls: stalls.problems(hidden),
     suspicions: suspicions(broker.fitness, broker.controller),
   });
-  return outage === undefined ? [...problems, ...balanceHints(image)] : problems;
+  const ofMirrors = unblockedSources(broker.controller.image).map((problem) => ({
+    ...problem,
+    message: hidden?.text(problem.message) ?? problem.message,
+  }));
+  return outage === undefined ? [...problems, ...ofMirrors, ...balanceHints(image)] : problems;
 }
 
 function lastControllerOf(quorum: QuorumStatus): number {

@@ -196,7 +196,10 @@ export const offsetFetch: NativeOperation<"offsetFetch", Services> = {
       caller.responses.demandRoomFor(sizes.reduce((sum, each) => sum + each, 0));
       const defaults = found.queueDefaults;
       if (defaults === undefined) {
-        return { body: { partitions } };
+        const standstills = found.standstills?.filter(
+          ({ topicId }) => !access.topicProblem(topicId),
+        );
+        return { body: { partitions, ...(standstills && { standstills }) } };
       }
       const startOnlyFor =
         defaults.startOnlyFor?.filter(({ topicId }) => !access.topicProblem(topicId)) ?? null;

@@ -11,14 +11,16 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
+import { BY_OFFSET_TIMESTAMP } from "@millrace/protocol/internal";
 import type { Needs } from "../../broker-services.js";
 import type { LeaderVerdicts } from "../../fitness/leader-check.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import type { NativeOperation } from "../base/handler.js";
+import { firstRecordFrom } from "./first-record.js";
 
-type Services = Needs<"leaderCheck" | "partitions">;
+type Services = Needs<"leaderCheck" | "partitions" | "runtime">;
 
 type Wanted = RequestOf<"listOffsets">["partitions"][number];
 type Listed = ResponseOf<"listOffsets">["partitions"][number];
@@ -104,7 +106,11 @@ async function list(
     return refuse(wanted, "NOT_LEADER_OR_FOLLOWER", "another broker has taken over the partition");
   }
   try {
-    const found = await find(partition, wanted.timestamp, question);
+    const { fromOffset, timestamp } = wanted;
+    const found =
+      timestamp === BY_OFFSET_TIMESTAMP && fromOffset !== undefined
+        ? ((await firstRecordFrom(partition, fromOffset, broker.runtime.compute)) ?? none)
+        : await find(partition, timestamp, question);
     return found === "unknown"
       ? refuse(wanted, "INVALID_REQUEST", `timestamp ${wanted.timestamp} has no meaning`)
       : {

@@ -18,7 +18,7 @@ import { ask } from "../translation/native.js";
 import { configResource, resourceTypes } from "./config-entries.js";
 import { fromKafkaLevel, ROOT_LOGGER } from "./loggers.js";
 
-type Services = Needs<"controller" | "extensions">;
+type Services = Needs<"controller" | "extensions" | "partitions" | "runtime">;
 
 type Request = RequestOf<"incrementalAlterConfigs">;
 type Resource = Request["resources"][number];

@@ -155,7 +155,9 @@ async function showHealth(context: CommandContext, options: HealthOptions): Prom
   const { problems } = cluster;
   const isHealthy = problems.every(({ severity }) => severity === "notice");
   // A stalled consumer is no reason to stop a rolling update of the brokers.
-  const hasFailed = !isHealthy || (options.strict === true && trouble.length > 0);
+  const hasFailed =
+    !isHealthy ||
+    (options.strict === true && trouble.some(({ kind }) => kind !== "expiring-history"));
   context.exitCode = hasFailed ? exitCodes.FAILURE : exitCodes.OK;
   if (options.json) {
     terminal.out(jsonText({ isHealthy, problems, work }));

@@ -5,6 +5,8 @@ import {
   missingTopicsOf,
   missingTopicsText,
   type PartitionLag,
+  stuckPartitions,
+  stuckText,
 } from "@millrace/client-admin/internal";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -123,6 +125,9 @@ function print(
   }
   if (rows.some(({ queue }) => queue?.isFull)) {
     terminal.note(FULL);
+  }
+  for (const row of stuckPartitions(rows)) {
+    terminal.note(escapeControls(stuckText(group.groupId, row)));
   }
   const missingTopics = missingTopicsOf(group);
   if (missingTopics.length > 0) {

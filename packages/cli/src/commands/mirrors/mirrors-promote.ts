@@ -22,7 +22,9 @@ function lossText({ missingMs, missingRecords }: MirrorPromotion): string {
   return `${period} may be missing${known}, and so may its newest topics.`;
 }
 
-function completenessLines({ mirror: { delayedRecords, last } }: MirrorPromotion): string[] {
+function completenessLines({
+  mirror: { delayedRecords, isSourceBlocked, last },
+}: MirrorPromotion): string[] {
   const lines = [];
   if (last !== undefined) {
     lines.push(
@@ -34,7 +36,7 @@ function completenessLines({ mirror: { delayedRecords, last } }: MirrorPromotion
       `The source keeps ${counted(delayedRecords, "delayed record")}, which will not arrive here: run \`millrace scheduled list\` there.`,
     );
   }
-  return lines.length > 0 ? lines : ["No record is missing."];
+  return lines.length > 0 ? lines : [`No record is missing${isSourceBlocked ? "" : " so far"}.`];
 }
 
 const rewindLines = ({ mirror: { cutTimeMs = 0, topics } }: MirrorPromotion): string[] => [

@@ -12,7 +12,6 @@ export {
   recentValue,
   topicState,
   trafficProblems,
-  type WorkProblem,
 } from "@millrace/client-admin/internal";
 export {
   encodeRecordLine,

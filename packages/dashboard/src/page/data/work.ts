@@ -1,11 +1,19 @@
 // The checks on groups and dead letters, and the lag that this page has seen since it was opened.
 
-import { type WorkReading, WorkWatch } from "@millrace/client-admin/internal";
+import {
+  brokerFactsOf,
+  type WorkProblem,
+  type WorkReading,
+  WorkWatch,
+} from "@millrace/client-admin/internal";
 import { recordProbeOf } from "@millrace/client-consumer/internal";
 import type { ClusterTraffic } from "millrace";
 import { admin, cluster } from "./cluster.js";
 import { lagHistory } from "./lag-history.js";
+import { link } from "./router.js";
 import { clusterWatch } from "./stats.js";
+
+export { stuckPartitions, stuckText } from "@millrace/client-admin/internal";
 
 /** One for each login. */
 const watches = new WeakMap<object, WorkWatch>();
@@ -14,18 +22,41 @@ export function workWatch(): WorkWatch {
   const client = cluster();
   const watch =
     watches.get(client) ??
-    new WorkWatch({ admin, probe: recordProbeOf(client), clock: client.runtime.clock });
+    new WorkWatch({
+      admin,
+      brokers: brokerFactsOf(client),
+      probe: recordProbeOf(client),
+      clock: client.runtime.clock,
+    });
   watches.set(client, watch);
   return watch;
 }
 
 export interface Work extends WorkReading {
   readonly traffic: ClusterTraffic;
+  /** The problems with their pages, stalled groups last. */
+  readonly links: readonly { readonly message: string; readonly href: string }[];
+}
+
+function linkOf({ kind, name }: WorkProblem, { groups }: WorkReading): string {
+  if (name === null) {
+    return link(["cluster"]);
+  }
+  if (kind === "dead-letters" || kind === "expiring-history") {
+    return link([kind === "dead-letters" ? kind : "topics", name]);
+  }
+  const group = groups.find(({ groupId }) => groupId === name);
+  return link([group?.isQueue ? "queues" : "groups", name]);
 }
 
 export async function readWork(): Promise<Work> {
   const traffic = await clusterWatch.read({ include: ["groups", "topics"] });
   const reading = await workWatch().read(traffic);
   lagHistory.add(reading.groups, Date.now());
-  return { ...reading, traffic };
+  const links = reading.problems
+    .toSorted(
+      (one, other) => Number(one.kind === "stalled-group") - Number(other.kind === "stalled-group"),
+    )
+    .map((problem) => ({ message: problem.message, href: linkOf(problem, reading) }));
+  return { ...reading, links, traffic };
 }

@@ -9,7 +9,7 @@ import { usePolling } from "../data/polling.js";
 import { go, link } from "../data/router.js";
 import type { PartitionLag } from "../data/shared.js";
 import { useWork } from "../data/use-work.js";
-import { workWatch } from "../data/work.js";
+import { stuckPartitions, stuckText, workWatch } from "../data/work.js";
 import { Button, notify, Pending, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
@@ -62,6 +62,12 @@ const columns: readonly Column<PartitionLag>[] = [
     class: "minor",
     cell: ({ lagMs }) => (lagMs === null ? "–" : duration(lagMs)),
   },
+  {
+    title: "Failures",
+    isNumber: true,
+    class: "minor",
+    cell: ({ attempts }) => (attempts === 0 ? "–" : count(attempts)),
+  },
   { title: "Member", class: "data extra", cell: ({ memberId }) => memberId ?? <em>none</em> },
 ];
 
@@ -98,6 +104,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
   const failure = lags.error === undefined ? (health?.failure ?? null) : reason(lags.error);
   const lagError = failure === null ? undefined : `Could not read the lag: ${failure}`;
   const lag = rows.reduce((sum, row) => sum + row.lag, 0);
+  const [stuck] = health?.stuck ?? stuckPartitions(rows);
   const close = (): void => setDialog(undefined);
   return (
     <>
@@ -125,6 +132,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
         />
       </div>
       <Problem error={error ?? lagError} />
+      <Problem error={stuck && stuckText(groupId, stuck)} />
       <LagChart groups={health === undefined ? [] : [health]} />
       {lags.data === undefined ? (
         failure === null ? (
@@ -158,7 +166,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
 }
 
 function DeleteGroup({
-  group: { groupId, members },
+  group: { groupId, members, type },
   onClose,
 }: {
   readonly group: GroupDescription;
@@ -177,6 +185,9 @@ function DeleteGroup({
             ? `It has ${plural(members.length, "member")}: stop them first.`
             : "Its committed offsets are deleted. The records stay."}
         </p>
+        {type === "share" ? (
+          <Problem error="This group is a queue. A later worker runs all jobs that its topic still has, the finished ones again." />
+        ) : null}
         <PlannedRemoval removal={{ kind: "deleteGroup", group: groupId }} />
       </Form>
     </Dialog>

@@ -6,15 +6,10 @@ import { reason } from "../data/cluster.js";
 import { count, plural } from "../data/format.js";
 import type { Polled } from "../data/polling.js";
 import { link } from "../data/router.js";
-import { clusterFigures, trafficProblems, type WorkProblem } from "../data/shared.js";
+import { clusterFigures, trafficProblems } from "../data/shared.js";
 import type { Work } from "../data/work.js";
 
 const PROBLEMS_SHOWN = 8;
-
-const linkOf = ({ kind, name }: WorkProblem): string =>
-  name === null
-    ? link(["cluster"])
-    : link([kind === "dead-letters" ? "dead-letters" : "groups", name]);
 
 export function Health({
   stats,
@@ -27,11 +22,7 @@ export function Health({
     message,
     href: link(topic === undefined ? ["cluster"] : ["topics", topic, "partitions"]),
   }));
-  const ofWork = (work.data?.problems ?? [])
-    .toSorted(
-      (one, other) => Number(one.kind === "stalled-group") - Number(other.kind === "stalled-group"),
-    )
-    .map((problem) => ({ message: problem.message, href: linkOf(problem) }));
+  const ofWork = [...(work.data?.links ?? [])];
   if (work.error !== undefined) {
     const message = `Groups and dead letters could not be checked: ${reason(work.error)}`;
     ofWork.unshift({ message, href: link(["cluster"]) });

@@ -185,7 +185,9 @@ export const functionRows: Record<string, Row> = {
       callers: users,
       ownCaller: nestedUpdates,
       ...outsideHandlers(async (client, callback) => {
-        await client.admin().createTopic("counts", { config: { "key.index": "true" } });
+        await client
+          .admin()
+          .createTopic("counts", { config: { "key.index": "true", "retention.ms": "-1" } });
         await client.table("counts").update("tea", async () => (await callback()) ?? 1);
       }),
     },

@@ -106,7 +106,9 @@ export async function* polled(consumer: Consumer): AsyncGenerator<unknown> {
 const halfDone = (read: Read, { commits }: { commits: boolean }): Check =>
   check({ ends: 9, stored: [], isRepeated: commits }, async (program) => {
     const { sdk, shop } = program;
-    await shop.site.admin.createTopic("stock", { config: { "key.index": "true" } });
+    await shop.site.admin.createTopic("stock", {
+      config: { "key.index": "true", "retention.ms": "-1" },
+    });
     const seen = { ends: 0, stored: [] as string[] };
     let idle: Consumer;
     const afterIdle: Read = (on, handle) => {

@@ -33,8 +33,10 @@ async function letterOf(
   record: { appendId: string } | { value: string },
 ): Promise<ConsumerRecord | undefined> {
   const { client } = scene;
-  await client.admin().createTopic("in", { config: { "key.index": "true" } });
-  await client.admin().createTopic("dead", { config: { "key.index": "true" } });
+  await client.admin().createTopic("in", { config: { "key.index": "true", "retention.ms": "-1" } });
+  await client
+    .admin()
+    .createTopic("dead", { config: { "key.index": "true", "retention.ms": "-1" } });
   await ("appendId" in record
     ? client.key("in", "a").append({ value: "a" }, { expect: "any", ...record })
     : client.producer({ compression: "gzip" }).send({ topic: "in", ...record }));

@@ -81,6 +81,6 @@ export const explained = ({ mirror }: Pass, groupId: string, error: unknown): un
   isRefusal(error)
     ? fault(
         "conflict",
-        `group ${groupId.slice(0, 400)} cannot be copied: ${reasonOf(error)}. Delete the group at the source, or leave all groups out: ${pasteable`millrace mirrors alter ${mirror.name} --no-groups`}`,
+        `group ${groupId.slice(0, 400)} cannot be copied: ${reasonOf(error)}. Delete the group at the source unless it is a queue, or leave all groups out: ${pasteable`millrace mirrors alter ${mirror.name} --no-groups`}`,
       )
     : error;

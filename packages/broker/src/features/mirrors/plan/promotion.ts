@@ -1,5 +1,6 @@
 // The steps of a promotion: drain the source, fix each partition's end, abort open transactions.
 
+import { SOURCE_NOT_BLOCKED } from "@millrace/controller/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { removeMirror } from "../as-source.js";
 import { assertDrained } from "../copy/end-rules.js";
@@ -140,7 +141,8 @@ export async function stopCopying(
   const leavesSchemaGap = !isOnce && !isKafka(pass.mirror.address);
   const state = isOnce ? "deleting" : "promoting";
   const topics = isOnce ? [] : withSourceStarts(pass, view);
-  await pass.store({ state, delayedRecords, notes }, { leavesSchemaGap, topics });
+  const allNotes = isOnce || pass.mirror.isSourceBlocked ? notes : [SOURCE_NOT_BLOCKED, ...notes];
+  await pass.store({ state, delayedRecords, notes: allNotes }, { leavesSchemaGap, topics });
 }
 
 /** Ends the block of a topic that a reversal has left out, because the other cluster deleted it. */

@@ -1,0 +1,50 @@
+// The questions of the checks that brokers answer, and that `Admin` has no method for.
+
+import { isMillraceError } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { AdminContext } from "../calls/call.js";
+import { listCommits } from "../groups/groups.js";
+import { listOffsets } from "../topics/partition-offsets.js";
+import { type BrokerFacts, mapBounded, nameOf, type OffsetRange } from "./work-sources.js";
+
+/** The signals of the checks usually end a question earlier. */
+const TIMEOUT_MS = 30_000;
+
+export function brokerFactsOf(client: AdminContext["client"]): BrokerFacts {
+  const context = { client, timeoutMs: TIMEOUT_MS };
+  return {
+    commits: (groupId, signal) =>
+      listCommits(context, { groupId, withStandstills: true }, { signal }),
+    async recordTimes(ranges, signal) {
+      const topics = [...new Set(ranges.map(({ topic }) => topic))];
+      const times = await mapBounded(topics, (topic) =>
+        timesIn(
+          context,
+          topic,
+          ranges.filter((range) => range.topic === topic),
+          signal,
+        ),
+      );
+      return new Map(times.flat());
+    },
+  };
+}
+
+async function timesIn(
+  context: AdminContext,
+  topic: string,
+  ranges: readonly OffsetRange[],
+  signal: AbortSignalLike,
+): Promise<(readonly [string, number | null])[]> {
+  const offsets = new Map(ranges.map(({ offset, partition }) => [partition, offset]));
+  const request = { topic, at: { offsets }, partitions: [...offsets.keys()] };
+  // An older broker or a damaged batch leaves the times unknown.
+  const found = await listOffsets(context, request, { signal }).catch((error: unknown) =>
+    isMillraceError(error) ? [] : Promise.reject(error),
+  );
+  return found.flatMap(({ offset, timestamp }, index) => {
+    const range = ranges[index] as OffsetRange;
+    const time = offset === null || offset >= range.end ? null : (timestamp ?? undefined);
+    return time === undefined ? [] : [[nameOf(range), time] as const];
+  });
+}

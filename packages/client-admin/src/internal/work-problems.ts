@@ -1,0 +1,150 @@
+// Describes what the checks on groups, dead letters and histories have found, with the remedies.
+
+import { pasteable } from "@millrace/protocol/internal";
+import type { TopicStats } from "../cluster/stats.js";
+import type { DeadLetterCount } from "./dead-letter-counts.js";
+import type { OffsetExpiry } from "./expiry-warnings.js";
+import { type GroupHealth, missingTopicsText, type PartitionLag } from "./group-health.js";
+import { nameOf } from "./work-sources.js";
+
+export interface WorkProblem {
+  readonly kind:
+    | "stalled-group"
+    | "expiring-history"
+    | "expiring-jobs"
+    | "expiring-offsets"
+    | "expiring-tombstones"
+    | "dead-letters"
+    | "node"
+    | "schedule-zone"
+    | "unchecked";
+  /** The group, the topic or the schedule; null when the problem concerns several. */
+  readonly name: string | null;
+  readonly message: string;
+}
+
+const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+
+function ageText(ms: number): string {
+  const minutes = Math.floor(ms / 60_000);
+  if (minutes < 120) {
+    return minutes < 1 ? `${Math.floor(ms / 1000)} s` : `${minutes} min`;
+  }
+  return minutes < 2_880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} d`;
+}
+
+/** Describes one of `stuckPartitions`. */
+export function stuckText(groupId: string, row: PartitionLag): string {
+  const { attempts, endOffset, failedOffset, lag, lagMs, waitedMs } = row;
+  const offset = endOffset - lag;
+  const subject = failedOffset === offset ? " and" : `, and offset ${failedOffset}`;
+  const age = lagMs === null ? "is of unknown age" : `is ${ageText(lagMs)} old`;
+  const cause =
+    attempts > 0
+      ? `${subject} has failed ${counted(attempts, "time")}. Its consumer's log has the error.`
+      : ". Check whether its consumer hangs, fails or is paused.";
+  return `Group ${groupId} has been stuck at offset ${offset} of ${nameOf(row)} for ${ageText(waitedMs ?? 0)}. That record ${age}${cause}`;
+}
+
+function stallMessage(group: GroupHealth): string {
+  const { groupId, isQueue, lag, lagMs, missingTopics = [], stall } = group;
+  if (stall === "missing-topic") {
+    return missingTopicsText(groupId, missingTopics);
+  }
+  const behind = `${counted(lag ?? 0, "record")}${lagMs === null ? "" : ` (${ageText(lagMs)})`}`;
+  if (stall === "no-members" && isQueue) {
+    return `Queue ${groupId} has no workers and is ${behind} behind. Start its workers. Deleting only its group would make a later worker run the finished jobs again; if the queue is no longer needed: ${pasteable`millrace queues delete ${groupId}`}`;
+  }
+  if (stall === "no-members") {
+    // A group that was not checked may be a queue.
+    const otherwise = isQueue === false ? ", or delete the group if it is no longer needed" : "";
+    return `Group ${groupId} has no members and is ${behind} behind. Start its consumers${otherwise}.`;
+  }
+  if (isQueue) {
+    return `Queue ${groupId} makes no progress and is ${behind} behind. Check its workers.`;
+  }
+  const [longest, ...others] = group.stuck ?? [];
+  const rest =
+    others.length === 0 ? "" : `, and stuck in ${counted(others.length, "other partition")}`;
+  return longest === undefined
+    ? `Group ${groupId} has stopped committing and is ${behind} behind. Check its consumers.`
+    : `${stuckText(groupId, longest)} The group is ${counted(lag ?? 0, "record")} behind${rest}.`;
+}
+
+function expiryMessage(groupId: string, { inMs, isByAge }: OffsetExpiry): string {
+  const when = isByAge
+    ? `in ${ageText(inMs)}, by offsets.retention.minutes`
+    : `when retention has deleted the records that they point to and the broker runs short of memory for groups${inMs > 0 ? `, in ${ageText(inMs)} at the earliest` : ""}`;
+  return `The offsets of the idle group ${groupId} expire ${when}. It then starts like a new group, and may skip records. Run its consumers before that, or delete the group.`;
+}
+
+function lettersMessage(count: DeadLetterCount, open: number): string {
+  const { deleted, isExpiring, isUpperBound, topic } = count;
+  const letters = `${isUpperBound ? "up to " : ""}${counted(open, "open dead letter")}`;
+  const advice = isExpiring
+    ? "The oldest is past half the topic's retention.ms, which will delete it. Replay or drop them, or raise that setting."
+    : "Replay or drop them.";
+  const lost = deleted
+    ? ` Retention or a trim has deleted up to ${counted(deleted, "open letter")}.`
+    : "";
+  return `Topic ${topic} has ${letters}. ${advice}${lost}`;
+}
+
+export function problemsOf(
+  groups: readonly GroupHealth[],
+  deadLetters: readonly DeadLetterCount[],
+): readonly WorkProblem[] {
+  const problems: WorkProblem[] = groups
+    .filter(({ stall }) => stall !== null)
+    .map((group) => ({ kind: "stalled-group", name: group.groupId, message: stallMessage(group) }));
+  for (const { groupId, lag } of groups.filter(({ isUncertain }) => isUncertain)) {
+    const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown; with older brokers, reading it requires the permission "read" on their topic.`;
+    problems.push({ kind: "unchecked", name: groupId, message });
+  }
+  for (const { expiringTopics = [], groupId } of groups) {
+    for (const topic of expiringTopics) {
+      const message = `Queue ${groupId} has jobs older than half the retention.ms of ${topic}, which will delete them. Finish the jobs, or raise that setting.`;
+      problems.push({ kind: "expiring-jobs", name: groupId, message });
+    }
+  }
+  for (const { expiringTombstones = [], groupId } of groups) {
+    for (const topic of expiringTombstones) {
+      const message = `Group ${groupId} is behind by more than half the delete.retention.ms of ${topic}. After that time, compaction removes tombstones, and the group misses deleted keys. Let it catch up, or raise that setting.`;
+      problems.push({ kind: "expiring-tombstones", name: groupId, message });
+    }
+  }
+  for (const { groupId, offsetExpiry } of groups) {
+    if (offsetExpiry !== undefined) {
+      const message = expiryMessage(groupId, offsetExpiry);
+      problems.push({ kind: "expiring-offsets", name: groupId, message });
+    }
+  }
+  for (const count of deadLetters) {
+    const { failure, open, topic } = count;
+    if (open === null) {
+      const message = `The dead letters in ${topic} could not be counted: ${failure}`;
+      problems.push({ kind: "unchecked", name: null, message });
+    } else if (open > 0) {
+      problems.push({ kind: "dead-letters", name: topic, message: lettersMessage(count, open) });
+    }
+  }
+  const [first, ...others] = groups.filter(({ failure }) => failure !== null);
+  if (first !== undefined) {
+    const rest = others.length === 0 ? "" : ` and ${counted(others.length, "other group")}`;
+    const message = `The lag of ${first.groupId}${rest} could not be read: ${first.failure}`;
+    problems.push({ kind: "unchecked", name: null, message });
+  }
+  return problems;
+}
+
+/** Names the topics with `key.index` whose inherited retention is about to delete records. */
+export const historyProblems = (topics: readonly TopicStats[]): WorkProblem[] =>
+  topics.flatMap(({ historyExpiresBy: key, name }) => {
+    if (key === undefined) {
+      return [];
+    }
+    const when = key === "retention.ms" ? "within a day" : "as the topic grows";
+    const message = `Topic ${name} has key.index, and its inherited ${key} deletes the oldest records of its keys ${when}. Give it a limit of its own, or keep the histories: ${pasteable`millrace topics alter ${name} --set ${key}=-1`}`;
+    return { kind: "expiring-history", name, message };
+  });
