@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { median } from "@millrace/tests/statistics";
 import { Millrace } from "../apps/sdk/dist/index.js";
 import { launchChromium } from "../tests/dist/harnesses/browser/chromium.js";
 import { BrokerProcess } from "../tests/dist/support/process/broker-process.js";
@@ -42,7 +43,6 @@ async function keepSending(url) {
   process.once("disconnect", () => process.exit());
 }
 
-const median = (values) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
 const table = (head, rows) => {
   const line = (cells) => `| ${cells.join(" | ")} |`;
   console.log([line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n"), "\n");

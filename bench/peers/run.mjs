@@ -59,7 +59,7 @@ if (chosen === undefined) {
 }
 
 install();
-run(process.execPath, [join(root, "node_modules", "typescript", "bin", "tsc"), "-p", here]);
+run(process.execPath, [join(root, "node_modules", "native-typescript", "bin", "tsc"), "-p", here]);
 const parameters = process.argv.slice(2).filter((word) => word !== "--newest-node");
 let node = process.execPath;
 if (process.argv.includes("--newest-node")) {

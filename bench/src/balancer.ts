@@ -11,7 +11,7 @@ import {
   leastCopies,
   type ModelCluster,
 } from "@millrace/tests/model-cluster";
-import { threadMicroseconds } from "./process-figures.js";
+import { threadMicroseconds } from "@millrace/tests/proc";
 
 const loopCpuMs = (): number => threadMicroseconds(process.pid, process.pid) / 1000;
 

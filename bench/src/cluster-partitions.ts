@@ -13,9 +13,10 @@ import { inspect, parseArgs } from "node:util";
 import { silentLogger } from "@millrace/runtime";
 import { BrokerProcess } from "@millrace/tests/broker-process";
 import { freePort } from "@millrace/tests/ports";
+import { processFigures } from "@millrace/tests/proc";
+import { median } from "@millrace/tests/statistics";
 import { until } from "@millrace/tests/until";
 import { Millrace, type PartitionDescription } from "millrace";
-import { processFigures } from "./process-figures.js";
 
 const topic = "many";
 /** A start is followed by compilation, garbage collection and checkpoints, which are no idle cost. */
@@ -209,7 +210,7 @@ async function measure(brokers: readonly Broker[], client: Millrace): Promise<Ro
   }
   const seconds = await failOver(client, victim);
   const failover = {
-    medianSeconds: seconds[seconds.length >> 1] ?? 0,
+    medianSeconds: median(seconds),
     worstSeconds: seconds.at(-1) ?? 0,
   };
   progress(JSON.stringify(failover));

@@ -6,10 +6,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { Millrace } from "millrace";
+import { callsPerSecond } from "./calls-per-second.js";
 import { type CallExample, calls, createTopic, type Scene, value } from "./guides/calls.js";
 import { type ReaderExample, readers } from "./guides/readers.js";
 import { ScratchBroker } from "./scratch-broker.js";
-import { callsPerSecond } from "./turns.js";
 
 const BACKLOG = 300_000;
 const KEYS = 1_000;

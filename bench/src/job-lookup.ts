@@ -12,8 +12,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { silentLogger } from "@millrace/runtime";
 import { ClusterProcesses } from "@millrace/tests/cluster-processes";
+import { processFigures, readMegabytes } from "@millrace/tests/proc";
 import { defineQueue, Millrace } from "millrace";
-import { processFigures, readMegabytes } from "./process-figures.js";
 
 const topic = "jobs";
 const value = JSON.stringify("x".repeat(100));

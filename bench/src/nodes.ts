@@ -6,8 +6,9 @@
 
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { cpuMicroseconds, threadMicroseconds } from "@millrace/tests/proc";
+import { formatSpread } from "@millrace/tests/statistics";
 import { Millrace } from "millrace";
-import { cpuMicroseconds, threadMicroseconds } from "./process-figures.js";
 import { ScratchBroker } from "./scratch-broker.js";
 
 const { values } = parseArgs({
@@ -73,12 +74,6 @@ async function measure(broker: ScratchBroker, client: Millrace): Promise<Round> 
   };
 }
 
-/** Formats the median, with the smallest and the largest. */
-function spread(numbers: readonly number[]): string {
-  const sorted = numbers.toSorted((one, other) => one - other).map((one) => one.toFixed(2));
-  return `${sorted[sorted.length >> 1]} (${sorted[0]} to ${sorted.at(-1)})`;
-}
-
 const layouts: { nodes: number; broker: ScratchBroker; client: Millrace; rounds: Round[] }[] = [];
 try {
   let port = Number(values.port);
@@ -103,9 +98,15 @@ try {
       const costs = rounds.map((round) => round.microsecondsPerRecord);
       return {
         nodes,
-        "CPU µs per record": spread(costs),
-        "to the first row": spread(costs.map((cost, index) => cost / (first[index] ?? 0))),
-        "busiest loop's share": spread(rounds.map((round) => round.busiestShare)),
+        "CPU µs per record": formatSpread(costs, 2),
+        "to the first row": formatSpread(
+          costs.map((cost, index) => cost / (first[index] ?? 0)),
+          2,
+        ),
+        "busiest loop's share": formatSpread(
+          rounds.map((round) => round.busiestShare),
+          2,
+        ),
       };
     }),
   );

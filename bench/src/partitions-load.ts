@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { RecordBatchBuilder } from "@millrace/protocol";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
+import { cpuSeconds } from "@millrace/tests/proc";
 import { Millrace } from "millrace";
 
 export interface LoadOptions {
@@ -53,12 +54,6 @@ const WARM_UP_SECONDS = 1;
 /** Beyond so many without an answer the rate is too much, and the schedule waits: the latencies tell. */
 const IN_FLIGHT_MAX = 200_000;
 
-/** User and system CPU seconds of a process so far (Linux). */
-function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
-  return (Number(fields[11]) + Number(fields[12])) / 100;
-}
-
 /** Linux. */
 function peakResidentMegabytes(pid: number): number {
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
@@ -102,14 +97,14 @@ async function measure(options: LoadOptions, send: Send): Promise<LoadResult> {
   await Promise.all(Array.from({ length: options.partitions }, (_, partition) => send(partition)));
   await paced(options, WARM_UP_SECONDS, send);
   const startedAt = performance.now();
-  const cpuBefore = cpuSeconds(options.brokerPid);
+  const cpuBefore = cpuSeconds([options.brokerPid]);
   const latencies = await paced(options, options.seconds, send);
   const at = (share: number): number => latencies[Math.floor((latencies.length - 1) * share)] ?? 0;
   return {
     sent: latencies.length,
     megabytes: (latencies.length * RECORD_BYTES) / 1e6,
     elapsedSeconds: (performance.now() - startedAt) / 1000,
-    cpuSeconds: cpuSeconds(options.brokerPid) - cpuBefore,
+    cpuSeconds: cpuSeconds([options.brokerPid]) - cpuBefore,
     p50Ms: at(0.5),
     p99Ms: at(0.99),
     maxMs: at(1),

@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
+import { median } from "@millrace/tests/statistics";
 import type { LoadOptions, LoadResult } from "./partitions-load.js";
 
 type Mode = "broker" | "broker-single" | "storage" | "storage-alone";
@@ -47,10 +48,6 @@ interface Row extends Raw {
   readonly recordsPerBatch: number;
   readonly batchesPerRequest: number;
   readonly peakResidentMegabytes: number;
-}
-
-function median(numbers: readonly number[]): number {
-  return [...numbers].sort((left, right) => left - right)[numbers.length >> 1] ?? 0;
 }
 
 async function rawDisk(directory: string): Promise<Raw> {

@@ -10,8 +10,8 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { silentLogger } from "@millrace/runtime";
 import { ClusterProcesses } from "@millrace/tests/cluster-processes";
+import { processFigures } from "@millrace/tests/proc";
 import { Millrace, type Producer, type ProducerRecord } from "millrace";
-import { processFigures } from "./process-figures.js";
 
 const topic = "bench";
 const value = new Uint8Array(100).fill(120);

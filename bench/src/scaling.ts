@@ -12,8 +12,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { ClusterProcesses } from "@millrace/tests/cluster-processes";
+import { cpuMicroseconds } from "@millrace/tests/proc";
 import { Millrace } from "millrace";
-import { cpuMicroseconds } from "./process-figures.js";
 
 const { values } = parseArgs({
   options: {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BrokerProcess } from "@millrace/tests/broker-process";
-import { type ProcessFigures, processFigures } from "./process-figures.js";
+import { type ProcessFigures, processFigures } from "@millrace/tests/proc";
 
 export interface ScratchBrokerOptions {
   /** The parent of the scratch directory, on the disk to measure. Default: the temporary directory. */

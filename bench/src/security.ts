@@ -5,9 +5,10 @@
 // They take turns. Prints medians, judges nothing. Linux.
 
 import { parseArgs } from "node:util";
+import { cpuSeconds } from "@millrace/tests/proc";
+import { median } from "@millrace/tests/statistics";
 import type { Millrace } from "millrace";
 import { Latencies, timeOneByOne } from "./latencies.js";
-import { cpuSeconds } from "./process-figures.js";
 import { startSecureBroker } from "./secure-broker.js";
 
 const { values } = parseArgs({
@@ -74,10 +75,10 @@ const producers = new Map([plain, encrypted].map((client) => [client, client.pro
 async function cpuOf(
   work: () => Promise<number>,
 ): Promise<{ broker: number; own: number; count: number }> {
-  const [before, ownBefore] = [cpuSeconds(broker.pid), process.cpuUsage()];
+  const [before, ownBefore] = [cpuSeconds([broker.pid]), process.cpuUsage()];
   const count = await work();
   const { system, user } = process.cpuUsage(ownBefore);
-  const brokerSeconds = cpuSeconds(broker.pid) - before;
+  const brokerSeconds = cpuSeconds([broker.pid]) - before;
   return { broker: (brokerSeconds * 1e6) / count, own: (system + user) / count, count };
 }
 
@@ -126,20 +127,18 @@ for (let turn = 0; turn < Number(values.turns); turn++) {
     await slice(one, true);
   }
 }
-const median = (all: readonly number[], digits: number): string =>
-  (all.toSorted((one, other) => one - other)[Math.floor(all.length / 2)] ?? 0).toFixed(digits);
 console.log(
   "| | one at a time: broker CPU µs | p50 ms | p99 ms | many: broker CPU µs | client CPU µs | records/s |",
 );
 console.log("| --- | --- | --- | --- | --- | --- | --- |");
 for (const { bulk, own, name, p50, p99, rate, single } of modes) {
   const figures = [
-    median(single, 0),
-    median(p50, 2),
-    median(p99, 1),
-    median(bulk, 2),
-    median(own, 2),
-    median(rate, 0),
+    median(single).toFixed(0),
+    median(p50).toFixed(2),
+    median(p99).toFixed(1),
+    median(bulk).toFixed(2),
+    median(own).toFixed(2),
+    median(rate).toFixed(0),
   ];
   console.log(`| ${name} | ${figures.join(" | ")} |`);
 }

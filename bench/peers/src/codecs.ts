@@ -7,6 +7,7 @@ import { join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import type { CompressionCodec, Compute } from "@millrace/runtime";
+import { median } from "@millrace/tests/statistics";
 import { compressFrameSync, decompressFrameSync } from "lz4-napi";
 import { compressSync, uncompressSync } from "snappy";
 import { createPayloads } from "./payload.js";
@@ -48,9 +49,6 @@ async function megabytesPerCpuSecond(convert: Convert, bytes: Buffer): Promise<n
   const { user, system } = process.cpuUsage(before);
   return (CALLS_PER_ROUND * INPUT_BYTES) / (user + system);
 }
-
-const median = (values: readonly number[]): number =>
-  values.toSorted((left, right) => left - right)[values.length >> 1] ?? Number.NaN;
 
 async function compare(codec: string, candidates: readonly Candidate[]): Promise<void> {
   const rows = [];

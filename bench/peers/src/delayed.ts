@@ -11,9 +11,9 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { silentLogger } from "@millrace/runtime";
 import { startServer } from "@millrace/server";
+import { percentile } from "@millrace/tests/statistics";
 import { Millrace } from "millrace";
 import { Medians } from "./medians.js";
-import { percentile } from "./statistics.js";
 
 const { values } = parseArgs({
   options: { delayed: { type: "boolean" }, json: { type: "boolean", default: false } },

@@ -2,7 +2,7 @@
 
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { round } from "./statistics.js";
+import { round } from "@millrace/tests/statistics";
 
 const BLOCK_BYTES = 1024 * 1024;
 

@@ -11,13 +11,13 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { cpuSeconds } from "@millrace/tests/proc";
+import { summarise } from "@millrace/tests/statistics";
 import { type Audience, millraceAudience, natsAudience } from "./fan-out/readers.js";
 import { fetchNats } from "./fetch.js";
 import { Medians } from "./medians.js";
 import { checkout } from "./places.js";
-import { cpuSeconds } from "./proc.js";
 import { startServer } from "./servers/start.js";
-import { summarise } from "./statistics.js";
 
 const VALUE_BYTES = 200;
 const WARM_UP = { rate: 5, seconds: 6 };

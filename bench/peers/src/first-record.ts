@@ -4,10 +4,10 @@
 // Millrace in the test's own process and with Apache Kafka from its jars.
 
 import { join } from "node:path";
+import { spread } from "@millrace/tests/statistics";
 import { fetchKafka } from "./fetch.js";
 import { checkout, here } from "./places.js";
 import { runProcess } from "./run-process.js";
-import { spread } from "./statistics.js";
 import { writeFigures } from "./write-figures.js";
 
 const say = (line: string): void => void process.stderr.write(`${line}\n`);

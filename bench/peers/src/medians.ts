@@ -1,6 +1,6 @@
 // Figures of several rounds by what was measured, printed as medians: for comparisons with a program of their own.
 
-import { round, spread } from "./statistics.js";
+import { round, spread } from "@millrace/tests/statistics";
 
 export class Medians {
   readonly #rows = new Map<string, Map<string, number[]>>();

@@ -1,10 +1,10 @@
 // Fills a topic and watches what a service makes of it, through kafkajs, which both brokers understand. Readers see committed records.
 
+import { type LatencySummary, summarise } from "@millrace/tests/statistics";
 import { type Consumer, Kafka, logLevel, type Producer } from "kafkajs";
 import { pause, until } from "./pause.js";
 import { createPayloads, markPayload, readMark } from "./payload.js";
 import { evenSchedule } from "./schedule.js";
-import { type LatencySummary, summarise } from "./statistics.js";
 
 const RECORD_BYTES = 100;
 const BATCH_RECORDS = 5_000;

@@ -10,11 +10,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { cpuSeconds } from "@millrace/tests/proc";
+import { percentile } from "@millrace/tests/statistics";
 import { type Echo, type JobQueue, jobQueues } from "./job-queues.js";
 import { Medians } from "./medians.js";
-import { cpuSeconds } from "./proc.js";
 import { startServer } from "./servers/start.js";
-import { percentile } from "./statistics.js";
 
 const { values } = parseArgs({
   options: {

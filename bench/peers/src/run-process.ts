@@ -1,7 +1,7 @@
 // A client in a process of its own: bounded in time and output, its CPU time watched from outside, ended with the harness.
 
 import { spawn } from "node:child_process";
-import { cpuSeconds } from "./proc.js";
+import { cpuSeconds } from "@millrace/tests/proc";
 
 /** Of the clients in Java. */
 export const clientJvm = ["-Xmx1G", "-Xms256M", "-XX:+UseG1GC"] as const;

@@ -7,11 +7,11 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { peakBytes } from "@millrace/tests/proc";
 import { buildConfluent, fetchKafka, fetchNats } from "./fetch.js";
 import { optionsOrExit, say } from "./flags.js";
 import { Medians } from "./medians.js";
 import { builtDirectory } from "./places.js";
-import { peakBytes } from "./proc.js";
 import type { RunningServer } from "./servers/server.js";
 import { startServer } from "./servers/start.js";
 import type { Outcome, Shape, Stretch, Task } from "./shapes/load.js";
@@ -64,14 +64,18 @@ async function takeTurns(title: string, subjects: readonly Subject[], shape: Sha
   for (let turn = 0; turn < options.turns; turn++) {
     let first: Outcome | undefined;
     for (const [subject, stretch] of stretches) {
-      const { cpuMicroseconds, rate } = await runStretch(subject, stretch);
-      first ??= { cpuMicroseconds, rate };
+      const outcome = await runStretch(subject, stretch);
+      const { cpuMicroseconds, rate, totalCpuMicroseconds } = outcome;
+      first ??= outcome;
       say(`  ${subject.name}: ${rate}`);
       medians.add(`${title}, ${subject.name}`, {
         "records/s": rate,
         [`${subjects[0]?.name} ÷ this`]: first.rate / rate,
         "client's CPU µs/record": cpuMicroseconds,
         [`CPU of ${subjects[0]?.name} ÷ this`]: first.cpuMicroseconds / cpuMicroseconds,
+        "total CPU µs/record": totalCpuMicroseconds,
+        [`total CPU of ${subjects[0]?.name} ÷ this`]:
+          first.totalCpuMicroseconds / totalCpuMicroseconds,
         "client's peak MB": Math.round(peakBytes([subject.load.pid]) / 1e6),
       });
     }
@@ -96,7 +100,13 @@ async function measure(brokers: number): Promise<void> {
       // Kafka's clients share one cluster, so it gets the warm-up of each.
       const server = servers.get(kind + root) ?? (await startServer(request));
       servers.set(kind + root, server);
-      const task: Task = { address: server.address, root, topic: name, replicas: brokers };
+      const task: Task = {
+        address: server.address,
+        root,
+        topic: name,
+        replicas: brokers,
+        serverPids: server.pids,
+      };
       const program = join(builtDirectory, "shapes", "clients", `${client}.js`);
       const load = startLoad<Stretch, Outcome>([process.execPath, program], task);
       subjects.push({ ...contender, load });

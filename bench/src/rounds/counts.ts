@@ -41,7 +41,7 @@ export const readsAndWrites: Counter = {
 
 export type Figures = Record<Role | "all", number>;
 
-export const quantile = (numbers: readonly number[], share: number): number =>
+const quantile = (numbers: readonly number[], share: number): number =>
   numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length * share)] ?? Number.NaN;
 
 /** Sums a figure of each process by role. */

@@ -3,11 +3,11 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
+import { cpuSeconds, peakBytes, resetPeak } from "@millrace/tests/proc";
+import { summarise } from "@millrace/tests/statistics";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { Millrace } from "millrace";
-import { cpuSeconds, peakBytes, resetPeak } from "../proc.js";
-import { summarise } from "../statistics.js";
 import { type Setting, TOPIC, VALUE } from "./setting.js";
 
 export interface LiveLoad extends Setting {

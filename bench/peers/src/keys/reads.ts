@@ -3,8 +3,8 @@
 
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { peakBytes, resetPeak } from "@millrace/tests/proc";
 import { Medians } from "../medians.js";
-import { peakBytes, resetPeak } from "../proc.js";
 import { eventTable, indexedBroker, rateOf, type Setting, TOPIC, VALUE } from "./setting.js";
 
 const MILLION = 1_000_000;

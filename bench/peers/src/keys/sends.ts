@@ -1,7 +1,7 @@
 // The rate of plain sends with keys, to a topic with `key.index` and to one without.
 
+import { cpuSeconds } from "@millrace/tests/proc";
 import { Medians } from "../medians.js";
-import { cpuSeconds } from "../proc.js";
 import { indexedBroker, PARTITIONS, rateOf, type Setting, TOPIC, VALUE } from "./setting.js";
 
 const KEYS = 1_000_000;

@@ -4,6 +4,7 @@
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { cpuSeconds } from "@millrace/tests/proc";
 
 export const PARTITIONS = 12;
 /** The callers wait while this many records have not reached the handler. */
@@ -21,6 +22,7 @@ export interface Task {
   readonly root: string;
   readonly topic: string;
   readonly replicas: number;
+  readonly serverPids: readonly number[];
 }
 
 export interface Shape {
@@ -40,6 +42,8 @@ export interface Outcome {
   readonly rate: number;
   /** This process' CPU time for each of them. */
   readonly cpuMicroseconds: number;
+  /** The CPU time of this process and of all brokers together, for each of them. */
+  readonly totalCpuMicroseconds: number;
 }
 
 export interface Message {
@@ -62,7 +66,8 @@ export type Connect = (
 /** A failed send ends the process, and a lost record makes the stretch time out. */
 export async function serveShapes(connect: Connect): Promise<void> {
   let [sent, handled] = [0, 0];
-  const createSender = await connect(JSON.parse(process.argv[2] ?? "") as Task, (json) => {
+  const task = JSON.parse(process.argv[2] ?? "") as Task;
+  const createSender = await connect(task, (json) => {
     handled += (JSON.parse(json) as { id: number }).id >= FIRST_ID ? 1 : 0;
   });
 
@@ -94,13 +99,16 @@ export async function serveShapes(connect: Connect): Promise<void> {
       Array.from({ length: stretch.callersPerClient }, () => repeat(sender)),
     );
     await sleep(LEAD_IN_MS);
+    const serverBefore = cpuSeconds(task.serverPids);
     const [before, startedMs, cpuBefore] = [handled, performance.now(), process.cpuUsage()];
     await sleep(stretch.seconds * 1000);
     const { system, user } = process.cpuUsage(cpuBefore);
+    const server = 1e6 * (cpuSeconds(task.serverPids) - serverBefore);
     const records = handled - before;
     const outcome = {
       rate: Math.round((1000 * records) / (performance.now() - startedMs)),
       cpuMicroseconds: (system + user) / records,
+      totalCpuMicroseconds: (system + user + server) / records,
     };
     isOver = true;
     await Promise.all(callers);

@@ -3,8 +3,8 @@
 
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { summarise } from "@millrace/tests/statistics";
 import { createKeys, markPayload, readMark } from "../payload.js";
-import { summarise } from "../statistics.js";
 
 export interface LoadTask {
   readonly address: string;

@@ -4,7 +4,7 @@
 // of ten turns' p99 is under the limit. It leaves the search at the first step that it fails. The
 // contenders take turns, so that a stall of the disk spoils only one turn of each.
 
-import { spread } from "../statistics.js";
+import { spread } from "@millrace/tests/statistics";
 
 const FIRST_RATE = 500;
 const TURNS = 10;

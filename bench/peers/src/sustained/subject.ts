@@ -3,10 +3,10 @@
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { cpuSeconds, deviceWrittenBytes, peakBytes } from "@millrace/tests/proc";
 import { kafkaClassPath } from "../fetch.js";
 import { createPayloads } from "../payload.js";
 import { builtDirectory, checkout } from "../places.js";
-import { cpuSeconds, deviceWrittenBytes, peakBytes } from "../proc.js";
 import { clientJvm } from "../run-process.js";
 import { startFloor } from "../servers/floor.js";
 import type { RunningServer } from "../servers/server.js";

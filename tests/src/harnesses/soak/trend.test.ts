@@ -12,7 +12,7 @@ const hourOf = (valueAt: (minute: number) => number): Point[] =>
 describe("trend", () => {
   it("tells start, middle, end and what an hour adds", () => {
     const trend = trendOf(hourOf((minute) => 100 + minute));
-    expect(trend).toEqual({ start: 106, middle: 130, end: 155, perHour: 60 });
+    expect(trend).toEqual({ start: 105.5, middle: 129.5, end: 154.5, perHour: 60 });
   });
 
   it("sees a leak through noise that is larger than it", () => {

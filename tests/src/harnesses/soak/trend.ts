@@ -1,5 +1,7 @@
 // What a figure does over time: where it stood at the start, in the middle and at the end, and whether it grows.
 
+import { median } from "../../support/figures/statistics.js";
+
 export interface Point {
   readonly atMs: number;
   readonly value: number;
@@ -20,7 +22,7 @@ const GROWTH_SHARE_MAX = 0.1;
 export function trendOf(points: readonly Point[]): Trend {
   const fifth = Math.max(1, Math.floor(points.length / 5));
   const medianFrom = (first: number): number =>
-    median(points.slice(first, first + fifth).map(({ value }) => value));
+    points.length === 0 ? 0 : median(points.slice(first, first + fifth).map(({ value }) => value));
   const slopes = points.flatMap((one, index) =>
     points.slice(index + 1).map((other) => (other.value - one.value) / (other.atMs - one.atMs)),
   );
@@ -37,9 +39,4 @@ export function grows(points: readonly Point[], noise: number): boolean {
   const { perHour, start } = trendOf(points);
   const hours = ((points.at(-1)?.atMs ?? 0) - (points[0]?.atMs ?? 0)) / HOUR_MS;
   return perHour * hours > Math.max(noise, start * GROWTH_SHARE_MAX);
-}
-
-function median(values: readonly number[]): number {
-  const sorted = Float64Array.from(values).sort();
-  return sorted[Math.floor(sorted.length / 2)] ?? 0;
 }

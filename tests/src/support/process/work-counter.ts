@@ -16,7 +16,7 @@ const ERROR_UNITS = 100;
 /**
  * Two functions are not divided, because a limit on a message's items bounds them: the check of a
  * native frame, and the decoding of a Kafka request. Most of their calls read a single number, so
- * their units count less. The weights are from `harnesses/measure/long-lists.ts`.
+ * their units count less. The weights are from `bench/src/long-lists.ts`.
  */
 const weights: ReadonlyMap<string | undefined, number> = new Map([
   ["decodeRequestFrame", 0.1],

@@ -1,4 +1,4 @@
-// npm run verify -- s3 tests/dist/harnesses/measure/tiering/many-chunks.js
+// npm run verify -- s3 bench/dist/tiering/many-chunks.js
 //
 // Compares a broker's start time and memory with 1,000 and 10,000 chunks in a partition. It needs
 // Linux.

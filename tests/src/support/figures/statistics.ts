@@ -53,6 +53,17 @@ export function spread(figures: readonly number[]): Spread | undefined {
   return { min, median: (lower + upper) / 2, max, runs: sorted.length };
 }
 
+/** Returns NaN if there are no figures. */
+export const median = (figures: readonly number[]): number => spread(figures)?.median ?? Number.NaN;
+
+/** Formats the median with the range, as in `1.02 (0.97 to 1.10)`. */
+export function formatSpread(figures: readonly number[], digits: number): string {
+  const found = spread(figures);
+  return found === undefined
+    ? "no figure"
+    : `${found.median.toFixed(digits)} (${found.min.toFixed(digits)} to ${found.max.toFixed(digits)})`;
+}
+
 export function round(value: number, digits: number): number {
   return Number(value.toFixed(digits));
 }

@@ -1,10 +1,11 @@
-// The reading process of run-rate.ts: node run-rate-reader.js CHECKOUT URL
+// The reading process of handlers.ts: node reader.js CHECKOUT URL
 
 import { randomUUID } from "node:crypto";
 import { on } from "node:events";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type * as millrace from "millrace";
+import type { Figures } from "./turns.js";
 
 export interface Turn {
   readonly kind: "async run" | "loop" | "run";
@@ -13,17 +14,12 @@ export interface Turn {
   readonly count: number;
 }
 
-export interface Reading {
-  readonly rate: number;
-  readonly cpuMicroseconds: number;
-}
-
 const turns = on(process, "message");
 const [checkout = "", url = ""] = process.argv.slice(2);
 const sdk = (await import(pathToFileURL(join(checkout, "bundle/sdk.js")).href)) as typeof millrace;
 const client = new sdk.Millrace(url);
 
-async function read({ count, isMember, kind, options }: Turn): Promise<Reading> {
+async function read({ count, isMember, kind, options }: Turn): Promise<Figures> {
   const group = isMember === true ? randomUUID() : undefined;
   await using consumer = client.consumer({ topics: "orders", from: "earliest", group });
   await consumer.ready();
@@ -44,7 +40,10 @@ async function read({ count, isMember, kind, options }: Turn): Promise<Reading> 
     await consumer.run(kind === "run" ? handle : async () => handle(), { ...options, signal });
   }
   const { system, user } = process.cpuUsage(startUsage);
-  return { rate: (1000 * count) / (performance.now() - startMs), cpuMicroseconds: system + user };
+  return {
+    "records/s": (1000 * count) / (performance.now() - startMs),
+    "CPU µs/record, client": (system + user) / count,
+  };
 }
 
 for await (const [turn] of turns) {

@@ -1,4 +1,4 @@
-// node tests/dist/harnesses/measure/backup-pause.js
+// node bench/dist/backup-pause.js
 //
 // Measures how long the cut of a backup holds acknowledgements back on three brokers. A writer for
 // each broker awaits one record after the other, and a sample is the longest wait of any of them
@@ -9,9 +9,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { silentLogger } from "@millrace/runtime";
+import { ClusterProcesses } from "@millrace/tests/cluster-processes";
+import { scratchFolder } from "@millrace/tests/scratch";
+import { median } from "@millrace/tests/statistics";
 import { Millrace } from "millrace";
-import { scratchFolder } from "../../support/command/scratch.js";
-import { ClusterProcesses } from "../../support/process/cluster-processes.js";
 
 const SAMPLES = 41;
 
@@ -46,9 +47,9 @@ async function longestWaitMs(
 }
 
 function report(name: string, samples: number[]): void {
-  samples.sort((one, other) => one - other);
-  const [median = 0, max = 0] = [samples[samples.length >> 1], samples.at(-1)];
-  console.log(`${name}: median ${median.toFixed(1)} ms, at most ${max.toFixed(1)} ms`);
+  console.log(
+    `${name}: median ${median(samples).toFixed(1)} ms, at most ${Math.max(...samples).toFixed(1)} ms`,
+  );
 }
 
 await admin.createTopic("replicated", { partitions: 48, replicationFactor: 3 });

@@ -1,12 +1,12 @@
-// node tests/dist/harnesses/measure/long-lists.js [PATTERN]
+// node bench/dist/long-lists.js [PATTERN]
 //
 // Sends a broker each request with the longest list that it may have, and prints the most CPU time
 // that the broker's event loop spent in one round. It needs Linux, which counts that time by thread.
 
-import { scratchFolder } from "../../support/command/scratch.js";
-import { BrokerProcess } from "../../support/process/broker-process.js";
-import { Inspector, withInspector } from "../../support/process/inspector.js";
-import { enforceAcls, longRequests } from "../../support/wire/long-requests.js";
+import { BrokerProcess } from "@millrace/tests/broker-process";
+import { Inspector, withInspector } from "@millrace/tests/inspector";
+import { enforceAcls, longRequests } from "@millrace/tests/long-requests";
+import { scratchFolder } from "@millrace/tests/scratch";
 
 /** Runs in the broker, and keeps the CPU time of the longest round in `longestRoundMs`. */
 const watchRounds = `{

@@ -1,4 +1,4 @@
-// npm run verify -- s3 tests/dist/harnesses/measure/tiering/cold-read.js
+// npm run verify -- s3 bench/dist/tiering/cold-read.js
 //
 // Writes a history of more than ten times its peak size on disk, and reads it from offset 0 with
 // the SDK and Kafka's Java consumer. It compares their speed with a plain download, and a live
@@ -11,7 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { fetchJars } from "../../kafka-oracle/apache-kafka.js";
+import { fetchJars } from "@millrace/tests/apache-kafka";
 import { MeasuredBroker, MIB, s3Endpoint, TOPIC } from "./broker.js";
 
 const RECORDS = 800_000;
@@ -22,7 +22,7 @@ const ROUNDS = 3;
 
 const url = `s3://millrace/cold-read?endpoint=${s3Endpoint()}`;
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-const java = ["-cp", fetchJars(), pathOf("../../../../src/harnesses/measure/tiering/ReadAll.java")];
+const java = ["-cp", fetchJars(), pathOf("../../src/tiering/ReadAll.java")];
 const megabytesPerSecond = (seconds: number): number => (RECORDS * RECORD_BYTES) / 1e6 / seconds;
 
 await using broker = await MeasuredBroker.start({ "remote.storage.url": url }, SEGMENT_BYTES);

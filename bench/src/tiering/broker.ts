@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { BrokerProcess } from "@millrace/tests/broker-process";
 import { Millrace } from "millrace";
-import { BrokerProcess } from "../../../support/process/broker-process.js";
 
 export const MIB = 1024 * 1024;
 export const TOPIC = "history";

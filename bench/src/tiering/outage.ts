@@ -1,10 +1,10 @@
-// npm run verify -- s3 tests/dist/harnesses/measure/tiering/outage.js
+// npm run verify -- s3 bench/dist/tiering/outage.js
 //
 // Takes the S3 server away for ten minutes, while a producer writes and a reader waits for offset 0.
 
 import { ok, strictEqual } from "node:assert";
 import { setTimeout as sleep } from "node:timers/promises";
-import { openStoreLink } from "../../../integration/tiering/store-link.js";
+import { openStoreLink } from "@millrace/tests/store-link";
 import { MeasuredBroker, MIB, s3Endpoint, TOPIC } from "./broker.js";
 
 const OUTAGE_MS = 600_000;

@@ -1,4 +1,4 @@
-// node tests/dist/harnesses/measure/backup-throughput.js
+// node bench/dist/backup-throughput.js
 //
 // Compares a producer's throughput without backups, and while the broker uploads to a directory on
 // the same disk every second. The two cases alternate, and each gets a new broker process.
@@ -9,13 +9,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { BrokerProcess } from "../../support/process/broker-process.js";
+import { BrokerProcess } from "@millrace/tests/broker-process";
 
 const ROUNDS = 3;
 const RECORDS = 400_000;
 const RECORD_BYTES = 1000;
 
-const cli = fileURLToPath(new URL("../../../../packages/cli/dist/main.cjs", import.meta.url));
+const cli = fileURLToPath(new URL("../../packages/cli/dist/main.cjs", import.meta.url));
 
 async function recordsPerSecond(hasBackups: boolean): Promise<number> {
   const root = mkdtempSync(join(tmpdir(), "millrace-measure-"));

@@ -1,4 +1,4 @@
-// node tests/dist/harnesses/measure/event-loop.js [PATTERN]
+// node bench/dist/event-loop.js [PATTERN]
 //
 // For each entry point, this process serves HTTP while it works off a backlog with handlers that
 // compute for 1 ms. It prints the delay of its event loop, and the time of the requests, which another
@@ -10,11 +10,11 @@ import type { AddressInfo } from "node:net";
 import { createHistogram, type Histogram, monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
+import { BrokerProcess } from "@millrace/tests/broker-process";
+import { type EntryPoint, loops, operators, runs } from "@millrace/tests/entry-points";
+import { scratchFolder } from "@millrace/tests/scratch";
+import { until } from "@millrace/tests/until";
 import { Millrace } from "millrace";
-import { scratchFolder } from "../../support/command/scratch.js";
-import { type EntryPoint, loops, operators, runs } from "../../support/handlers/entry-points.js";
-import { BrokerProcess } from "../../support/process/broker-process.js";
-import { until } from "../../support/process/until.js";
 
 const RECORD_COUNT = 3_000;
 const HANDLER_MS = 1;
