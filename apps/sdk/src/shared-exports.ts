@@ -256,6 +256,7 @@ export type { ConsoleLike, LineLogger } from "./logger-option.js";
 export { type NodeSink, type PipeOptions, pipeRecords, type WebSink } from "./pipe-records.js";
 // Queues with one definition
 export type { AddOptions } from "./queue/add-options.js";
+export type { JobCounts, QueueCounts } from "./queue/job-counts.js";
 export type {
   Job,
   JobHandler,
@@ -266,7 +267,6 @@ export type {
 } from "./queue/job-worker.js";
 export type {
   AddedJob,
-  JobCounts,
   JobInTransaction,
   JobSchedule,
   JobState,

@@ -3,7 +3,6 @@
 
 import { type ClusterClient, errorFromItem } from "@millrace/client-core";
 import {
-  decodeOffsetProgress,
   encodeOffsetProgress,
   MillraceError,
   type Offset,
@@ -11,7 +10,9 @@ import {
 } from "@millrace/protocol";
 import {
   deadLetterMarksGroup,
+  finishedLetters,
   GROUP_ID_LENGTH_MAX,
+  type LetterSpan,
   usualLengths,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -27,14 +28,12 @@ export interface LockOptions {
   readonly signal?: AbortSignalLike | undefined;
   /** Tells the user, before the work begins, that a missing right leaves it without the lock. */
   readonly warn: (text: string) => void;
+  /** Refuses to work without the lock. */
+  readonly needsLock?: boolean;
 }
 const TIMEOUT_MS = 30_000;
 
-/** The offsets from `from` to just before `to`. */
-export interface Span {
-  readonly from: Offset;
-  readonly to: Offset;
-}
+export type Span = LetterSpan;
 
 /** Spans by partition. */
 export type Spans = ReadonlyMap<number, readonly Span[]>;
@@ -95,13 +94,13 @@ export class DeadLetterMarks {
     for (const stored of partitions) {
       const { partition, topicId } = stored;
       if (topicId === this.#topic.topicId && !isSame(stored, this.#written.get(partition))) {
-        this.#done.set(partition, this.#merged(partition, decode(stored)));
+        this.#done.set(partition, this.#merged(partition, finishedLetters(stored)));
       }
     }
   }
 
   /** Runs the work with the newest marks, while no other program does so for this topic. */
-  exclusively<T>({ signal, warn }: LockOptions, work: () => Promise<T>): Promise<T> {
+  exclusively<T>({ needsLock, signal, warn }: LockOptions, work: () => Promise<T>): Promise<T> {
     const groupId =
       deadLetterMarksGroup(this.#topic).slice(0, GROUP_ID_LENGTH_MAX - LOCK_SUFFIX.length) +
       LOCK_SUFFIX;
@@ -110,6 +109,10 @@ export class DeadLetterMarks {
         "This replay may have lost its lock. If a second one ran meanwhile, both can have sent the same letters.",
       );
     return withGroupLock(this.#client, { groupId, signal, onLapsed }, async (isLocked) => {
+      if (!isLocked && needsLock) {
+        const message = `retries take turns, for which they need the right to read the group ${groupId}`;
+        throw new MillraceError("GROUP_AUTHORIZATION_FAILED", message);
+      }
       if (!isLocked) {
         warn(
           `A second replay at this time would send the same letters. To take turns, replays need the right to read the group ${groupId}.`,
@@ -123,6 +126,12 @@ export class DeadLetterMarks {
   /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` when these marks would not fit */
   check(added: Spans): void {
     this.#plan(added);
+  }
+
+  /** As `check`, and proves the caller's right by storing the present marks again. */
+  async demandWritable(added: Spans): Promise<void> {
+    this.check(added);
+    await this.add(new Map(Array.from(added.keys(), (partition) => [partition, []])));
   }
 
   /** Stores these marks beside all earlier ones. @throws MillraceError as `check`, ... */
@@ -197,17 +206,6 @@ function isSame({ offset, progress }: Stored, other: Stored | undefined): boolea
     progress?.length === other.progress?.length &&
     (progress?.every((byte, at) => byte === other.progress?.[at]) ?? true)
   );
-}
-
-function decode({ offset, progress }: Stored): Span[] {
-  let at = offset;
-  const ranges = progress === null ? [] : decodeOffsetProgress(progress).done;
-  const spans = ranges.map(({ done, open }) => {
-    const from = at + open;
-    at = from + done;
-    return { from, to: at };
-  });
-  return [{ from: 0, to: offset }, ...spans];
 }
 
 function encode(spans: readonly Span[]): Stored {

@@ -227,8 +227,9 @@ export function checkAppendId(appendId: string | undefined): void {
 export function appendedList(given: unknown): ProducerRecord<Duration>[] {
   const list: unknown[] = Array.isArray(given) ? given : [given];
   if (list.length === 0 || list.length > keyLimits.recordsPerRequest) {
+    const remedy = list.length === 0 ? "; skip the append if there is nothing to store" : "";
     throw invalidArgument(
-      `records: expected 1 to ${keyLimits.recordsPerRequest} records, got ${list.length}`,
+      `records: expected 1 to ${keyLimits.recordsPerRequest} records, got ${list.length}${remedy}`,
     );
   }
   return [...list].map((item, index) => {

@@ -30,25 +30,25 @@ const shownForm: PropertyDescriptor = {
 export async function withData<State extends JobStatus, Data>(
   state: State,
   source: DataSource<Data>,
+  delayedValue: Uint8Array | null | undefined,
 ): Promise<State & { readonly data?: Data }> {
   const job: JobStatus = state;
   if (!("value" in job)) {
-    return state;
+    return delayedValue === undefined ? state : { ...state, ...decoded(delayedValue, source) };
   }
-  const found = fromAnswer(job, source) ?? (await fromTopic(job, source));
+  const isWhole = (job.value?.length ?? 0) >= job.valueBytes;
+  const found =
+    (isWhole ? decoded(job.value, source) : undefined) ?? (await fromTopic(job, source));
   return Object.defineProperties(
     { ...state, ...found },
     { toJSON: shownForm, [Symbol.for("nodejs.util.inspect.custom")]: shownForm },
   );
 }
 
-function fromAnswer<Data>(
-  { value, valueBytes }: QueueJob,
+function decoded<Data>(
+  value: Uint8Array | null,
   { serdes }: DataSource<Data>,
 ): { data: Data } | undefined {
-  if ((value?.length ?? 0) < valueBytes) {
-    return undefined;
-  }
   const record = {
     get headers(): never {
       throw new Error("the answer lacks the headers, which can name the value's schema");

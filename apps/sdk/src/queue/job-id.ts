@@ -1,7 +1,7 @@
 // A job's one id, as its sender and its worker each work it out.
 
 import { findJob, type JobQuery } from "@millrace/client-admin/internal";
-import { type ConsumerRecord, QueueRecord } from "@millrace/client-consumer";
+import { QueueRecord } from "@millrace/client-consumer";
 import type { RecordMetadata } from "@millrace/client-producer";
 import {
   asJobToken,
@@ -11,13 +11,6 @@ import {
   parseScheduleId,
   RECORD_COPY_HEADER,
 } from "@millrace/protocol/internal";
-
-/**
- * Returns the name under which the job's result is stored.
- * @param ownId the record's `recordId`
- */
-export const jobIdOf = (record: ConsumerRecord, ownId: string | undefined): string =>
-  ownId ?? asJobToken(record.header(JOB_TOKEN_HEADER)) ?? jobIdAt(record);
 
 /** Returns the id for a handler. Any sender can copy a name into its headers, so a broker checks such a name. */
 export function checkedJobId(

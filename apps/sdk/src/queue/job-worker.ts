@@ -46,7 +46,7 @@ export interface JobOf<Data, Result = unknown>
   extends Omit<TypedQueueRecord<Uint8Array | null, Data>, "accept" | ByHand> {
   /** The checked data of its `add`. */
   readonly data: Data;
-  /** The `id` of its `add`. */
+  /** The `id` of its `add`. After `queue.retry`, a generated `jobId` can stand in for it. */
   readonly id: string | undefined;
   /** The id that its `add` has returned. It is the same in every attempt. */
   readonly jobId: string;

@@ -2,10 +2,10 @@
 // run, and `close` must not wait for that handler after it has stopped them.
 
 import { QueueConsumer } from "@millrace/client-consumer";
+import { jobIdOf } from "@millrace/client-consumer/internal";
 import { GRACE_MS } from "@millrace/client-core/internal";
 import type { Clock } from "@millrace/runtime";
 import { Children } from "../children.js";
-import { jobIdOf } from "./job-id.js";
 
 /** The time in which the result of a worker's last job reaches the callers that wait for it. */
 const LAST_RESULT_MS = GRACE_MS / 2;
@@ -51,7 +51,7 @@ export class LocalWorkers {
     const hasStoppedOne = lists.length > 0 || this.#endedAtMs >= closingSinceMs - GRACE_MS;
     const isQuiet = this.#clock.monotonicMs() - this.#endedAtMs >= LAST_RESULT_MS;
     return hasStoppedOne && isQuiet && lists.every((records) => records !== undefined)
-      ? new Set(lists.flat().map((record) => jobIdOf(record, record.recordId)))
+      ? new Set(lists.flat().map((record) => jobIdOf(record)))
       : undefined;
   }
 }

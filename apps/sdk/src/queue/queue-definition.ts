@@ -17,7 +17,12 @@ import {
   withDefault,
 } from "@millrace/client-core";
 import { asOption, duration, parseRate } from "@millrace/client-core/internal";
-import { RATE_PERIOD_MS_MIN, RUNNING_LIMIT_MAX, resultsTopicOf } from "@millrace/protocol/internal";
+import {
+  deadLetterTopicOf,
+  RATE_PERIOD_MS_MIN,
+  RUNNING_LIMIT_MAX,
+  resultsTopicOf,
+} from "@millrace/protocol/internal";
 import { json, type Serde, serdeLike } from "../typed/serde.js";
 import type { StandardSchema } from "../typed/standard-schema.js";
 
@@ -168,7 +173,7 @@ export function defineQueue<In = unknown, Out = In, ResultIn = unknown, ResultOu
     ...given,
     partitions: isLimited ? 1 : given.partitions,
     name,
-    deadLetter: `${name}-dead`,
+    deadLetter: deadLetterTopicOf(name),
     data: given.data ?? json(),
   }) as QueueDefinition<In, Out, ResultIn, ResultOut>;
 }

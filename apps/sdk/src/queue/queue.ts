@@ -28,7 +28,8 @@ import { recordIdProblem } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { Topic, type TopicClient } from "../typed/topic.js";
 import { type AddOptions, checkAddOptions, jobRecordOf } from "./add-options.js";
-import { cancelDelayed } from "./job-control.js";
+import { cancelDelayed, retryFailed } from "./job-control.js";
+import { type QueueCounts, queueCountsOf } from "./job-counts.js";
 import { withData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
 import { type JobKey, JobRecords } from "./job-records.js";
@@ -64,7 +65,7 @@ export interface ResultOptions extends QueueCallOptions {
 /** The state of a job. In a queue with results, one that is done has its `result` while that is kept. */
 export type JobState<Result = unknown, Data = unknown> = JobStatus & {
   readonly result?: Result;
-  /** The checked data of its `add`. It is absent while the job is delayed, and if its record is gone or does not fit. */
+  /** The checked data of its `add`. It is absent if its record is gone or does not fit. */
   readonly data?: Data;
 };
 
@@ -76,9 +77,6 @@ export interface QueueCallOptions {
   /** Ends the call with `ABORTED`. */
   readonly signal?: AbortSignalLike | undefined;
 }
-
-/** The unfinished jobs of a queue, by state. */
-export type JobCounts = Readonly<Record<"delayed" | "retrying" | "running" | "waiting", number>>;
 
 interface QueueClient extends TopicClient {
   readonly isClosed: boolean;
@@ -292,9 +290,12 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
   async job(id: string, options: QueueCallOptions = {}): Promise<JobState<ResultOut, Out>> {
     const name = { topic: this.name, jobId: readArgument(id, "id", jobId) };
     const results = this.#results;
-    const { result, status } = await this.#call(options, async (given) => {
+    const { delayedValue, result, status } = await this.#call(options, async (given) => {
       const look = (): Promise<JobOutcome> =>
-        findJob(this.#parts.queryOf(given), name, results !== undefined);
+        findJob(this.#parts.queryOf(given), name, {
+          withResult: results !== undefined,
+          withValue: true,
+        });
       const outcome = await look();
       const mayBeMissed = outcome.status.state === "unknown" && this.#creation.hasNewPartitions();
       return mayBeMissed ? await this.#creation.use(look, given.signal) : outcome;
@@ -304,11 +305,8 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
         ? { ...status, result: results.decode(id, result.value) }
         : status;
     const { cluster } = this.#parts;
-    return await withData(state, {
-      cluster,
-      serdes: Topic.serdesOf(this.#topic),
-      signal: options.signal,
-    });
+    const source = { cluster, serdes: Topic.serdesOf(this.#topic), signal: options.signal };
+    return await withData(state, source, delayedValue);
   }
 
   /**
@@ -364,6 +362,18 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
   }
 
   /**
+   * Runs a failed job again, under the same id and with all its attempts, and finishes its dead letter.
+   * Resolves to false if the job is in another state, or has no open dead letter. Of several calls at
+   * once, one runs the job.
+   */
+  async retry(id: string, options: QueueCallOptions = {}): Promise<boolean> {
+    readArgument(id, "id", jobId);
+    return await this.#call(options, (given) =>
+      retryFailed(this.#parts, this.#parts.queryOf(given), id),
+    );
+  }
+
+  /**
    * Ends the wait of a retrying or delayed job, so that the next free worker gets it. Resolves to
    * false if the job is in another state.
    */
@@ -400,9 +410,11 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     );
   }
 
-  /** Counts the unfinished jobs. */
-  async counts(options: QueueCallOptions = {}): Promise<JobCounts> {
-    return await this.#call(options, (given) => countJobs(this.#parts.queryOf(given), this.name));
+  /** Counts the unfinished jobs, and the failed ones. */
+  async counts(options: QueueCallOptions = {}): Promise<QueueCounts> {
+    return queueCountsOf(
+      await this.#call(options, (given) => countJobs(this.#parts.queryOf(given), this.name)),
+    );
   }
 
   /** Stops the delivery of jobs to all workers. Running jobs finish. */

@@ -2,7 +2,7 @@
 // therefore has its result, in every consistent copy of the cluster.
 
 import { findJob, resultOf } from "@millrace/client-admin/internal";
-import type { HeldJob, ResultKeeper } from "@millrace/client-consumer/internal";
+import { type HeldJob, jobIdOf, type ResultKeeper } from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { withCopiedBytes } from "@millrace/client-producer/internal";
@@ -16,7 +16,6 @@ import {
   RECORD_ID_HEADER,
 } from "@millrace/protocol/internal";
 import type { Serde } from "../typed/serde.js";
-import { jobIdOf } from "./job-id.js";
 import type { QueueParts } from "./queue-parts.js";
 import { hasCode, isMissing } from "./queue-setup.js";
 
@@ -49,7 +48,7 @@ export class ResultWriter<Result> implements ResultKeeper {
 
   async has({ record }: HeldJob): Promise<boolean> {
     const query = this.#parts.queryOf({ timeoutMs: LOOK_UP_MS });
-    const name = { topic: record.topic, jobId: jobIdOf(record, record.recordId) };
+    const name = { topic: record.topic, jobId: jobIdOf(record) };
     try {
       return (await resultOf(query, name, record)) !== undefined;
     } catch (error) {
@@ -177,7 +176,7 @@ export class ResultWriter<Result> implements ResultKeeper {
   }
 
   #recordOf({ record }: HeldJob, value: Uint8Array | string | null): ProducerRecord {
-    const jobId = jobIdOf(record, record.recordId);
+    const jobId = jobIdOf(record);
     const nowMs = Math.floor(this.#parts.cluster.runtime.clock.nowMs());
     return {
       topic: this.#target.topic,

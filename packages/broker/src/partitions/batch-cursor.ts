@@ -118,8 +118,12 @@ export class BatchCursor {
     }
   }
 
-  /** Returns the number of offsets without a record, from `offset` to `end` or the end of one read. */
-  async countGaps(offset: Offset, end: Offset, isolation: Isolation): Promise<number> {
+  /** Counts the offsets without a record, from `offset` up to `to`: `end`, or the end of one read. */
+  async countGaps(
+    offset: Offset,
+    end: Offset,
+    isolation: Isolation,
+  ): Promise<{ gaps: number; to: Offset }> {
     const first = await this.get(offset, isolation);
     let countedTo = Math.min(first.header.lastOffset + 1, end);
     let records = first.indexOf(countedTo) - first.indexOf(offset);
@@ -129,7 +133,7 @@ export class BatchCursor {
         records += header.recordCount;
       }
     }
-    return countedTo - offset - records;
+    return { gaps: countedTo - offset - records, to: countedTo };
   }
 
   /** Whether the last read has brought the offset's batch. */

@@ -352,8 +352,7 @@ export class QueueAdmin {
 
   /**
    * Removes all waiting and retrying jobs, and resolves to their number. Running jobs go on, and
-   * delayed jobs stay unless `states` names them. In a long backlog the number also counts offsets
-   * without a job, such as transaction markers.
+   * delayed jobs stay unless `states` names them.
    * @throws MillraceError as `remove`
    */
   async clear(group: string, options: ClearQueueOptions<Duration> = {}): Promise<number> {

@@ -19,13 +19,18 @@ export interface Failure {
 
 export class FailureLog {
   readonly #runtime: Pick<ClientRuntime, "clock" | "logger">;
+  readonly #jobIdOf: ((record: ConsumerRecord) => string) | undefined;
   /** Runs while a period lasts. */
   #timer: Timer | undefined;
   #warnings = 0;
   #omitted = 0;
   #omittedFinal = 0;
 
-  constructor(runtime: Pick<ClientRuntime, "clock" | "logger">) {
+  constructor(
+    runtime: Pick<ClientRuntime, "clock" | "logger">,
+    jobIdOf?: (record: ConsumerRecord) => string,
+  ) {
+    this.#jobIdOf = jobIdOf;
     this.#runtime = runtime;
   }
 
@@ -39,7 +44,8 @@ export class FailureLog {
     const isNews = attempts === 1 || isFinal || problem !== undefined;
     const level = isNews && this.#mayWarn(isFinal) ? "warn" : "debug";
     const message = problem === undefined ? "a record failed" : `a record failed, and ${problem}`;
-    this.#runtime.logger[level]({ ...failure, error: stackOf(error) }, message);
+    const job = this.#jobIdOf && { jobId: this.#jobIdOf(record) };
+    this.#runtime.logger[level]({ ...failure, ...job, error: stackOf(error) }, message);
     return { ...failure, error };
   }
 

@@ -26,6 +26,7 @@ import { MissingTopics } from "../partitions/missing-topics.js";
 import { FailureLog } from "../processing/failure-log.js";
 import { Readiness } from "../readiness.js";
 import { type IterationOptions, signalOption } from "../reading/delivery.js";
+import { jobIdOf } from "./job-names.js";
 import { QueueFetcher } from "./queue-fetcher.js";
 import { groupBy, QueueLink } from "./queue-link.js";
 import { QueueLocks } from "./queue-locks.js";
@@ -81,7 +82,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
       fetcher,
       locks: this.#locks,
       events,
-      failures: new FailureLog(runtime),
+      failures: new FailureLog(runtime, jobIdOf),
       expiry: config.onExpired === "skip" ? expiry : undefined,
     };
     this.#joined = new Readiness({ clock: runtime.clock, isReady: () => this.#hasJoined });

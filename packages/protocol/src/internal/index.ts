@@ -53,10 +53,16 @@ export {
   TTL_HEADER,
 } from "../marks/control-headers.js";
 export { countsFor, type RecordReader, readers } from "../marks/counts-for.js";
-export { DEAD_LETTER_MARKS_PREFIX, deadLetterMarksGroup } from "../marks/dead-letter-marks.js";
+export {
+  DEAD_LETTER_MARKS_PREFIX,
+  deadLetterMarksGroup,
+  finishedLetters,
+  type LetterSpan,
+} from "../marks/dead-letter-marks.js";
 export { formatIdMark, type IdMark, parseIdMark } from "../marks/id-mark.js";
 export {
   asJobToken,
+  deadLetterTopicOf,
   delayedJobId,
   type JobRecord,
   jobIdAt,

@@ -65,3 +65,5 @@ export const asJobToken = (text: string | null | undefined): string | undefined 
   text && parseDelayedJobId(text) ? text : undefined;
 
 export const resultsTopicOf = (queue: string): string => `${queue}-results`;
+
+export const deadLetterTopicOf = (queue: string): string => `${queue}-dead`;

@@ -37,37 +37,47 @@ const jobId = text(RECORD_ID_BYTES_MAX);
 const offset = integer(0);
 const resultValue = nullable(bytes(0x7fffffff));
 
-export const findJobRequest = map({
-  groupId,
-  topic: topicName,
-  /** Any id of the job; null if `place` names it. */
-  jobId: nullable(jobId),
-  /** `[partition, offset, timestamp]`: exactly this record. A timestamp of null fits any. */
-  place: nullable(tuple({ partition: count, offset, timestamp: nullable(safeInteger) })),
-  /** `jobId` is the sender's own id, even if it looks like a generated one. */
-  isRecordId: boolean,
-  /** Asks for the id's newest job, even if an earlier one is unfinished. */
-  wantsNewest: boolean,
-  /** Asks for `result`, which needs the right to read the topic of results. */
-  withResult: boolean,
-});
+export const findJobRequest = withOptional(
+  map({
+    groupId,
+    topic: topicName,
+    /** Any id of the job; null if `place` names it. */
+    jobId: nullable(jobId),
+    /** `[partition, offset, timestamp]`: exactly this record. A timestamp of null fits any. */
+    place: nullable(tuple({ partition: count, offset, timestamp: nullable(safeInteger) })),
+    /** `jobId` is the sender's own id, even if it looks like a generated one. */
+    isRecordId: boolean,
+    /** Asks for the id's newest job, even if an earlier one is unfinished. */
+    wantsNewest: boolean,
+    /** Asks for `result`, which needs the right to read the topic of results. */
+    withResult: boolean,
+    /** Asks for `delayedValue`. */
+    withValue: sparse(boolean, false),
+  }),
+  "withValue",
+);
 
-export const findJobResponse = map({
-  /** The job's own id. */
-  jobId,
-  /** `[partition, offset, timestamp]`: the job's record, also if its state is unknown. For a delayed job, the id's previous record. */
-  record: nullable(tuple({ partition: count, offset, timestamp: safeInteger })),
-  /** The state of a job that has reached its topic. */
-  job: nullable(listedJob),
-  /** A job that waits in the schedule. */
-  delayed: nullable(
-    map({ partition: count, deliverAt: safeInteger, recordId: jobId, scheduledId: text() }),
-  ),
-  /** When the job was removed, if it was delayed then. */
-  removedAt: nullable(safeInteger),
-  /** `[value, timestamp]`. */
-  result: nullable(tuple({ value: resultValue, timestamp: safeInteger })),
-});
+export const findJobResponse = withOptional(
+  map({
+    /** The job's own id. */
+    jobId,
+    /** `[partition, offset, timestamp]`: the job's record, also if its state is unknown. For a delayed job, the id's previous record. */
+    record: nullable(tuple({ partition: count, offset, timestamp: safeInteger })),
+    /** The state of a job that has reached its topic. */
+    job: nullable(listedJob),
+    /** A job that waits in the schedule. */
+    delayed: nullable(
+      map({ partition: count, deliverAt: safeInteger, recordId: jobId, scheduledId: text() }),
+    ),
+    /** When the job was removed, if it was delayed then. */
+    removedAt: nullable(safeInteger),
+    /** `[value, timestamp]`. */
+    result: nullable(tuple({ value: resultValue, timestamp: safeInteger })),
+    /** The whole value of a delayed job. */
+    delayedValue: sparse<Uint8Array | null | undefined>(resultValue, undefined),
+  }),
+  "delayedValue",
+);
 
 /** A wait for a result, with all that another broker needs to take it over. */
 export const jobWait = tuple({
@@ -208,14 +218,27 @@ export const recallChangeResponse = map({
   sweepJobs: nullable(sweepJobsResponse),
 });
 
-export const countJobsRequest = map({ groupId, topic: topicName });
+export const countJobsRequest = withOptional(
+  map({
+    groupId,
+    topic: topicName,
+    /** Asks for `failed`. */
+    withFailed: sparse(boolean, false),
+  }),
+  "withFailed",
+);
 
-export const countJobsResponse = map({
-  delayed: integer(0),
-  waiting: integer(0),
-  running: integer(0),
-  retrying: integer(0),
-});
+export const countJobsResponse = withOptional(
+  map({
+    delayed: integer(0),
+    waiting: integer(0),
+    running: integer(0),
+    retrying: integer(0),
+    /** The open letters in `TOPIC-dead`. Absent if the group has another name than the topic, or they cannot be counted now. */
+    failed: sparse<number | undefined>(integer(0), undefined),
+  }),
+  "failed",
+);
 
 /** A job as the leader of its partition sees it. */
 export const ledJob = withOptional(

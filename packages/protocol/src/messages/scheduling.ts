@@ -104,8 +104,11 @@ export const findScheduledRequest = withOptional(
     recordId: envelopeName,
     /** `[partition, offset, token]`: the broker's id of the record, in place of `recordId`. A job's token needs no offset. */
     id: sparse(nullable(tuple({ partition: count, offset: integer(0), token: text(16) })), null),
+    /** Asks for `value`. */
+    withValue: sparse(boolean, false),
   }),
   "id",
+  "withValue",
 );
 
 export const findScheduledResponse = withOptional(
@@ -118,8 +121,11 @@ export const findScheduledResponse = withOptional(
     jobToken: sparse(text(16), ""),
     /** The end of each partition of the topic at that removal, or -1 where it is unknown. Empty if none is known. */
     topicEnds: sparse(array(integer(-1)), []),
+    /** The record's whole value. */
+    value: sparse<Uint8Array | null | undefined>(nullable(bytes(0x7fffffff)), undefined),
   }),
   "topicEnds",
+  "value",
 );
 
 export const confirmScheduledRequest = withOptional(

@@ -27,6 +27,10 @@ it.each([10, 10_000])(
       expect(JSON.parse(JSON.stringify(state))).toEqual({ ...state, key: "ada", value: undefined });
       expect(inspect(state)).not.toContain("Uint8Array");
       expect(await queue.job("bad")).not.toHaveProperty("data");
+      for (const id of ["later", undefined]) {
+        const { jobId } = await queue.add(data, { id, delayMs: "1h" });
+        expect(await queue.job(jobId)).toMatchObject({ state: "delayed", data });
+      }
     }),
 );
 

@@ -98,7 +98,7 @@ export const findScheduled: NativeOperation<"findScheduled", SchedulingBroker> =
   authorize: { topic: "read", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
   quota: "time",
-  async handle(broker, { id, ...name }) {
+  async handle(broker, { id, withValue, ...name }) {
     const { controller, schedulers } = broker;
     const { records } = await (id ? schedulers.of(id.partition) : schedulers.ofName(name.recordId));
     const wanted = id ? { ...id, topicId: name.topicId } : name;
@@ -106,7 +106,8 @@ export const findScheduled: NativeOperation<"findScheduled", SchedulingBroker> =
     const record = entry === undefined ? null : previewOf(controller.image, entry);
     const removal = record ? undefined : await inTime(broker, records.removal(wanted));
     const { topicEnds = [], wasDueAt: removedAt = 0 } = removal?.label ?? {};
-    return { body: { record, removedAt, topicEnds, jobToken: entry?.jobToken ?? "" } };
+    const value = withValue ? entry?.value : undefined;
+    return { body: { record, removedAt, topicEnds, value, jobToken: entry?.jobToken ?? "" } };
   },
 };
 

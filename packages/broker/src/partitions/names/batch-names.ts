@@ -9,7 +9,7 @@ interface HashedIds {
 }
 
 export class BatchNames extends PendingNames implements RecordNameCollector {
-  /** Whether a record is a copy or a delayed job. A result and a job's dead letter are copies. */
+  /** Whether a record is a copy, a delayed job or a dead letter. A result is a copy. */
   hasAliases = false;
   /** Whether the batch has changed since its validation. The index then reads it. */
   isOutdated = false;
@@ -32,6 +32,6 @@ export class BatchNames extends PendingNames implements RecordNameCollector {
     }
     const known = kind === nameKinds.id ? this.#sent?.lastHashAt(index) : undefined;
     this.addHash(known ?? this.#hash.of(name, kind), index);
-    this.hasAliases ||= kind === nameKinds.alias;
+    this.hasAliases ||= kind === nameKinds.alias || kind === nameKinds.letter;
   }
 }

@@ -54,17 +54,21 @@ async function ask(
   const answer = await call(context, options, (attempt) =>
     askBroker(context, "findJob", { ...defaults, groupId, ...question }, attempt),
   );
-  return { status: statusOf(question, answer), result: answer.result ?? undefined };
+  return {
+    status: statusOf(question, answer),
+    result: answer.result ?? undefined,
+    delayedValue: answer.delayedValue,
+  };
 }
 
 /**
  * Resolves to an unfinished job of the id if it has any, and else to its newest job.
- * @param withResult needs the right to read the topic of results
+ * `withResult` needs the right to read the topic of results
  */
 export async function findJob(
   query: JobQuery,
   name: JobName | JobIdentifier,
-  withResult = false,
+  { withResult = false, withValue = false }: Pick<Question, "withResult" | "withValue"> = {},
 ): Promise<JobOutcome> {
   const { topic } = name;
   if ("offset" in name) {
@@ -79,7 +83,7 @@ export async function findJob(
   if (problem !== undefined) {
     throw new MillraceError("INVALID_ARGUMENT", `recordId: ${problem}`);
   }
-  return await answerOr(query, topic, ask(query, { topic, ...id, withResult }), () =>
+  return await answerOr(query, topic, ask(query, { topic, ...id, withResult, withValue }), () =>
     currentOutcome(query, name, { withResult }),
   );
 }
@@ -107,7 +111,7 @@ export function countJobs(query: JobQuery, topic: string): Promise<ResponseOf<"c
     query,
     topic,
     call(context, options, (attempt) =>
-      askBroker(context, "countJobs", { groupId, topic }, attempt),
+      askBroker(context, "countJobs", { groupId, topic, withFailed: true }, attempt),
     ),
     () => countSeparately(query, topic),
   );

@@ -22,6 +22,8 @@ export interface JobQuery {
 export interface JobOutcome {
   readonly status: JobStatus;
   readonly result?: StoredResult | undefined;
+  /** The whole value of a delayed job. Brokers up to 0.7.0 do not send it. */
+  readonly delayedValue?: Uint8Array | null | undefined;
 }
 
 export type JobWait = RequestOf<"awaitJobs">["added"][number];

@@ -1,5 +1,6 @@
 // The programs that use the queue: their machines, clocks and logins, and the workers.
 
+import { REPLAY_ORIGIN_HEADER } from "@millrace/protocol/internal";
 import type { Simulation } from "@millrace/simulation";
 import {
   defineQueue,
@@ -39,7 +40,9 @@ export class Application {
   readonly definition: QueueDefinition<JobData, JobData, string>;
   /** The ids that `add` has generated. */
   readonly generatedIds: string[] = [];
-  /** The headers of the job that has started last. */
+  /** The ids of the jobs that have failed, in that order. */
+  readonly failedIds: string[] = [];
+  /** The headers of the job that has started last, unless it is a retry. */
   lastHeaders: Headers = [];
   #workers: Millrace[] = [];
   #machines = 0;
@@ -104,14 +107,20 @@ export class Application {
     const { attempt, data, headers, jobId } = job;
     const { durationMs, failures, name } = data;
     const fromMs = this.simulation.nowMs;
-    this.lastHeaders = headers;
+    const isRetry = headers.some(({ key }) => key === REPLAY_ORIGIN_HEADER);
+    // A record with the headers of a failed retry counts as its correction.
+    this.lastHeaders = isRetry ? this.lastHeaders : headers;
     await this.simulation.sleep(durationMs);
     const run = { name, jobId, fromMs, toMs: this.simulation.nowMs };
     if (attempt === 1 && failures > 0) {
       this.history.runs.push({ ...run, outcome: "retrying" });
       throw new Error(name);
     }
-    const outcome = failures === ATTEMPTS ? "failed" : "done";
+    const isMended = isRetry && job.offset % 2 === 0;
+    const outcome = failures === ATTEMPTS && !isMended ? "failed" : "done";
+    if (outcome === "failed") {
+      this.failedIds.push(jobId);
+    }
     this.history.runs.push({ ...run, outcome });
     // An interrupted attempt is not charged, so only a rejection is certain to be the last one.
     return outcome === "failed" ? await job.reject(new Error(name)) : name;

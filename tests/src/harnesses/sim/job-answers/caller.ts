@@ -62,6 +62,7 @@ export class Caller {
       [8, () => this.change("remove", id)],
       [3, () => this.change("cancel", id)],
       [4, () => this.change("retryNow", id)],
+      [8, () => this.change("retry", app.pick([id, ...app.failedIds.slice(-2)]))],
       [5, () => this.counts()],
       [1, () => this.clear()],
     ];

@@ -12,7 +12,7 @@ export interface Add {
   readonly duplicate?: boolean;
 }
 
-export type Change = "cancel" | "remove" | "retryNow";
+export type Change = "cancel" | "remove" | "retry" | "retryNow";
 
 /** A call with its answer. A result, and the error of a failed job, are the job's name. */
 export type Answer =

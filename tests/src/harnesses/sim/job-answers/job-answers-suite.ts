@@ -46,13 +46,17 @@ async function drain({ app, simulation }: World, caller: Caller): Promise<void> 
 async function endingOf(world: World, { client }: Caller, { keepsIds }: Plan): Promise<Ending> {
   const { open } = await client.deadLetters(world.app.definition.deadLetter);
   const stored = await world.site.records(QUEUE);
-  const records = new Map(stored.map((it) => [(JSON.parse(it.value ?? "") as JobData).name, it]));
+  const records = new Map<string, typeof stored>();
+  for (const record of stored) {
+    const { name } = JSON.parse(record.value ?? "") as JobData;
+    records.set(name, [...(records.get(name) ?? []), record]);
+  }
   return {
     atMs: world.simulation.nowMs,
     deadLetters: new Set(open.map(({ record }) => record.json<JobData>()?.name ?? "")),
     keepsIds,
-    partitionOf: (name) => records.get(name)?.partition ?? 0,
-    offsets: new Map(Array.from(records, ([name, { offset }]) => [name, offset])),
+    partitionOf: (name) => records.get(name)?.[0]?.partition ?? 0,
+    offsets: new Map(Array.from(records, ([name, all]) => [name, all.map(({ offset }) => offset)])),
   };
 }
 

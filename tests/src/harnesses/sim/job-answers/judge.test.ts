@@ -19,7 +19,7 @@ function problemsWith({ call, deadLetters = [], run = {} }) {
     atMs: 60_000,
     deadLetters: new Set(deadLetters),
     keepsIds: true,
-    offsets: new Map([["May", 0]]),
+    offsets: new Map([["May", [0]]]),
     partitionOf: () => 0,
   });
 }

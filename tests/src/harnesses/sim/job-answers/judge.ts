@@ -1,15 +1,23 @@
 // Judges a seed's history by the model: each id by itself, and then the calls that count all ids.
 
 import { type Call, describeCall, type History, overlap } from "./history.js";
-import { advance, isClearable, isUnfinished, type Job, type Jobs, type Topic } from "./model.js";
+import {
+  advance,
+  isClearable,
+  isRetried,
+  isUnfinished,
+  type Job,
+  type Jobs,
+  type Topic,
+} from "./model.js";
 import { describe, type Period, type Step, search, type Verdict } from "./search.js";
 import { HAND_OUT_MS, Steps, statesOf } from "./steps.js";
 
 /** The cluster's content after the workers have drained the queue. */
 export interface Ending extends Topic {
   readonly atMs: number;
-  /** The offset of each job in the topic. */
-  readonly offsets: ReadonlyMap<string, number>;
+  /** The offsets of each job and its retries in the topic. */
+  readonly offsets: ReadonlyMap<string, readonly number[]>;
   readonly deadLetters: ReadonlySet<string>;
 }
 
@@ -48,8 +56,9 @@ export function judge(history: History, ending: Ending): string[] {
 /** Returns whether the topic has the jobs that the model has put there, in that order, and no dropped one. */
 function fitsLog(jobs: Jobs, { offsets }: Ending): boolean {
   const lastOffsets: number[] = [];
-  for (const job of jobs) {
-    const offset = offsets.get(job.name) ?? -1;
+  for (const [at, job] of jobs.entries()) {
+    const retries = jobs.slice(0, at).filter(({ name }) => name === job.name).length;
+    const offset = offsets.get(job.name)?.[retries] ?? -1;
     if (job.partition !== undefined) {
       if (offset <= (lastOffsets[job.partition] ?? -1)) {
         return false;
@@ -95,7 +104,7 @@ function lastStep(history: History, { atMs, deadLetters }: Ending): Step {
     text: `the end, with dead letters of ${[...deadLetters].join(", ")}`,
     fromMs: atMs,
     toMs: atMs,
-    apply: (jobs) => (jobs.every(isSettled) ? [jobs] : []),
+    apply: (jobs) => (jobs.every((job) => isRetried(jobs, job) || isSettled(job)) ? [jobs] : []),
   };
 }
 

@@ -89,6 +89,19 @@ export function retryNow(jobs: Jobs): Outcome {
   return [wasDelayed || wasRetrying, after];
 }
 
+/** A retry is a further job with the same name. */
+export const isRetried = (jobs: Jobs, job: Job): boolean =>
+  jobs.findLast(({ name }) => name === job.name) !== job;
+
+export const isRetriable = (jobs: Jobs, job: Job): boolean =>
+  job.state === "failed" && !isRetried(jobs, job);
+
+/** Each failure is retried at most once. */
+export const retry = (jobs: Jobs, topic: Topic): Jobs[] =>
+  jobs
+    .filter((job) => isRetriable(jobs, job))
+    .map((job) => append(jobs, { ...job, waits: [] }, topic));
+
 /** Returns the jobs that `result` may belong to. No log orders the jobs of two partitions. */
 export function newest(jobs: Jobs): Jobs {
   const known = jobs.filter((job) => job.state !== "dropped");

@@ -98,6 +98,8 @@ export class Steps {
       case "remove":
       case "retryNow":
         return [{ ...base, apply: answering(call.hasChanged, changes[call.kind]) }];
+      case "retry":
+        return this.#ofRetry(call.hasChanged, base);
       case "clear":
         return model.clearSteps.map((isChosen, index) => ({
           ...base,
@@ -145,6 +147,16 @@ export class Steps {
       apply: (jobs: Jobs) => [move(jobs, named(name, is("delayed")), "due")[1]],
     };
     return [{ ...base, apply }, due];
+  }
+
+  /** A retry sees the failure at one moment, and adds the job at a later one. */
+  #ofRetry(hasChanged: boolean | undefined, base: Omit<Step, "apply">): Step[] {
+    const sees = when((jobs) => {
+      const answers = model.shown(jobs).map((job) => model.isRetriable(jobs, job));
+      return answers.length === 0 ? !hasChanged : answers.includes(hasChanged ?? true);
+    });
+    const adds: Apply = (jobs) => model.retry(jobs, this.#topic);
+    return (hasChanged === false ? [sees] : [sees, adds]).map((apply) => ({ ...base, apply }));
   }
 
   /** A wait chooses the newest job at one moment, and sees the end of that job at a later one. */

@@ -157,6 +157,22 @@ export const table: Table = {
       because("Its bytes are those of a fetched record.", "keeps the bytes of its call"),
       because("Its writer is a producer, whose row is that of send.", ...placing, ROOM),
     ),
+    "retry of a job": row(
+      ["Queue.retry"],
+      undefined,
+      isSend,
+      noOptions,
+      because(
+        "It sends a stored letter through a producer, whose row is that of send.",
+        "compresses",
+        "claims no forwarded append id",
+        "names the limit",
+        "fails only the cause of a refusal",
+        "keeps the bytes of its call",
+        ROOM,
+      ),
+      because("It returns to the partition of the failed job.", ...placing),
+    ),
     NestJS: row([], { open: ways.nest, ...untimed }, isSend, noCodec, noOptions),
     "HTTP send": row(["POST /v1/topics/{topic}"], { open: ways.http }, isSend, noCodec, noOptions),
     "HTTP append": row(

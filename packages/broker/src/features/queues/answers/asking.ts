@@ -1,6 +1,7 @@
 // The requests that a broker sends to the others for a client. They have a node's rights, so the
 // code that sends one checks the client's rights first.
 
+import { errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
 import { brokerWithout, visibleTopic } from "@millrace/controller/internal";
 import {
@@ -81,4 +82,25 @@ export async function catchUp({ controller, freshMetadata }: QueueBroker): Promi
   if (controller.image.brokers.size > 1) {
     await freshMetadata.whenCurrent();
   }
+}
+
+/** The times that give the start and the end of a log. */
+export const EARLIEST = -2;
+export const LATEST = -1;
+
+/** Resolves to the first offset at or after the time, or to -1. */
+export async function offsetAt(
+  broker: QueueBroker,
+  topic: TopicImage,
+  partition: number,
+  timestamp: number,
+): Promise<number> {
+  const partitions = [{ topicId: topic.topicId, partition, timestamp, currentLeaderEpoch: -1 }];
+  const leader = leaderOf(broker, topic, partition);
+  const response = await askNode(broker, leader, "listOffsets", { isolationLevel: 0, partitions });
+  const [found] = response.partitions;
+  if (found?.errorCode !== 0) {
+    throw found ? errorFromItem(found) : new MillraceError("PROTOCOL_VIOLATION");
+  }
+  return found.offset;
 }

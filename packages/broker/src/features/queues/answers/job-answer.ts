@@ -22,11 +22,11 @@ import {
   type RecordPlace,
 } from "./job-rules.js";
 import { hasAny, type IdQuery, type JobsOfId, jobsOfId } from "./jobs-of-id.js";
+import { isOpen } from "./open-letters.js";
 import type { JobPlace, QueueReader } from "./queue-reader.js";
 import {
   findLetter,
   findResult,
-  isOpen,
   type ResultEntries,
   recordOfLastResult,
   resultsTopic,
@@ -83,7 +83,7 @@ export async function answerForId(
     }
     ofId = { ...ofId, jobs };
   }
-  if (!hasAny(ofId) && ofId.record === undefined) {
+  if (!hasAny(ofId)) {
     const record = await lastTraceOf(reader, ofId.name, query);
     // A later job with the id may have left no trace, and must not be given the earlier one's outcome.
     ofId = record ? { ...(await jobsOfId(reader, { ...query, isThorough: true })), record } : ofId;
@@ -152,6 +152,7 @@ async function answerForNewest(
       jobId: recordId || name,
       record,
       delayed: { partition, deliverAt, recordId, scheduledId },
+      delayedValue: ofId.delayedValue,
     };
   }
   if (found !== undefined) {
@@ -272,7 +273,7 @@ async function withError(
 
 async function forgottenJob(
   reader: QueueReader,
-  { jobId, record }: KnownJob,
+  { record }: KnownJob,
   result: StoredResult | null,
 ): Promise<JobAnswer["job"]> {
   if (result !== null) {
@@ -284,8 +285,6 @@ async function forgottenJob(
     };
   }
   const letter = await findLetter(reader, record);
-  // The replay of a job with an id has that id too, and may have succeeded.
-  const isFailed =
-    letter && (jobId === generatedId(reader, record) || (await isOpen(reader, letter)));
-  return isFailed ? letter.job : null;
+  // The job of a finished letter may have been retried with success.
+  return letter && (await isOpen(reader, letter)) ? letter.job : null;
 }

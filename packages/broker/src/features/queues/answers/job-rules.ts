@@ -51,7 +51,7 @@ export function rightfulJobs(
   const originals = owners.length > 0 || isScheduled ? owners : [...firstCopies.values()];
   const mayHaveLetter = originals.some((it) => hasFailed(it) || it.isForgotten);
   const replays = mayHaveLetter
-    ? [...found.filter(({ isReplay }) => isReplay), ...corrections(found)]
+    ? [...found.filter((it) => it.isReplay && it.replayOf === undefined), ...corrections(found)]
     : [];
   const contents = new Set([...originals, ...replays].map(({ checksum }) => checksum));
   return found.filter(({ checksum }) => contents.has(checksum));

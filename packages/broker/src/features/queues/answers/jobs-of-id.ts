@@ -35,6 +35,8 @@ export interface JobsOfId {
   readonly jobs: readonly FoundJob[];
   /** The job that waits in the schedule. It is newer than all others. */
   readonly delayed?: DelayedJob | undefined;
+  /** Its whole value, if the query has asked for it. */
+  readonly delayedValue?: Uint8Array | null | undefined;
   /** When the id's newest job was removed, if it was delayed then. */
   readonly removedAt?: number | undefined;
   /** The record that a generated id names. */
@@ -49,6 +51,7 @@ export interface IdQuery {
   readonly takesAnyUnfinished?: boolean;
   /** Also finds the jobs that ended long ago. */
   readonly isThorough?: boolean;
+  readonly withValue?: boolean | undefined;
 }
 
 export const hasAny = ({ delayed, jobs, removedAt }: JobsOfId): boolean =>
@@ -62,7 +65,12 @@ export async function jobsOfId(reader: QueueReader, query: IdQuery): Promise<Job
   let generated: JobsOfId | undefined;
   if (record !== undefined) {
     const job = await reader.placed(record);
-    generated = { name: jobId, jobs: job ? [job] : [], record };
+    const mayHaveFailed = job === undefined || job.isForgotten || hasFailed(job);
+    const retries = mayHaveFailed ? await retriesOf(reader, jobId) : [];
+    generated =
+      retries.length > 0
+        ? { name: jobId, jobs: retries }
+        : { name: jobId, jobs: job ? [job] : [], record };
   } else if (id?.token) {
     generated = await byName(reader, query, id);
   }
@@ -73,6 +81,13 @@ export async function jobsOfId(reader: QueueReader, query: IdQuery): Promise<Job
   return hasAny(own) ? own : (generated ?? own);
 }
 
+/** The retry of a job without an id is a replay for its group, which carries the generated id as a copy. */
+async function retriesOf(reader: QueueReader, jobId: string): Promise<FoundJob[]> {
+  const named = await readAll(reader, jobId, { jobId, isThorough: true });
+  const copies = named.filter(({ isCopy, job }) => isCopy && job.recordId === jobId);
+  return copies.some(({ isReplay }) => isReplay) ? rightfulJobs(copies, jobId, false) : [];
+}
+
 /** @param id the broker's id of a delayed job; undefined for a record id */
 async function byName(
   reader: QueueReader,
@@ -81,7 +96,7 @@ async function byName(
   isConfirmed = false,
 ): Promise<JobsOfId> {
   const name = id === undefined ? query.jobId : delayedJobId(id);
-  const scheduled = await findScheduled(reader, id ?? name);
+  const scheduled = await findScheduled(reader, id ?? name, query);
   const { record, removedAt = 0 } = scheduled ?? {};
   const isOwn = Boolean(record) && (id === undefined || record?.token === id.token);
   const carries = ({ job }: FoundJob): boolean =>
@@ -107,6 +122,7 @@ async function byName(
     name,
     jobs,
     delayed: isDelayed ? { ...record, schedulePartition: scheduled.schedulePartition } : undefined,
+    delayedValue: scheduled.value,
     removedAt: isLastRemoval ? removedAt : undefined,
   };
 }
@@ -153,6 +169,7 @@ async function readAll(
 async function findScheduled(
   { broker, topic: { topicId } }: QueueReader,
   id: ScheduleId | string,
+  { withValue = false }: IdQuery,
 ): Promise<Scheduled | undefined> {
   const schedule = scheduleTopic(broker);
   if (schedule === undefined) {
@@ -164,7 +181,7 @@ async function findScheduled(
   if (schedulePartition >= length) {
     return undefined;
   }
-  const request = isRecordId ? { topicId, recordId: id } : { topicId, recordId: "", id };
+  const request = { topicId, withValue, ...(isRecordId ? { recordId: id } : { recordId: "", id }) };
   const leader = leaderOf(broker, schedule, schedulePartition);
   return { ...(await askNode(broker, leader, "findScheduled", request)), schedulePartition };
 }

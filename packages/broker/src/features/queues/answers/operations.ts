@@ -9,6 +9,7 @@ import type { QueueBroker } from "../services.js";
 import { catchUp, demandAnswering, demandTopic } from "./asking.js";
 import { changeJobsOfId } from "./change-job.js";
 import { answerForId, answerForPlace } from "./job-answer.js";
+import { countFailed } from "./open-letters.js";
 import { QueueReader } from "./queue-reader.js";
 import { countDelayed, figuresOf, JobSweep } from "./sweep-jobs.js";
 
@@ -116,9 +117,17 @@ export const countJobs: NativeOperation<"countJobs", QueueBroker> = {
     const partitions = await figuresOf(broker, request);
     const sum = (field: "delayed" | "running" | "waiting"): number =>
       partitions.reduce((total, partition) => total + partition[field], 0);
+    const { groupId, topic, withFailed } = request;
+    const failed = withFailed && groupId === topic ? await countFailed(broker, topic) : undefined;
     // A leader's "delayed" records have been delivered, and wait for their next attempt.
     return {
-      body: { delayed, waiting: sum("waiting"), running: sum("running"), retrying: sum("delayed") },
+      body: {
+        delayed,
+        waiting: sum("waiting"),
+        running: sum("running"),
+        retrying: sum("delayed"),
+        failed,
+      },
     };
   },
 };

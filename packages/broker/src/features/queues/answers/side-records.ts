@@ -2,15 +2,10 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { visibleTopic } from "@millrace/controller/internal";
-import {
-  decodeOffsetProgress,
-  type Offset,
-  type RequestOf,
-  type ResponseOf,
-} from "@millrace/protocol";
+import type { Offset, RequestOf, ResponseOf } from "@millrace/protocol";
 import {
   deadLetterHeaders,
-  deadLetterMarksGroup,
+  deadLetterTopicOf,
   JOB_ERROR_HEADER,
   JOB_NOTE_BYTES_MAX,
   JOB_PREVIEW_BYTES,
@@ -169,7 +164,7 @@ export async function findLetter(
   subject: RecordPlace | string,
 ): Promise<Letter | undefined> {
   const { access, broker, isDefined, topicName } = reader;
-  const topic = visibleTopic(broker.controller.image, `${topicName}-dead`);
+  const topic = visibleTopic(broker.controller.image, deadLetterTopicOf(topicName));
   if (!isDefined || topic === undefined || !access.may("read", "topic", topic.name)) {
     return undefined;
   }
@@ -193,30 +188,4 @@ export async function findLetter(
     }
   }
   return letter;
-}
-
-/** Resolves to false for a letter that was replayed or dropped. */
-export async function isOpen({ access, broker }: QueueReader, letter: Letter): Promise<boolean> {
-  const groupId = deadLetterMarksGroup(letter.topic);
-  if (!access.may("describe", "group", groupId)) {
-    return true;
-  }
-  const request = { groupId, partitions: null, withProgress: true };
-  const { partitions } = await askNode(
-    broker,
-    await broker.groups.locate(groupId),
-    "offsetFetch",
-    request,
-  );
-  const marks = partitions.find(
-    ({ partition, topicId }) => topicId === letter.topic.topicId && partition === letter.partition,
-  );
-  let doneTo = marks?.offset ?? 0;
-  for (const { done, open } of marks?.progress ? decodeOffsetProgress(marks.progress).done : []) {
-    if (letter.offset < doneTo + open) {
-      break;
-    }
-    doneTo += open + done;
-  }
-  return letter.offset >= doneTo;
 }

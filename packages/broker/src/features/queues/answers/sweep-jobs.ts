@@ -12,7 +12,7 @@ import { asWriter } from "../../scheduling/shared.js";
 import type { QueueFigures } from "../figures/queue-figures.js";
 import { demandOwn } from "../removal/operations.js";
 import type { QueueBroker } from "../services.js";
-import { askNode, demandTopic, leaderOf, scheduleTopic } from "./asking.js";
+import { askNode, demandTopic, LATEST, leaderOf, offsetAt, scheduleTopic } from "./asking.js";
 import { changeDelayed, DELIVERY_MS, noError, type Tally } from "./change-job.js";
 
 type Request = RequestOf<"sweepJobs">;
@@ -21,7 +21,6 @@ type Cursor = NonNullable<Request["cursor"]>;
 /** A request begins no step after this time. */
 const PAGE_MS = 2_000;
 const DELAYED_AT_ONCE = new Budget("queue.sweep.jobs", 200);
-const LATEST = -1;
 
 /** Resolves to the figures of the queue's partitions, in one topic or in all. */
 export async function figuresOf(
@@ -52,23 +51,6 @@ export async function countDelayed(broker: QueueBroker, { topicId }: TopicImage)
     (sum, { topics }) => sum + (topics[0]?.records ?? 0),
     0,
   );
-}
-
-/** Resolves to the first offset at or after the time, or to -1. */
-async function offsetAt(
-  broker: QueueBroker,
-  topic: TopicImage,
-  partition: number,
-  timestamp: number,
-): Promise<number> {
-  const partitions = [{ topicId: topic.topicId, partition, timestamp, currentLeaderEpoch: -1 }];
-  const leader = leaderOf(broker, topic, partition);
-  const response = await askNode(broker, leader, "listOffsets", { isolationLevel: 0, partitions });
-  const [found] = response.partitions;
-  if (found?.errorCode !== 0) {
-    throw found ? errorFromItem(found) : new MillraceError("PROTOCOL_VIOLATION");
-  }
-  return found.offset;
 }
 
 export class JobSweep {

@@ -21,6 +21,7 @@ import { QueueStore } from "../queue-store.js";
 import { lengthOf, QueueWindow } from "../queue-window.js";
 import type { QueueBroker } from "../services.js";
 import { countGapsAmong, unreadOffsets } from "../unread-gaps.js";
+import { countBacklogGaps } from "./backlog-gaps.js";
 import { FigureReads } from "./figure-reads.js";
 
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
@@ -30,7 +31,8 @@ const LEADER_TIMEOUT_MS = 2_000;
 const DOWNLOAD_MS = 500;
 /** The most batches without records that the search for the oldest record passes. */
 const GAPS_MAX = 16;
-const COUNTED_BYTES = 512 * 1024;
+/** The time for which one request reads a backlog. */
+const COUNT_MS = 200;
 /** The longest wait for a read that only makes a count exact. */
 const COUNT_WAIT_MS = 250;
 
@@ -172,11 +174,7 @@ function firstNotRemoved(window: QueueWindow<QueueHolder>): number {
   return offset;
 }
 
-/**
- * Dropped duplicates, transactions and compaction leave offsets without a job. Only a read shows
- * them, so the count of a long or tiered backlog is an upper bound. So is a count whose read finds
- * no place in time.
- */
+/** The count is an upper bound until the backlog has been read, and if its read finds no place in time. */
 async function countUndelivered(
   { figureReads, runtime }: QueueBroker,
   partition: Partition,
@@ -184,12 +182,12 @@ async function countUndelivered(
   isolation: Isolation,
 ): Promise<number> {
   const { count, end, from } = openRecords(partition, next);
-  if (count === 0 || partition.wholeLog.isRemote(from)) {
+  if (count === 0) {
     return count;
   }
   const key = `${partition.topicId}/${partition.partition}/${from}/${end}/${isolation}`;
   const gaps = figureReads.counts.get(key, () =>
-    new BatchCursor(partition, runtime.compute, COUNTED_BYTES).countGaps(from, end, isolation),
+    countBacklogGaps(runtime, { partition, isolation, from, end }, COUNT_MS),
   );
   // The workers' own reads report a log that cannot be read.
   return count - (await gaps.catch(() => 0));

@@ -5,6 +5,7 @@ import { type DecodedRecord, MillraceError, type Offset } from "@millrace/protoc
 import { changeResults, jobChanges } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
+import { countBacklogGaps } from "../figures/backlog-gaps.js";
 import type { OpenQueue } from "../open-queue.js";
 import type { JobEndings } from "../outcomes/job-endings.js";
 import type { QueueHolder } from "../queue-holder.js";
@@ -33,7 +34,8 @@ export interface Sweep {
 }
 
 const READ_BYTES = new Budget("queue.change.read.bytes", 32 * 1024);
-const COUNTED_BYTES = 512 * 1024;
+/** The time for which a sweep reads a backlog to count its jobs. */
+const COUNT_MS = 1_000;
 /** One step of a sweep changes this many pages, so that one write holds it. */
 const SWEPT_PAGES_MAX = new Budget("queue.sweep.pages", 16);
 
@@ -222,14 +224,10 @@ export class JobChanges {
     this.#queue.assertOpen();
   }
 
-  /** As in the queue's figures, only one read looks for offsets without a job. */
-  async #countGaps({ first, last }: Span): Promise<number> {
+  #countGaps({ first, last }: Span): Promise<number> {
     const { partition, runtime } = this.#queue;
-    if (partition.wholeLog.isRemote(first)) {
-      return 0;
-    }
-    const cursor = new BatchCursor(partition, runtime.compute, COUNTED_BYTES);
-    return await cursor.countGaps(first, last + 1, this.#queue.isolation()).catch(() => 0);
+    const backlog = { partition, isolation: this.#queue.isolation(), from: first, end: last + 1 };
+    return countBacklogGaps(runtime, backlog, COUNT_MS).catch(() => 0);
   }
 
   #countGapsAmong(offsets: readonly Offset[]): Promise<number> {
