@@ -12,14 +12,14 @@ export interface DefaultObjectStore {
   remove(): Promise<void>;
 }
 
-const isTiered = (topic: string | TestTopic): boolean =>
+const isTiered = (topic: string | TestTopic<unknown>): boolean =>
   typeof topic === "object" && String(topic?.config?.["remote.storage.enable"]) === "true";
 
 /** Makes a temporary directory the store, if the options need a store and name none. */
 export async function defaultObjectStore({
   config = {},
   topics,
-}: Pick<TestBrokerOptions, "config" | "topics">): Promise<DefaultObjectStore> {
+}: Pick<TestBrokerOptions<unknown>, "config" | "topics">): Promise<DefaultObjectStore> {
   if ("remote.storage.url" in config || !(Array.isArray(topics) && topics.some(isTiered))) {
     return { config, remove: async () => {} };
   }

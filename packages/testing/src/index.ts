@@ -2,6 +2,8 @@
  * A real Millrace broker inside the test process, with faults on request.
  * @packageDocumentation
  */
+
+export type { DrainOptions } from "./drain-queue.js";
 export type { LastingFaults } from "./faults.js";
 export {
   createTestBroker,

@@ -5,19 +5,20 @@ import { plainConfig } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import { type NodeConfig, refuseUnknown, softwareVersion, type TopicSpec } from "@millrace/server";
+import type { ConfigValue } from "millrace";
 import type { LastingFaults } from "./faults.js";
 
 /** A topic that exists from the start. */
-export interface TestTopic {
+export interface TestTopic<Setting = string> {
   readonly name: string;
   /** Default: the broker's (`num.partitions`, 1). */
   readonly partitions?: number;
   /** Topic configuration by Kafka's dotted keys. */
-  readonly config?: Readonly<Record<string, string>>;
+  readonly config?: Readonly<Record<string, Setting>>;
 }
 
 /** The options of a test broker; all are optional. */
-export interface TestBrokerOptions {
+export interface TestBrokerOptions<Setting = string> {
   /**
    * Where the log lives: `"memory"` (default), or `"temporary"`: a directory of the operating
    * system that is removed by `close()`, for tests of what only a real file system does.
@@ -27,7 +28,7 @@ export interface TestBrokerOptions {
    * Topics that exist from the start, by name or with settings. A tiered one makes a temporary
    * directory the default of `remote.storage.url`.
    */
-  readonly topics?: readonly (string | TestTopic)[];
+  readonly topics?: readonly (string | TestTopic<Setting>)[];
   /** Broker configuration by Kafka's dotted keys, like `{ "num.partitions": "3" }`. */
   readonly config?: Readonly<Record<string, string>>;
   /** 0 (default): a free port. The same one is used after a restart. */
@@ -52,7 +53,10 @@ const names: readonly (keyof TestBrokerOptions)[] = [
 const topicNames: readonly (keyof TestTopic)[] = ["name", "partitions", "config"];
 
 /** @throws MillraceError `INVALID_CONFIG`, `INVALID_CONFIG_VALUE` */
-export function nodeConfig(options: TestBrokerOptions, dataDirectory: string): NodeConfig {
+export function nodeConfig(
+  options: TestBrokerOptions<ConfigValue>,
+  dataDirectory: string,
+): NodeConfig {
   refuseUnknown(options, names);
   if (options.topics !== undefined && !Array.isArray(options.topics)) {
     throw new MillraceError("INVALID_CONFIG_VALUE", 'topics: expected a list, like ["orders"]');
@@ -70,14 +74,15 @@ export function nodeConfig(options: TestBrokerOptions, dataDirectory: string): N
   };
 }
 
-function topicSpec(topic: string | TestTopic): TopicSpec {
-  const given: TestTopic = typeof topic === "string" ? { name: topic } : topic;
+function topicSpec(topic: string | TestTopic<ConfigValue>): TopicSpec {
+  const given: TestTopic<ConfigValue> = typeof topic === "string" ? { name: topic } : topic;
   refuseUnknown(given, topicNames, { isItem: true });
   const { name, partitions = -1, config = {} } = given;
+  const texts = Object.entries(config).map(([key, value]) => [key, String(value)]);
   return {
     name,
     partitions,
     replicationFactor: -1,
-    config: plainConfig(config, `topic ${name}: `),
+    config: plainConfig(Object.fromEntries(texts), `topic ${name}: `),
   };
 }

@@ -8,18 +8,22 @@ import { Mutex } from "@millrace/runtime/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import type { NodeConfig } from "@millrace/server";
 import type {
+  ConfigValue,
   ConsumerRecord,
   Duration,
   Millrace,
   MillraceOptions,
   QueueDefinition,
+  Topic,
   TopicSettings,
+  TypedRecord,
 } from "millrace";
 import { type BrokerFiles, memoryFiles, temporaryFiles } from "./broker-files.js";
 import { BrokerLife } from "./broker-life.js";
 import { type DefaultObjectStore, defaultObjectStore } from "./default-object-store.js";
+import { type DrainOptions, drainQueue } from "./drain-queue.js";
 import { Faults } from "./faults.js";
-import { readTopic } from "./read-topic.js";
+import { readTopic, readTypedTopic } from "./read-topic.js";
 import { nodeConfig, type TestBrokerOptions } from "./test-broker-options.js";
 import { TestTime } from "./test-time.js";
 
@@ -89,7 +93,7 @@ export class TestBroker implements AsyncDisposable {
 
   /** See `createTestBroker`. A broker of a cluster gets `member`, and the cluster's `time`. */
   static async start(
-    options: TestBrokerOptions,
+    options: TestBrokerOptions<ConfigValue>,
     member: ClusterMember = {},
     time: TestTime = new TestTime(),
   ): Promise<TestBroker> {
@@ -151,13 +155,31 @@ export class TestBroker implements AsyncDisposable {
     await this.#admission().admin().createTopic(name, settings);
   }
 
+  /** The decoded records of a typed topic. @throws MillraceError `INVALID_RECORD` */
+  records<KeyIn, Key, ValueIn, Value>(
+    topic: Topic<KeyIn, Key, ValueIn, Value>,
+  ): Promise<TypedRecord<Key, Value>[]>;
   /**
    * All records of a topic as it is now: by partition, then by offset.
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `INVALID_ARGUMENT` (the broker is down or
    *   refuses)
    */
-  async records(topic: string): Promise<ConsumerRecord[]> {
-    return await readTopic(this.#admission(), topic);
+  records(topic: string): Promise<ConsumerRecord[]>;
+  async records(topic: string | Topic<unknown, unknown, unknown, unknown>): Promise<unknown[]> {
+    const client = this.#admission();
+    return await (typeof topic === "object" ? readTypedTopic(topic) : readTopic(client, topic));
+  }
+
+  /**
+   * Resolves when the queue has no waiting, running or retrying job. It skips each backoff, so a
+   * failing job uses all its attempts. Delayed jobs stay, and the time does not move.
+   * @throws MillraceError `REQUEST_TIMED_OUT`
+   */
+  async drain<In, Out>(
+    definition: QueueDefinition<In, Out>,
+    options: DrainOptions = {},
+  ): Promise<void> {
+    await drainQueue(this.#admission(), definition, options);
   }
 
   /**
@@ -169,20 +191,7 @@ export class TestBroker implements AsyncDisposable {
     // `ready()` would also set the limit, which the test may have changed.
     await client.queue(definition).counts();
     const topic = client.topic(definition.name, { value: definition.data });
-    const consumer = topic.consumer({
-      from: "earliest",
-      onExpired: "deliver",
-      onReplay: "deliver",
-    });
-    const jobs: Out[] = [];
-    try {
-      for await (const { value } of consumer.records({ until: "end" })) {
-        jobs.push(value);
-      }
-    } finally {
-      await consumer.close();
-    }
-    return jobs;
+    return (await readTypedTopic(topic)).map(({ value }) => value);
   }
 
   /**
@@ -367,6 +376,8 @@ export class TestBroker implements AsyncDisposable {
  * @throws MillraceError `INVALID_CONFIG`, `INVALID_TOPIC_EXCEPTION`; ListenError (the port is
  *   taken)
  */
-export function createTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
+export function createTestBroker(
+  options: TestBrokerOptions<ConfigValue> = {},
+): Promise<TestBroker> {
   return TestBroker.start(options);
 }

@@ -3,16 +3,26 @@
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { nodeClock } from "@millrace/runtime/node";
-import type { ConsumerRecord, Duration, Millrace, TopicSettings } from "millrace";
+import type {
+  ConfigValue,
+  ConsumerRecord,
+  Duration,
+  Millrace,
+  QueueDefinition,
+  Topic,
+  TopicSettings,
+  TypedRecord,
+} from "millrace";
 import { type DefaultObjectStore, defaultObjectStore } from "./default-object-store.js";
-import { readTopic } from "./read-topic.js";
+import { type DrainOptions, drainQueue } from "./drain-queue.js";
+import { readTopic, readTypedTopic } from "./read-topic.js";
 import { TestBroker, type TestClientOptions } from "./test-broker.js";
 import type { TestBrokerOptions } from "./test-broker-options.js";
 import { TestTime } from "./test-time.js";
 
 /** The options of a test cluster; all are optional. */
-export interface TestClusterOptions
-  extends Pick<TestBrokerOptions, "topics" | "config" | "logger" | "dataDirectory"> {
+export interface TestClusterOptions<Setting = string>
+  extends Pick<TestBrokerOptions<Setting>, "topics" | "config" | "logger" | "dataDirectory"> {
   /**
    * How many. Default 3: new topics then have a replica on each, and records survive the loss of
    * any of them.
@@ -46,7 +56,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** See `createTestCluster`. */
-  static async start(options: TestClusterOptions): Promise<TestCluster> {
+  static async start(options: TestClusterOptions<ConfigValue>): Promise<TestCluster> {
     const { brokers: count = 3, topics = [], ...rest } = options;
     if (!Number.isInteger(count) || count < 1) {
       throw new MillraceError(
@@ -113,12 +123,30 @@ export class TestCluster implements AsyncDisposable {
     this.#createdTopics.add(name);
   }
 
+  /** The decoded records of a typed topic. @throws MillraceError `INVALID_RECORD` */
+  records<KeyIn, Key, ValueIn, Value>(
+    topic: Topic<KeyIn, Key, ValueIn, Value>,
+  ): Promise<TypedRecord<Key, Value>[]>;
   /**
    * All records of a topic as it is now: by partition, then by offset.
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`
    */
-  async records(topic: string): Promise<ConsumerRecord[]> {
-    return await readTopic(this.#own, topic);
+  records(topic: string): Promise<ConsumerRecord[]>;
+  async records(topic: string | Topic<unknown, unknown, unknown, unknown>): Promise<unknown[]> {
+    const client = this.#own;
+    return await (typeof topic === "object" ? readTypedTopic(topic) : readTopic(client, topic));
+  }
+
+  /**
+   * Resolves when the queue has no waiting, running or retrying job. It skips each backoff, so a
+   * failing job uses all its attempts. Delayed jobs stay, and the time does not move.
+   * @throws MillraceError `REQUEST_TIMED_OUT`
+   */
+  async drain<In, Out>(
+    definition: QueueDefinition<In, Out>,
+    options: DrainOptions = {},
+  ): Promise<void> {
+    await drainQueue(this.#own, definition, options);
   }
 
   /**
@@ -203,6 +231,8 @@ const pause = (ms = LOOK_MS): Promise<void> => nodeClock.sleep(ms);
  * memory. `await using cluster = await createTestCluster({ topics: ["orders"] })`
  * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG`, `INVALID_TOPIC_EXCEPTION`
  */
-export function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+export function createTestCluster(
+  options: TestClusterOptions<ConfigValue> = {},
+): Promise<TestCluster> {
   return TestCluster.start(options);
 }

@@ -1,0 +1,32 @@
+import { silentLogger } from "@millrace/runtime";
+import { defineQueue, json } from "millrace";
+import { expect, it } from "vitest";
+import { createTestBroker } from "./test-broker.js";
+
+const mails = defineQueue("mails", { retry: { attempts: 3, backoffMs: "1m" } });
+
+it("drains a queue through all attempts, and names the jobs that nobody takes", async () => {
+  await using broker = await createTestBroker();
+  const lines = [];
+  const logger = { ...silentLogger, warn: (fields) => lines.push(fields) };
+  const queue = broker.client({ logger }).queue(mails);
+  const { jobId } = await queue.add(1);
+  await queue.add(2, { delayMs: "1h" });
+  await expect(broker.drain(mails, { timeoutMs: 0 })).rejects.toThrow("has 1 waiting");
+  void queue.work(() => Promise.reject(new Error("no paper")));
+  await broker.drain(mails, { timeoutMs: "1m" });
+  expect(await queue.job(jobId)).toMatchObject({ state: "failed", attempts: 3 });
+  expect(await queue.counts()).toMatchObject({ delayed: 1, failed: 1 });
+  expect(lines).toContainEqual(expect.objectContaining({ jobId, isFinal: true }));
+});
+
+it("takes settings that are no text, and reads a typed topic", async () => {
+  const config = { "key.index": true, "retention.ms": -1 };
+  await using broker = await createTestBroker({ topics: [{ name: "accounts", config }] });
+  const accounts = broker.client().topic("accounts", { value: json() });
+  await broker
+    .client()
+    .key(accounts, "ada")
+    .append({ value: { amount: 5 } }, { expect: "none" });
+  expect(await broker.records(accounts)).toMatchObject([{ value: { amount: 5 } }]);
+});
