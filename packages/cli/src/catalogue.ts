@@ -38,7 +38,7 @@ import { usersEntries } from "./commands/users/entries.js";
 export const groups: Readonly<Record<string, string>> = {
   topics: "create, list, describe, change and delete topics",
   groups: "inspect consumer groups, and reset their offsets",
-  queues: "pause and limit queues, and see their jobs",
+  queues: "pause and limit queues, and see and retry their jobs",
   streams: "inspect and reset stream applications",
   transactions: "see which transactions are open, and end them",
   scheduled: "find, cancel and reschedule delayed records",
@@ -59,6 +59,24 @@ export const groups: Readonly<Record<string, string>> = {
   log: "inspect and repair a data directory's files",
   bench: "measure a broker",
   profile: "named defaults, so that a broker need not be named each time",
+};
+
+/** The headings of `millrace --help`, each with the first words of its commands. */
+export const headings: Readonly<Record<string, readonly string[]>> = {
+  "Run a broker:": ["start", "dev", "top", "config", "doctor"],
+  "Topics and records:": ["topics", "produce", "consume", "keys", "schemas", "transactions"],
+  "Consumers and jobs:": ["groups", "queues", "streams", "scheduled", "schedules", "dead"],
+  "Operate a cluster:": [
+    "cluster",
+    "brokers",
+    "partitions",
+    "mirrors",
+    "backup",
+    "restore",
+    "log",
+    "bench",
+  ],
+  "Security:": ["users", "tokens", "audit", "acls", "quotas"],
 };
 
 /** Every command, in the order of `--help`. Each noun keeps its list in `entries.ts`. */

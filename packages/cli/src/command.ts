@@ -1,6 +1,6 @@
 // How a command is defined: commander's class, with the options that commands share.
 
-import { Command, Option } from "commander";
+import { Command, type ErrorOptions, Option } from "commander";
 import type { CommandContext, DefaultBootstrap } from "./context.js";
 
 export const DEFAULT_BOOTSTRAP = "ws://127.0.0.1:9092";
@@ -25,6 +25,7 @@ function bootstrapOption(description: string, given: DefaultBootstrap | undefine
 
 export class CliCommand extends Command {
   readonly #context: CommandContext;
+  readonly #hints = new Map<string, string>();
 
   constructor(name: string, context: CommandContext) {
     super(name);
@@ -72,6 +73,19 @@ export class CliCommand extends Command {
       "after",
       `\n${title}\n${lines.map((line) => `  $ ${line}`).join("\n")}`,
     );
+  }
+
+  /** Adds a hint to each usage error whose message contains `mistake`. */
+  hint(mistake: string, hint: string): this {
+    this.#hints.set(mistake, hint);
+    return this;
+  }
+
+  override error(message: string, options?: ErrorOptions): never {
+    const hints = [...this.#hints].flatMap(([mistake, hint]) =>
+      message.includes(mistake) ? hint : [],
+    );
+    return super.error([message, ...hints].join("\n"), options);
   }
 
   /** Sets the action. It receives the context, the command's arguments, and then its options. */

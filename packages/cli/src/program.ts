@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
 import { noteAssumptions } from "./assumptions.js";
-import { catalogue, findEntry, groups } from "./catalogue.js";
+import { catalogue, findEntry, groups, headings } from "./catalogue.js";
 import type { CatalogueEntry } from "./catalogue-entry.js";
 import { CliCommand } from "./command.js";
 import type { CommandContext } from "./context.js";
@@ -58,6 +58,15 @@ const rootHelp = [
   "            130 interrupted.",
 ].join("\n");
 
+function addHeadings(program: Command): void {
+  const other = "Other commands:";
+  for (const command of program.commands) {
+    const own = Object.entries(headings).find(([, names]) => names.includes(command.name()));
+    command.helpGroup(own?.[0] ?? other);
+  }
+  program.commandsGroup(other).helpCommand(true);
+}
+
 function groupOf(program: Command, name: string): Command {
   const existing = program.commands.find((command) => command.name() === name);
   return existing ?? program.command(name).description(groups[name] ?? "");
@@ -101,6 +110,7 @@ export async function createProgram(
     const parent = second === undefined ? program : groupOf(program, first);
     parent.addCommand(command, { hidden: entry.isHidden === true });
   }
+  addHeadings(program);
   configure(program, context, argv?.includes("--json") === true);
   return program;
 }

@@ -40,7 +40,7 @@ it("counts delayed jobs, finds a job without its topic, and points to the right 
   await queue.add(1, { id: "now" });
   await queue.add(2, { delayMs: "1h" });
   await queue.add(3, { delayMs: "1h" });
-  expect((await run("queues list")).stdout).toMatch(/Delayed\n.* 1 +0 +0 +mails +2\n/);
+  expect((await run("queues list")).stdout).toMatch(/Delayed +Failed\n.* 1 +0 +0 +mails +2 +0\n/);
   for (const name of ["now", "--partition 0 --offset 0"]) {
     expect((await run(`queues job mails ${name}`)).stdout).toMatch(/now +waiting/);
   }
@@ -226,4 +226,24 @@ it("deletes an empty side topic only if the queue made it, and never a shared on
     expect((await millrace(["queues", "delete", queue, "--yes", "-b", broker.url])).code).toBe(0);
   }
   expect(await topics()).toEqual(["exam-dead", "exam-results"]);
+});
+
+it("finds a failed job, and retries it by its id", async () => {
+  await using broker = await createTestBroker();
+  const run = (line: string) => millrace([...line.split(" "), "--bootstrap", broker.url]);
+  const mails = defineQueue("mails", { retry: { attempts: 1 } });
+  const queue = broker.client().queue(mails);
+  const { jobId } = await queue.add(1);
+  void queue.work(({ offset }) => offset === 0 && Promise.reject(new Error("no paper")));
+  await broker.drain(mails, { timeoutMs: "1m" });
+  expect((await run("queues retry mails --all")).stdout).toBe("Made 0 jobs due now.\n");
+  expect(JSON.parse((await run("queues list --json")).stdout)).toMatchObject([{ failed: 1 }]);
+  expect((await run("dead list mails")).stderr).toContain("millrace dead list mails-dead");
+  expect((await run("dead list mails-dead --records")).stdout).toContain(jobId);
+  expect((await run(`queues retry mails ${jobId}`)).stdout).toBe("Retried 1 failed job.\n");
+  await broker.drain(mails, { timeoutMs: "1m" });
+  expect((await queue.job(jobId)).state).toBe("done");
+  expect((await run(`queues retry mails ${jobId}`)).code).toBe(1);
+  expect((await run("consume mails --from-beginning")).stderr).toContain("--from earliest");
+  expect((await run("produce mails hello")).stderr).toContain("standard input");
 });

@@ -214,6 +214,7 @@ export const consumeCommand: Definition = (command) =>
         .default("partition"),
     )
     .clientOptions()
+    .hint("'--from-beginning'", "To read from the start, write --from earliest.")
     .examples([
       "millrace consume orders --from earliest --until-end",
       "millrace consume orders --from 10m --partition 0,2",

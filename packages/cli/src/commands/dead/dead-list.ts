@@ -1,6 +1,7 @@
 // `millrace dead list TOPIC`: dead letters by cause, or one by one.
 
 import { type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
+import { jobIdOfLetter } from "@millrace/client-consumer/internal";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -48,6 +49,15 @@ const letterColumns: readonly Column<FailedRecord>[] = [
   { title: "Failed", value: ({ failedAtMs }) => formatTimestamp(failedAtMs) },
   { title: "Cause", value: ({ cause }) => escapeControls(cause), isFlexible: true },
 ];
+
+/** Returns the job's id if the letter is one of a defined queue, whose group has its topic's name. */
+const jobIdOf = (letter: FailedRecord): string | undefined =>
+  letter.group === letter.origin?.topic ? jobIdOfLetter(letter) : undefined;
+
+const jobColumn: Column<FailedRecord> = {
+  title: "JobId",
+  value: (letter) => escapeControls(jobIdOf(letter) ?? "-"),
+};
 
 /** The most frequent first. */
 async function byCause(pages: AsyncIterable<ChosenPage>): Promise<readonly Cause[]> {
@@ -113,6 +123,7 @@ function printLetters(
       key: jsonBytes(record.key),
       value: jsonBytes(record.value),
       ...story,
+      jobId: jobIdOf({ record, ...story }),
     }));
     terminal.out(jsonText(shown));
     return;
@@ -121,7 +132,11 @@ function printLetters(
     terminal.note(noneIn(topic));
     return;
   }
-  printTable(terminal, letters, letterColumns);
+  printTable(
+    terminal,
+    letters,
+    letters.some(jobIdOf) ? [...letterColumns, jobColumn] : letterColumns,
+  );
 }
 
 export const deadListCommand: Definition = (command) =>

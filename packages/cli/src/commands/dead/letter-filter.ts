@@ -3,7 +3,7 @@
 import { DeadLetterTopic, type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { formatMoment, parseMoment } from "@millrace/client-core/internal";
-import { pasteable } from "@millrace/protocol/internal";
+import { deadLetterTopicOf, pasteable } from "@millrace/protocol/internal";
 import type { Command } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { OutputOptions } from "../../command.js";
@@ -72,9 +72,16 @@ export async function readLetters(
 ): Promise<AsyncIterable<ChosenPage>> {
   const pages = await DeadLetterTopic.readPages(client, topic, { signal });
   if (pages.isForeign) {
+    const own = await client.metadata
+      .topic(deadLetterTopicOf(topic), { signal })
+      .catch(() => undefined);
+    const hint =
+      own === undefined
+        ? `\`${pasteable`millrace consume ${topic} --from earliest`}\` shows them.`
+        : `Its dead letters are in ${own.name}: ${pasteable`millrace dead list ${own.name}`}`;
     throw new CliError(
       `${topic} is not a dead-letter topic, or has no open letters: none of its open records names a source topic.`,
-      { hint: `\`${pasteable`millrace consume ${topic} --from earliest`}\` shows them.` },
+      { hint },
     );
   }
   return {

@@ -332,6 +332,10 @@ export const produceCommand: Definition = (command) =>
     .with(addFormatOptions)
     .with(addEncodingOptions)
     .clientOptions()
+    .hint(
+      "too many arguments",
+      "The records come from standard input or --file: echo hello | millrace produce TOPIC",
+    )
     .examples([
       "echo 'hello' | millrace produce greetings",
       "echo '42:paid' | millrace produce orders -k : --compression gzip",

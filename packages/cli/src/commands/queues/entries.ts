@@ -40,7 +40,7 @@ export const queuesEntries: readonly CatalogueEntry[] = [
   },
   {
     path: ["queues", "retry"],
-    summary: "end the wait of retrying or delayed jobs",
+    summary: "run failed jobs again, and retrying or delayed ones now",
     load: async () => (await import("./queues-changes.js")).queuesRetryCommand,
   },
   {

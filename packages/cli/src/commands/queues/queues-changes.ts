@@ -1,5 +1,11 @@
 // `millrace queues retry`, `remove` and `clear`.
 
+import type { Admin, JobIdentifier } from "@millrace/client-admin";
+import { retryJob } from "@millrace/client-consumer/internal";
+import type { ClusterClient } from "@millrace/client-core";
+import { Producer } from "@millrace/client-producer";
+import { isMillraceError } from "@millrace/protocol";
+import { deadLetterTopicOf } from "@millrace/protocol/internal";
 import type { Command } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { CliCommand, ClientOptions, Definition } from "../../command.js";
@@ -18,54 +24,114 @@ interface Options extends ClientOptions {
   readonly yes?: boolean;
 }
 
-const changes = {
-  retryNow: { field: "retried", state: "retrying or delayed" },
-  remove: { field: "removed", state: "unfinished" },
-} as const;
-
-type Change = keyof typeof changes;
-
-function report(
-  { terminal }: CommandContext,
-  options: Options,
-  change: Change,
-  count: number,
-): void {
-  const jobs = counted(count, "job");
-  const text = change === "remove" ? `Removed ${jobs}.` : `Made ${jobs} due now.`;
-  terminal.out(options.json ? jsonText({ [changes[change].field]: count }) : text);
+interface NamedJobs {
+  readonly queue: string;
+  readonly jobIds: readonly string[];
 }
 
-async function changeByIds(
-  context: CommandContext,
-  {
-    change,
-    jobIds,
-    queue,
-  }: { readonly change: Change; readonly queue: string; readonly jobIds: readonly string[] },
+function reportRemoved({ terminal }: CommandContext, options: Options, removed: number): void {
+  terminal.out(options.json ? jsonText({ removed }) : `Removed ${counted(removed, "job")}.`);
+}
+
+function reportRetried(
+  { terminal }: CommandContext,
   options: Options,
-): Promise<void> {
-  const distinct = new Set(jobIds);
-  const unchanged: string[] = [];
-  await withAdmin(context, options, async (admin) => {
+  due: number,
+  failed = 0,
+): void {
+  const sentences = [
+    ...(failed > 0 ? [`Retried ${counted(failed, "failed job")}.`] : []),
+    ...(due > 0 || failed === 0 ? [`Made ${counted(due, "job")} due now.`] : []),
+  ];
+  terminal.out(options.json ? jsonText({ retried: due + failed }) : sentences.join(" "));
+}
+
+/** Calls `change` once for each id. @returns the ids for which it has resolved to false */
+function changeByIds(
+  context: CommandContext,
+  { jobIds, queue }: NamedJobs,
+  options: Options,
+  change: (job: JobIdentifier, admin: Admin, client: ClusterClient) => Promise<boolean>,
+): Promise<string[]> {
+  return withAdmin(context, options, async (admin, client) => {
     const topic =
       options.topic ??
       (await onlyTopicOf(context, admin, queue, "Name the jobs' topic with --topic."));
-    for (const jobId of distinct) {
-      if (!(await admin.queues[change](queue, { topic, jobId }, { signal: context.signal }))) {
+    const unchanged: string[] = [];
+    for (const jobId of new Set(jobIds)) {
+      if (!(await change({ topic, jobId }, admin, client))) {
         unchanged.push(jobId);
       }
     }
+    return unchanged;
   });
-  report(context, options, change, distinct.size - unchanged.length);
-  if (unchanged.length > 0) {
-    throw new CliError(
-      `No ${changes[change].state} job has the id ${escapeControls(unchanged.join(", "))}.`,
-      {
-        hint: "See a job's state with: millrace queues job QUEUE [TOPIC] JOB-ID",
-      },
-    );
+}
+
+function refuseUnchanged(jobIds: readonly string[], kind: string): void {
+  if (jobIds.length > 0) {
+    throw new CliError(`No ${kind} has the id ${escapeControls(jobIds.join(", "))}.`, {
+      hint: "See a job's state with: millrace queues job QUEUE [TOPIC] JOB-ID",
+    });
   }
+}
+
+async function remove(
+  context: CommandContext,
+  queue: string,
+  jobIds: readonly string[],
+  options: Options,
+): Promise<void> {
+  const unchanged = await changeByIds(context, { queue, jobIds }, options, (job, { queues }) =>
+    queues.remove(queue, job, { signal: context.signal }),
+  );
+  reportRemoved(context, options, new Set(jobIds).size - unchanged.length);
+  refuseUnchanged(unchanged, "unfinished job");
+}
+
+async function retryByIds(
+  context: CommandContext,
+  jobs: NamedJobs,
+  options: Options,
+): Promise<void> {
+  const { signal, terminal } = context;
+  const { queue } = jobs;
+  let due = 0;
+  let failed = 0;
+  const unchanged = await changeByIds(context, jobs, options, async (job, { queues }, client) => {
+    if (await queues.retryNow(queue, job, { signal })) {
+      due += 1;
+      return true;
+    }
+    await using producer = new Producer({ client, compressToFit: true });
+    const outcome = await retryJob(
+      {
+        client,
+        groupId: queue,
+        signal,
+        find: (jobId) => queues.job(queue, { ...job, jobId }, { signal }),
+        send: (record) => producer.send(record),
+        warn: (text) => terminal.note(text),
+      },
+      job.jobId,
+    ).catch((error: unknown) => {
+      // The other ids need none of the rights that a failed job needs.
+      if (!isMillraceError(error) || !error.code.endsWith("_AUTHORIZATION_FAILED")) {
+        throw error;
+      }
+      terminal.note(
+        escapeControls(`${job.jobId} has failed, and you may not retry it: ${error.reason}`),
+      );
+    });
+    if (outcome === "no letter") {
+      terminal.note(
+        `${escapeControls(job.jobId)} has failed, but has no open letter in ${deadLetterTopicOf(job.topic)}. If another topic has its letter, use \`millrace dead replay\`.`,
+      );
+    }
+    failed += Number(outcome === "retried");
+    return outcome === "retried";
+  });
+  reportRetried(context, options, due, failed);
+  refuseUnchanged(unchanged, "job that can be retried");
 }
 
 async function retry(
@@ -79,12 +145,12 @@ async function retry(
     throw usageError("Name the jobs by their ids, or else pass --all.");
   }
   if (!all) {
-    return await changeByIds(context, { change: "retryNow", queue, jobIds }, options);
+    return await retryByIds(context, { queue, jobIds }, options);
   }
   const count = await withAdmin(context, options, ({ queues }) =>
     queues.retryAll(queue, { topic, signal: context.signal }),
   );
-  report(context, options, "retryNow", count);
+  reportRetried(context, options, count);
 }
 
 async function clear(context: CommandContext, queue: string, options: Options): Promise<void> {
@@ -99,12 +165,7 @@ async function clear(context: CommandContext, queue: string, options: Options): 
     const question = `Clear the queue ${escapeControls(queue)}?`;
     if (await isConfirmed(context, options, question, "changed")) {
       const states = ["waiting", "retrying", ...(ownsTopic ? ["delayed" as const] : [])] as const;
-      report(
-        context,
-        options,
-        "remove",
-        await admin.queues.clear(queue, { topic, states, signal }),
-      );
+      reportRemoved(context, options, await admin.queues.clear(queue, { topic, states, signal }));
     }
   });
 }
@@ -119,7 +180,7 @@ export const queuesRetryCommand: Definition = (command) =>
   command
     .with(addQueue)
     .argument("[job-id...]", "the jobs, by the column JobId of `queues jobs`")
-    .option("--all", "all retrying jobs")
+    .option("--all", "all retrying jobs, but no failed ones")
     .examples(["millrace queues retry webhooks hook-17", "millrace queues retry webhooks --all"])
     .runs(retry);
 
@@ -128,9 +189,7 @@ export const queuesRemoveCommand: Definition = (command) =>
     .with(addQueue)
     .argument("<job-id...>", "the jobs, by the column JobId of `queues jobs`")
     .examples(["millrace queues remove webhooks hook-17 hook-18"])
-    .runs((context, queue: string, jobIds: readonly string[], options: Options) =>
-      changeByIds(context, { change: "remove", queue, jobIds }, options),
-    );
+    .runs(remove);
 
 export const queuesClearCommand: Definition = (command) =>
   command

@@ -1,7 +1,8 @@
 // `millrace queues list`: each queue with its jobs and settings.
 
 import type { Admin, GroupListing, QueueSettings } from "@millrace/client-admin";
-import { mapBounded } from "@millrace/client-admin/internal";
+import { countJobs, mapBounded } from "@millrace/client-admin/internal";
+import type { ClusterClient } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -22,6 +23,8 @@ interface Row extends QueueSettings {
   readonly topics: readonly string[];
   /** The delayed records of those topics; null if they could not be counted. */
   readonly delayed: number | null;
+  /** The open letters in `QUEUE-dead`; null if they could not be counted. */
+  readonly failed: number | null;
 }
 
 type DelayedCounts = ReadonlyMap<string, number> | null;
@@ -47,6 +50,11 @@ const columns: readonly Column<Row>[] = [
     value: (row) => (row.delayed === null ? "-" : formatCount(row.delayed)),
     align: "right",
   },
+  {
+    title: "Failed",
+    value: (row) => (row.failed === null ? "-" : formatCount(row.failed)),
+    align: "right",
+  },
 ];
 
 /** Resolves to the count of each topic. The other figures are still of use without them. */
@@ -63,12 +71,35 @@ async function countDelayed(
   }
 }
 
+/** Only a queue that has its topic's name has a known dead-letter topic. */
+async function countFailed(
+  { signal, terminal }: CommandContext,
+  client: ClusterClient,
+  { queue, topics }: Omit<Row, "failed">,
+): Promise<number | null> {
+  if (!topics.includes(queue)) {
+    return null;
+  }
+  const context = { client, timeoutMs: COUNT_TIMEOUT_MS, isIdleTimeout: true };
+  try {
+    return (
+      (await countJobs({ context, groupId: queue, options: { signal } }, queue)).failed ?? null
+    );
+  } catch (error) {
+    signal.throwIfAborted();
+    terminal.note(
+      `The failed jobs of ${queue} could not be counted: ${escapeControls(reasonOf(error))}`,
+    );
+    return null;
+  }
+}
+
 async function rowOf(
   { signal }: CommandContext,
   admin: Admin,
   group: GroupListing,
   delayed: DelayedCounts,
-): Promise<Row> {
+): Promise<Omit<Row, "failed">> {
   const { groupId: queue, memberCount: workers } = group;
   const [settings, partitions] = await Promise.all([
     admin.queues.settings(queue, { signal }),
@@ -91,10 +122,13 @@ async function rowOf(
 
 async function listQueues(context: CommandContext, options: ClientOptions): Promise<void> {
   const { signal, terminal } = context;
-  const rows = await withAdmin(context, options, async (admin) => {
+  const rows = await withAdmin(context, options, async (admin, client) => {
     const queues = (await admin.listGroups({ signal })).filter(({ type }) => type === "share");
     const delayed = await countDelayed(context, admin);
-    return await mapBounded(queues, (group) => rowOf(context, admin, group, delayed));
+    return await mapBounded(queues, async (group) => {
+      const row = await rowOf(context, admin, group, delayed);
+      return { ...row, failed: await countFailed(context, client, row) };
+    });
   });
   printList(terminal, options, rows, columns, "There is no queue. Its first worker creates one.");
 }
