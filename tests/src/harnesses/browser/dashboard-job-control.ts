@@ -115,12 +115,12 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
 
 async function changeJobs(page: Page, { look }: Scene): Promise<void> {
   await follow(page, "Retrying 5");
-  await press(page, "Retry now initech-1");
+  await press(page, "Run now initech-1");
   await page.getByText("initech-1 is due now").waitFor();
   await search(page, "globex.example");
-  await press(page, "Retry all matches now…");
-  await page.getByRole("heading", { name: "Retry 3 retrying jobs" }).waitFor();
-  await press(page, "Retry");
+  await press(page, "Run all matches now…");
+  await page.getByRole("heading", { name: "Run 3 retrying jobs" }).waitFor();
+  await press(page, "Run now");
   await follow(page, "Waiting 40");
   // These matches fill more than one page.
   await search(page, "acme");

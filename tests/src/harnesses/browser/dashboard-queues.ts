@@ -77,8 +77,8 @@ async function changeDelayedJobs(page: Page, { look }: Scene): Promise<void> {
   await page.getByRole("link", { name: "Waiting 31" }).waitFor();
   await follow(page, /^\d+-\d+-/);
   await page.getByRole("heading", { name: "Value" }).waitFor();
-  await press(page, /^Cancel \d/);
-  await press(page, "Cancel the record");
+  await press(page, /^Remove \d/);
+  await press(page, "Remove");
   await page.getByText("The job was not found").waitFor();
   await follow(page, group);
 }
@@ -93,6 +93,7 @@ async function retryDeadJob(page: Page, { look }: Scene): Promise<void> {
   await look();
   await press(page, "Retry");
   await page.getByText("No open dead letter").waitFor();
+  await page.getByRole("link", { name: /^The latest run of this job/ }).waitFor();
 }
 
 async function countForAnotherGroup(client: Millrace, recordId: string): Promise<number> {

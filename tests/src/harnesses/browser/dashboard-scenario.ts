@@ -285,8 +285,8 @@ async function replayDeadLetter(
   await page.getByRole("link", { name: "payments-dead has 1 open dead letter" }).click();
   await page.getByText("gateway timeout").first().waitFor();
   await look();
-  await page.getByRole("button", { name: "Replay 1" }).click();
-  await page.getByRole("button", { name: "Replay", exact: true }).click();
+  await page.getByRole("button", { name: "Retry 1" }).click();
+  await page.getByRole("button", { name: "Retry", exact: true }).click();
   await page.getByText("Nothing is waiting here").waitFor();
   const [end0] = await client.admin().listOffsets("payments", "latest");
   return end0?.offset === 2;

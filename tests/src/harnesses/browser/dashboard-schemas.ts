@@ -48,7 +48,7 @@ async function sendValue(page: Page, value: string): Promise<void> {
 
 async function sendEncoded(page: Page, look: () => Promise<void>): Promise<void> {
   const dialog = page.getByRole("dialog");
-  await page.getByRole("button", { name: "Send again…" }).click();
+  await page.getByRole("button", { name: "Send a copy…" }).click();
   await dialog.getByText("version 2 of parcels-value").waitFor();
   await sendValue(page, '{"id":"seven"}');
   await dialog.getByText("Value: it does not match").waitFor();
@@ -73,8 +73,8 @@ async function showDeadLetter(page: Page, client: Millrace, base: string): Promi
   await consumer.close();
   await page.goto(`${base}/#/dead-letters/parcels-dead`);
   await page.getByRole("link", { name: '{"id":7,"carrier":"rail"}' }).waitFor();
-  await page.getByRole("button", { name: "Drop 1" }).click();
-  await page.getByRole("button", { name: "Drop", exact: true }).click();
+  await page.getByRole("button", { name: "Remove 1" }).click();
+  await page.getByRole("button", { name: "Remove", exact: true }).click();
   await page.getByText("Nothing is waiting here").waitFor();
 }
 

@@ -8,9 +8,11 @@ import { cluster } from "./cluster.js";
 
 export {
   describeReplay,
+  jobIdOfLetter,
   planReplay,
   type ReplayVerdict,
   replayOf,
+  retryOf,
 } from "@millrace/client-consumer/internal";
 
 /** One for each login. */

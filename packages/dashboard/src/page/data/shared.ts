@@ -9,6 +9,7 @@ export {
   type PartitionLag,
   type Removal,
   type RemovalPlan,
+  readableConfigs,
   recentValue,
   topicState,
   trafficProblems,

@@ -1,4 +1,4 @@
-// Runs a delayed record now, or cancels it. Neither can be undone, so both ask first.
+// Runs a delayed record now, or removes it. Neither can be undone, so both ask first.
 
 import type { ScheduledRecord } from "millrace";
 import type { JSX } from "preact";
@@ -9,7 +9,7 @@ import { Dialog, Form } from "../ui/dialog.js";
 import { shownId } from "./shown-id.js";
 
 export interface DelayedChange {
-  readonly action: "Run now" | "Cancel";
+  readonly action: "Run now" | "Remove";
   readonly record: ScheduledRecord;
 }
 
@@ -21,7 +21,7 @@ export function DelayedButtons(props: {
   const { look = "", onChoose, record } = props;
   return (
     <span class="actions">
-      {(["Run now", "Cancel"] as const).map((action) => (
+      {(["Run now", "Remove"] as const).map((action) => (
         <Button
           key={action}
           look={look}
@@ -42,25 +42,21 @@ export function DelayedDialog({
 }: DelayedChange & { readonly onClose: () => void }): JSX.Element {
   const { deliverAt, id, recordId = id, topic } = record;
   const name = shownId(recordId);
-  const cancels = action === "Cancel";
+  const removes = action === "Remove";
   const submit = async (): Promise<void> => {
-    const isChanged = await (cancels
+    const isChanged = await (removes
       ? admin.scheduled.cancel(id)
       : admin.scheduled.reschedule(id, { delayMs: 0 }));
-    const outcome = cancels ? "is cancelled" : "is due now";
-    notify(`${name} ${isChanged ? outcome : "was delivered or cancelled already"}.`);
+    const outcome = removes ? "is removed" : "is due now";
+    notify(`${name} ${isChanged ? outcome : "was delivered or removed already"}.`);
     onClose();
   };
   return (
-    <Dialog title={cancels ? `Cancel ${name}` : `Run ${name} now`} onClose={onClose}>
-      <Form
-        action={cancels ? "Cancel the record" : action}
-        look={cancels ? "danger" : "main"}
-        onSubmit={submit}
-      >
+    <Dialog title={removes ? `Remove ${name}` : `Run ${name} now`} onClose={onClose}>
+      <Form action={action} look={removes ? "danger" : "main"} onSubmit={submit}>
         <p>
-          The record is due at {fullTime(deliverAt)}. {cancels ? "No" : "Every"} group that reads{" "}
-          {topic} will get it{cancels ? "" : " now"}.
+          The record is due at {fullTime(deliverAt)}. {removes ? "No" : "Every"} group that reads{" "}
+          {topic} will get it{removes ? "" : " now"}.
         </p>
       </Form>
     </Dialog>

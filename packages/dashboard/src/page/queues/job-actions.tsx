@@ -1,4 +1,4 @@
-// Retries or removes one job that is in its topic. A removal cannot be undone, so it asks first.
+// Runs or removes one job that is in its topic. A removal cannot be undone, so it asks first.
 
 import type { QueueJob } from "millrace";
 import type { JSX } from "preact";
@@ -26,14 +26,14 @@ export function JobButtons(props: {
       notify(`${name} ${isChanged ? "is due now" : "was not waiting for a retry any more"}.`);
       onChange();
     } catch (error) {
-      notify(`Could not retry ${name}: ${reason(error)}`);
+      notify(`Could not run ${name}: ${reason(error)}`);
     }
   };
   return (
     <span class="actions">
       {job.state === "retrying" && (
-        <Button look={look} aria-label={`Retry now ${name}`} onClick={retry}>
-          Retry now
+        <Button look={look} aria-label={`Run now ${name}`} onClick={retry}>
+          Run now
         </Button>
       )}
       <Button look={look} aria-label={`Remove ${name}`} onClick={() => onRemove(job)}>

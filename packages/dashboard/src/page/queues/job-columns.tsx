@@ -5,6 +5,7 @@ import type { ComponentChildren } from "preact";
 import { link } from "../data/router.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import type { Column } from "../ui/table.js";
+import { shownCause } from "../views/shown-cause.js";
 import type { Job } from "./job-pages.js";
 import { progressText, When } from "./job-texts.js";
 import { shownId } from "./shown-id.js";
@@ -18,7 +19,7 @@ export function identityOf(job: Job, groupId = ""): { name: string; topic: strin
   const { offset, partition, topic } =
     job.state === "dead" ? (job.letter.origin ?? job.letter.record) : job;
   return {
-    name: job.state === "dead" ? (job.recordId ?? `${partition}:${offset}`) : job.jobId,
+    name: job.state === "dead" ? (job.jobId ?? `${partition}:${offset}`) : job.jobId,
     topic,
     href: link(["queues", groupId, topic, partition, offset]),
   };
@@ -73,7 +74,14 @@ const stateColumns: Partial<Record<Job["state"], readonly Column<Job>[]>> = {
     ),
   ],
   dead: [
-    { title: "Cause", class: "job-error", cell: (job) => job.state === "dead" && job.letter.cause },
+    {
+      title: "Cause",
+      class: "job-error",
+      cell: (job) =>
+        job.state === "dead" && (
+          <span title={job.letter.cause}>{shownCause(job.letter.cause)}</span>
+        ),
+    },
   ],
 };
 

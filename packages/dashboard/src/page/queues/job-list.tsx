@@ -3,7 +3,7 @@
 import type { QueueJob } from "millrace";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { count } from "../data/format.js";
+import { count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { route, setQuery } from "../data/router.js";
 import { Button, Pending, Problem } from "../ui/bits.js";
@@ -13,8 +13,11 @@ import { JobButtons, RemoveDialog } from "./job-actions.js";
 import { columnsOf, identityOf } from "./job-columns.js";
 import {
   hasText,
+  isPartial,
   type Job,
+  type JobPage,
   type JobSource,
+  LISTED_BYTES,
   PAGE_JOBS,
   readPage,
   SEARCHED_JOBS_MAX,
@@ -47,7 +50,7 @@ export interface JobListProps<J> {
   /** The queue whose job pages the rows link to. */
   readonly groupId?: string;
   readonly source: JobSource<J>;
-  readonly includes?: (job: J) => boolean;
+  readonly includes?: ((job: J) => boolean) | undefined;
   /** The page is read again when this value changes. */
   readonly revision?: unknown;
 }
@@ -56,6 +59,22 @@ export interface JobListProps<J> {
 export const JobList = <J extends Job>(props: JobListProps<J>): JSX.Element => (
   <Pages key={`${props.label} ${searchText()}`} {...props} />
 );
+
+/** `partial` counts the jobs that may match in a part that the search has not seen. */
+async function searchPage<J extends Job>(
+  { includes, source }: Pick<JobListProps<J>, "includes" | "source">,
+  after: J | undefined,
+  text: string,
+): Promise<JobPage<J> & { readonly partial: number }> {
+  let partial = 0;
+  const page = await readPage(source, after, (job) => {
+    const isIncluded = includes?.(job) !== false;
+    const isMatch = isIncluded && hasText(job, text);
+    partial += Number(isIncluded && !isMatch && isPartial(job));
+    return isMatch;
+  });
+  return { ...page, partial };
+}
 
 function Pages<J extends Job>({
   groupId,
@@ -68,10 +87,9 @@ function Pages<J extends Job>({
   const [starts, setStarts] = useState<readonly (J | undefined)[]>([]);
   const [change, setChange] = useState<DelayedChange>();
   const [removed, setRemoved] = useState<QueueJob>();
-  const matches = (job: J): boolean => includes?.(job) !== false && hasText(job, text);
   // A search reads many jobs, so it does not repeat by itself.
   const { data, error, reload } = usePolling(
-    () => readPage(source, starts.at(-1), matches),
+    () => searchPage({ source, includes }, starts.at(-1), text),
     text === "" ? 2_000 : 0,
     starts,
   );
@@ -79,7 +97,7 @@ function Pages<J extends Job>({
   if (data === undefined) {
     return <Pending error={error} />;
   }
-  const { jobs, next } = data;
+  const { jobs, next, partial } = data;
   const closeDialog = (): void => {
     setChange(undefined);
     setRemoved(undefined);
@@ -99,7 +117,8 @@ function Pages<J extends Job>({
       {jobs[0] === undefined ? (
         <p class="quiet">
           No {label}
-          {text === "" ? "" : " match"}.
+          {text === "" ? "" : " match"}
+          {(partial > 0 || next !== undefined) && " in what was searched"}.
         </p>
       ) : (
         <Table
@@ -109,6 +128,12 @@ function Pages<J extends Job>({
           rows={jobs}
           keyOf={(job) => identityOf(job).href}
         />
+      )}
+      {partial > 0 && (
+        <p role="status">
+          {plural(partial, "longer job")} may match: the search has read only the first{" "}
+          {LISTED_BYTES} bytes of each key and value.
+        </p>
       )}
       {(starts.length > 0 || next !== undefined) && (
         <nav class="actions" aria-label="Pages">

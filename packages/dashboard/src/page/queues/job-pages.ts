@@ -4,7 +4,7 @@ import type { FailedRecord, QueueJob, ScheduledRecord } from "millrace";
 
 export interface DeadJob extends Pick<QueueJob, "key" | "value"> {
   readonly state: "dead";
-  readonly recordId: string | undefined;
+  readonly jobId: string | undefined;
   readonly letter: FailedRecord;
 }
 
@@ -29,12 +29,20 @@ const decoder = new TextDecoder();
 
 export function hasText(job: Job, text: string): boolean {
   const parts = [job.key, job.value].map((bytes) => (bytes === null ? "" : decoder.decode(bytes)));
-  const cause = job.state === "dead" ? job.letter.cause : "";
+  const names = job.state === "dead" ? [job.jobId, job.letter.cause] : [job.recordId];
   const notes = "offset" in job ? [job.jobId, job.error, job.worker] : [];
-  return [job.recordId, cause, ...notes, ...parts].some((part = "") =>
+  return [...names, ...notes, ...parts].some((part = "") =>
     part.toLowerCase().includes(text.toLowerCase()),
   );
 }
+
+/** A list has this many bytes of each key and value. */
+export const LISTED_BYTES = 256;
+
+/** Whether a list has only the start of the job's key or value. */
+export const isPartial = (job: Job): boolean =>
+  job.state !== "dead" &&
+  ((job.value?.length ?? 0) < job.valueBytes || job.key?.length === LISTED_BYTES);
 
 export async function readPage<J>(
   source: JobSource<J>,

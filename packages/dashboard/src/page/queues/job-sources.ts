@@ -2,6 +2,7 @@
 
 import type { DeadLetterTopic, FailedRecord, ListJobsOptions, QueueJob } from "millrace";
 import { admin } from "../data/cluster.js";
+import { jobIdOfLetter } from "../data/records.js";
 import { shownBytes } from "../schemas/decoded-records.js";
 import type { DeadJob, DelayedJob, JobSource } from "./job-pages.js";
 
@@ -28,7 +29,7 @@ const byFailure = ({ letter: a }: DeadJob, { letter: b }: DeadJob): number =>
 export function deadJobOf(letter: FailedRecord): DeadJob {
   const { record } = letter;
   const [key, value] = [shownBytes(record, "key"), shownBytes(record, "value")];
-  return { state: "dead", recordId: record.recordId, key, value, letter };
+  return { state: "dead", jobId: jobIdOfLetter(letter), key, value, letter };
 }
 
 export function deadJobs(groupId: string, topics: readonly DeadLetterTopic[]): JobSource<DeadJob> {

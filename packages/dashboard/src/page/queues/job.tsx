@@ -138,11 +138,38 @@ function Details(props: {
     <>
       <Facts facts={job.state === "unknown" ? [["Topic", job.topic]] : factsOf(job)} />
       {job.state !== "unknown" && <JobReport groupId={groupId} job={job} onChange={onChange} />}
+      {job.state === "failed" && <LatestRun groupId={groupId} job={job} />}
       {(job.state === "failed" || job.state === "unknown") && (
-        <Failure groupId={groupId} {...position} />
+        <Failure key={job.offset} groupId={groupId} job={job} {...position} />
       )}
       <StoredRecord {...position} />
     </>
+  );
+}
+
+/** A page that names a record stays on it, so it links to a retry of its job. */
+function LatestRun({
+  groupId,
+  job,
+}: {
+  readonly groupId: string;
+  readonly job: QueueJob;
+}): JSX.Element {
+  const { jobId, offset, partition, topic } = job;
+  const { data, error } = usePolling(
+    () => admin.queues.job(groupId, { topic, jobId }),
+    2_000,
+    `${partition} ${offset}`,
+  );
+  const isSame = data?.partition === partition && data.offset === offset;
+  return data === undefined || data.state === "unknown" || isSame ? (
+    <Problem error={error} />
+  ) : (
+    <p>
+      <a href={link(["queues", groupId, topic], { id: jobId })}>
+        The latest run of this job: {data.state}
+      </a>
+    </p>
   );
 }
 
@@ -228,10 +255,11 @@ function Delayed({
 
 function Failure({
   groupId,
+  job,
   offset,
   partition,
   topic,
-}: JobPosition & { readonly groupId: string }): JSX.Element {
+}: JobPosition & { readonly groupId: string; readonly job: JobStatus }): JSX.Element {
   const { data, error, reload } = usePolling(readDeadCounts, 10_000);
   if (data === undefined) {
     return <Problem error={error} />;
@@ -249,12 +277,21 @@ function Failure({
         <>
           <h2>Failed at {fullTime(letter.failedAtMs)}</h2>
           <Snippet label="the error" code={letter.stack ?? letter.cause} />
-          <LetterActions verb="Retry" letters={letters} chosen={[letter]} onDone={reload} />
+          <LetterActions letters={letters} chosen={[letter]} onDone={reload} />
         </>
       );
     }
   }
-  return <p class="quiet">No open dead letter of this job was found. A retry is a new job.</p>;
+  return (
+    <>
+      {"error" in job && job.error !== undefined && <Snippet label="the error" code={job.error} />}
+      <p class="quiet">
+        {data.isComplete
+          ? "No open dead letter of this job was found."
+          : "Some dead-letter topics are too long or unreadable for this page. Retry the job with millrace queues retry."}
+      </p>
+    </>
+  );
 }
 
 function StoredRecord({ offset, partition, topic }: JobPosition): JSX.Element {

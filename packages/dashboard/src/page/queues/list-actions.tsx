@@ -11,7 +11,7 @@ import { Dialog, Form } from "../ui/dialog.js";
 import { ABORT, REMOVAL } from "./job-actions.js";
 import { type DelayedJob, hasText, type JobSource, readMatches } from "./job-pages.js";
 
-type Action = "Retry" | "Run" | "Remove";
+type Action = "Run" | "Remove";
 type Listed = QueueJob | DelayedJob;
 
 interface Selection<J> {
@@ -35,7 +35,6 @@ export function ListActions<J extends Listed>({
   const [action, setAction] = useState<Action>();
   const { state, text, total } = selection;
   const jobs = text === "" ? `all ${count(total)}` : "all matches";
-  const start = state === "delayed" ? "Run" : "Retry";
   const close = (): void => {
     setAction(undefined);
     onDone();
@@ -43,8 +42,8 @@ export function ListActions<J extends Listed>({
   return (
     <div class="actions job-list-actions">
       {(state === "retrying" || state === "delayed") && total > 0 && (
-        <Button icon="again" onClick={() => setAction(start)}>
-          {start} {jobs} now…
+        <Button icon="again" onClick={() => setAction("Run")}>
+          Run {jobs} now…
         </Button>
       )}
       {total > 0 && <Button onClick={() => setAction("Remove")}>Remove {jobs}…</Button>}
@@ -120,7 +119,7 @@ function ListDialog<J extends Listed>({
   return (
     <Dialog title={`${action} ${subject}`} onClose={onClose}>
       <Form
-        action={action}
+        action={action === "Run" ? "Run now" : action}
         look={action === "Remove" ? "danger" : "main"}
         disabled={!number}
         onSubmit={submit}

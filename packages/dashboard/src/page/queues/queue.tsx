@@ -2,7 +2,7 @@
 
 import type { QueueJob } from "millrace";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { admin, reason } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { type Polled, usePolling } from "../data/polling.js";
@@ -36,10 +36,16 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
   const { data: queue, error, reload } = usePolling(() => readQueue(groupId), 2_000);
   const dead = usePolling(readDeadCounts, 10_000);
   const [revision, setRevision] = useState<number>();
+  const firstTab = useRef<keyof typeof tabs>(undefined);
   if (queue === undefined) {
     return <Pending error={error} />;
   }
-  const state = states.find((each) => each === route.value.query.get("state")) ?? "waiting";
+  // The view stays on its first tab while the counts change.
+  firstTab.current ??= states.find((each) =>
+    each === "dead" ? dead.data?.byGroup.has(groupId) : queue[each] > 0,
+  );
+  const state =
+    states.find((each) => each === route.value.query.get("state")) ?? firstTab.current ?? "waiting";
   const { topics } = queue;
   const refresh = (): void => {
     reload();
@@ -176,7 +182,6 @@ function DeadJobs({
           own[0] && (
             <LetterActions
               key={own[0].record.topic}
-              verb="Retry"
               letters={letters}
               chosen={own}
               onDone={reload}

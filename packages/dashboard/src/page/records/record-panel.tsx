@@ -51,7 +51,7 @@ export function RecordPanel({
       <div class="actions">
         {onSendAgain && (
           <Button icon="again" onClick={() => onSendAgain(record)}>
-            Send again…
+            Send a copy…
           </Button>
         )}
         <CopyButton label="Copy the record as JSON" text={() => encodeRecordLine(record)}>

@@ -14,6 +14,7 @@ import { loadSchemas, shownBytes } from "../schemas/decoded-records.js";
 import { Empty, Pending, Snippet } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { LetterActions } from "./letter-actions.js";
+import { shownCause } from "./shown-cause.js";
 import "./dead-letters.css";
 
 const code = `await consumer.run(handle, {
@@ -103,7 +104,7 @@ export function DeadLettersOf({ topic }: { readonly topic: string }): JSX.Elemen
     return (
       <Empty title="Nothing is waiting here">
         <p>
-          Every record in <a href={link(["topics", topic])}>{topic}</a> was sent again or dropped.
+          Every record in <a href={link(["topics", topic])}>{topic}</a> was retried or removed.
         </p>
       </Empty>
     );
@@ -111,7 +112,7 @@ export function DeadLettersOf({ topic }: { readonly topic: string }): JSX.Elemen
   return (
     <>
       <Causes letters={open} chosen={cause} onChoose={setCause} />
-      <LetterActions verb="Replay" letters={data} chosen={chosen} onDone={reload} />
+      <LetterActions letters={data} chosen={chosen} onDone={reload} />
       <Table
         class="tall letters"
         label="Records that could not be processed"
@@ -171,7 +172,7 @@ const columnsOf = (
   {
     title: "Cause",
     class: "wide cause",
-    cell: (letter) => <span title={letter.cause}>{letter.cause}</span>,
+    cell: (letter) => <span title={letter.cause}>{shownCause(letter.cause)}</span>,
   },
   { title: "Attempts", isNumber: true, class: "minor", cell: ({ attempts }) => attempts ?? "–" },
   {
@@ -210,7 +211,7 @@ function Causes({
             aria-pressed={cause === chosen}
             onClick={() => onChoose(cause === chosen ? undefined : cause)}
           >
-            <b>{count(number)}</b> <span>{cause}</span>
+            <b>{count(number)}</b> <span>{shownCause(cause)}</span>
           </button>
         </li>
       ))}

@@ -11,6 +11,7 @@ import {
   planReplay,
   type ReplayVerdict,
   replayOf,
+  retryOf,
   sharedProducer,
 } from "../data/records.js";
 import { hasLogin } from "../data/shared.js";
@@ -21,8 +22,6 @@ import { Dialog, Form } from "../ui/dialog.js";
 const STEP = 200;
 
 interface Choice {
-  /** The view's word for a replay. */
-  readonly verb: "Replay" | "Retry";
   readonly letters: DeadLetterTopic;
   readonly chosen: readonly FailedRecord[];
 }
@@ -40,8 +39,16 @@ async function replay(
   },
 ): Promise<number> {
   const all = permitted.filter((letter) => open.has(letter));
+  const queues = new Set<string | null>(
+    (await admin.listGroups()).flatMap(({ groupId, type }) => (type === "share" ? groupId : [])),
+  );
   const send = async (letter: FailedRecord): Promise<void> => {
-    await sharedProducer().send(replayOf(letter, letter.origin?.topic ?? "", verdicts.get(letter)));
+    const verdict = verdicts.get(letter);
+    await sharedProducer().send(
+      queues.has(letter.group)
+        ? retryOf(letter, verdict)
+        : replayOf(letter, letter.origin?.topic ?? "", verdict),
+    );
     open.delete(letter);
   };
   const isForAll = (letter: FailedRecord): boolean => verdicts.get(letter)?.audience === "all";
@@ -72,7 +79,7 @@ export function LetterActions({
 }: Choice & { readonly onDone: () => void }): JSX.Element {
   // The dialog keeps the letters that it has asked about, while the list behind it changes.
   const [asked, setAsked] = useState<Choice & { readonly drops: boolean }>();
-  const { chosen, verb } = choice;
+  const { chosen } = choice;
   const withOrigin = chosen.filter(({ origin }) => origin !== undefined);
   const close = (): void => {
     setAsked(undefined);
@@ -87,10 +94,10 @@ export function LetterActions({
         disabled={withOrigin.length === 0}
         onClick={() => setAsked({ ...choice, chosen: withOrigin, drops: false })}
       >
-        {verb} {count(withOrigin.length)}…
+        Retry {count(withOrigin.length)}…
       </Button>
       <Button disabled={chosen.length === 0} onClick={() => setAsked({ ...choice, drops: true })}>
-        Drop {count(chosen.length)}…
+        Remove {count(chosen.length)}…
       </Button>
       {asked && <Confirmation {...asked} onClose={close} />}
     </div>
@@ -101,7 +108,6 @@ function ReplayDialog({
   chosen,
   letters,
   onClose,
-  verb,
 }: Choice & { readonly onClose: () => void }): JSX.Element {
   const [isForAll, setForAll] = useState(false);
   const [open] = useState(() => new Set(chosen));
@@ -134,8 +140,8 @@ function ReplayDialog({
     onClose();
   };
   return (
-    <Dialog title={`${verb} ${records}`} onClose={onClose}>
-      <Form action={verb} disabled={permitted.length === 0} onSubmit={submit}>
+    <Dialog title={`Retry ${records}`} onClose={onClose}>
+      <Form action="Retry" disabled={permitted.length === 0} onSubmit={submit}>
         <ClaimedSources
           claims={chosen.flatMap((letter) => claimOf(letter) ?? [])}
           allowed={allowed}
@@ -211,15 +217,15 @@ function DropDialog({
   letters,
   onClose,
 }: Choice & { readonly onClose: () => void }): JSX.Element {
-  const records = plural(chosen.length, "record");
+  const subject = plural(chosen.length, "dead letter");
   const submit = async (): Promise<void> => {
     await letters.finish(chosen);
-    notify(`${records} dropped.`);
+    notify(`Removed ${subject}.`);
     onClose();
   };
   return (
-    <Dialog title={`Drop ${records}`} onClose={onClose}>
-      <Form action="Drop" look="danger" onSubmit={submit}>
+    <Dialog title={`Remove ${subject}`} onClose={onClose}>
+      <Form action="Remove" look="danger" onSubmit={submit}>
         <p>The dead letters leave this list, and no group gets their records again.</p>
       </Form>
     </Dialog>

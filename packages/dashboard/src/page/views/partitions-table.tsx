@@ -3,8 +3,9 @@
 import type { PartitionDescription, TopicDescription } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { admin } from "../data/cluster.js";
+import { admin, cluster } from "../data/cluster.js";
 import { bytes, count, plural } from "../data/format.js";
+import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
 import { Button, notify, State } from "../ui/bits.js";
 import { Dialog, Form, TextField } from "../ui/dialog.js";
@@ -64,6 +65,12 @@ const columnsOf = (topic: string): readonly Column<PartitionDescription>[] => [
   { title: "State", cell: stateOf },
 ];
 
+async function readKeyIndex(topic: string): Promise<boolean | undefined> {
+  const { metadata } = cluster();
+  await metadata.refresh([topic]);
+  return (await metadata.topic(topic)).hasKeyIndex;
+}
+
 export function PartitionsTable({
   topic,
   onChange,
@@ -72,6 +79,8 @@ export function PartitionsTable({
   readonly onChange: () => void;
 }): JSX.Element {
   const [isAdding, setAdding] = useState(false);
+  const { name } = topic;
+  const hasKeyIndex = usePolling(() => readKeyIndex(name), 0, name).data === true;
   return (
     <>
       <Table
@@ -80,7 +89,12 @@ export function PartitionsTable({
         rows={topic.partitions}
         keyOf={({ partition }) => String(partition)}
       />
-      {topic.isInternal ? null : (
+      {hasKeyIndex && (
+        <p class="below quiet">
+          A topic with key.index keeps its partitions, so that no key moves.
+        </p>
+      )}
+      {topic.isInternal || hasKeyIndex ? null : (
         <p class="below">
           <Button icon="plus" onClick={() => setAdding(true)}>
             Add partitions…

@@ -16,16 +16,12 @@ import { Select } from "../ui/select.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
 import { boundOf } from "./record-count.js";
 import { SilentNodes } from "./silent-nodes.js";
-
-const policies: Readonly<Record<string, string>> = {
-  delete: "by age",
-  compact: "by key",
-  "compact,delete": "by key and age",
-};
+import { useCleanup } from "./topic-cleanup.js";
 
 const columnsAt = (
   nowMs: number,
   nodes: ClusterTraffic["nodes"],
+  cleanupOf: (topic: TopicTraffic) => string,
 ): readonly Column<TopicTraffic>[] => [
   {
     title: "Name",
@@ -70,7 +66,7 @@ const columnsAt = (
   {
     title: "Cleanup",
     class: "extra",
-    cell: ({ cleanupPolicy }) => policies[cleanupPolicy] ?? cleanupPolicy,
+    cell: cleanupOf,
   },
   {
     title: "State",
@@ -101,7 +97,8 @@ export function TopicsView(): JSX.Element {
     isDescending: query.get("sort")?.startsWith("-") ?? false,
   };
   const nodes = data?.nodes ?? [];
-  const columns = columnsAt(nodes.find((node) => node !== undefined)?.nowMs ?? Date.now(), nodes);
+  const nowMs = nodes.find((node) => node !== undefined)?.nowMs ?? Date.now();
+  const columns = columnsAt(nowMs, nodes, (topic): string => cleanupOf(topic));
   const topics = data?.topics ?? [];
   const rows = useMemo(() => {
     const text = filter.toLowerCase();
@@ -110,6 +107,7 @@ export function TopicsView(): JSX.Element {
     );
     return sorted(shown, columns, sort);
   }, [data, filter, withInternal, sort.column, sort.isDescending]);
+  const cleanupOf = useCleanup(rows);
   return (
     <>
       <div class="head">
