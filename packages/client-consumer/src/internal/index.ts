@@ -20,7 +20,7 @@ export {
   retryTable,
 } from "../processing/run-options.js";
 export { createQueueGroup } from "../queue/create-queue-group.js";
-export { jobIdOf, jobIdOfLetter } from "../queue/job-names.js";
+export { jobIdOf } from "../queue/job-names.js";
 export type { Job as HeldJob } from "../queue/queue-record.js";
 export type { ResultKeeper } from "../queue/queue-run.js";
 export { type Claim, claimOf } from "./claims.js";
@@ -35,4 +35,4 @@ export {
   type ReplayVerdict,
   replayOf,
 } from "./replay-plan.js";
-export { retryJob, retryOf } from "./retry-job.js";
+export { jobIdOfLetter, retryJob, retryOf } from "./retry-job.js";

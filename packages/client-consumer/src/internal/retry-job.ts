@@ -4,6 +4,7 @@
 import { type ClusterClient, textBytes, throwIfAborted } from "@millrace/client-core";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import {
+  deadLetterHeaders,
   deadLetterTopicOf,
   headersOfCopy,
   JOB_TOKEN_HEADER,
@@ -18,7 +19,7 @@ import { Mutex } from "@millrace/runtime/internal";
 import type { Span } from "../dead-letter-marks.js";
 import type { PageRanges } from "../dead-letter-pages.js";
 import { type FailedRecord, LetterSource } from "../dead-letter-source.js";
-import { carriedJobId, failedRecordId, jobIdOfLetter } from "../queue/job-names.js";
+import { carriedJobId } from "../queue/job-names.js";
 import { findLetters } from "./find-letters.js";
 import { planReplay, type ReplayVerdict, replayOf } from "./replay-plan.js";
 
@@ -60,6 +61,15 @@ function turnsOf(client: ClusterClient, topic: string): Mutex {
 }
 
 const isFailed = (job: JobState): job is FailedJob => job.state === "failed";
+
+/** Returns the generated id of the failed record; undefined if the letter does not name one. */
+function failedRecordId({ origin, record }: FailedRecord): string | undefined {
+  const timestamp = record.header(deadLetterHeaders.recordTimestamp);
+  return origin && timestamp ? jobIdAt({ ...origin, timestamp: Number(timestamp) }) : undefined;
+}
+
+export const jobIdOfLetter = (letter: FailedRecord): string | undefined =>
+  carriedJobId(letter.record) ?? failedRecordId(letter);
 
 /** Returns the record that runs the letter's job again. It carries the job's id, also a generated one. */
 export function retryOf(

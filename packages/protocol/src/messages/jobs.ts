@@ -52,7 +52,7 @@ export const findJobRequest = withOptional(
     /** Asks for `result`, which needs the right to read the topic of results. */
     withResult: boolean,
     /** Asks for `delayedValue`. */
-    withValue: sparse(boolean, false),
+    withValue: sparse<boolean | undefined>(boolean, undefined),
   }),
   "withValue",
 );
@@ -223,7 +223,7 @@ export const countJobsRequest = withOptional(
     groupId,
     topic: topicName,
     /** Asks for `failed`. */
-    withFailed: sparse(boolean, false),
+    withFailed: sparse<boolean | undefined>(boolean, undefined),
   }),
   "withFailed",
 );

@@ -105,7 +105,7 @@ export const findScheduledRequest = withOptional(
     /** `[partition, offset, token]`: the broker's id of the record, in place of `recordId`. A job's token needs no offset. */
     id: sparse(nullable(tuple({ partition: count, offset: integer(0), token: text(16) })), null),
     /** Asks for `value`. */
-    withValue: sparse(boolean, false),
+    withValue: sparse<boolean | undefined>(boolean, undefined),
   }),
   "id",
   "withValue",

@@ -155,6 +155,18 @@ async function consume(
   }
 }
 
+const examples = [
+  "millrace consume orders --from earliest --until-end",
+  "millrace consume orders --from 10m --partition 0,2",
+  "millrace consume orders --group billing --from earliest",
+  "millrace consume orders payments --format '%t %v\\n'",
+  "millrace consume accounts --key acct-17",
+  "millrace consume emails --queue --group mailers",
+  "millrace consume orders --from last:10 --format '%p@%o %k=%v\\n'",
+  "millrace consume orders --from earliest --until-end --out ./orders --json",
+  "millrace consume orders --json | jq .value",
+];
+
 export const consumeCommand: Definition = (command) =>
   command
     .argument("<topic>", "an existing topic")
@@ -214,16 +226,6 @@ export const consumeCommand: Definition = (command) =>
         .default("partition"),
     )
     .clientOptions()
-    .hint("'--from-beginning'", "To read from the start, write --from earliest.")
-    .examples([
-      "millrace consume orders --from earliest --until-end",
-      "millrace consume orders --from 10m --partition 0,2",
-      "millrace consume orders --group billing --from earliest",
-      "millrace consume orders payments --format '%t %v\\n'",
-      "millrace consume accounts --key acct-17",
-      "millrace consume emails --queue --group mailers",
-      "millrace consume orders --from last:10 --format '%p@%o %k=%v\\n'",
-      "millrace consume orders --from earliest --until-end --out ./orders --json",
-      "millrace consume orders --json | jq .value",
-    ])
+    .hint("from-beginning", "To read from the start, write --from earliest.")
+    .examples(examples)
     .runs(consume);
