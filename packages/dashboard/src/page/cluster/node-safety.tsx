@@ -5,6 +5,7 @@ import type { JSX } from "preact";
 import { admin } from "../data/cluster.js";
 import { usePolling } from "../data/polling.js";
 import { Problem, State } from "../ui/bits.js";
+import "./problems.css";
 
 function Answer({
   goal,

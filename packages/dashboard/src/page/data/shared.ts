@@ -9,7 +9,6 @@ export {
   type PartitionLag,
   type Removal,
   type RemovalPlan,
-  readableConfigs,
   recentValue,
   topicState,
   trafficProblems,

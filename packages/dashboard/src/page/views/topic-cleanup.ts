@@ -4,7 +4,7 @@ import type { ConfigEntry, TopicTraffic } from "millrace";
 import { useRef } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { usePolling } from "../data/polling.js";
-import { readableConfigs } from "../data/shared.js";
+import { readableConfigs } from "../data/readable-configs.js";
 
 /** The settings are read for this many of a list's first topics. */
 const TOPICS_MAX = 100;
