@@ -23,7 +23,7 @@ describe("Producer", () => {
       await settle();
     }
     expect(cluster.held).toHaveLength(1);
-    await cluster.clock.advance(10);
+    await cluster.advance(10);
     expect(cluster.held.map(({ batches }) => batches[0]!.values)).toEqual([["a"], ["b", "c"]]);
     for (const held of cluster.held) {
       held.answer();
@@ -51,7 +51,7 @@ describe("Producer", () => {
     cluster.held[0]!.fail("NETWORK_EXCEPTION");
     await settle();
     expect(cluster.held).toHaveLength(1);
-    await cluster.clock.advance(200);
+    await cluster.advance(200);
     expect(cluster.held[1]!.batches[0]!.header).toEqual(cluster.held[0]!.batches[0]!.header);
     cluster.held[1]!.answer();
     await expect(send).resolves.toMatchObject({ offset: 1 });
@@ -128,7 +128,7 @@ describe("Producer", () => {
       } else {
         held?.answer();
       }
-      await cluster.clock.advance(10);
+      await cluster.advance(10);
     }
     await blocker;
     const [first, second, third] = await outcomes;
@@ -145,7 +145,7 @@ describe("Producer", () => {
     });
     const send = producer.send(record("a")).catch((reason: unknown) => reason);
     await settle();
-    await cluster.clock.advance(2_000);
+    await cluster.advance(2_000);
     const error = await send;
     expect(error).toMatchObject({ code: "DELIVERY_TIMEOUT" });
     expect(isDefinite(error)).toBe(false);
@@ -240,7 +240,7 @@ describe("Producer", () => {
     const waiting = producer.send({ topic: "t", value: "y".repeat(900) });
     const error = waiting.catch((reason: unknown) => reason);
     await settle();
-    await cluster.clock.advance(50);
+    await cluster.advance(50);
     expect(await error).toMatchObject({ code: "BUFFER_FULL" });
     cluster.held[0]!.answer();
     await kept;
@@ -303,7 +303,7 @@ describe("Producer", () => {
     }
     await producer.flush();
     cluster.isHolding = false;
-    await cluster.clock.advance(60_000);
+    await cluster.advance(60_000);
     await producer.send(record("again"));
     await producer.close();
     expect(cluster.log).toEqual(["warm", "again"]);
@@ -314,7 +314,7 @@ describe("Producer", () => {
     cluster.isAway = true;
     const late = Promise.allSettled([producer.send(record("late"))]);
     await settle();
-    await cluster.clock.advance(2_000);
+    await cluster.advance(2_000);
     const impatient = new AbortController();
     const aborted = Promise.allSettled([producer.send(record("a"), { signal: impatient.signal })]);
     await settle();
@@ -324,7 +324,7 @@ describe("Producer", () => {
     }
     cluster.isAway = false;
     cluster.isHolding = false;
-    await cluster.clock.advance(1_000);
+    await cluster.advance(1_000);
     await producer.send(record("again"));
     expect(cluster.log).toEqual(["warm", "again"]);
   });
@@ -339,7 +339,7 @@ describe("Producer", () => {
     cluster.held[0]?.fail("CONNECTION_FAILED");
     await producer.flush();
     cluster.isHolding = false;
-    await cluster.clock.advance(60_000);
+    await cluster.advance(60_000);
     await producer.send(record("again"));
     expect(cluster.log).toEqual(["warm", "again"]);
   });
@@ -390,7 +390,7 @@ describe("Producer", () => {
     const list = ["a", "b", "c"].map((value) => record(value.repeat(400)));
     const error = producer.send(list).catch((reason: unknown) => reason);
     await settle();
-    await cluster.clock.advance(50);
+    await cluster.advance(50);
     cluster.isHolding = false;
     cluster.held[0]?.answer();
     expect(await error).toMatchObject({
@@ -403,14 +403,14 @@ describe("Producer", () => {
     const { cluster, producer } = create({ deliveryTimeoutMs: 2_000 });
     cluster.isSilent = true;
     const first = producer.send(record("a")).catch((reason: unknown) => reason);
-    await cluster.clock.advance(500);
+    await cluster.advance(500);
     const second = producer.send(record("b")).catch((reason: unknown) => reason);
-    await cluster.clock.advance(1_499);
+    await cluster.advance(1_499);
     expect(producer.metrics().waitingSends).toBe(2);
-    await cluster.clock.advance(1);
+    await cluster.advance(1);
     expect(await first).toMatchObject({ code: "DELIVERY_TIMEOUT", retriable: true });
     expect(producer.metrics().waitingSends).toBe(1);
-    await cluster.clock.advance(500);
+    await cluster.advance(500);
     expect(await second).toMatchObject({ code: "DELIVERY_TIMEOUT", retriable: true });
   });
 
@@ -425,7 +425,7 @@ describe("Producer", () => {
       producer.send(record(value.repeat(400))).catch((reason: unknown) => reason),
     );
     await settle();
-    await cluster.clock.advance(2_000);
+    await cluster.advance(2_000);
     const [onItsWay, waiting] = await Promise.all(sends);
     expect(onItsWay).toMatchObject({ code: "DELIVERY_TIMEOUT", details: { definite: false } });
     expect(waiting).toMatchObject({ code: "BUFFER_FULL", details: { definite: true } });
@@ -441,12 +441,12 @@ describe("Producer", () => {
     const first = producer.send(record("a".repeat(400)));
     const second = producer.send(record("b".repeat(400))).catch((reason: unknown) => reason);
     await settle();
-    await cluster.clock.advance(1_500);
+    await cluster.advance(1_500);
     cluster.held[0]?.answer();
     await first;
     await settle();
     expect(cluster.held).toHaveLength(2);
-    await cluster.clock.advance(500);
+    await cluster.advance(500);
     expect(await second).toMatchObject({ code: "DELIVERY_TIMEOUT" });
   });
 
@@ -506,7 +506,7 @@ describe("Producer", () => {
     const send = producer.send(record("a")).catch((reason: unknown) => reason);
     await settle();
     const closing = producer.close({ timeoutMs: 100 });
-    await cluster.clock.advance(100);
+    await cluster.advance(100);
     await closing;
     const error = await send;
     expect(error).toMatchObject({ code: "CLOSED" });

@@ -1,41 +1,9 @@
-import type { Clock } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
+import { ModelClock } from "../../coordinator/src/testing/model-clock.js";
 import { delayed } from "./delayed-connection.js";
 
-/** A clock that moves when it is told to. */
-function manualClock() {
-  let nowMs = 0;
-  let timers: { readonly atMs: number; readonly callback: () => void }[] = [];
-  const clock: Pick<Clock, "monotonicMs" | "setTimer"> = {
-    monotonicMs: () => nowMs,
-    setTimer: (delayMs, callback) => {
-      const timer = { atMs: nowMs + delayMs, callback };
-      timers.push(timer);
-      return {
-        cancel: () => {
-          timers = timers.filter((other) => other !== timer);
-        },
-      };
-    },
-  };
-  const advance = (ms: number): void => {
-    const endMs = nowMs + ms;
-    for (;;) {
-      const [due] = timers.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs);
-      if (due === undefined) {
-        break;
-      }
-      timers = timers.filter((other) => other !== due);
-      nowMs = Math.max(nowMs, due.atMs);
-      due.callback();
-    }
-    nowMs = endMs;
-  };
-  return { clock: clock as Clock, advance, pending: () => timers.length };
-}
-
 function scene() {
-  const world = manualClock();
+  const clock = new ModelClock();
   const arrived: (number | undefined)[] = [];
   const delay = { ms: 0 };
   let isCut = false;
@@ -48,7 +16,7 @@ function scene() {
       },
     },
     {
-      clock: world.clock,
+      clock,
       delayMs: () => delay.ms,
       cut: () => {
         isCut = true;
@@ -57,7 +25,16 @@ function scene() {
   );
   const send = (value: number): void => events.onMessage(Uint8Array.of(value));
   const close = (): void => events.onClose({ code: 1006, reason: "" });
-  return { ...world, arrived, delay, send, close, isCut: () => isCut, isClosed: () => isClosed };
+  return {
+    advance: (ms: number) => clock.advance(ms),
+    pending: () => clock.timerCount,
+    arrived,
+    delay,
+    send,
+    close,
+    isCut: () => isCut,
+    isClosed: () => isClosed,
+  };
 }
 
 describe("a delayed connection", () => {

@@ -1,40 +1,7 @@
-import { type Clock, type Logger, silentLogger } from "@millrace/runtime";
-import { describe, expect, it } from "vitest";
+import { type Logger, silentLogger } from "@millrace/runtime";
+import { describe, expect, it, vi } from "vitest";
+import { ModelClock } from "../../../../packages/coordinator/src/testing/model-clock.js";
 import { EventLoopWatch } from "./event-loop-watch.js";
-
-/** A clock whose loop can be held up: the timer that is due fires when `pass` says so, as late as it says. */
-class HandClock {
-  readonly clock: Clock;
-  #nowMs = 1_000;
-  #due: { readonly atMs: number; readonly callback: () => void } | undefined;
-
-  constructor() {
-    const nowMs = (): number => this.#nowMs;
-    this.clock = {
-      nowMs,
-      monotonicMs: nowMs,
-      setTimer: (delayMs, callback) => {
-        this.#due = { atMs: this.#nowMs + delayMs, callback };
-        return {
-          cancel: () => {
-            this.#due = undefined;
-          },
-        };
-      },
-      sleep: () => Promise.reject(new Error("nobody sleeps here")),
-      defer: () => undefined,
-    };
-  }
-
-  /** @returns whether a timer was there to fire */
-  fire(lateMs: number): boolean {
-    const due = this.#due;
-    this.#nowMs = (due?.atMs ?? this.#nowMs) + lateMs;
-    this.#due = undefined;
-    due?.callback();
-    return due !== undefined;
-  }
-}
 
 function watched() {
   const warnings: number[] = [];
@@ -42,25 +9,32 @@ function watched() {
     ...silentLogger,
     warn: (fields) => warnings.push((fields as { lateMs: number }).lateMs),
   };
-  const hand = new HandClock();
-  const watch = new EventLoopWatch(hand.clock, logger);
+  const clock = new ModelClock();
+  const setTimer = vi.spyOn(clock, "setTimer");
+  const watch = new EventLoopWatch(clock, logger);
   watch.start();
-  return { hand, warnings, watch };
+  const fire = (lateMs: number) => {
+    const [intervalMs = 0] = setTimer.mock.lastCall ?? [];
+    clock.pause(intervalMs + lateMs);
+    clock.turn();
+  };
+  return { clock, fire, warnings, watch };
 }
 
 describe("the watch on the event loop", () => {
   it("warns of each stall of more than half a second, with its length", () => {
-    const { hand, warnings } = watched();
+    const { fire, warnings } = watched();
     for (const lateMs of [0, 3, 500, 501, 20, 12_000, 0]) {
-      hand.fire(lateMs);
+      fire(lateMs);
     }
     expect(warnings).toEqual([501, 12_000]);
   });
 
   it("ends when it is stopped", () => {
-    const { hand, warnings, watch } = watched();
+    const { clock, fire, warnings, watch } = watched();
     watch.stop();
-    expect(hand.fire(9_000)).toBe(false);
+    expect(clock.timerCount).toBe(0);
+    fire(9_000);
     expect(warnings).toEqual([]);
   });
 });

@@ -9,7 +9,7 @@ it("says since when and why records do not get through, until they do", async ()
   expect(producer.health().stalledMs).toBe(0);
   cluster.held[0]!.answerError("STORAGE_FULL");
   await settle();
-  await cluster.clock.advance(3_000);
+  await cluster.advance(3_000);
   expect(producer.health()).toMatchObject({
     stalledMs: 3_000,
     partitions: [{ topic: "t", partition: 0, code: "STORAGE_FULL", stalledMs: 3_000 }],

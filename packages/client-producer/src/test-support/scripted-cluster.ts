@@ -12,7 +12,6 @@ import {
   readBatch,
   type WireErrorName,
 } from "@millrace/protocol";
-import type { Clock, Timer } from "@millrace/runtime";
 import {
   type Answered,
   type Asked,
@@ -22,35 +21,9 @@ import {
   TOPIC_ID,
   topicT,
 } from "../../../client-core/src/test-support/scripted-cluster.js";
+import { ModelClock } from "../../../coordinator/src/testing/model-clock.js";
 import { Producer } from "../producer.js";
 import type { ProducerOptions } from "../producer-config.js";
-
-/** Time that moves only when it is told to. */
-class ManualClock implements Clock {
-  #nowMs = 1_000;
-  readonly #timers = new Set<{ atMs: number; callback: () => void }>();
-  nowMs = () => this.#nowMs;
-  monotonicMs = () => this.#nowMs;
-  defer = (callback: () => void) => void Promise.resolve().then(callback);
-  setTimer(delayMs: number, callback: () => void): Timer {
-    const timer = { atMs: this.#nowMs + delayMs, callback };
-    this.#timers.add(timer);
-    return { cancel: () => void this.#timers.delete(timer) };
-  }
-  sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.setTimer(delayMs, resolve));
-  }
-  async advance(ms: number): Promise<void> {
-    this.#nowMs += ms;
-    for (const timer of [...this.#timers].sort((left, right) => left.atMs - right.atMs)) {
-      if (timer.atMs <= this.#nowMs) {
-        this.#timers.delete(timer);
-        timer.callback();
-      }
-    }
-    await settle();
-  }
-}
 
 /** Lets everything run that waits for nothing but promises. */
 export async function settle(): Promise<void> {
@@ -68,7 +41,7 @@ interface Held {
 }
 
 export class ProducerScript extends ScriptedCluster {
-  readonly clock: ManualClock;
+  readonly clock: ModelClock;
   readonly held: Held[] = [];
   readonly logs = new Map<number, string[]>();
   isHolding = false;
@@ -81,9 +54,18 @@ export class ProducerScript extends ScriptedCluster {
   topicError: MillraceError | undefined;
   #isTopicKnown = false;
 
-  constructor(clock = new ManualClock()) {
+  constructor(clock = new ModelClock(1_000)) {
+    // Deferred work runs among the promises, so that `settle` covers it.
+    clock.defer = (callback) => void Promise.resolve().then(callback);
     super(scriptedRuntime(clock));
     this.clock = clock;
+  }
+
+  /** Moves the clock, and lets everything run that is due. */
+  async advance(ms: number): Promise<void> {
+    this.clock.pause(ms);
+    this.clock.turn();
+    await settle();
   }
 
   get log(): string[] {

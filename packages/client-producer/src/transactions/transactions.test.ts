@@ -45,7 +45,7 @@ it("waits for brokers as long as send does, though they would have rolled back b
         if (clock.monotonicMs() >= endMs) {
           throw error;
         }
-        await clock.advance(1_000);
+        await cluster.advance(1_000);
       }
     }
   };

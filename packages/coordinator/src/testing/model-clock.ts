@@ -19,6 +19,11 @@ export class ModelClock implements Clock {
     this.#wallOffsetMs = nowMs;
   }
 
+  /** The timers that have neither fired nor been cancelled. */
+  get timerCount(): number {
+    return this.#alarms.size;
+  }
+
   nowMs(): number {
     return Math.floor(this.#wallOffsetMs + this.#monotonicMs);
   }
