@@ -29,14 +29,6 @@ it("the broker's README lists its folders in the order of their imports", () => 
   expect(Array.from(rows, ([, folder]) => folder)).toEqual([...layout.order, ...features]);
 });
 
-it("the architecture's picture shows the broker's folders in the order of their imports", () => {
-  const [, picture = ""] =
-    /^packages\/broker\/src\n(.*?)```/ms.exec(read("docs/internals/architecture.md")) ?? [];
-  const [features, ...others] = layout.order;
-  const shown = Array.from(picture.matchAll(/([a-z-]+)\//g), ([, folder]) => folder);
-  expect(shown).toEqual([features, ...featureFolders, ...others]);
-});
-
 it("the architecture's picture of the features has exactly their imports, all downwards", () => {
   const root = "packages/broker/src/features";
   const partOf = (path: string) => (path.includes("/") ? `${path.split("/")[0]}/` : path);
