@@ -5,12 +5,12 @@
 // lost or refused, or the producer's p99 more than doubles while data moves.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { silentLogger } from "@millrace/runtime";
-import { type BrokerLoad, Millrace } from "millrace";
+import type { BrokerLoad } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
-import { ClusterProcesses } from "../../support/process/cluster-processes.js";
-import { Load } from "./load.js";
+import { comesTrue } from "../../support/process/until.js";
+import { Rig } from "../rig/rig.js";
+import { SteadyLoad } from "../rig/steady-load.js";
 
 const topic = "orders";
 const WAIT_MS = 4_000;
@@ -34,12 +34,8 @@ function isEven(counts: readonly number[]): boolean {
   return counts.every((count) => Math.abs(count - mean) <= 0.1 * mean);
 }
 
-const cluster = await ClusterProcesses.start({
-  brokers: 3,
-  spares: 3,
-  directory: scratchFolder("balance"),
-});
-const client = new Millrace({ bootstrap: [...cluster.urls], logger: silentLogger });
+await using rig = await Rig.start({ brokers: 3, spares: 3, directory: scratchFolder("balance") });
+const { client, cluster } = rig;
 const admin = client.admin();
 
 async function prepare(): Promise<void> {
@@ -77,17 +73,15 @@ async function untilAtRest(): Promise<void> {
 
 /** The controller elects preferred leaders within ten seconds. */
 async function untilPreferredLead(): Promise<void> {
-  for (const endMs = performance.now() + 15_000; performance.now() < endMs; ) {
+  const doPreferredLead = async (): Promise<boolean> => {
     const { partitions } = await admin.describeTopic(topic);
-    if (partitions.every(({ leaderId, replicas }) => leaderId === replicas[0])) {
-      return;
-    }
-    await sleep(LOOK_EVERY_MS);
-  }
+    return partitions.every(({ leaderId, replicas }) => leaderId === replicas[0]);
+  };
+  await comesTrue(doPreferredLead, { pollMs: LOOK_EVERY_MS, timeoutMs: 15_000 });
 }
 
 /** Returns the latencies of the records that are sent during the work. */
-async function during(load: Load, work: Promise<void>): Promise<number[]> {
+async function during(load: SteadyLoad, work: Promise<void>): Promise<number[]> {
   const latencies: number[] = [];
   load.latencies = latencies;
   await work;
@@ -116,7 +110,7 @@ const phases: Readonly<Record<string, () => Promise<void>>> = {
   },
 };
 
-async function run(load: Load): Promise<boolean> {
+async function run(load: SteadyLoad): Promise<boolean> {
   const atRest = (): Promise<number[]> => during(load, sleep(values.seconds * 1000));
   const rows = [];
   // The first measurement warms the processes up.
@@ -152,15 +146,15 @@ async function run(load: Load): Promise<boolean> {
   return rows.every(({ ok }) => ok);
 }
 
-try {
-  await prepare();
-  const load = new Load(client, { topic, recordsPerSecond: values.rate });
-  const isFine = await run(load).finally(() => load.stop());
-  const { acknowledged, errors } = load;
-  const lost = await load.countLost();
-  console.log({ acknowledged: acknowledged.size, lost, errors: [...new Set(errors)] });
-  process.exitCode = isFine && lost === 0 && errors.length === 0 ? 0 : 1;
-} finally {
-  await client.close();
-  await cluster.killAll();
-}
+await prepare();
+const load = new SteadyLoad(client, {
+  topic,
+  recordsPerSecond: values.rate,
+  intervalMs: 10,
+  valueBytes: 1_000,
+});
+const isFine = await run(load).finally(() => load.stop());
+const { acknowledged, errors } = load;
+const lost = await load.countLost();
+console.log({ acknowledged: acknowledged.size, lost, errors: [...new Set(errors)] });
+process.exitCode = isFine && lost === 0 && errors.length === 0 ? 0 : 1;

@@ -1,14 +1,14 @@
 // The client processes of a round.
 
-import { type ChildProcess, fork } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { openSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import type { HistoryEvent } from "../../support/rules/history.js";
+import { WorkerProcess } from "../rig/worker-process.js";
 import type { ClientOptions } from "./client.js";
 import { readDiary } from "./diary-file.js";
 
-const program = fileURLToPath(new URL("./client.js", import.meta.url));
+const program = new URL("./client.js", import.meta.url);
 
 interface Client {
   readonly options: ClientOptions;
@@ -32,15 +32,15 @@ export class Clients {
     const file = (kind: string): string => join(this.#directory, `${name}.${kind}`);
     const options = { ...this.#common, role, name, diary: file("history") };
     const log = openSync(file("log"), "a");
-    const child = fork(program, [JSON.stringify(options)], { stdio: ["ignore", log, log, "ipc"] });
-    const ended = new Promise<string | undefined>((resolve) =>
-      child.once("exit", (code, signal) =>
-        resolve(
-          code === 0 || signal === "SIGKILL"
-            ? undefined
-            : `${name} ended with ${signal ?? `exit code ${code}`}: see ${file("log")}`,
-        ),
-      ),
+    const { child, exited } = new WorkerProcess(
+      program,
+      [JSON.stringify(options)],
+      ["ignore", log, log, "ipc"],
+    );
+    const ended = exited.then(({ code, signal }) =>
+      code === 0 || signal === "SIGKILL"
+        ? undefined
+        : `${name} ended with ${signal ?? `exit code ${code}`}: see ${file("log")}`,
     );
     this.#clients.push({ options, process: child, ended });
   }

@@ -1,7 +1,7 @@
 import type { Admin } from "@millrace/client-admin";
+import type { MachineNetwork } from "../rig/network.js";
 import type { Fault } from "../sim/cluster/faults.js";
 import type { Machines } from "./machines.js";
-import type { MachineNetwork } from "./network.js";
 
 /** One fault on its way. Machines count from 1. */
 export interface Deed extends Fault<string> {

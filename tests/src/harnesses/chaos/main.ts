@@ -18,15 +18,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { commandLine, commandOptions } from "../../support/command/options.js";
 import { buildShim, powerCutProblem } from "../../support/power-cut/real-disk.js";
-import { controls, noControl } from "./controls.js";
-import { chaosKinds, lastingKinds } from "./faults.js";
 import {
   directoryInside,
   ENDED_BY_HAND,
-  namespacesProblem,
+  requireNamespaces,
   runInNamespaces,
-} from "./namespaces.js";
-import { addressOf, MachineNetwork } from "./network.js";
+} from "../rig/namespaces.js";
+import { addressOf, MachineNetwork } from "../rig/network.js";
+import { controls, noControl } from "./controls.js";
+import { chaosKinds, lastingKinds } from "./faults.js";
 import { drawPlan } from "./plan.js";
 import { Report } from "./report.js";
 import { type RoundResult, runRound } from "./round.js";
@@ -128,6 +128,7 @@ async function main(directory: string): Promise<number> {
 
 /** Of a run that somebody ended, only rounds with findings stay. Out here no disk is mounted on the folder of the last one. */
 async function runInside(): Promise<number> {
+  requireNamespaces(powerCutProblem);
   const directory = mkdtempSync(join(tmpdir(), "millrace-chaos-"));
   const certificates = join(directory, CERTIFICATES);
   mkdirSync(certificates);
@@ -146,11 +147,4 @@ async function runInside(): Promise<number> {
   return code;
 }
 
-const problem =
-  directoryInside !== undefined ? undefined : (powerCutProblem() ?? namespacesProblem());
-if (problem !== undefined) {
-  console.error(problem);
-  process.exitCode = 69;
-} else {
-  process.exit(await (directoryInside === undefined ? runInside() : main(directoryInside)));
-}
+process.exit(await (directoryInside === undefined ? runInside() : main(directoryInside)));

@@ -13,7 +13,8 @@ import { ClusterProcesses } from "../../support/process/cluster-processes.js";
 import { type Anomaly, findAnomalies } from "../../support/rules/anomalies.js";
 import { History } from "../../support/rules/history.js";
 import { TrimmedTopic } from "../../support/rules/trimmed-topic.js";
-import { createStore } from "../feature-load/object-store.js";
+import type { MachineNetwork } from "../rig/network.js";
+import { createStore } from "../rig/object-store.js";
 import { describeSchedule, type Fault } from "../sim/cluster/faults.js";
 import { ReaderWitness } from "../sim/cluster/witness.js";
 import { readAll, topic } from "../sim/workload.js";
@@ -23,7 +24,6 @@ import { Disk } from "./disk.js";
 import { type ChaosKind, commit, rivalsOf } from "./faults.js";
 import { Features } from "./features.js";
 import { Machines } from "./machines.js";
-import type { MachineNetwork } from "./network.js";
 import type { Plan } from "./plan.js";
 import { holdTheSame } from "./replica-files.js";
 import { realSurroundings } from "./surroundings.js";
@@ -59,7 +59,7 @@ const STORE = "store";
 const MEMBERS = 2;
 const MEMBER_LIVES_MS = 8_000;
 /** To begin, and to heal, a round may take this long: also on a busy machine, and it ends by itself. */
-const PATIENCE_MS = 300_000;
+const PHASE_TIMEOUT_MS = 300_000;
 /** Nothing comes any more, and what came last is on every disk. */
 const SETTLE_MS = 1_000;
 
@@ -104,7 +104,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     usesTls: options.tlsArguments !== undefined,
     logDirectory: directory,
     // While two others are away none can start.
-    startTimeoutMs: PATIENCE_MS,
+    startTimeoutMs: PHASE_TIMEOUT_MS,
     signal: end.signal,
   });
   const round = new Round(options, new Machines(cluster, hardware), cluster.urls);
@@ -133,7 +133,7 @@ class Round {
   readonly #startedAtMs = performance.now();
   #trimmed: TrimmedTopic | undefined;
   #isStormy = true;
-  #lateAtMs = performance.now() + PATIENCE_MS;
+  #lateAtMs = performance.now() + PHASE_TIMEOUT_MS;
 
   constructor(options: RoundOptions, machines: Machines, bootstrap: readonly string[]) {
     const { partitions, seed } = options.plan;
@@ -142,7 +142,7 @@ class Round {
     this.#bootstrap = bootstrap;
     this.#random = Prng.fromSeed(seed).fork("members");
     this.#clients = new Clients(options.directory, { bootstrap, partitions, seed });
-    this.#admin = new Admin({ runtime: quietRuntime(), bootstrap, timeoutMs: PATIENCE_MS });
+    this.#admin = new Admin({ runtime: quietRuntime(), bootstrap, timeoutMs: PHASE_TIMEOUT_MS });
     this.#features = options.hasAllFeatures
       ? new Features(bootstrap, join(options.directory, STORE), this.#admin)
       : undefined;
@@ -215,7 +215,7 @@ class Round {
     }
     await sleep(startedAtMs + stormMs - performance.now());
     this.#isStormy = false;
-    this.#lateAtMs = performance.now() + PATIENCE_MS;
+    this.#lateAtMs = performance.now() + PHASE_TIMEOUT_MS;
     await this.#within("every fault is over", Promise.all([churn, ...deeds]));
   }
 

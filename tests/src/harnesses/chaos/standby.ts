@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { BrokerProcess } from "../../support/process/broker-process.js";
-import { eventually, readCounts } from "../feature-load/reading.js";
+import { eventually, readCounts } from "../rig/reading.js";
 
 /** The pattern of the mirror matches these. */
 const topics = ["debits", "credits", "receipts"];

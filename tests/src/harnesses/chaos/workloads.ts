@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Streams } from "@millrace/streams";
 import { avro } from "millrace/avro";
-import { eventually, PATIENCE_MS, readCounts } from "../feature-load/reading.js";
-import { type Context, Expectations, type Workload } from "../feature-load/workloads.js";
+import { CHECK_TIMEOUT_MS, eventually, readCounts } from "../rig/reading.js";
+import { type Context, Expectations, type Workload } from "../rig/workloads.js";
 
 export interface ChaosContext extends Context {
   readonly bootstrap: readonly string[];
@@ -57,7 +57,7 @@ function schemas({ client }: Context): Workload {
       const versions = await client.schemas.versions("typed-value");
       assert(versions.length >= used.size, "the registry has lost a schema");
       await using consumer = topicOf(0).consumer({ from: "earliest" });
-      const signal = AbortSignal.timeout(PATIENCE_MS);
+      const signal = AbortSignal.timeout(CHECK_TIMEOUT_MS);
       for await (const { value } of consumer.records({ until: "end", signal })) {
         sent.delete(value.number);
       }

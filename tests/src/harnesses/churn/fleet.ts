@@ -1,22 +1,20 @@
 // The workers of a run: started, killed, frozen and stopped by number, each life with a diary of its own.
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { WorkerProcess } from "../rig/worker-process.js";
 import type { Diary, Harm, Note } from "./verdict.js";
 
-const program = fileURLToPath(new URL("./worker.js", import.meta.url));
+const program = new URL("./worker.js", import.meta.url);
 
 interface Life {
   readonly worker: number;
   readonly diary: string;
   readonly harms: Harm[];
-  readonly process: ChildProcess;
-  readonly ended: Promise<void>;
+  readonly process: WorkerProcess;
 }
 
-export class Fleet {
+export class Fleet implements Disposable {
   readonly #lives: Life[] = [];
   readonly #url: string;
   readonly #directory: string;
@@ -42,15 +40,11 @@ export class Fleet {
 
   start(worker: number): void {
     const diary = join(this.#directory, `worker-${this.#lives.length}.txt`);
-    const child = spawn(process.execPath, [program, this.#url, diary], {
-      stdio: ["ignore", "ignore", "inherit"],
-    });
     const life: Life = {
       worker,
       diary,
       harms: [],
-      process: child,
-      ended: new Promise((resolve) => child.once("exit", () => resolve())),
+      process: new WorkerProcess(program, [this.#url, diary]),
     };
     this.#lives.push(life);
     this.#current.set(worker, life);
@@ -59,22 +53,19 @@ export class Fleet {
   async kill(worker: number): Promise<void> {
     const life = this.#take(worker);
     life.harms.push({ fromMs: Date.now(), toMs: Number.POSITIVE_INFINITY });
-    life.process.kill("SIGKILL");
-    await life.ended;
+    await life.process.kill();
   }
 
   /** Lets it finish what is under way. */
   async stop(worker: number): Promise<void> {
-    const life = this.#take(worker);
-    life.process.kill("SIGTERM");
-    await life.ended;
+    await this.#take(worker).process.kill("SIGTERM");
   }
 
   freeze(worker: number): void {
     const life = this.#current.get(worker);
     if (life !== undefined) {
       life.harms.push({ fromMs: Date.now(), toMs: Number.POSITIVE_INFINITY });
-      life.process.kill("SIGSTOP");
+      life.process.child.kill("SIGSTOP");
     }
   }
 
@@ -83,7 +74,7 @@ export class Fleet {
     const harm = life?.harms.pop();
     if (life !== undefined && harm !== undefined) {
       life.harms.push({ fromMs: harm.fromMs, toMs: Math.min(harm.toMs, Date.now()) });
-      life.process.kill("SIGCONT");
+      life.process.child.kill("SIGCONT");
     }
   }
 
@@ -91,9 +82,9 @@ export class Fleet {
     await Promise.all(this.running.map((worker) => this.stop(worker)));
   }
 
-  killAll(): void {
+  [Symbol.dispose](): void {
     for (const life of this.#current.values()) {
-      life.process.kill("SIGKILL");
+      life.process[Symbol.dispose]();
     }
   }
 

@@ -5,12 +5,13 @@
 // over. `none`: the control run. Exit code 1 when a record is not processed, or twice without need, or by a member whose partition is
 // another one's.
 
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
-import { BrokerProcess } from "../../support/process/broker-process.js";
+import { comesTrue } from "../../support/process/until.js";
+import { Loops } from "../rig/loops.js";
+import { randomFrom } from "../rig/random.js";
+import { Rig } from "../rig/rig.js";
 import { Fleet } from "./fleet.js";
 import { judge } from "./verdict.js";
 
@@ -34,14 +35,8 @@ const { partitions, seed, workers } = values;
 const TICK_MS = 50;
 const CATCH_UP_MS = 120_000;
 
-/** Mulberry32: the schedule of a seed is the same every time; the processes' timing is not. */
-let state = seed;
-function random(below: number): number {
-  state = (state + 0x6d2b79f5) | 0;
-  let bits = Math.imul(state ^ (state >>> 15), 1 | state);
-  bits = (bits + Math.imul(bits ^ (bits >>> 7), 61 | bits)) ^ bits;
-  return Math.floor((((bits ^ (bits >>> 14)) >>> 0) / 2 ** 32) * below);
-}
+const draw = randomFrom(seed);
+const random = (below: number): number => Math.floor(draw() * below);
 
 /** Resolves to how many partitions have to move at least; undefined: that depends on chance. */
 type Scenario = (fleet: Fleet, isOver: () => boolean) => Promise<number | undefined>;
@@ -104,96 +99,81 @@ const scenarios: Readonly<Record<typeof values.scenario, Scenario>> = {
 };
 
 async function main(): Promise<number> {
-  const directory = scratchFolder("churn");
-  const broker = await BrokerProcess.start({ dataDirectory: join(directory, "data") });
-  const fleet = new Fleet(broker.url, directory);
-  const client = new Millrace(broker.url);
-  try {
-    await client.admin().createTopic("work", { partitions });
-    for (let worker = 0; worker < workers; worker++) {
-      fleet.start(worker);
-    }
-    const producer = client.producer();
-    let sent = 0;
-    const isAllRead = async (): Promise<boolean> => {
-      const offsets = await client.admin().listGroupOffsets("churn");
-      return offsets.reduce((sum, { offset }) => sum + offset, 0) >= sent;
-    };
-    const hasSettled = async (): Promise<boolean> => {
-      const { members, state } = await client.admin().describeGroup("churn");
-      return members.length === workers && state === "stable";
-    };
-    const send = async (): Promise<void> => {
-      const count = Math.round((values.rate * TICK_MS) / 1_000);
-      const records = Array.from({ length: count }, () => {
-        const number = sent++;
-        return { topic: "work", partition: number % partitions, value: String(number) };
-      });
-      await producer.send(records);
-    };
-    await send();
-    while (!(await isAllRead())) {
-      await sleep(100);
-    }
-    let isSending = true;
-    const sending = (async () => {
-      while (isSending) {
-        await Promise.all([send(), sleep(TICK_MS)]);
-      }
-    })();
-    while (!(await hasSettled())) {
-      await sleep(200);
-    }
-    // The coordinator has, and the members begin.
-    await sleep(1_000);
-    const fromMs = Date.now();
-    const endMs = fromMs + values.seconds * 1_000;
-    const leastMoves = await scenarios[values.scenario](fleet, () => Date.now() >= endMs);
-    const untilMs = Date.now();
-    isSending = false;
-    await sending;
-    for (const worker of fleet.running) {
-      fleet.thaw(worker);
-    }
-    if (fleet.running.length === 0) {
-      fleet.start(0);
-    }
-    const lateMs = Date.now() + CATCH_UP_MS;
-    while (!(await isAllRead()) && Date.now() < lateMs) {
-      await sleep(100);
-    }
-    await fleet.stopAll();
-    const diaries = fleet.diaries();
-    const { findings, ...verdict } = judge(diaries, sent, { fromMs, untilMs });
-    const {
-      doubleOwners,
-      longestGapMovedMs,
-      longestGapStayedMs,
-      longestTakeoverMs,
-      lost,
-      moves,
-      needlesslyRepeated,
-      repeated,
-    } = verdict;
-    console.log(
-      values.json
-        ? JSON.stringify({
-            scenario: values.scenario,
-            seed,
-            lives: diaries.length,
-            leastMoves,
-            ...verdict,
-            findings,
-          })
-        : `${values.scenario} (seed ${seed}): ${diaries.length} processes, ${sent} records; ${lost} lost, ${doubleOwners} double owners; ` +
-            `${repeated} repeated, ${needlesslyRepeated} without need, ${moves} moves${leastMoves === undefined ? "" : ` (at least ${leastMoves})`}; longest gap ${longestGapStayedMs} ms where the owner stayed, ${longestGapMovedMs} ms where it changed; longest takeover ${longestTakeoverMs} ms\n  ${findings.join("\n  ")}`,
-    );
-    return lost + doubleOwners + needlesslyRepeated === 0 ? 0 : 1;
-  } finally {
-    fleet.killAll();
-    await client.close();
-    await broker.kill();
+  await using rig = await Rig.standalone(scratchFolder("churn"));
+  using fleet = new Fleet(rig.url, rig.directory);
+  const { client } = rig;
+  await client.admin().createTopic("work", { partitions });
+  for (let worker = 0; worker < workers; worker++) {
+    fleet.start(worker);
   }
+  const producer = client.producer();
+  let sent = 0;
+  const isAllRead = async (): Promise<boolean> => {
+    const offsets = await client.admin().listGroupOffsets("churn");
+    return offsets.reduce((sum, { offset }) => sum + offset, 0) >= sent;
+  };
+  const hasSettled = async (): Promise<boolean> => {
+    const { members, state } = await client.admin().describeGroup("churn");
+    return members.length === workers && state === "stable";
+  };
+  const send = async (): Promise<void> => {
+    const count = Math.round((values.rate * TICK_MS) / 1_000);
+    const records = Array.from({ length: count }, () => {
+      const number = sent++;
+      return { topic: "work", partition: number % partitions, value: String(number) };
+    });
+    await producer.send(records);
+  };
+  await send();
+  while (!(await isAllRead())) {
+    await sleep(100);
+  }
+  const load = new Loops();
+  load.repeat(() => Promise.all([send(), sleep(TICK_MS)]));
+  while (!(await hasSettled())) {
+    await sleep(200);
+  }
+  // The coordinator has, and the members begin.
+  await sleep(1_000);
+  const fromMs = Date.now();
+  const endMs = fromMs + values.seconds * 1_000;
+  const leastMoves = await scenarios[values.scenario](fleet, () => Date.now() >= endMs);
+  const untilMs = Date.now();
+  await load.stop();
+  for (const worker of fleet.running) {
+    fleet.thaw(worker);
+  }
+  if (fleet.running.length === 0) {
+    fleet.start(0);
+  }
+  await comesTrue(isAllRead, { pollMs: 100, timeoutMs: CATCH_UP_MS });
+  await fleet.stopAll();
+  const diaries = fleet.diaries();
+  const { findings, ...verdict } = judge(diaries, sent, { fromMs, untilMs });
+  const {
+    doubleOwners,
+    longestGapMovedMs,
+    longestGapStayedMs,
+    longestTakeoverMs,
+    lost,
+    moves,
+    needlesslyRepeated,
+    repeated,
+  } = verdict;
+  console.log(
+    values.json
+      ? JSON.stringify({
+          scenario: values.scenario,
+          seed,
+          lives: diaries.length,
+          leastMoves,
+          ...verdict,
+          findings,
+        })
+      : `${values.scenario} (seed ${seed}): ${diaries.length} processes, ${sent} records; ${lost} lost, ${doubleOwners} double owners; ` +
+          `${repeated} repeated, ${needlesslyRepeated} without need, ${moves} moves${leastMoves === undefined ? "" : ` (at least ${leastMoves})`}; longest gap ${longestGapStayedMs} ms where the owner stayed, ${longestGapMovedMs} ms where it changed; longest takeover ${longestTakeoverMs} ms\n  ${findings.join("\n  ")}`,
+  );
+  return lost + doubleOwners + needlesslyRepeated === 0 ? 0 : 1;
 }
 
 process.exitCode = await main();

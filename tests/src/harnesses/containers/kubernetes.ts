@@ -17,8 +17,7 @@ import { silentLogger } from "@millrace/runtime";
 import { createCertificate } from "@millrace/runtime/node";
 import { Millrace, type MillraceOptions } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
-import { scratchFolder } from "../../support/command/scratch.js";
-import { directoryInside, namespacesProblem, runInNamespaces } from "../chaos/namespaces.js";
+import { runIsolated } from "../rig/namespaces.js";
 import { type Manifest, renderChart } from "./chart.js";
 import { Load } from "./load.js";
 import { SERVICE_HOST, StatefulSet } from "./stateful-set.js";
@@ -209,14 +208,4 @@ async function main(directory: string): Promise<number> {
   return verdicts.includes(false) ? 1 : 0;
 }
 
-const problem = directoryInside === undefined ? namespacesProblem() : undefined;
-if (problem === undefined) {
-  const exitCode =
-    directoryInside === undefined
-      ? runInNamespaces(scratchFolder("kubernetes"), {})
-      : main(directoryInside);
-  process.exit(await exitCode);
-} else {
-  console.error(problem);
-  process.exitCode = 69;
-}
+await runIsolated("kubernetes", main);

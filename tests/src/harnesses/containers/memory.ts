@@ -14,9 +14,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
-import { scratchFolder } from "../../support/command/scratch.js";
 import { BrokerProcess } from "../../support/process/broker-process.js";
-import { directoryInside, namespacesProblem, runInNamespaces } from "../chaos/namespaces.js";
+import { runIsolated } from "../rig/namespaces.js";
 
 const MIB = 1024 * 1024;
 const TOPIC = "events";
@@ -111,14 +110,4 @@ async function main(directory: string): Promise<number> {
   return peakMib < values.limit && counts.failures === 0 && counts.written > 0 ? 0 : 1;
 }
 
-const problem = directoryInside === undefined ? namespacesProblem() : undefined;
-if (problem === undefined) {
-  const exitCode =
-    directoryInside === undefined
-      ? runInNamespaces(scratchFolder("memory"), {})
-      : main(directoryInside);
-  process.exit(await exitCode);
-} else {
-  console.error(problem);
-  process.exitCode = 69;
-}
+await runIsolated("memory", main);

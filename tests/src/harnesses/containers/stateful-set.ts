@@ -10,7 +10,7 @@ import { mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { BrokerHost } from "../../support/process/cluster-processes.js";
-import { addressOf, MachineNetwork } from "../chaos/network.js";
+import { addressOf, MachineNetwork } from "../rig/network.js";
 import { environmentOf, type Manifest, NAMESPACE, type StatefulSetSpec } from "./chart.js";
 import { cached, serveNames } from "./dns.js";
 import { Pod } from "./pod.js";

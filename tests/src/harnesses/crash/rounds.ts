@@ -12,6 +12,7 @@ import {
   type BrokerProcessOptions,
   runBroker,
 } from "../../support/process/broker-process.js";
+import { randomFrom } from "../rig/random.js";
 import {
   healthOf,
   hurriedScrubbing,
@@ -83,17 +84,6 @@ const load: LoadOptions = {
   producers: 2,
   outstandingMax: 200,
 };
-
-/** A small generator of its own (mulberry32), so that a seed repeats the moments and the losses. */
-export function randomFrom(seed: number): () => number {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 4294967296;
-  };
-}
 
 /** Of a verdict, or of many. */
 export function violations(verdict: Omit<Verdict, "acknowledged" | "read" | "problems">): number {

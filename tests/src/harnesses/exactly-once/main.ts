@@ -3,20 +3,18 @@
 // Real processes: orders come in, a service makes an invoice of each, and kill -9 hits the service, the broker or both at a random
 // moment. Exit code 1 when an order has no invoice, or more than one.
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
+import type { Millrace } from "millrace";
 import { commandLine, commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
-import { BrokerProcess } from "../../support/process/broker-process.js";
-import { randomFrom } from "../crash/rounds.js";
+import { comesTrue } from "../../support/process/until.js";
+import { randomFrom } from "../rig/random.js";
+import { Rig } from "../rig/rig.js";
+import { WorkerProcess } from "../rig/worker-process.js";
 
 const ORDERS_PER_ROUND = 300;
 /** After a kill every order has its invoice within this time. */
-const PATIENCE_MS = 600_000;
+const INVOICE_TIMEOUT_MS = 600_000;
 
 const about = "Kills a service that makes an invoice of each order, its broker, or both.";
 const { rounds, seed } = commandOptions("exactly-once", about, {
@@ -24,27 +22,9 @@ const { rounds, seed } = commandOptions("exactly-once", about, {
   seed: { kind: "seed", help: "the same moments again" },
 });
 const random = randomFrom(seed);
-const dataDirectory = scratchFolder("exactly-once");
 
-const startBroker = (port: number): Promise<BrokerProcess> =>
-  BrokerProcess.start({
-    dataDirectory,
-    port,
-    arguments: ["--set", "group.disconnect.grace.ms=200"],
-  });
-
-const startService = (url: string): ChildProcess =>
-  spawn(process.execPath, [fileURLToPath(new URL("service.js", import.meta.url)), url], {
-    stdio: ["ignore", "ignore", "inherit"],
-  });
-
-async function killService(service: ChildProcess): Promise<void> {
-  const gone = once(service, "exit");
-  if (!service.kill("SIGKILL")) {
-    throw new Error("the service ended by itself");
-  }
-  await gone;
-}
+const startService = (url: string): WorkerProcess =>
+  new WorkerProcess(new URL("service.js", import.meta.url), [url]);
 
 /** How many invoices each order has. */
 async function follow(client: Millrace, counts: Map<string, number>): Promise<void> {
@@ -55,9 +35,9 @@ async function follow(client: Millrace, counts: Map<string, number>): Promise<vo
 }
 
 async function main(): Promise<number> {
-  let broker = await startBroker(0);
-  const { port, url } = broker;
-  const client = new Millrace({ bootstrap: url, logger: silentLogger });
+  const flags = ["--set", "group.disconnect.grace.ms=200"];
+  await using rig = await Rig.standalone(scratchFolder("exactly-once"), flags);
+  const { client, cluster, url } = rig;
   for (const topic of ["orders", "invoices"]) {
     await client.admin().createTopic(topic, { partitions: 4 });
   }
@@ -83,18 +63,15 @@ async function main(): Promise<number> {
       const victim = ["service", "broker", "both"][Math.floor(random() * 3)];
       await sleep(afterMs);
       if (victim !== "broker") {
-        await killService(service);
+        await service.kill();
         service = startService(url);
       }
       if (victim !== "service") {
-        await broker.kill("SIGKILL");
-        broker = await startBroker(port);
+        await cluster.restart(0, "SIGKILL");
       }
       await Promise.all(sent);
-      const untilMs = performance.now() + PATIENCE_MS;
-      while (invoices.size < ordered && problem() === undefined && performance.now() < untilMs) {
-        await sleep(20);
-      }
+      const isDecided = (): boolean => invoices.size >= ordered || problem() !== undefined;
+      await comesTrue(isDecided, { pollMs: 20, timeoutMs: INVOICE_TIMEOUT_MS });
       const missing = ordered - invoices.size;
       const found = problem() ?? (missing > 0 ? `${missing} orders have no invoice` : undefined);
       console.log(
@@ -109,10 +86,9 @@ async function main(): Promise<number> {
     }
     return 0;
   } finally {
-    await killService(service);
+    await service.kill();
     await client.close();
     await following;
-    await broker.kill("SIGKILL");
   }
 }
 

@@ -7,8 +7,8 @@ import { decodeMetadataRecord, METADATA_TOPIC, readAll } from "@millrace/control
 import { storedRecords } from "@millrace/coordinator";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { LogManager } from "@millrace/storage";
-import type { Millrace } from "millrace";
-import type { ClusterProcesses } from "../../support/process/cluster-processes.js";
+import { Loops } from "../rig/loops.js";
+import type { Rig } from "../rig/rig.js";
 
 const topic = "calm";
 const PARTITIONS = 6;
@@ -35,42 +35,8 @@ export interface Calm {
   readonly errors: readonly string[];
 }
 
-/** Sends without a pause, and counts. */
-class Load {
-  acknowledged = 0;
-  readonly errors: string[] = [];
-  #isRunning = true;
-
-  async run(client: Millrace): Promise<void> {
-    const producer = client.producer({ acks: "all" });
-    const value = new Uint8Array(RECORD_BYTES).fill(120);
-    const one = async (partition: number): Promise<void> => {
-      while (this.#isRunning) {
-        try {
-          await producer.send({ topic, partition, value });
-          this.acknowledged++;
-        } catch (error) {
-          this.errors.push(String(error));
-        }
-      }
-    };
-    await Promise.all(Array.from({ length: WINDOW }, (_, index) => one(index % PARTITIONS)));
-    await producer.close();
-  }
-
-  stop(): void {
-    this.#isRunning = false;
-  }
-}
-
-export interface CalmScene {
-  readonly cluster: ClusterProcesses;
-  readonly client: Millrace;
-  readonly directory: string;
-}
-
 export async function stayCalm(
-  { client, cluster, directory }: CalmScene,
+  { client, cluster, directory }: Rig,
   seconds: number,
 ): Promise<Calm> {
   await client.admin().createTopic(topic, {
@@ -82,25 +48,38 @@ export async function stayCalm(
       "file.delete.delay.ms": 1_000,
     },
   });
-  const load = new Load();
-  const running = Promise.all(Array.from({ length: PRODUCERS }, () => load.run(client)));
+  const load = new Loops();
+  const value = new Uint8Array(RECORD_BYTES).fill(120);
+  const errors: string[] = [];
+  let acknowledged = 0;
+  for (const producer of Array.from({ length: PRODUCERS }, () =>
+    client.producer({ acks: "all" }),
+  )) {
+    for (let caller = 0; caller < WINDOW; caller++) {
+      load.repeat(() =>
+        producer.send({ topic, partition: caller % PARTITIONS, value }).then(
+          () => acknowledged++,
+          (error: unknown) => errors.push(String(error)),
+        ),
+      );
+    }
+  }
   await sleep(SETTLING_MS);
   const fromOffset = (await client.admin().quorum.describe()).endOffset;
-  const before = load.acknowledged;
+  const before = acknowledged;
   const startedAtMs = performance.now();
   await sleep(seconds * 1000);
   const tookSeconds = (performance.now() - startedAtMs) / 1000;
-  const records = load.acknowledged - before;
+  const records = acknowledged - before;
   const toOffset = (await client.admin().quorum.describe()).endOffset;
-  load.stop();
-  await running;
+  await load.stop();
   await cluster.killAll();
   return {
     seconds: Math.round(tookSeconds),
     records,
     megabytesPerSecond: Math.round((records * RECORD_BYTES) / 1_000_000 / tookSeconds),
     ...(await changes(join(directory, "broker-1"), { fromOffset, toOffset })),
-    errors: load.errors,
+    errors,
   };
 }
 

@@ -8,11 +8,14 @@
 // `calm` strikes nobody: all brokers work as fast as producers can send. Exit code 1 when one of them was taken for dead.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
+import type { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
-import { ClusterProcesses } from "../../support/process/cluster-processes.js";
+import { median } from "../../support/figures/statistics.js";
+import type { ClusterProcesses } from "../../support/process/cluster-processes.js";
+import { countRecords } from "../rig/reading.js";
+import { Rig } from "../rig/rig.js";
+import { SteadyLoad } from "../rig/steady-load.js";
 import { calmArguments, stayCalm } from "./calm.js";
 import { type Scenario, scenarios } from "./scenarios.js";
 
@@ -36,52 +39,10 @@ const values = commandOptions("failover", about, {
   json: { kind: "flag", help: "prints the results as JSON" },
 });
 
-/** Sends all the time, and knows when the last acknowledgement came. */
-class Sender {
-  lastAtMs = performance.now();
-  acknowledged = 0;
-  readonly errors: string[] = [];
-  partition = 0;
-  readonly #client: Millrace;
-  readonly #loop: Promise<void>;
-  readonly #open = new Set<Promise<void>>();
-  #isRunning = true;
-
-  constructor(client: Millrace) {
-    this.#client = client;
-    this.#loop = this.#run();
-  }
-
-  /** Resolves when everything is answered. */
-  async stop(): Promise<void> {
-    this.#isRunning = false;
-    await this.#loop;
-    await Promise.all(this.#open);
-  }
-
-  async #run(): Promise<void> {
-    const producer = this.#client.producer({ acks: "all" });
-    for (let number = 0; this.#isRunning; number++) {
-      const sending = producer
-        .send({ topic, partition: this.partition, value: String(number) })
-        .then(
-          () => {
-            this.acknowledged++;
-            this.lastAtMs = performance.now();
-          },
-          (error: unknown) => void this.errors.push(String(error)),
-        );
-      this.#open.add(sending);
-      void sending.finally(() => this.#open.delete(sending));
-      await sleep(SEND_EVERY_MS);
-    }
-  }
-}
-
 interface World {
   readonly cluster: ClusterProcesses;
   readonly client: Millrace;
-  readonly sender: Sender;
+  readonly sender: SteadyLoad;
 }
 
 /** The broker to strike, once all replicas are in sync. The sender goes on with a partition that the blow concerns. */
@@ -127,59 +88,41 @@ async function trial(world: World, scenario: Scenario, number: number): Promise<
   const victim = await victimOf(world, scenario.role);
   await sleep(QUIET_MS);
   const struckAtMs = performance.now();
-  let beforeMs = sender.lastAtMs;
+  let beforeMs = sender.lastAcknowledgedAtMs;
   let longestMs = 0;
-  scenario.strike(cluster, victim);
+  const repair = scenario.fault(cluster, victim);
   const metadataMs =
     scenario.role === "controller" ? newTopicMs(client, `new-${number}`) : undefined;
   // A follower's end may take effect some time later.
   while (
     performance.now() - struckAtMs < 3 * QUIET_MS ||
-    performance.now() - sender.lastAtMs > QUIET_MS / 2
+    performance.now() - sender.lastAcknowledgedAtMs > QUIET_MS / 2
   ) {
     if (performance.now() - struckAtMs > TRIAL_MS_MAX) {
       throw new Error("no acknowledgement came any more");
     }
     await sleep(1);
-    longestMs = Math.max(longestMs, sender.lastAtMs - beforeMs);
-    beforeMs = sender.lastAtMs;
+    longestMs = Math.max(longestMs, sender.lastAcknowledgedAtMs - beforeMs);
+    beforeMs = sender.lastAcknowledgedAtMs;
   }
   const outcome = { waitMs: longestMs, metadataMs: await metadataMs };
-  await scenario.repair(cluster, victim);
+  await sleep(scenario.holdMs ?? 0);
+  await repair();
   return outcome;
-}
-
-async function count(client: Millrace): Promise<number> {
-  const offsets = await client.admin().listOffsets(topic, "latest");
-  return offsets.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
 }
 
 const ascending = (values: readonly number[]): readonly number[] =>
   values.map(Math.round).sort((one, other) => one - other);
 
-interface Scene {
-  readonly cluster: ClusterProcesses;
-  readonly client: Millrace;
-  readonly directory: string;
-}
-
 /** Three brokers that all vote. */
 async function withCluster(
-  play: (scene: Scene) => Promise<boolean>,
+  play: (rig: Rig) => Promise<boolean>,
   flags: readonly string[] = [],
 ): Promise<boolean> {
   const directory = scratchFolder("failover");
-  const cluster = await ClusterProcesses.start({ brokers: 3, directory, arguments: flags });
-  const client = new Millrace({ bootstrap: [...cluster.urls], logger: silentLogger });
-  try {
-    while ((await client.admin().quorum.describe()).voters.length < cluster.urls.length) {
-      await sleep(50);
-    }
-    return await play({ cluster, client, directory });
-  } finally {
-    await cluster.killAll();
-    await client.close();
-  }
+  await using rig = await Rig.start({ brokers: 3, directory, arguments: flags });
+  await rig.untilAllVote();
+  return await play(rig);
 }
 
 const print = (result: object): void => console.log(values.json ? JSON.stringify(result) : result);
@@ -187,24 +130,29 @@ const print = (result: object): void => console.log(values.json ? JSON.stringify
 const run = (name: string, scenario: Scenario, trials: number): Promise<boolean> =>
   withCluster(async ({ cluster, client }) => {
     await client.admin().createTopic(topic, { partitions: 3, replicationFactor: 3 });
-    const sender = new Sender(client);
+    const sender = new SteadyLoad(client, {
+      topic,
+      recordsPerSecond: 1_000 / SEND_EVERY_MS,
+      intervalMs: SEND_EVERY_MS,
+    });
     const outcomes: Outcome[] = [];
     for (let done = 0; done < trials; done++) {
       outcomes.push(await trial({ cluster, client, sender }, scenario, done));
     }
     await sender.stop();
-    const { acknowledged, errors } = sender;
-    const lost = acknowledged - (await count(client));
+    const { errors, sent } = sender;
+    const acknowledged = sent - errors.length;
+    const lost = acknowledged - (await countRecords(client, topic));
     const sorted = ascending(outcomes.map(({ waitMs }) => waitMs));
     const metadata = ascending(outcomes.flatMap(({ metadataMs }) => metadataMs ?? []));
     const result = {
       scenario: name,
       trials,
-      medianMs: sorted[Math.floor(sorted.length / 2)],
+      medianMs: median(sorted),
       worstMs: sorted.at(-1),
       ...(values.json && { allMs: sorted }),
       ...(metadata.length > 0 && {
-        newTopicMedianMs: metadata[Math.floor(metadata.length / 2)],
+        newTopicMedianMs: median(metadata),
         newTopicWorstMs: metadata.at(-1),
       }),
       acknowledged,
@@ -216,8 +164,8 @@ const run = (name: string, scenario: Scenario, trials: number): Promise<boolean>
   });
 
 const calm = (seconds: number): Promise<boolean> =>
-  withCluster(async (scene) => {
-    const result = await stayCalm(scene, seconds);
+  withCluster(async (rig) => {
+    const result = await stayCalm(rig, seconds);
     print({ scenario: "calm", ...result });
     return result.controllerElections + result.elections + result.fencings === 0;
   }, calmArguments);

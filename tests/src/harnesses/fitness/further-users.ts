@@ -1,8 +1,9 @@
 // The kinds of users that the harness `pauses` lacks, and a producer whose records are counted.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Millrace } from "millrace";
 import { PARTITIONS } from "../pauses/users.js";
+import { Loops } from "../rig/loops.js";
+import { readCounts } from "../rig/reading.js";
 import { schemaWith } from "../sim/everything/applications/schemas.js";
 import type { Progress } from "../sim/liveness/progress.js";
 
@@ -16,22 +17,16 @@ export async function startFurtherUsers(client: Millrace, progress: Progress): P
   for (const topic of ["ledger", "reminders"]) {
     await admin.createTopic(topic, { partitions: PARTITIONS, replicationFactor: 3 });
   }
-  let isOver = false;
-  const repeat = async (user: string, step: (count: number) => Promise<unknown>): Promise<void> => {
-    const succeeded = progress.of(user);
-    for (let count = 0; !isOver; count++) {
-      // A failed step counts as a part of the pause.
-      await step(count).then(succeeded, () => {});
-      await sleep(STEP_PAUSE_MS);
-    }
-  };
-  const acknowledged = new Set<string | null>();
-  void repeat("ledger", async (count) => {
+  const users = new Loops({ pauseMs: STEP_PAUSE_MS });
+  const repeat = (user: string, step: (count: number) => Promise<unknown>): void =>
+    users.keepTrying(step, progress.of(user));
+  const acknowledged = new Set<string>();
+  repeat("ledger", async (count) => {
     const value = String(count).padEnd(2_000);
     await producer.send({ topic: "ledger", partition: count % PARTITIONS, value });
     acknowledged.add(value);
   });
-  void repeat("delayed send", (count) =>
+  repeat("delayed send", (count) =>
     producer.send({
       topic: "reminders",
       partition: count % PARTITIONS,
@@ -39,28 +34,25 @@ export async function startFurtherUsers(client: Millrace, progress: Progress): P
       delayMs: 200,
     }),
   );
-  void repeat("registry", (count) =>
+  repeat("registry", (count) =>
     client.schemas.register(`subject${count}`, {
       schemaType: "AVRO",
       schema: schemaWith(`field${count}`),
     }),
   );
-  void repeat("administration", (count) =>
+  repeat("administration", (count) =>
     admin.alterConfig({ topic: "ledger" }, { set: { "retention.ms": String(1e9 + count) } }),
   );
   const reminders = client.consumer({ topics: "reminders", from: "earliest" });
   reminders.run(progress.of("delayed record")).catch(() => {});
   return async () => {
-    isOver = true;
-    const missing = new Set(acknowledged);
-    const count = missing.size;
-    await using reader = client.consumer({ topics: "ledger", from: "earliest" });
-    for await (const record of reader.records({ until: "end" })) {
-      missing.delete(record.text());
+    void users.stop();
+    const expected = [...acknowledged];
+    const stored = await readCounts(client, "ledger");
+    const lost = expected.filter((value) => !stored.has(value));
+    if (lost.length > 0) {
+      throw new Error(`${lost.length} of ${expected.length} acknowledged records are lost`);
     }
-    if (missing.size > 0) {
-      throw new Error(`${missing.size} of ${count} acknowledged records are lost`);
-    }
-    return count;
+    return expected.length;
   };
 }

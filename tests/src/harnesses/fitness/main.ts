@@ -6,10 +6,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { commandOptions } from "../../support/command/options.js";
-import { scratchFolder } from "../../support/command/scratch.js";
-import { directoryInside, namespacesProblem, runInNamespaces } from "../chaos/namespaces.js";
-import { MachineNetwork } from "../chaos/network.js";
 import type { Site } from "../pauses/clusters.js";
+import { runIsolated } from "../rig/namespaces.js";
+import { MachineNetwork } from "../rig/network.js";
 import { Progress } from "../sim/liveness/progress.js";
 import { fillAll, fillOne } from "./full-volumes.js";
 import { saturate } from "./saturation.js";
@@ -45,12 +44,4 @@ async function main(root: string): Promise<number> {
   return exitCode;
 }
 
-if (directoryInside !== undefined) {
-  process.exit(await main(directoryInside));
-}
-const problem = namespacesProblem();
-if (problem === undefined) {
-  process.exit(await runInNamespaces(scratchFolder("fitness"), {}));
-}
-console.error(problem);
-process.exitCode = 69;
+await runIsolated("fitness", main);

@@ -1,11 +1,10 @@
 // A healthy cluster with the users of the harness `pauses`, and a client for the case's own steps.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
+import type { Millrace } from "millrace";
 import { type RunningCluster, type Site, startMillrace } from "../pauses/clusters.js";
 
-const PATIENCE_MS = 180_000;
+const RECOVERY_TIMEOUT_MS = 180_000;
 
 export interface Scene {
   readonly cluster: RunningCluster;
@@ -17,13 +16,11 @@ export async function withScene(
   play: (scene: Scene) => Promise<string>,
 ): Promise<string> {
   const cluster = await startMillrace(site);
-  const bootstrap = cluster.servers.map((server) => `ws://${server}`);
-  const client = new Millrace({ bootstrap, logger: silentLogger });
+  const { client } = cluster;
   try {
     await untilAllWorks(site, client);
     return await play({ client, cluster });
   } finally {
-    await Promise.allSettled([client.close({ timeoutMs: 1_000 })]);
     await cluster.stop();
   }
 }
@@ -42,7 +39,7 @@ export async function untilAllWorks({ progress }: Site, client: Millrace): Promi
     if (problems.length === 0 && progress.hasAllSince(startMs)) {
       return;
     }
-    if (performance.now() - startMs > PATIENCE_MS) {
+    if (performance.now() - startMs > RECOVERY_TIMEOUT_MS) {
       throw new Error(problems.join(" ") || `${progress.longestPause().user} makes no progress`);
     }
     await sleep(500);

@@ -10,7 +10,7 @@ import { httpRequest } from "./http-corpus.js";
 import { changeBytes } from "./mutations.js";
 
 /** On top of what answers usually take. */
-const PATIENCE_MS = 10;
+const RESPONSE_MARGIN_MS = 10;
 
 export interface Door {
   readonly name: string;
@@ -164,7 +164,7 @@ export class Line {
     const startedAtMs = performance.now();
     this.#received = "";
     this.write(Buffer.concat([frame, this.#door.probe]));
-    if (!(await this.#settled(PATIENCE_MS + Line.#usualMs * 2))) {
+    if (!(await this.#settled(RESPONSE_MARGIN_MS + Line.#usualMs * 2))) {
       // A length in it promises more than comes, or other answers come first. The broker hears that the client goes.
       this.#socket.end();
       await this.#closed;

@@ -13,7 +13,7 @@ import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
 import { BrokerProcess } from "../../support/process/broker-process.js";
 import { Inspector, withInspector } from "../../support/process/inspector.js";
-import { createStore } from "../feature-load/object-store.js";
+import { createStore } from "../rig/object-store.js";
 import { Attack, CPU_MS_MAX } from "./attack.js";
 import { NativeCorpus } from "./corpus.js";
 import { type Heap, hasGrown, measureHeap } from "./heap.js";

@@ -8,7 +8,7 @@ import kafkajs from "kafkajs";
 import { until } from "../../support/process/until.js";
 import { KAFKA_VERSION } from "../kafka-oracle/apache-kafka.js";
 import { java, programs, run } from "./install.js";
-import { patiently } from "./trial.js";
+import { pollOptions } from "./trial.js";
 
 export const SHARE_CONSUMER_VERSION = "4.3.1";
 
@@ -52,7 +52,7 @@ async function fill(broker: TestBroker): Promise<string[]> {
       values = (await broker.records(topic)).map((record) => record.text() ?? "");
       return values.length === 20 * (committedRounds + 1);
     },
-    patiently,
+    pollOptions,
   );
   return values;
 }
@@ -83,7 +83,7 @@ export async function drainShareGroup(): Promise<void> {
     await until(
       "the queue is empty",
       async () => (await sdk.admin().groupLag(group)).every(({ lag }) => lag === 0),
-      patiently,
+      pollOptions,
     );
     ok(done.length > 0);
     deepStrictEqual([...printed, ...done].sort(), values.sort());

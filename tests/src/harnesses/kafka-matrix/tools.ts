@@ -17,7 +17,7 @@ import { go, java, python, run } from "./install.js";
 import { changeSettings } from "./settings.js";
 import { workThroughQueue } from "./share-consumers.js";
 import { drainShareGroup, SHARE_CONSUMER_VERSION } from "./share-group.js";
-import { patiently } from "./trial.js";
+import { pollOptions } from "./trial.js";
 
 export interface ToolCheck {
   readonly name: string;
@@ -58,7 +58,7 @@ async function transactions(hasSlowDisk: boolean): Promise<void> {
         const [partition] = (await sdk.admin().describeTopic("t")).partitions;
         return partition?.highWatermark === records;
       },
-      patiently,
+      pollOptions,
     );
   } finally {
     await sdk.close();
@@ -93,7 +93,7 @@ async function reassign(): Promise<void> {
     await until(
       "the move is complete",
       async () => /is completed/.test(await tool("--verify")),
-      patiently,
+      pollOptions,
     );
     demand((await admin.describeTopic("t")).partitions[0]?.replicas.join(), "2,1", "the replicas");
     const { entries } = await admin.describeConfig({ broker: 2 });
@@ -147,7 +147,7 @@ async function mirror(): Promise<void> {
         const records = await target.records("events").catch(() => []);
         return records.length === MIRRORED_RECORDS;
       },
-      patiently,
+      pollOptions,
     );
     const { entries } = await target.client().admin().describeConfig({ topic: "events" });
     demand(entries.find(({ key }) => key === "compression.type")?.value, "lz4", "compression.type");

@@ -19,9 +19,9 @@ import { type Command, run } from "./install.js";
 export const allCodecs: readonly string[] = ["none", "gzip", "snappy", "lz4", "zstd"];
 const topic = "matrix";
 const RECORDS_PER_CODEC = 20;
-const PATIENCE_MS = 120_000;
+const CLIENT_TIMEOUT_MS = 120_000;
 /** Clients on a JVM start slowly, and some conditions start a tool. */
-export const patiently = { timeoutMs: PATIENCE_MS, pollMs: 100 };
+export const pollOptions = { timeoutMs: CLIENT_TIMEOUT_MS, pollMs: 100 };
 /** A client that reads records again does so within this time. */
 const SETTLE_MS = 2_000;
 
@@ -56,7 +56,7 @@ class ConsumerProcess {
         }
         return values.every((value) => this.values.includes(value));
       },
-      patiently,
+      pollOptions,
     );
     await sleep(SETTLE_MS);
     const extra = [...this.values];
@@ -151,7 +151,7 @@ export async function runTrial(client: Client): Promise<void> {
       // A client can fetch a record before it notices that the restart broke its group's connection.
       // Its commit then fails, and it reads that record again after it has rejoined.
       await consumer.expect(expected, round === 2 ? added : []);
-      await until("the group has committed every record", () => hasCommittedAll(sdk), patiently);
+      await until("the group has committed every record", () => hasCommittedAll(sdk), pollOptions);
     }
     checkStoredCodecs(dataDirectory, codecs);
   } catch (error) {

@@ -17,7 +17,7 @@ import { until } from "../../support/process/until.js";
 import { fetchJars, KAFKA_VERSION, startKafka } from "../kafka-oracle/apache-kafka.js";
 
 const TIMEOUT_MS = 120_000;
-const patiently = { timeoutMs: TIMEOUT_MS, pollMs: 500 };
+const pollOptions = { timeoutMs: TIMEOUT_MS, pollMs: 500 };
 const codecTopics = ["none", "gzip", "snappy", "lz4", "zstd"].map((codec) => `codec-${codec}`);
 const topics = ["compacted", "transactional", ...codecTopics];
 const source = fileURLToPath(
@@ -49,7 +49,7 @@ async function migrate(kafka: { port: number; saslPort: number }, port: number, 
       original = await application("dump", kafka.port, ...topics);
       return inTopic(original, "compacted").length < 100;
     },
-    patiently,
+    pollOptions,
   );
   const before = await application("consume", kafka.port, "400");
 
@@ -86,7 +86,7 @@ async function sendBack(kafkaPort: number, port: number, client: Millrace): Prom
       const mirror = (await admin.mirrors.list()).find(({ isOutbound }) => isOutbound);
       return mirror?.topics[0]?.lagRecords === 0;
     },
-    patiently,
+    pollOptions,
   );
   const withHeader = (line: string): string => `${line} millrace.offset=${line.split(" ")[3]}`;
   const expected = (await application("dump", port, "returns")).map(withHeader);

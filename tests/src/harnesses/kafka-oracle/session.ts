@@ -49,7 +49,7 @@ export interface Options<N extends ApiName> {
   readonly view?: (response: ResponseOf<N>) => unknown;
 }
 
-const PATIENCE_MS = 30_000;
+const RETRY_TIMEOUT_MS = 30_000;
 const RETRY_MS = 10;
 /** COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, CONCURRENT_TRANSACTIONS. */
 const transient = /rrorCode":(14|15|16|51)\b/;
@@ -116,7 +116,7 @@ export class Session {
     this.#main ??= this.connect();
     const { connection = await this.#main, until, version = this.version(api) } = options;
     const header = { apiVersion: version, correlationId: 1, clientId: "oracle" };
-    const deadline = Date.now() + PATIENCE_MS;
+    const deadline = Date.now() + RETRY_TIMEOUT_MS;
     for (;;) {
       const message = await connection.exchange(encodeRequest(api, header, request));
       if (message === undefined) {

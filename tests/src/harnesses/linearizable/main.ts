@@ -8,12 +8,14 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
+import type { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
-import { ClusterProcesses } from "../../support/process/cluster-processes.js";
-import { directoryInside, namespacesProblem, runInNamespaces } from "../chaos/namespaces.js";
-import { MachineNetwork } from "../chaos/network.js";
+import type { ClusterProcesses } from "../../support/process/cluster-processes.js";
+import { freeze, kill } from "../rig/faults.js";
+import { Loops } from "../rig/loops.js";
+import { directoryInside, requireNamespaces, runInNamespaces } from "../rig/namespaces.js";
+import { MachineNetwork } from "../rig/network.js";
+import { Rig } from "../rig/rig.js";
 import { buildJudge, Histories, judge, withStaleRead } from "./history.js";
 import { ACCOUNTS, OPENING_BALANCE, REGISTERS, TOPIC, User } from "./users.js";
 
@@ -44,15 +46,8 @@ function faultsOf(cluster: ClusterProcesses, network: MachineNetwork): Record<st
       await Promise.all(others.map((other) => network.cut(index + 1, other)));
       return () => network.calm();
     },
-    async killed(index) {
-      await cluster.broker(index).kill();
-      return () => cluster.start(index);
-    },
-    frozen(index) {
-      const { pid } = cluster.broker(index);
-      process.kill(pid, "SIGSTOP");
-      return Promise.resolve(() => process.kill(pid, "SIGCONT"));
-    },
+    killed: async (index) => kill(cluster, index),
+    frozen: async (index) => freeze(cluster, index),
     async "unable to respond to clients"(index) {
       await network.cutOneWay(index + 1, 0);
       return () => network.reset(index + 1, 0).then(() => network.calm());
@@ -83,15 +78,15 @@ async function injectFaults(
 
 async function main(directory: string): Promise<boolean> {
   const network = await MachineNetwork.create(BROKERS);
-  const cluster = await ClusterProcesses.start({
+  await using rig = await Rig.start({
     brokers: BROKERS,
     directory,
     logDirectory: directory,
     places: network.places,
   });
+  const { cluster } = rig;
   const histories = new Histories();
-  const connect = (): User =>
-    new User(new Millrace({ bootstrap: cluster.urls, logger: silentLogger }), histories);
+  const connect = (): User => new User(rig.connect(), histories);
   const owner = connect();
   const config = { "key.index": "true", "retention.ms": "-1" };
   await owner.client
@@ -99,21 +94,19 @@ async function main(directory: string): Promise<boolean> {
     .createTopic(TOPIC, { partitions: BROKERS, replicationFactor: BROKERS, config });
   await owner.openAccounts();
 
-  let isOver = false;
-  const repeat = async (step: (user: User) => Promise<unknown>): Promise<void> => {
-    for (const user = connect(); !isOver; await sleep(randomInt(60))) {
-      await step(user);
-    }
-  };
-  const working = Promise.all([
+  const load = new Loops();
+  const steps: ((user: User) => Promise<unknown>)[] = [
     // A client that only reads one key has no other reason to leave a replaced leader.
-    ...REGISTERS.map((key) => repeat((user) => user.read(key))),
-    ...REGISTERS.map(() => repeat((user) => user.changeRegister())),
-    ...ACCOUNTS.slice(2).map(() => repeat((user) => user.transfer())),
-  ]);
-  await Promise.race([working, injectFaults(cluster, network, owner.client)]);
-  isOver = true;
-  await working;
+    ...REGISTERS.map((key) => (user: User) => user.read(key)),
+    ...REGISTERS.map(() => (user: User) => user.changeRegister()),
+    ...ACCOUNTS.slice(2).map(() => (user: User) => user.transfer()),
+  ];
+  for (const step of steps) {
+    const user = connect();
+    load.repeat(() => step(user).then(() => sleep(randomInt(60))));
+  }
+  await injectFaults(cluster, network, owner.client);
+  await load.stop();
   await Promise.all([...REGISTERS, ...ACCOUNTS].map((key) => owner.read(key)));
   const { lowest, sum, transfers } = await owner.audit();
   await cluster.killAll();
@@ -143,11 +136,7 @@ function areLinearizable(histories: Histories, directory: string): boolean {
 }
 
 async function runOutside(): Promise<number> {
-  const problem = namespacesProblem();
-  if (problem !== undefined) {
-    console.error(problem);
-    return 69;
-  }
+  requireNamespaces();
   const directory = mkdtempSync(join(tmpdir(), "millrace-linearizable-"));
   buildJudge(join(directory, "judge"));
   const code = await runInNamespaces(directory, {});

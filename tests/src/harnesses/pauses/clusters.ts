@@ -4,12 +4,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
-import { type BrokerHost, ClusterProcesses } from "../../support/process/cluster-processes.js";
-import type { Machine } from "../chaos/network.js";
+import type { Millrace } from "millrace";
+import type { BrokerHost } from "../../support/process/cluster-processes.js";
 import { type Command, run } from "../kafka-matrix/install.js";
+import type { Machine } from "../rig/network.js";
+import { Rig } from "../rig/rig.js";
 import type { Progress } from "../sim/liveness/progress.js";
 import { PARTITIONS, type Stop, startSdkUsers } from "./users.js";
 
@@ -34,27 +33,22 @@ export async function startMillrace({
   directory,
   places,
   progress,
-}: Site): Promise<RunningCluster> {
+}: Site): Promise<RunningCluster & { readonly client: Millrace }> {
   const options = { brokers: places.length, directory, places, logDirectory: directory };
-  const cluster = await ClusterProcesses.start(options);
-  const bootstrap = [...cluster.urls];
-  const client = new Millrace({ bootstrap, logger: silentLogger });
-  while ((await client.admin().quorum.describe()).voters.length < places.length) {
-    await sleep(100);
-  }
-  const stopUsers = await startSdkUsers(bootstrap, progress);
+  const rig = await Rig.start(options);
+  const { client, cluster } = rig;
+  await rig.untilAllVote();
+  const users = await startSdkUsers(rig, progress);
   return {
-    servers: bootstrap.map((url) => new URL(url).host),
-    portsOf: (machine) => [Number(new URL(bootstrap[machine - 1] ?? "").port)],
+    client,
+    servers: cluster.urls.map((url) => new URL(url).host),
+    portsOf: (machine) => [Number(new URL(cluster.urls[machine - 1] ?? "").port)],
     controller: async () =>
       1 + cluster.indexOf((await client.admin().describeCluster()).controllerId),
-    async restart(machine) {
-      await cluster.broker(machine - 1).kill("SIGTERM");
-      await cluster.start(machine - 1);
-    },
+    restart: (machine) => cluster.restart(machine - 1, "SIGTERM"),
     async stop() {
-      await Promise.all([stopUsers(), client.close()]);
-      await cluster.killAll();
+      void users.stop();
+      await rig[Symbol.asyncDispose]();
     },
   };
 }

@@ -8,14 +8,13 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { commandOptions } from "../../support/command/options.js";
-import { scratchFolder } from "../../support/command/scratch.js";
 import { buildShim, powerCutProblem } from "../../support/power-cut/real-disk.js";
 import { SharedNumber } from "../../support/power-cut/shared-number.js";
 import { HANGING_SYNC_MS, SLOW_SYNC_MS } from "../chaos/faults.js";
-import { directoryInside, namespacesProblem, runInNamespaces } from "../chaos/namespaces.js";
-import { type Machine, MachineNetwork } from "../chaos/network.js";
 import { java } from "../kafka-matrix/install.js";
 import { KAFKA_VERSION } from "../kafka-oracle/apache-kafka.js";
+import { runIsolated } from "../rig/namespaces.js";
+import { type Machine, MachineNetwork } from "../rig/network.js";
 import { PAUSE_MS_MAX, Progress } from "../sim/liveness/progress.js";
 import { type RunningCluster, startKafka, startMillrace } from "./clusters.js";
 import { startJavaUsers } from "./users.js";
@@ -156,15 +155,4 @@ async function main(directory: string): Promise<number> {
   return values.kafka || longestMs <= PAUSE_MS_MAX ? 0 : 1;
 }
 
-const problem =
-  directoryInside === undefined ? (powerCutProblem() ?? namespacesProblem()) : undefined;
-if (problem === undefined) {
-  const exitCode =
-    directoryInside === undefined
-      ? runInNamespaces(scratchFolder("pauses"), {})
-      : main(directoryInside);
-  process.exit(await exitCode);
-} else {
-  console.error(problem);
-  process.exitCode = 69;
-}
+await runIsolated("pauses", main, powerCutProblem);

@@ -3,11 +3,10 @@
 
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
 import type { Command } from "../kafka-matrix/install.js";
+import { Loops } from "../rig/loops.js";
+import type { Rig } from "../rig/rig.js";
 import type { Progress } from "../sim/liveness/progress.js";
 
 export const PARTITIONS = 3;
@@ -26,45 +25,36 @@ export type Stop = () => Promise<void> | void;
 const lanesOf = (progress: Progress, user: string): (() => void)[] =>
   partitions.map((partition) => progress.of(`${user}/${partition}`));
 
-export async function startSdkUsers(bootstrap: string[], progress: Progress): Promise<Stop> {
-  const connect = (): Millrace => new Millrace({ bootstrap, logger: silentLogger });
-  const clients = [connect(), connect(), connect(), connect()] as const;
-  const [shop, billing, worker, bank] = clients;
+export async function startSdkUsers(rig: Rig, progress: Progress): Promise<Loops> {
+  const [shop, billing, worker, bank] = [
+    rig.connect(),
+    rig.connect(),
+    rig.connect(),
+    rig.connect(),
+  ];
   for (const topic of ["orders", "jobs", "payments", JAVA_TOPIC]) {
     await shop.admin().createTopic(topic, { partitions: PARTITIONS, replicationFactor: 3 });
   }
-  let isOver = false;
-  const repeat = async (
-    step: () => Promise<unknown>,
-    succeeded = (): void => {},
-  ): Promise<void> => {
-    while (!isOver) {
-      // A failed step counts as a part of the pause.
-      await step().then(succeeded, () => {});
-      await sleep(STEP_PAUSE_MS);
-    }
-  };
+  // A failed step counts as a part of the pause.
+  const users = new Loops({ pauseMs: STEP_PAUSE_MS });
   const producer = shop.producer();
   for (const [partition, sent] of lanesOf(progress, "producer").entries()) {
-    void repeat(() => producer.send({ topic: "orders", partition, value: "order" }), sent);
-    void repeat(() => producer.send({ topic: "jobs", partition, value: "job" }));
+    users.keepTrying(() => producer.send({ topic: "orders", partition, value: "order" }), sent);
+    users.keepTrying(() => producer.send({ topic: "jobs", partition, value: "job" }));
   }
   const [read, worked] = [lanesOf(progress, "group"), lanesOf(progress, "queue")];
   const member = billing.consumer({ group: "billing", topics: "orders", from: "earliest" });
-  void repeat(() => member.run(({ partition }) => read[partition]?.()));
+  users.keepTrying(() => member.run(({ partition }) => read[partition]?.()));
   const mailer = worker.consumer({ group: "mailers", topics: "jobs", mode: "queue" });
-  void repeat(() => mailer.run(({ partition }) => worked[partition]?.(), { concurrency: 4 }));
+  users.keepTrying(() => mailer.run(({ partition }) => worked[partition]?.(), { concurrency: 4 }));
   const pay = (): Promise<unknown> =>
     bank.transaction((transaction) => {
       for (const partition of partitions) {
         transaction.send({ topic: "payments", partition, value: "payment" });
       }
     });
-  void repeat(pay, progress.of("transaction"));
-  return async () => {
-    isOver = true;
-    await Promise.allSettled(clients.map((client) => client.close({ timeoutMs: 1_000 })));
-  };
+  users.keepTrying(pay, progress.of("transaction"));
+  return users;
 }
 
 /** @param java the command that has Kafka's client on its class path */

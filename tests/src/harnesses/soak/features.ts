@@ -6,9 +6,9 @@ import { silentLogger } from "@millrace/runtime";
 import { Streams } from "@millrace/streams";
 import { defineQueue, json, Millrace } from "millrace";
 import { avro } from "millrace/avro";
-import { tiered, tieredReadBytes, verifyBackup } from "../feature-load/object-store.js";
-import { eventually, PATIENCE_MS, readCounts } from "../feature-load/reading.js";
-import { type Context, topics, type Workload, workloads } from "../feature-load/workloads.js";
+import { tiered, tieredReadBytes, verifyBackup } from "../rig/object-store.js";
+import { CHECK_TIMEOUT_MS, eventually, readCounts } from "../rig/reading.js";
+import { type Context, topics, type Workload, workloads } from "../rig/workloads.js";
 import type { Visitor } from "./visitors.js";
 
 export interface FeatureOptions {
@@ -72,7 +72,7 @@ async function httpApi({ admin }: Context): Promise<Visitor> {
     restMs: 500,
     async visit({ number, url }) {
       const address = `http://${url.host}/v1/topics/hooks`;
-      const signal = AbortSignal.timeout(PATIENCE_MS);
+      const signal = AbortSignal.timeout(CHECK_TIMEOUT_MS);
       const body = `hook-${number}`;
       const events = await fetch(`${address}?offset=now&live=sse`, { signal });
       const headers = { "idempotency-key": body, connection: "close" };

@@ -8,14 +8,12 @@
 // if a visit fails, or if the producers cannot hold the rate.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
-import { BrokerProcess } from "../../support/process/broker-process.js";
-import { ClusterProcesses } from "../../support/process/cluster-processes.js";
+import type { BrokerProcess } from "../../support/process/broker-process.js";
 import { withInspector } from "../../support/process/inspector.js";
-import { createStore } from "../feature-load/object-store.js";
+import { createStore } from "../rig/object-store.js";
+import { Rig } from "../rig/rig.js";
 import { startFeatures } from "./features.js";
 import { figures, Gauges, type Reading } from "./figures.js";
 import { accounts, events, Load } from "./load.js";
@@ -122,92 +120,78 @@ const setArguments = Object.entries(settings).flatMap(([key, value]) => [
   "--set",
   `${key}=${value}`,
 ]);
-const cluster = await ClusterProcesses.start({
+await using rig = await Rig.start({
   brokers: values.brokers,
   directory,
   arguments: [...setArguments, ...createStore(store)],
   environment: withInspector,
 });
-const broker = cluster.broker(0);
-const client = new Millrace({ bootstrap: broker.url, logger: silentLogger });
-const sourceBroker = await BrokerProcess.start({
-  dataDirectory: scratchFolder("soak-source"),
-  arguments: setArguments,
-});
-const source = {
-  url: sourceBroker.url,
-  client: new Millrace({ bootstrap: sourceBroker.url, logger: silentLogger }),
-};
-try {
-  for (const { name, ...topic } of [events, accounts]) {
-    await client.admin().createTopic(name, topic);
-  }
-  const gauges = new Gauges(cluster, directory, store);
-  const load = new Load(client);
-  load.goOnAt(values.rate);
-  const features = await startFeatures({ client, store, source });
-  const visitors = new Visitors({ client, load, url: new URL(broker.url) }, features);
-  // The visitors need much of a small machine, so they already run while its limit is measured.
-  await visitors.start();
-  // With a given rate, this time only lets the group settle.
-  const limit = await load.measureLimit(CALIBRATION_MS);
-  const rate = values.rate ?? limit / 2;
-  load.goOnAt(rate);
-  say(`the soak runs at ${Math.round(rate)} records/s`);
-  await gauges.start();
-  if (values.leak !== undefined) {
-    await gauges.plantLeak(values.leak);
-  }
-  const [before, startedAtMs] = [load.sent, performance.now()];
-  const seen = await watch(
-    cluster.urls.map((_, index) => cluster.broker(index)),
-    gauges,
-  );
-  const recordsPerSecond = ((load.sent - before) / (performance.now() - startedAtMs)) * 1_000;
-  await visitors.stop();
-  await load.stop();
-
-  const table = seen.map(({ figure, of, points }) => {
-    const { end, middle, perHour, start } = trendOf(points);
-    const { bound, problem = "ok", smallestLeak } = verdictOn(points, figures[figure]);
-    return {
-      figure,
-      of,
-      start: round(start),
-      middle: round(middle),
-      end: round(end),
-      "per hour": round(perHour),
-      bound,
-      ...(smallestLeak !== undefined && { "smallest leak seen": round(smallestLeak) }),
-      verdict: isJudged ? problem : "",
-    };
-  });
-  const visits = Object.fromEntries(visitors.tallies);
-  const isRateHeld = recordsPerSecond >= rate * HELD_SHARE_MIN;
-  if (!isRateHeld) {
-    say(
-      `The producers held only ${Math.round(recordsPerSecond)} of ${Math.round(rate)} records/s, so the figures say little about growth. Use an idle machine, or a lower --rate.`,
-    );
-  }
-  const isSound =
-    isRateHeld &&
-    (!isJudged || table.every(({ verdict }) => verdict === "ok")) &&
-    [...visitors.tallies.values()].every(({ failed }) => failed === 0);
-  const verdict = isJudged
-    ? "nothing grows"
-    : `no visit failed; too short to say whether something grows, which takes ${COLLECTIONS_MIN} minutes`;
-  if (values.json) {
-    console.log(JSON.stringify({ isSound, isJudged, limit, recordsPerSecond, table, visits }));
-  } else {
-    console.table(table);
-    console.table(visits);
-    console.log(
-      `${Math.round(recordsPerSecond)} records/s for ${values.minutes} minutes: ${isSound ? verdict : "see above"}`,
-    );
-  }
-  process.exitCode = isSound ? 0 : 1;
-} finally {
-  await client.close({ timeoutMs: 0 });
-  await source.client.close({ timeoutMs: 0 });
-  await Promise.all([cluster.killAll(), sourceBroker.kill()]);
+await using source = await Rig.standalone(scratchFolder("soak-source"), setArguments);
+const { client, cluster } = rig;
+for (const { name, ...topic } of [events, accounts]) {
+  await client.admin().createTopic(name, topic);
 }
+const gauges = new Gauges(cluster, directory, store);
+const load = new Load(client);
+load.goOnAt(values.rate);
+const features = await startFeatures({ client, store, source });
+const visitors = new Visitors({ client, load, url: new URL(cluster.broker(0).url) }, features);
+// The visitors need much of a small machine, so they already run while its limit is measured.
+await visitors.start();
+// With a given rate, this time only lets the group settle.
+const limit = await load.measureLimit(CALIBRATION_MS);
+const rate = values.rate ?? limit / 2;
+load.goOnAt(rate);
+say(`the soak runs at ${Math.round(rate)} records/s`);
+await gauges.start();
+if (values.leak !== undefined) {
+  await gauges.plantLeak(values.leak);
+}
+const [before, startedAtMs] = [load.sent, performance.now()];
+const seen = await watch(
+  cluster.urls.map((_, index) => cluster.broker(index)),
+  gauges,
+);
+const recordsPerSecond = ((load.sent - before) / (performance.now() - startedAtMs)) * 1_000;
+await visitors.stop();
+await load.stop();
+
+const table = seen.map(({ figure, of, points }) => {
+  const { end, middle, perHour, start } = trendOf(points);
+  const { bound, problem = "ok", smallestLeak } = verdictOn(points, figures[figure]);
+  return {
+    figure,
+    of,
+    start: round(start),
+    middle: round(middle),
+    end: round(end),
+    "per hour": round(perHour),
+    bound,
+    ...(smallestLeak !== undefined && { "smallest leak seen": round(smallestLeak) }),
+    verdict: isJudged ? problem : "",
+  };
+});
+const visits = Object.fromEntries(visitors.tallies);
+const isRateHeld = recordsPerSecond >= rate * HELD_SHARE_MIN;
+if (!isRateHeld) {
+  say(
+    `The producers held only ${Math.round(recordsPerSecond)} of ${Math.round(rate)} records/s, so the figures say little about growth. Use an idle machine, or a lower --rate.`,
+  );
+}
+const isSound =
+  isRateHeld &&
+  (!isJudged || table.every(({ verdict }) => verdict === "ok")) &&
+  [...visitors.tallies.values()].every(({ failed }) => failed === 0);
+const verdict = isJudged
+  ? "nothing grows"
+  : `no visit failed; too short to say whether something grows, which takes ${COLLECTIONS_MIN} minutes`;
+if (values.json) {
+  console.log(JSON.stringify({ isSound, isJudged, limit, recordsPerSecond, table, visits }));
+} else {
+  console.table(table);
+  console.table(visits);
+  console.log(
+    `${Math.round(recordsPerSecond)} records/s for ${values.minutes} minutes: ${isSound ? verdict : "see above"}`,
+  );
+}
+process.exitCode = isSound ? 0 : 1;

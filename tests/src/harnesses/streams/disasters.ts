@@ -5,7 +5,7 @@
 // with its old disk store if it has one. Exit code 1 when a result differs from SQL over the
 // surviving input.
 
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -18,12 +18,14 @@ import { scratchFolder } from "../../support/command/scratch.js";
 import { type Flight, loadDemoFlights } from "../../support/flights/flights.js";
 import { FlightsRun } from "../../support/flights/flights-run.js";
 import { BrokerProcess } from "../../support/process/broker-process.js";
-import { ClusterProcesses } from "../../support/process/cluster-processes.js";
-import { randomFrom } from "../crash/rounds.js";
+import { randomFrom } from "../rig/random.js";
+import { countRecords } from "../rig/reading.js";
+import { Rig } from "../rig/rig.js";
+import { WorkerProcess } from "../rig/worker-process.js";
 
-const PATIENCE_MS = 120_000;
+const PROGRESS_TIMEOUT_MS = 120_000;
 const SLICES = 100;
-const WORKER = fileURLToPath(new URL("flights-worker.js", import.meta.url));
+const WORKER = new URL("flights-worker.js", import.meta.url);
 const CLI = fileURLToPath(new URL("../../../../packages/cli/dist/main.cjs", import.meta.url));
 
 const about = "Removes all disks under a stream application, and continues on a copy.";
@@ -43,15 +45,11 @@ const {
 const random = randomFrom(seed);
 const flights = loadDemoFlights(count);
 
-const connect = (bootstrap: string): Millrace => new Millrace({ bootstrap, logger: silentLogger });
-
 const millrace = (...argv: string[]): Promise<unknown> =>
   promisify(execFile)(process.execPath, [CLI, ...argv]);
 
-const startWorker = (url: string, folder: string): ChildProcess =>
-  spawn(process.execPath, [WORKER, url, ...(store === "disk" ? [join(folder, "state")] : [])], {
-    stdio: ["ignore", "ignore", "inherit"],
-  });
+const startWorker = (url: string, folder: string): WorkerProcess =>
+  new WorkerProcess(WORKER, [url, ...(store === "disk" ? [join(folder, "state")] : [])]);
 
 /** Waits for a number of results, as long as new ones keep arriving. */
 async function untilResults({ results }: FlightsRun, wanted: number): Promise<void> {
@@ -59,7 +57,7 @@ async function untilResults({ results }: FlightsRun, wanted: number): Promise<vo
   while (results.length < wanted) {
     last =
       results.length === last.count ? last : { count: results.length, atMs: performance.now() };
-    if (performance.now() - last.atMs > PATIENCE_MS) {
+    if (performance.now() - last.atMs > PROGRESS_TIMEOUT_MS) {
       return;
     }
     await sleep(20);
@@ -67,9 +65,8 @@ async function untilResults({ results }: FlightsRun, wanted: number): Promise<vo
 }
 
 async function storedFlights(client: Millrace): Promise<Flight[]> {
-  const ends = await client.admin().listOffsets("flights", "latest");
   const stored: Flight[] = [];
-  const total = ends.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
+  const total = await countRecords(client, "flights");
   for await (const record of client.consumer({ topics: "flights", from: "earliest" })) {
     if (stored.push(record.json() as Flight) === total) {
       break;
@@ -86,27 +83,19 @@ async function runUntilDisaster(folder: string, standby: BrokerProcess | undefin
   ];
   const directory = join(folder, "cluster");
   const settings = standby === undefined ? backups.flatMap((it) => ["--set", it]) : [];
-  const cluster = await ClusterProcesses.start({ brokers: 3, directory, arguments: settings });
-  const url = cluster.urls.join();
-  const client = connect(url);
+  await using rig = await Rig.start({ brokers: 3, directory, arguments: settings });
+  const { client, url } = rig;
   const run = new FlightsRun(client, flights, random);
   await run.createTopics({ partitions: 4, replicationFactor: 3 });
   await (standby && millrace("mirrors", "create", "*", "--from", url, "-b", standby.url));
-  const worker = startWorker(url, folder);
-  try {
-    run.collect().catch(() => undefined);
-    const lastSlice = SLICES * (0.45 + 0.1 * random());
-    for (let slice = 0; slice < lastSlice; slice++) {
-      // Each flight has at least one result, so the application is never far behind or idle.
-      await untilResults(run, ((slice - 1) * count) / SLICES);
-      await run.send(Math.ceil(count / SLICES));
-    }
-  } finally {
-    worker.kill("SIGKILL");
-    await cluster.killAll();
-    await client.close({ timeoutMs: 0 });
+  using _worker = startWorker(url, folder);
+  run.collect().catch(() => undefined);
+  const lastSlice = SLICES * (0.45 + 0.1 * random());
+  for (let slice = 0; slice < lastSlice; slice++) {
+    // Each flight has at least one result, so the application is never far behind or idle.
+    await untilResults(run, ((slice - 1) * count) / SLICES);
+    await run.send(Math.ceil(count / SLICES));
   }
-  rmSync(directory, { recursive: true });
   return run;
 }
 
@@ -128,8 +117,9 @@ async function survives(round: number): Promise<boolean> {
       ? await BrokerProcess.start({ dataDirectory: join(folder, "standby") })
       : undefined;
   const before = await runUntilDisaster(folder, standby);
+  rmSync(join(folder, "cluster"), { recursive: true });
   const broker = await recover(folder, standby);
-  const client = connect(broker.url);
+  const client = new Millrace({ bootstrap: broker.url, logger: silentLogger });
   const worker = startWorker(broker.url, folder);
   try {
     const kept = await storedFlights(client);
@@ -147,7 +137,7 @@ async function survives(round: number): Promise<boolean> {
     console.log(`round ${round}/${rounds}: ${kept.length} of ${sent} flights kept; ${outcome}`);
     return problem === undefined;
   } finally {
-    worker.kill("SIGKILL");
+    worker[Symbol.dispose]();
     await broker.kill();
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   }

@@ -3,23 +3,19 @@
 // Real processes: the flights application grows from one worker to three and shrinks again, while
 // kill -9 hits a worker, the broker or both. Exit code 1 when the results differ from those of SQL.
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
 import { loadFlights } from "../../support/flights/flights.js";
 import { FlightsRun } from "../../support/flights/flights-run.js";
-import { BrokerProcess } from "../../support/process/broker-process.js";
 import { comesTrue } from "../../support/process/until.js";
-import { randomFrom } from "../crash/rounds.js";
+import { randomFrom } from "../rig/random.js";
+import { Rig } from "../rig/rig.js";
+import { WorkerProcess } from "../rig/worker-process.js";
 
-const PATIENCE_MS = 120_000;
-const WORKER = fileURLToPath(new URL("flights-worker.js", import.meta.url));
+const RESULTS_TIMEOUT_MS = 120_000;
+const WORKER = new URL("flights-worker.js", import.meta.url);
 
 const about = "Kills the workers of a stream application, its broker, or both.";
 const { rounds, seed } = commandOptions("streams-kill", about, {
@@ -29,47 +25,29 @@ const { rounds, seed } = commandOptions("streams-kill", about, {
 const random = randomFrom(seed);
 const folder = scratchFolder("streams-kill");
 
-const startBroker = (port: number): Promise<BrokerProcess> =>
-  BrokerProcess.start({
-    dataDirectory: join(folder, "broker"),
-    port,
-    arguments: ["--set", "group.disconnect.grace.ms=200"],
-  });
-
 /** The second worker keeps its state in memory, and the others on disk. */
-function startWorker(url: string, index: number): ChildProcess {
+function startWorker(url: string, index: number): WorkerProcess {
   const directory = index === 1 ? [] : [join(folder, `state-${index}`)];
-  return spawn(process.execPath, [WORKER, url, ...directory], {
-    stdio: ["ignore", "ignore", "inherit"],
-  });
-}
-
-async function kill(worker: ChildProcess): Promise<void> {
-  const gone = once(worker, "exit");
-  if (!worker.kill("SIGKILL")) {
-    throw new Error("a worker ended by itself");
-  }
-  await gone;
+  return new WorkerProcess(WORKER, [url, ...directory]);
 }
 
 async function untilResults(count: number): Promise<void> {
-  if (!(await comesTrue(() => run.results.length >= count, { timeoutMs: PATIENCE_MS }))) {
+  if (!(await comesTrue(() => run.results.length >= count, { timeoutMs: RESULTS_TIMEOUT_MS }))) {
     throw new Error(`the results stopped at ${run.results.length}: ${run.problem}`);
   }
 }
 
-let broker = await startBroker(0);
-const { port, url } = broker;
-const client = new Millrace({ bootstrap: url, logger: silentLogger });
+await using rig = await Rig.standalone(folder, ["--set", "group.disconnect.grace.ms=200"]);
+const { client, cluster, url } = rig;
 const flights = loadFlights();
 const run = new FlightsRun(client, flights, random);
-const workers: ChildProcess[] = [];
+const workers: WorkerProcess[] = [];
 try {
   await run.createTopics({ partitions: 4 });
   const collecting = run.collect();
   for (let round = 1; round <= rounds; round++) {
     const wanted = [1, 2, 3, 3, 2][Math.floor(round / 2) % 5] as number;
-    await Promise.all(workers.splice(wanted).map(kill));
+    await Promise.all(workers.splice(wanted).map((worker) => worker.kill()));
     while (workers.length < wanted) {
       workers.push(startWorker(url, workers.length));
     }
@@ -83,12 +61,11 @@ try {
     const victim = ["a worker", "the broker", "both"][Math.floor(random() * 3)];
     if (victim !== "the broker") {
       const index = Math.floor(random() * workers.length);
-      await kill(workers[index] as ChildProcess);
+      await workers[index]?.kill();
       workers[index] = startWorker(url, index);
     }
     if (victim !== "a worker") {
-      await broker.kill("SIGKILL");
-      broker = await startBroker(port);
+      await cluster.restart(0, "SIGKILL");
     }
     await Promise.all(sending);
     console.log(
@@ -107,8 +84,6 @@ try {
   process.exitCode = run.problem === undefined ? 0 : 1;
 } finally {
   for (const worker of workers) {
-    worker.kill("SIGKILL");
+    worker[Symbol.dispose]();
   }
-  await client.close({ timeoutMs: 0 });
-  await broker.kill("SIGKILL");
 }

@@ -4,26 +4,20 @@
 // HTTP senders work. Every acknowledged record must be in its topic afterwards, and every job must
 // have its outcome.
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { silentLogger } from "@millrace/runtime";
-import { Millrace } from "millrace";
+import type { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
-import { ClusterProcesses } from "../../support/process/cluster-processes.js";
+import { scratchFolder } from "../../support/command/scratch.js";
+import { Loops } from "../rig/loops.js";
+import { readCounts } from "../rig/reading.js";
+import { Rig } from "../rig/rig.js";
 import { hasResults, JobLoad } from "./job-load.js";
-import {
-  type Acknowledgement,
-  httpAndKafkaUsers,
-  keepWorking,
-  sdkUsers,
-  topics,
-  type User,
-} from "./users.js";
+import { type Acknowledgement, httpAndKafkaUsers, sdkUsers, topics, type User } from "./users.js";
 
 const BROKERS = 3;
+const STEP_PAUSE_MS = 20;
 const ownCheckout = fileURLToPath(new URL("../../../..", import.meta.url));
 
 const about = "Upgrades a cluster of an earlier release under load. Each checkout must be built.";
@@ -32,16 +26,6 @@ const options = commandOptions("upgrade", about, {
   sdks: { kind: "list", help: "further checkouts whose SDKs send" },
   seconds: { kind: "amount", default: 5, help: "the time between two steps" },
 });
-
-async function valuesIn(client: Millrace, topic: string): Promise<Set<string | null>> {
-  const values = new Set<string | null>();
-  const consumer = client.consumer({ topics: topic, from: "earliest" });
-  for await (const record of consumer.records({ until: "end" })) {
-    values.add(record.text());
-  }
-  await consumer.close();
-  return values;
-}
 
 /** Prints a line for each user, and returns whether all of them were served. */
 async function judge(
@@ -52,7 +36,7 @@ async function judge(
 ): Promise<boolean> {
   let isRight = true;
   for (const user of users) {
-    const stored = await valuesIn(client, user.topic);
+    const stored = await readCounts(client, user.topic);
     const own = all.filter((it) => it.user === user);
     const missing = own.filter(({ value }) => !stored.has(value));
     const excused = missing.filter(
@@ -69,54 +53,48 @@ async function judge(
   return isRight;
 }
 
-const directory = await mkdtemp(join(tmpdir(), "millrace-upgrade-"));
 const cli = join(resolve(options.from), "packages/cli/dist/main.cjs");
-const cluster = await ClusterProcesses.start({ brokers: BROKERS, directory, cli });
-const client = new Millrace({ bootstrap: [...cluster.urls], logger: silentLogger });
-try {
-  const admin = client.admin();
-  while ((await admin.describeCluster()).brokers.length < BROKERS) {
-    await sleep(100);
-  }
-  const { softwareVersion } = await admin.describeStats();
-  const hasOldFault = softwareVersion === "0.4.0";
-  await admin.createTopics(
-    topics.map((name) => ({ name, partitions: 3, replicationFactor: BROKERS })),
-  );
-  const checkouts = [...(options.sdks ?? []).map((path) => resolve(path)), ownCheckout];
-  const users = [
-    ...(await Promise.all(checkouts.map((checkout) => sdkUsers(checkout, cluster.urls)))).flat(),
-    ...(await httpAndKafkaUsers(cluster.urls, client)),
-  ];
-  const jobs = hasResults(softwareVersion)
-    ? await JobLoad.start(checkouts, cluster.urls)
-    : undefined;
-  let phase = "old";
-  const stop = new AbortController();
-  const working = users.map((user) =>
-    keepWorking(user, { phaseOf: () => phase, signal: stop.signal }),
-  );
-  const pause = (): Promise<void> => sleep(options.seconds * 1_000);
-  for (let index = 0; index < BROKERS; index++) {
-    await pause();
-    phase = "mixed";
-    await cluster.broker(index).kill("SIGTERM");
-    await cluster.start(index);
-  }
-  phase = "new";
-  await pause();
-  await admin.quorum.upgrade();
-  await pause();
-  stop.abort();
-  const acknowledged = (await Promise.all(working)).flat();
-  const keepsJobs = (await jobs?.finish()) ?? true;
-  while ((await admin.scheduled.list()).records.length > 0) {
-    await sleep(100);
-  }
-  process.exitCode = (await judge(client, users, acknowledged, hasOldFault)) && keepsJobs ? 0 : 1;
-  await Promise.all(users.map((user) => user.close()));
-} finally {
-  await client.close();
-  await cluster.killAll();
-  await rm(directory, { recursive: true, force: true });
+await using rig = await Rig.start({ brokers: BROKERS, directory: scratchFolder("upgrade"), cli });
+const { client, cluster } = rig;
+const admin = client.admin();
+while ((await admin.describeCluster()).brokers.length < BROKERS) {
+  await sleep(100);
 }
+const { softwareVersion } = await admin.describeStats();
+const hasOldFault = softwareVersion === "0.4.0";
+await admin.createTopics(
+  topics.map((name) => ({ name, partitions: 3, replicationFactor: BROKERS })),
+);
+const checkouts = [...(options.sdks ?? []).map((path) => resolve(path)), ownCheckout];
+const users = [
+  ...(await Promise.all(checkouts.map((checkout) => sdkUsers(checkout, cluster.urls)))).flat(),
+  ...(await httpAndKafkaUsers(cluster.urls, client)),
+];
+const jobs = hasResults(softwareVersion) ? await JobLoad.start(checkouts, cluster.urls) : undefined;
+let phase = "old";
+const acknowledged: Acknowledgement[] = [];
+const load = new Loops({ pauseMs: STEP_PAUSE_MS });
+for (const user of users) {
+  load.keepTrying(async () => {
+    const sentIn = phase;
+    const values = await user.step(crypto.randomUUID());
+    acknowledged.push(...values.map((value) => ({ user, value, phase: sentIn })));
+  });
+}
+const pause = (): Promise<void> => sleep(options.seconds * 1_000);
+for (let index = 0; index < BROKERS; index++) {
+  await pause();
+  phase = "mixed";
+  await cluster.restart(index, "SIGTERM");
+}
+phase = "new";
+await pause();
+await admin.quorum.upgrade();
+await pause();
+await load.stop();
+const keepsJobs = (await jobs?.finish()) ?? true;
+while ((await admin.scheduled.list()).records.length > 0) {
+  await sleep(100);
+}
+process.exitCode = (await judge(client, users, acknowledged, hasOldFault)) && keepsJobs ? 0 : 1;
+await Promise.all(users.map((user) => user.close()));

@@ -1,13 +1,10 @@
 // The programs that keep working during a rolling upgrade. Each notes its acknowledged values.
 
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { silentLogger } from "@millrace/runtime";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import type * as Sdk from "millrace";
-
-const PAUSE_MS = 20;
 
 export interface User {
   readonly name: string;
@@ -125,19 +122,4 @@ export interface Acknowledgement {
   readonly user: User;
   readonly value: string;
   readonly phase: string;
-}
-
-/** Repeats the user's step until the signal aborts. A failed step promises nothing. */
-export async function keepWorking(
-  user: User,
-  { phaseOf, signal }: { readonly phaseOf: () => string; readonly signal: AbortSignal },
-): Promise<Acknowledgement[]> {
-  const acknowledged: Acknowledgement[] = [];
-  while (!signal.aborted) {
-    const phase = phaseOf();
-    const values = await user.step(crypto.randomUUID()).catch(() => []);
-    acknowledged.push(...values.map((value) => ({ user, value, phase })));
-    await sleep(PAUSE_MS);
-  }
-  return acknowledged;
 }

@@ -4,17 +4,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
-  type Broker,
   millrace,
   millraceProcess,
   type ProcessOptions,
   type RunOptions,
-  startBroker,
 } from "../../support/cli/millrace.js";
+import { BrokerProcess } from "../../support/process/broker-process.js";
 import { freePort } from "../../support/process/ports.js";
 
 let directory = "";
-let broker: Broker;
+let broker: BrokerProcess;
 
 /** With `--bootstrap` of the broker under test. */
 const run = (parameters: readonly string[], options: RunOptions = {}) =>
@@ -27,7 +26,7 @@ const lines = (count: number): string =>
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "millrace-cli-"));
-  broker = await startBroker(join(directory, "data"));
+  broker = await BrokerProcess.start({ dataDirectory: join(directory, "data") });
 });
 
 afterAll(async () => {
@@ -37,9 +36,9 @@ afterAll(async () => {
 
 describe("millrace start", () => {
   it("prints exactly one line of JSON when it serves, and ends with 0 on SIGTERM", async () => {
-    const own = await startBroker(join(directory, "own"));
-    expect(await own.stop()).toBe(0);
-    const printed = own.stdout().split("\n");
+    const own = await BrokerProcess.start({ dataDirectory: join(directory, "own") });
+    expect(await own.stop()).toEqual({ code: 0, signal: null });
+    const printed = own.stdout.split("\n");
     expect(printed).toHaveLength(2);
     expect(JSON.parse(printed[0] ?? "")).toMatchObject({ event: "listening", url: own.url });
   });
@@ -97,7 +96,7 @@ describe("millrace start", () => {
   });
 
   it("says in its log where the dashboard is", async () => {
-    expect(broker.stderr()).toContain(broker.url.replace("ws:", "http:"));
+    expect(broker.log).toContain(broker.url.replace("ws:", "http:"));
   });
 
   it("refuses an option that cannot be with exit code 64", async () => {
@@ -298,7 +297,7 @@ describe("millrace and what goes wrong", () => {
 describe("millrace log", () => {
   it("dumps and verifies what a broker wrote, and finds what was changed since", async () => {
     const data = join(directory, "logs");
-    const own = await startBroker(data);
+    const own = await BrokerProcess.start({ dataDirectory: data });
     await millrace(["topics", "create", "t", "-b", own.url]);
     await millrace(["produce", "t", "-b", own.url], { input: "one\ntwo\n" });
     await own.stop();
@@ -327,7 +326,7 @@ describe("millrace log", () => {
 
   it("repairs what it found: a dry run first, never beside a running broker, no other offset moves", async () => {
     const data = join(directory, "repaired");
-    const first = await startBroker(data);
+    const first = await BrokerProcess.start({ dataDirectory: data });
     await millrace(["topics", "create", "t", "-b", first.url]);
     for (const input of ["zero\n", "one\n", "two\n"]) {
       await millrace(["produce", "t", "-b", first.url], { input });
@@ -342,7 +341,7 @@ describe("millrace log", () => {
     for (const suffix of [".index", ".timeindex", ".index-state"]) {
       await rm(segment.replace(".log", suffix), { force: true });
     }
-    const second = await startBroker(data);
+    const second = await BrokerProcess.start({ dataDirectory: data });
     const repair = ["log", "repair", data, "--topic-partition", "t-0"];
     const state = await millrace(["topics", "describe", "t", "-b", second.url]);
     expect(state.stdout).toContain("quarantined");
@@ -364,7 +363,7 @@ describe("millrace log", () => {
     const saved = await readFile(join(data, ranges[0]?.savedAs ?? ""));
     expect(saved).toEqual(bytes.subarray(batchBytes, batchBytes + (ranges[0]?.sizeBytes ?? 0)));
     expect((await millrace(["log", "verify", data])).code).toBe(0);
-    const third = await startBroker(data);
+    const third = await BrokerProcess.start({ dataDirectory: data });
     await millrace(["produce", "t", "-b", third.url], { input: "three\n" });
     const read = ["consume", "t", "-b", third.url, "--from", "earliest", "--until-end"];
     expect((await millrace([...read, "-f", "%o %v\\n"])).stdout).toBe("0 zero\n2 two\n3 three\n");

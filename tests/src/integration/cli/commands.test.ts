@@ -8,17 +8,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
-  type Broker,
   main,
   millrace,
   millraceProcess,
   type ProcessOptions,
   type RunOptions,
-  startBroker,
 } from "../../support/cli/millrace.js";
+import { BrokerProcess } from "../../support/process/broker-process.js";
 
 let directory = "";
-let broker: Broker;
+let broker: BrokerProcess;
 
 const run = (parameters: readonly string[], options: RunOptions = {}) =>
   millrace(parameters, { ...options, env: { MILLRACE_BOOTSTRAP: broker.url, ...options.env } });
@@ -27,7 +26,7 @@ const runProcess = (parameters: readonly string[], options: ProcessOptions = {})
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "millrace-commands-"));
-  broker = await startBroker(join(directory, "data"));
+  broker = await BrokerProcess.start({ dataDirectory: join(directory, "data") });
 });
 
 afterAll(async () => {
@@ -248,9 +247,12 @@ describe("millrace doctor", () => {
 
   it("asks each advertised address who is there", async () => {
     const parameters = ["--port", "0", "--advertise", broker.url];
-    const lost = await startBroker(join(directory, "lost"), parameters);
+    const lost = await BrokerProcess.start({
+      dataDirectory: join(directory, "lost"),
+      arguments: parameters,
+    });
     try {
-      const { port } = JSON.parse(lost.stdout()) as { port: number };
+      const { port } = JSON.parse(lost.stdout) as { port: number };
       const { failed, ok } = await doctor("-b", `ws://127.0.0.1:${port}`);
       expect({ ok, step: failed?.step }).toEqual({ ok: false, step: "advertised" });
       expect(failed?.message).toMatch(/node 0 of cluster \S+/);

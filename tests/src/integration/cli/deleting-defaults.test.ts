@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createTestBroker } from "@millrace/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { millrace, startBroker } from "../../support/cli/millrace.js";
+import { millrace } from "../../support/cli/millrace.js";
+import { BrokerProcess } from "../../support/process/broker-process.js";
 
 it("compares a setting with the value in force before it warns", async () => {
   await using broker = await createTestBroker();
@@ -39,14 +40,12 @@ it("warns when a broker starts with a shorter retention than before", async () =
   onTestFinished(() => rm(directory, { recursive: true }));
   const warnings: boolean[] = [];
   for (const retention of ["1d", "6m", "6m"]) {
-    const broker = await startBroker(directory, [
-      "--port",
-      "0",
-      "--set",
-      `log.retention.ms=${retention}`,
-    ]);
+    const broker = await BrokerProcess.start({
+      dataDirectory: directory,
+      arguments: ["--set", `log.retention.ms=${retention}`],
+    });
     await broker.stop();
-    warnings.push(broker.stderr().includes("deletes data"));
+    warnings.push(broker.log.includes("deletes data"));
   }
   expect(warnings).toEqual([false, true, false]);
 });

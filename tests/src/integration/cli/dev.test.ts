@@ -3,14 +3,15 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Broker, millrace, millraceProcess, startBroker } from "../../support/cli/millrace.js";
+import { millrace, millraceProcess } from "../../support/cli/millrace.js";
+import { BrokerProcess } from "../../support/process/broker-process.js";
 
 let directory = "";
-let broker: Broker;
+let broker: BrokerProcess;
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "millrace-dev-"));
-  broker = await startBroker(join(directory, "data"));
+  broker = await BrokerProcess.start({ dataDirectory: join(directory, "data") });
 });
 
 afterAll(async () => {

@@ -6,10 +6,11 @@ import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace, type RecordHandler, type RunOptions } from "millrace";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Broker, millrace, startBroker } from "../../support/cli/millrace.js";
+import { millrace } from "../../support/cli/millrace.js";
+import { BrokerProcess } from "../../support/process/broker-process.js";
 
 let directory = "";
-let broker: Broker;
+let broker: BrokerProcess;
 let client: Millrace;
 
 const run = (...parameters: readonly string[]) =>
@@ -19,7 +20,7 @@ const json = async (...parameters: readonly string[]) =>
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "millrace-groups-"));
-  broker = await startBroker(join(directory, "data"));
+  broker = await BrokerProcess.start({ dataDirectory: join(directory, "data") });
   client = new Millrace({ bootstrap: broker.url, logger: silentLogger });
 });
 

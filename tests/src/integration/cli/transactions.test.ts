@@ -9,7 +9,8 @@ import { RecordBatchBuilder } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { expect, it } from "vitest";
-import { millrace, startBroker } from "../../support/cli/millrace.js";
+import { millrace } from "../../support/cli/millrace.js";
+import { BrokerProcess } from "../../support/process/broker-process.js";
 
 /** A client that begins a transaction and forgets to end it. */
 async function beginTransaction(client: ClusterClient): Promise<number> {
@@ -29,7 +30,7 @@ async function beginTransaction(client: ClusterClient): Promise<number> {
 
 it("says whom readers wait for, and ends it", async () => {
   const directory = await mkdtemp(join(tmpdir(), "millrace-transactions-"));
-  const broker = await startBroker(join(directory, "data"));
+  const broker = await BrokerProcess.start({ dataDirectory: join(directory, "data") });
   const client = new ClusterClient({
     runtime: createNodeRuntime({ logger: silentLogger }),
     bootstrap: broker.url,

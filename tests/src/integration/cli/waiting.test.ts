@@ -5,7 +5,8 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { millrace, millraceProcess, startBroker } from "../../support/cli/millrace.js";
+import { millrace, millraceProcess } from "../../support/cli/millrace.js";
+import { BrokerProcess } from "../../support/process/broker-process.js";
 
 let directory = "";
 
@@ -17,8 +18,11 @@ afterAll(() => rm(directory, { recursive: true, force: true }));
 
 it("names the advertised address that consumers cannot reach, as JSON for programs", async () => {
   const advertise = ["--port", "0", "--advertise", "ws://broker.invalid:9092"];
-  const broker = await startBroker(join(directory, "advertised"), advertise);
-  const { port } = JSON.parse(broker.stdout()) as { port: number };
+  const broker = await BrokerProcess.start({
+    dataDirectory: join(directory, "advertised"),
+    arguments: advertise,
+  });
+  const { port } = JSON.parse(broker.stdout) as { port: number };
   const env = { MILLRACE_BOOTSTRAP: `ws://127.0.0.1:${port}` };
   try {
     await millrace(["topics", "create", "far"], { env });
@@ -42,7 +46,7 @@ it("names the advertised address that consumers cannot reach, as JSON for progra
 
 it("says that a tail waits for its broker, and that it goes on", async () => {
   const data = join(directory, "restarted");
-  let broker = await startBroker(data);
+  let broker = await BrokerProcess.start({ dataDirectory: data });
   const env = { MILLRACE_BOOTSTRAP: broker.url };
   await millrace(["topics", "create", "near"], { env });
   await millrace(["produce", "near"], { env, input: "before\n" });
@@ -57,7 +61,7 @@ it("says that a tail waits for its broker, and that it goes on", async () => {
         }
       },
       onNote: () => {
-        restart ??= startBroker(data, ["--port", new URL(broker.url).port]).then((next) => {
+        restart ??= BrokerProcess.start({ dataDirectory: data, port: broker.port }).then((next) => {
           broker = next;
           return millrace(["produce", "near"], { env, input: "after\n" });
         });
@@ -71,7 +75,7 @@ it("says that a tail waits for its broker, and that it goes on", async () => {
 });
 
 it("waits for a broker that is still starting", async () => {
-  const broker = await startBroker(join(directory, "starting"));
+  const broker = await BrokerProcess.start({ dataDirectory: join(directory, "starting") });
   let refusals = 0;
   const door = createServer((socket) => {
     if (refusals < 3) {

@@ -8,7 +8,7 @@ import { clientOf, directory, start, useScene } from "../security/scene.js";
 
 useScene();
 
-const patience = { timeout: 20_000, interval: 100 };
+const pollOptions = { timeout: 20_000, interval: 100 };
 
 /** Starts one node for each entry, which names its host. */
 async function clusterOn(hosts: string[]) {
@@ -34,7 +34,7 @@ async function clusterOn(hosts: string[]) {
       const text = await health();
       expect(text).toContain(problem);
       return text;
-    }, patience);
+    }, pollOptions);
     const commands = Array.from(report.matchAll(/millrace ([^;)`]+)/g), ([, command]) => command);
     for (const command of commands) {
       const result = await run(command.replace("--unclean", "--unclean --yes"));
@@ -42,7 +42,7 @@ async function clusterOn(hosts: string[]) {
     }
     return commands;
   };
-  const whenHealthy = () => expect.poll(health, patience).toMatch(/^healthy:.*\n$/);
+  const whenHealthy = () => expect.poll(health, pollOptions).toMatch(/^healthy:.*\n$/);
   return { nodes, admin: clientOf(nodes[0]).admin(), startNode, follow, whenHealthy };
 }
 

@@ -5,7 +5,7 @@ import { createTestBroker } from "@millrace/testing";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, it } from "vitest";
 
-const patiently = { timeout: 30_000 };
+const pollOptions = { timeout: 30_000 };
 const kafkaOf = ({ url }) =>
   new Kafka({ brokers: [new URL(url).host], logLevel: logLevel.NOTHING });
 
@@ -51,7 +51,7 @@ it.each(Object.keys(readers))(
             finish = resolve;
           }),
       ).catch(() => {});
-      await expect.poll(() => finish, patiently).toBeDefined();
+      await expect.poll(() => finish, pollOptions).toBeDefined();
       await producer.connect();
       const transaction = await producer.transaction();
       await transaction.send({ topic: "payments", messages: [{ value: "a" }, { value: "b" }] });
@@ -59,7 +59,7 @@ it.each(Object.keys(readers))(
       // The markers do not count while the record before them is unfinished.
       expect(Number(await committed())).toBeLessThan(1);
       finish();
-      await expect.poll(committed, patiently).toBe("5");
+      await expect.poll(committed, pollOptions).toBe("5");
       expect(await admin.fetchTopicOffsets("payments")).toMatchObject([{ high: "5" }]);
       expect(await client.admin().groupLag("billing")).toMatchObject([
         { committedOffset: 5, endOffset: 5, lag: 0 },
@@ -85,7 +85,7 @@ it("logs and counts a transaction that times out", async () => {
     const transaction = await producer.transaction();
     // On a busy machine the timeout passes before the record is stored.
     await transaction.send({ topic: "payments", messages: [{ value: "a" }] }).catch(() => {});
-    await expect.poll(metrics, patiently).toMatch(/^millrace_transactions_timed_out_total 1$/m);
+    await expect.poll(metrics, pollOptions).toMatch(/^millrace_transactions_timed_out_total 1$/m);
     expect(warnings).toContainEqual(
       expect.objectContaining({ transactionalId: "till", timeoutMs: 100 }),
     );

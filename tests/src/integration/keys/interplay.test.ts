@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { take, texts, useKeyedTopics } from "./keyed-topics.js";
 
 const keyed = useKeyedTopics({ config: { "log.cleaner.backoff.ms": "50" } });
-const PATIENCE = { timeout: 20_000 };
+const pollOptions = { timeout: 20_000 };
 
 /** Returns a client that loses the response to its first append, after `meanwhile` has run. */
 function losingOneResponse(meanwhile) {
@@ -63,7 +63,7 @@ describe("after a lost response", () => {
         vi.waitFor(async () => {
           await log.append({ value: "later" }, { expect: "any" });
           expect(texts((await log.read()).records)).not.toContain("mine");
-        }, PATIENCE),
+        }, pollOptions),
       );
       const appended = client.key(topic, "a").append({ value: "mine" }, { expect: version });
       await expect(appended).rejects.toMatchObject({

@@ -27,7 +27,7 @@ export interface Plan {
 const STORM_MS = 3_000;
 
 /** Long enough for every storm: what is not acknowledged then never is. */
-const patience: ProducerOptions = {
+const timeouts: ProducerOptions = {
   requestTimeoutMs: 2_000,
   deliveryTimeoutMs: 600_000,
   maxBlockMs: 600_000,
@@ -81,7 +81,7 @@ function producerPlan(promises: fc.Arbitrary<Promises>): fc.Arbitrary<ProducerPl
     keys: fc.integer({ min: 1, max: 5 }),
     options: fc
       .tuple(fc.record(sending), memory, promises)
-      .map((parts) => Object.assign({}, patience, ...parts) as ProducerOptions),
+      .map((parts) => Object.assign({}, timeouts, ...parts) as ProducerOptions),
   });
 }
 

@@ -9,7 +9,8 @@ import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
-import { type Broker, millraceProcess, startBroker } from "../../support/cli/millrace.js";
+import { millraceProcess } from "../../support/cli/millrace.js";
+import { BrokerProcess } from "../../support/process/broker-process.js";
 import { closings, directory, outcome, useScene } from "./scene.js";
 
 useScene();
@@ -47,7 +48,7 @@ async function createAlice(bootstrap: string): Promise<readonly Uint8Array[]> {
 }
 
 /** All that the dashboard asks for: its files, and what brokers say of themselves. */
-async function shownByDashboard(broker: Broker, client: Millrace): Promise<string> {
+async function shownByDashboard(broker: BrokerProcess, client: Millrace): Promise<string> {
   const address = broker.url.replace("ws:", "http:");
   const page = await (await fetch(address, { headers: { accept: "text/html" } })).text();
   const files = [...page.matchAll(/(?:src|href)="([^"]+)"/g)].map(([, path]) => path ?? "");
@@ -82,12 +83,17 @@ it("are nowhere: in no log, list of processes, metric, page, answer or file", as
   const data = join(directory, "data");
   const secretFile = join(directory, "cluster-secret");
   await writeFile(secretFile, CLUSTER_SECRET, { mode: 0o600 });
-  const options = ["--port", "0", "--cluster-secret-file", secretFile, "--log-level", "trace"];
-  const open = await startBroker(data, options);
+  const options = ["--cluster-secret-file", secretFile, "--log-level", "trace"];
+  const logFile = `${data}.log`;
+  const open = await BrokerProcess.start({ dataDirectory: data, logFile, arguments: options });
   const keys = await createAlice(open.url);
   await open.stop();
 
-  const broker = await startBroker(data, [...options, "--require-login"]);
+  const broker = await BrokerProcess.start({
+    dataDirectory: data,
+    logFile,
+    arguments: [...options, "--require-login"],
+  });
   closings.push(() => broker.stop());
   const clientOf = (auth: { username: string; password: string } | { token: string }): Millrace => {
     const client = new Millrace({ bootstrap: broker.url, auth, logger: silentLogger });
@@ -123,7 +129,7 @@ it("are nowhere: in no log, list of processes, metric, page, answer or file", as
     "the command's output": listed.stdout + listed.stderr,
   };
   await broker.stop();
-  const logs = open.stdout() + open.stderr() + broker.stdout() + broker.stderr();
+  const logs = open.stdout + broker.stdout + (await readFile(logFile, "utf8"));
   expect(shown.metrics).toContain("millrace_failed_logins_total 1");
   expect(logs).toContain("a login failed");
 

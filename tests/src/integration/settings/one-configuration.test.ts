@@ -8,7 +8,7 @@ import { clientOf, directory, start, useScene } from "../security/scene.js";
 
 useScene();
 
-const patience = { timeout: 20_000, interval: 100 };
+const pollOptions = { timeout: 20_000, interval: 100 };
 const quick = { "controlled.shutdown.timeout.ms": "500", "log.retention.check.interval.ms": "20" };
 
 function cluster() {
@@ -55,7 +55,7 @@ it("a broker that joins with other values of all cluster keys only makes the clu
     "log.cleanup.policy": "",
   };
   for (const broker of [0, 1]) {
-    await expect.poll(() => sharedValues(admin, broker), patience).toEqual(meanwhile);
+    await expect.poll(() => sharedValues(admin, broker), pollOptions).toEqual(meanwhile);
   }
   const { problems } = await admin.describeCluster();
   const shown = (await command("config show")).stdout;
@@ -67,7 +67,7 @@ it("a broker that joins with other values of all cluster keys only makes the clu
 
   await run(0, examples, { noHttpApi: true });
   for (const broker of [0, 1]) {
-    await expect.poll(() => sharedValues(admin, broker), patience).toEqual(examples);
+    await expect.poll(() => sharedValues(admin, broker), pollOptions).toEqual(examples);
   }
   expect((await admin.describeCluster()).problems).toEqual([]);
   await admin.createTopic("orders");
@@ -91,17 +91,17 @@ it("records outlast a broker that joins without the retention, and a restart wit
       .send([0, 1].map((partition) => ({ topic, partition, value: "x", timestamp: 1 })));
   await send("ledger");
   await send("canary");
-  await expect.poll(() => starts("canary"), patience).toEqual([1, 1]);
+  await expect.poll(() => starts("canary"), pollOptions).toEqual([1, 1]);
   expect(await starts("ledger")).toEqual([0, 0]);
 
   await run(0, {});
   await send("canary");
-  await expect.poll(() => starts("canary"), patience).toEqual([2, 2]);
+  await expect.poll(() => starts("canary"), pollOptions).toEqual([2, 2]);
   expect(await starts("ledger")).toEqual([0, 0]);
   const [, remedy] = /\(millrace (.*)\)/.exec((await command("cluster health")).stdout);
   expect(await command(remedy)).toMatchObject({ code: 64 });
   expect(await command(`${remedy} --yes`)).toMatchObject({ code: 0 });
-  await expect.poll(() => starts("ledger"), patience).toEqual([1, 1]);
+  await expect.poll(() => starts("ledger"), pollOptions).toEqual([1, 1]);
 });
 
 it("a minimum compaction lag above a topic's own maximum stops no broker", async () => {
@@ -141,7 +141,7 @@ it("the topics of a restarted broker's file get its new values, or wait for its 
 
   await run(0, values);
   const names = async () => (await admin.listTopics()).map(({ name }) => name).sort();
-  await expect.poll(names, patience).toEqual(["orders", "wide"]);
+  await expect.poll(names, pollOptions).toEqual(["orders", "wide"]);
 });
 
 it("config set takes every cluster key, and reaches coordinators and the controller", async () => {

@@ -1,7 +1,7 @@
 import { Streams, testStreams } from "@millrace/streams";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
-import { randomFrom } from "../../harnesses/crash/rounds.js";
+import { randomFrom } from "../../harnesses/rig/random.js";
 import {
   describeFlightsApp,
   endOfFlights,

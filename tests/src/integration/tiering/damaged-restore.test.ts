@@ -94,13 +94,13 @@ it("keeps the outcomes of transactions whose markers are lost", async () => {
   });
   const client = broker.client();
   const admin = client.admin();
-  const patience = { timeout: 60_000 };
+  const pollOptions = { timeout: 60_000 };
   // An eviction proves that the tier has begun. The transactions stay in the second segment.
   for (const key of ["evicted", "local"]) {
     await client.producer().send({ topic: TOPIC, key, value: ".".repeat(110_000) });
   }
   const localBytes = async () => (await admin.describeTopic(TOPIC)).partitions[0].sizeBytes;
-  await expect.poll(localBytes, patience).toBeLessThan(200_000);
+  await expect.poll(localBytes, pollOptions).toBeLessThan(200_000);
   const producer = new Kafka({
     brokers: [broker.kafka],
     logLevel: logLevel.NOTHING,
@@ -117,7 +117,7 @@ it("keeps the outcomes of transactions whose markers are lost", async () => {
     await transaction[outcome]();
   }
   await producer.disconnect();
-  await expect.poll(() => broker.records(TOPIC), patience).toHaveLength(6);
+  await expect.poll(() => broker.records(TOPIC), pollOptions).toHaveLength(6);
   await admin.backups.create({ full: true });
   for (const name of readdirSync(store, { recursive: true, encoding: "utf8" })) {
     if (name.endsWith(".log") && readFileSync(join(store, name)).includes("in a lost chunk")) {

@@ -28,7 +28,7 @@ const stores = [
 ];
 
 const SEGMENT_BYTES = 50_000;
-const patience = { timeout: 60_000, interval: 100 };
+const pollOptions = { timeout: 60_000, interval: 100 };
 const config = {
   "remote.storage.enable": "true",
   "local.retention.bytes": "1",
@@ -45,7 +45,7 @@ const stateOf = async (client: Millrace) =>
 
 const evicted = (client: Millrace) =>
   expect
-    .poll(() => stateOf(client), patience)
+    .poll(() => stateOf(client), pollOptions)
     .toSatisfy(({ sizeBytes }) => sizeBytes >= 0 && sizeBytes <= 2 * SEGMENT_BYTES);
 
 async function write(client: Millrace, label: string, count: number): Promise<string[]> {
@@ -104,7 +104,7 @@ it.each(stores)(
     await consumer.run({
       eachMessage: async ({ message }) => void consumed.push(String(message.value)),
     });
-    await expect.poll(() => consumed.length, patience).toBeGreaterThanOrEqual(committed.length);
+    await expect.poll(() => consumed.length, pollOptions).toBeGreaterThanOrEqual(committed.length);
     await consumer.disconnect();
     expect(consumed).toEqual(committed);
 
@@ -140,14 +140,14 @@ it.each(endpoints)(
       .admin()
       .alterPartitionReassignments("orders", [{ partition: 0, replicas: [next.nodeId] }]);
     await expect
-      .poll(() => stateOf(client), patience)
+      .poll(() => stateOf(client), pollOptions)
       .toMatchObject({ leaderId: next.nodeId, logStartOffset: 0, logEndOffset: 71 });
     expect((await stateOf(client)).sizeBytes).toBeLessThan(350_000);
     await expect
-      .poll(() => send(next.nodeId), patience)
+      .poll(() => send(next.nodeId), pollOptions)
       .toMatchObject({ errorCode: 0, baseOffset: 0 });
     const health = async () => (await runInProcess(["cluster", "health", "-b", next.url])).stdout;
-    await expect.poll(health, patience).toContain("the upload of tiered records");
+    await expect.poll(health, pollOptions).toContain("the upload of tiered records");
 
     const read = cluster.records("orders");
     link.setAway(false);

@@ -1,9 +1,8 @@
 // The `millrace` command for tests. Starting Node costs half a second of CPU, so `millrace` runs a
-// command in the test's process. `millraceProcess` and `startBroker` start the built command.
+// command in the test's process. `millraceProcess` starts the built command.
 
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { runCommandLine } from "@millrace/cli/internal";
 import { captureTerminal } from "./in-process.js";
@@ -89,48 +88,4 @@ export function millraceProcess(
     child.once("error", reject);
     child.once("close", (code) => resolve({ code, stdout, stderr }));
   });
-}
-
-export interface Broker {
-  readonly url: string;
-  readonly pid: number;
-  /** Everything it wrote to standard output. */
-  stdout(): string;
-  /** Everything it wrote to standard error. */
-  stderr(): string;
-  /** SIGTERM. @returns its exit code */
-  stop(): Promise<number | null>;
-}
-
-/** `millrace start --port 0 --json`, once it serves. */
-export async function startBroker(
-  dataDirectory: string,
-  parameters: readonly string[] = ["--port", "0"],
-): Promise<Broker> {
-  const child = launch(["start", "--json", "--data-dir", dataDirectory, ...parameters]);
-  let stdout = "";
-  let stderr = "";
-  child.stdout.setEncoding("utf8").on("data", (text: string) => {
-    stdout += text;
-  });
-  child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    stderr += text;
-  });
-  const exited = new Promise<number | null>((resolve) => child.once("close", resolve));
-  const url = await new Promise<string>((resolve, reject) => {
-    createInterface({ input: child.stdout }).once("line", (line) => {
-      resolve((JSON.parse(line) as { url: string }).url);
-    });
-    void exited.then((code) => reject(new Error(`the broker ended with ${code}: ${stderr}`)));
-  });
-  return {
-    url,
-    pid: child.pid ?? -1,
-    stdout: () => stdout,
-    stderr: () => stderr,
-    stop: () => {
-      child.kill("SIGTERM");
-      return exited;
-    },
-  };
 }

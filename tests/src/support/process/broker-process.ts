@@ -9,13 +9,18 @@ const ownCli = fileURLToPath(new URL("../../../../packages/cli/dist/main.cjs", i
 /** A start takes a second on an idle machine, and can take a minute on a loaded one. */
 const START_TIMEOUT_MS = 120_000;
 
-/** None outlives who started it. */
 const running = new Set<ChildProcess>();
 process.once("exit", () => {
   for (const child of running) {
     child.kill("SIGKILL");
   }
 });
+
+/** Keeps a child from outliving this process. */
+export function killAtExit(child: ChildProcess): void {
+  running.add(child);
+  child.once("close", () => running.delete(child));
+}
 
 export interface BrokerProcessOptions {
   readonly dataDirectory: string;
@@ -44,6 +49,12 @@ export interface Exit {
   readonly signal: NodeJS.Signals | null;
 }
 
+interface Output {
+  /** The end of standard error. */
+  text: string;
+  stdout: string;
+}
+
 export class BrokerProcess {
   readonly url: string;
   readonly port: number;
@@ -52,13 +63,13 @@ export class BrokerProcess {
   /** Settles when the process is gone, however it went. */
   readonly exited: Promise<Exit>;
   readonly #child: ChildProcess;
-  readonly #log: { text: string };
+  readonly #log: Output;
 
   private constructor(
     child: ChildProcess,
     listening: Record<string, unknown>,
     exited: Promise<Exit>,
-    log: { text: string },
+    log: Output,
   ) {
     this.#child = child;
     this.listening = listening;
@@ -108,8 +119,18 @@ export class BrokerProcess {
     return this.#log.text;
   }
 
+  /** Everything it wrote to standard output so far. */
+  get stdout(): string {
+    return this.#log.stdout;
+  }
+
   get isRunning(): boolean {
     return this.#child.exitCode === null && this.#child.signalCode === null;
+  }
+
+  /** Shuts it down in order. */
+  stop(): Promise<Exit> {
+    return this.kill("SIGTERM");
   }
 
   async kill(signal: NodeJS.Signals = "SIGKILL"): Promise<Exit> {
@@ -134,7 +155,7 @@ export async function runBroker(options: BrokerProcessOptions): Promise<Exit & {
 function spawnBroker(options: BrokerProcessOptions): {
   child: ChildProcess;
   exited: Promise<Exit>;
-  log: { text: string };
+  log: Output;
 } {
   const { cli = ownCli } = options;
   if (!existsSync(cli)) {
@@ -164,8 +185,11 @@ function spawnBroker(options: BrokerProcessOptions): {
       ...(options.signal === undefined ? {} : { signal: options.signal }),
     },
   );
-  running.add(child);
-  const log = { text: "" };
+  killAtExit(child);
+  const log = { text: "", stdout: "" };
+  child.stdout?.on("data", (chunk: Buffer) => {
+    log.stdout += chunk.toString();
+  });
   child.stderr?.on("data", (chunk: Buffer) => {
     log.text = (log.text + chunk.toString()).slice(-65_536);
     if (options.showsLog === true) {
@@ -180,10 +204,7 @@ function spawnBroker(options: BrokerProcessOptions): {
       log.text += `${error.message}\n`;
       resolve({ code: -1, signal: null });
     });
-    child.once("close", (code, signal) => {
-      running.delete(child);
-      resolve({ code, signal });
-    });
+    child.once("close", (code, signal) => resolve({ code, signal }));
   });
   return { child, exited, log };
 }

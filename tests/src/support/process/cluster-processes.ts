@@ -18,6 +18,8 @@ export interface ClusterProcessesOptions {
   readonly brokers: number;
   /** Further brokers, which `start` can add later. They are not in `urls`. Default 0. */
   readonly spares?: number;
+  /** Starts a single broker without `--join` and without a secret. */
+  readonly isStandalone?: boolean;
   /** Each broker gets a directory in it. */
   readonly directory: string;
   readonly arguments?: readonly string[];
@@ -83,6 +85,12 @@ export class ClusterProcesses {
     );
   }
 
+  /** Ends a broker with the signal, and starts it again from this checkout. */
+  async restart(index: number, signal: "SIGKILL" | "SIGTERM"): Promise<void> {
+    await this.broker(index).kill(signal);
+    await this.start(index);
+  }
+
   /** Starts a broker with further arguments, which override its usual ones. */
   async startWith(index: number, flags: readonly string[]): Promise<void> {
     const options = this.processOptions(index);
@@ -97,7 +105,7 @@ export class ClusterProcesses {
     index: number,
     environment: Readonly<Record<string, string>> = {},
   ): BrokerProcessOptions {
-    const { directory, logDirectory, places, signal, startTimeoutMs } = this.#options;
+    const { directory, isStandalone, logDirectory, places, signal, startTimeoutMs } = this.#options;
     const name = `broker-${index + 1}`;
     const place = places?.[index];
     const urls = this.isEncrypted ? this.urls.map((url) => url.replace("ws:", "wss:")) : this.urls;
@@ -106,11 +114,15 @@ export class ClusterProcesses {
     return {
       dataDirectory: join(directory, name),
       port: this.#ports[index] ?? 0,
-      arguments: [...["--join", urls.join(",")], ...elsewhere, ...(this.#options.arguments ?? [])],
+      arguments: [
+        ...(isStandalone ? [] : ["--join", urls.join(",")]),
+        ...elsewhere,
+        ...(this.#options.arguments ?? []),
+      ],
       environment: {
         ...environment,
         ...place?.environment?.(),
-        MILLRACE_CLUSTER_SECRET: this.#secret,
+        ...(isStandalone ? {} : { MILLRACE_CLUSTER_SECRET: this.#secret }),
       },
       ...(place === undefined ? {} : { through: place.through }),
       ...(logDirectory === undefined ? {} : { logFile: join(logDirectory, `${name}.log`) }),

@@ -12,7 +12,7 @@ import type { Command } from "../install.js";
 const STEPS = 20;
 const STEP_RECORDS = 100;
 const STEP_MS = 200;
-const PATIENCE_MS = 300_000;
+const RETRY_TIMEOUT_MS = 300_000;
 /** A repeated record would arrive within this time after the last one. */
 const SETTLE_MS = 5_000;
 const LOG_LENGTH_MAX = 4_000;
@@ -45,7 +45,7 @@ class Engine implements Disposable {
 
   /** Repeats the attempt while it rejects and the engine runs. */
   async eventually(attempt: () => unknown): Promise<void> {
-    for (const endMs = performance.now() + PATIENCE_MS; ; await sleep(1_000)) {
+    for (const endMs = performance.now() + RETRY_TIMEOUT_MS; ; await sleep(1_000)) {
       try {
         await attempt();
         return;

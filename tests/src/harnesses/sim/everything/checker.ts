@@ -7,7 +7,7 @@ import { auditOnce } from "./audit.js";
 import { demand, type Fork, Shortfall } from "./guarantees.js";
 import { History } from "./history.js";
 
-const PATIENCE_MS = 90_000;
+const CHECK_TIMEOUT_MS = 90_000;
 const LOOK_EVERY_MS = 1_000;
 
 export class Checker {
@@ -85,7 +85,7 @@ export class Checker {
 
   /** Repeats a check until it has no shortfall. */
   async eventually(check: () => unknown): Promise<void> {
-    for (const deadlineMs = this.#simulation.nowMs + PATIENCE_MS; ; ) {
+    for (const deadlineMs = this.#simulation.nowMs + CHECK_TIMEOUT_MS; ; ) {
       try {
         await check();
         return;

@@ -50,7 +50,7 @@ export class Violation extends Error {
   }
 }
 
-/** A guarantee does not hold yet. It is a violation if it outlasts the checker's patience. */
+/** A guarantee does not hold yet. It is a violation if it outlasts the checker's timeout. */
 export class Shortfall extends Violation {}
 
 /** Demands something that waiting cannot bring about. */

@@ -8,7 +8,7 @@ import { OFFERS } from "./users/offers.js";
 import type { World } from "./world.js";
 
 /**
- * The short world's error outlasts the checker's patience, and stays within the window of record ids.
+ * The short world's error outlasts the checker's timeout, and stays within the window of record ids.
  * The full world's applications wait for delays that began by the wrong clock, so its error is small.
  */
 const clockErrorMs = { short: 20 * 60_000, full: 10_000 };

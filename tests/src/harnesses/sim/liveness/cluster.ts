@@ -29,7 +29,7 @@ export interface ClusterOptions {
 }
 
 /** The time that a cluster without faults gets to reach a state. */
-const PATIENCE_MS = 120_000;
+const CONDITION_TIMEOUT_MS = 120_000;
 
 export const urlOf = ({ machine, port }: Member): string => `ws://${machine.name}:${port}`;
 
@@ -78,7 +78,7 @@ export class Cluster {
   }
 
   /** @throws Error if the condition does not come true in time */
-  async until(what: string, isSo: () => unknown, limitMs = PATIENCE_MS): Promise<void> {
+  async until(what: string, isSo: () => unknown, limitMs = CONDITION_TIMEOUT_MS): Promise<void> {
     const deadlineMs = this.simulation.nowMs + limitMs;
     while (!(await isSo())) {
       if (this.simulation.nowMs > deadlineMs) {

@@ -33,7 +33,7 @@ export interface Stored {
   readonly runAt?: number;
 }
 
-const PATIENCE_MS = 120_000;
+const OPERATION_TIMEOUT_MS = 120_000;
 const decoder = new TextDecoder();
 const textOf = (bytes: Uint8Array | null): string | null => bytes && decoder.decode(bytes);
 
@@ -64,7 +64,7 @@ export class Site {
     this.machines = this.host.urls.map((_, index) => simulation.node(`${name}-${index + 1}`));
     const runtime = simulation.node(`${name}-client`).runtime();
     this.client = new ClusterClient({ runtime, bootstrap: this.host.urls });
-    this.admin = new Admin({ client: this.client, timeoutMs: PATIENCE_MS });
+    this.admin = new Admin({ client: this.client, timeoutMs: OPERATION_TIMEOUT_MS });
   }
 
   static async start(simulation: Simulation, name: string, options: SiteOptions = {}) {
@@ -92,7 +92,7 @@ export class Site {
 
   /** @throws Error if the condition does not come true within two virtual minutes */
   async until(condition: () => unknown, describe = (): unknown => condition): Promise<void> {
-    const deadlineMs = this.#simulation.nowMs + PATIENCE_MS;
+    const deadlineMs = this.#simulation.nowMs + OPERATION_TIMEOUT_MS;
     while (!(await condition())) {
       if (this.#simulation.nowMs > deadlineMs) {
         throw new Error(`waited in vain: ${String(await describe())}`);
@@ -169,7 +169,7 @@ export class Site {
     const stored: Stored[] = [];
     for (const { partition } of (await this.admin.describeTopic(topic)).partitions) {
       const read = (): Promise<Stored[]> => this.#readPartition(topic, partition);
-      stored.push(...(await this.client.retry(read, { timeoutMs: PATIENCE_MS })));
+      stored.push(...(await this.client.retry(read, { timeoutMs: OPERATION_TIMEOUT_MS })));
     }
     return stored;
   }

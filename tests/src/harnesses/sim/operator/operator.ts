@@ -221,14 +221,14 @@ export class Operator {
   async #run(
     command: string,
     shell = this.#shells[0],
-    patienceMs = COMMAND_MS_MAX,
+    timeoutMs = COMMAND_MS_MAX,
   ): Promise<Output> {
     const serving = this.#members.filter(({ isServing }) => isServing);
     const bootstrap = (serving.length > 0 ? serving : this.#members)
       .map(({ url }) => url)
       .join(",");
     const running = shell.run(command, { ...this.#target, bootstrap });
-    if ((await Promise.race([running, this.#simulation.sleep(patienceMs)])) === undefined) {
+    if ((await Promise.race([running, this.#simulation.sleep(timeoutMs)])) === undefined) {
       shell.interrupt();
     }
     const output = await running;

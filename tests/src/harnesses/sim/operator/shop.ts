@@ -9,7 +9,7 @@ const AGE_MS = 30 * 86_400_000;
 const PARTITIONS = 4;
 const WRITE_EVERY_MS = 3_000;
 /** A healthy cluster serves a client within this time, whatever is moving. */
-const PATIENCE_MS = 60_000;
+const CALL_TIMEOUT_MS = 60_000;
 
 const tiered = {
   "remote.storage.enable": "true",
@@ -104,7 +104,10 @@ export class Shop {
   }
 
   async #inTime(work: Promise<void>, problem: string | (() => string)): Promise<void> {
-    const isDone = await Promise.race([work.then(() => true), this.#simulation.sleep(PATIENCE_MS)]);
+    const isDone = await Promise.race([
+      work.then(() => true),
+      this.#simulation.sleep(CALL_TIMEOUT_MS),
+    ]);
     if (isDone !== true) {
       throw new Error(typeof problem === "string" ? problem : problem());
     }

@@ -5,7 +5,7 @@ import type { Run } from "../applications/application.js";
 import { User } from "./user.js";
 
 export const CARTS = "carts";
-const PATIENCE_MS = 3_000;
+const POST_TIMEOUT_MS = 3_000;
 
 export class Webhooks extends User {
   protected async run(run: Run): Promise<void> {
@@ -32,7 +32,7 @@ export class Webhooks extends User {
         .node(this.name)
         .request(url, options)
         .catch(() => undefined),
-      simulation.sleep(PATIENCE_MS),
+      simulation.sleep(POST_TIMEOUT_MS),
     ]);
     const result = response.then((it) => resultOfStatus(it?.status));
     // The header has no effect until all brokers are upgraded.

@@ -2,6 +2,7 @@
 // being root, and the kernel removes all of it when the program ends, however it ends.
 
 import { spawn, spawnSync } from "node:child_process";
+import { scratchFolder } from "../../support/command/scratch.js";
 
 const unshare = [
   ...["--user", "--map-root-user", "--net", "--mount", "--pid", "--fork"],
@@ -9,6 +10,8 @@ const unshare = [
 ];
 const MARK = "MILLRACE_CHAOS_DIRECTORY";
 
+/** The exit code on a system that cannot run the harness. */
+const UNAVAILABLE = 69;
 /** The exit code after Ctrl-C. */
 export const ENDED_BY_HAND = 130;
 /** Of the run, where this program is the one inside. */
@@ -18,20 +21,42 @@ if (directoryInside !== undefined) {
 }
 
 /** Why there can be none here; undefined when there can. */
-export function namespacesProblem(): string | undefined {
+function namespacesProblem(): string | undefined {
   if (process.platform !== "linux") {
-    return "chaos needs Linux: each broker gets a network of its own";
+    return "this harness needs Linux: each broker gets a network of its own";
   }
   const missing = ["unshare", "nsenter", "ip", "ss", "tc"].filter(
     (command) => spawnSync(command, ["--version"]).error !== undefined,
   );
   if (missing.length > 0) {
-    return `chaos needs ${missing.join(", ")} (apt-get install util-linux iproute2)`;
+    return `this harness needs ${missing.join(", ")} (apt-get install util-linux iproute2)`;
   }
   const { status, stderr } = spawnSync("unshare", [...unshare, "true"], { encoding: "utf8" });
   return status === 0
     ? undefined
-    : `chaos needs namespaces, and this system refuses them: ${stderr.trim()}. In a container, allow them with --privileged`;
+    : `this harness needs namespaces, and this system refuses them: ${stderr.trim()}. In a container, allow them with --privileged`;
+}
+
+/** Ends the process if this system lacks namespaces, or if `furtherProblem` names another obstacle. */
+export function requireNamespaces(furtherProblem?: () => string | undefined): void {
+  const problem = furtherProblem?.() ?? namespacesProblem();
+  if (problem !== undefined) {
+    console.error(problem);
+    process.exit(UNAVAILABLE);
+  }
+}
+
+/** Runs `main` inside namespaces with a scratch folder, and ends the process with its exit code. */
+export async function runIsolated(
+  name: string,
+  main: (directory: string) => Promise<number>,
+  furtherProblem?: () => string | undefined,
+): Promise<never> {
+  if (directoryInside !== undefined) {
+    process.exit(await main(directoryInside));
+  }
+  requireNamespaces(furtherProblem);
+  process.exit(await runInNamespaces(scratchFolder(name), {}));
 }
 
 /** Runs this program again with the same arguments, inside. Resolves to its exit code, when nothing of it runs any more. */

@@ -2,16 +2,18 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Millrace } from "millrace";
+import { countRecords } from "./reading.js";
 
-const SEND_EVERY_MS = 10;
-const VALUE_BYTES = 1000;
-
-export interface LoadOptions {
+export interface SteadyLoadOptions {
   readonly topic: string;
   readonly recordsPerSecond: number;
+  /** The pause between two bursts of sends. */
+  readonly intervalMs: number;
+  /** Shorter values are padded to this size. */
+  readonly valueBytes?: number;
 }
 
-export class Load {
+export class SteadyLoad {
   /** Receives the latencies of the records that are sent from now on. */
   latencies: number[] = [];
   readonly errors: string[] = [];
@@ -19,12 +21,15 @@ export class Load {
   readonly acknowledged = new Map<string, string>();
   /** The records that were handed to the producer. */
   sent = 0;
+  lastAcknowledgedAtMs = performance.now();
+  /** Gets the records from now on. By default their keys spread them. */
+  partition: number | undefined;
   readonly #client: Millrace;
-  readonly #options: LoadOptions;
+  readonly #options: SteadyLoadOptions;
   readonly #loop: Promise<void>;
   #isRunning = true;
 
-  constructor(client: Millrace, options: LoadOptions) {
+  constructor(client: Millrace, options: SteadyLoadOptions) {
     this.#client = client;
     this.#options = options;
     this.#loop = this.#run();
@@ -38,8 +43,7 @@ export class Load {
   /** Reads the topic, and counts the acknowledged records that are not at their offsets. */
   async countLost(): Promise<number> {
     const { topic } = this.#options;
-    const ends = await this.#client.admin().listOffsets(topic, "latest");
-    let left = ends.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
+    let left = await countRecords(this.#client, topic);
     let lost = this.sent - this.errors.length;
     await using consumer = this.#client.consumer({ topics: topic, from: "earliest" });
     for await (const record of consumer) {
@@ -54,16 +58,18 @@ export class Load {
 
   /** The rate does not depend on the responses, so a stall shows in every record that it delays. */
   async #run(): Promise<void> {
-    const { recordsPerSecond, topic } = this.#options;
+    const { intervalMs, recordsPerSecond, topic, valueBytes = 0 } = this.#options;
     await using producer = this.#client.producer({ acks: "all" });
-    for (const startMs = performance.now(); this.#isRunning; await sleep(SEND_EVERY_MS)) {
+    for (const startMs = performance.now(); this.#isRunning; await sleep(intervalMs)) {
       const { latencies } = this;
       const nowMs = performance.now();
       while (this.sent < ((nowMs - startMs) * recordsPerSecond) / 1000) {
         const key = String(this.sent++);
-        producer.send({ topic, key, value: key.padEnd(VALUE_BYTES) }).then(
+        const record = { topic, partition: this.partition, key, value: key.padEnd(valueBytes) };
+        producer.send(record).then(
           ({ offset, partition }) => {
-            latencies.push(performance.now() - nowMs);
+            this.lastAcknowledgedAtMs = performance.now();
+            latencies.push(this.lastAcknowledgedAtMs - nowMs);
             this.acknowledged.set(`${partition}@${offset}`, key);
           },
           (error: unknown) => void this.errors.push(String(error)),

@@ -4,7 +4,7 @@ import type { Millrace } from "millrace";
 import { untilPasses } from "../../support/process/until.js";
 
 /** It exceeds a queue's lock and a transaction's timeout. */
-export const PATIENCE_MS = 60_000;
+export const CHECK_TIMEOUT_MS = 60_000;
 const POLL_MS = 1_000;
 
 export interface TextRecord {
@@ -23,7 +23,7 @@ export async function readRecords(client: Millrace, topic: string): Promise<Text
     topics: topic,
     from: "earliest",
   });
-  const signal = AbortSignal.timeout(PATIENCE_MS);
+  const signal = AbortSignal.timeout(CHECK_TIMEOUT_MS);
   const records: TextRecord[] = [];
   for await (const record of consumer.records({ until: "end", signal })) {
     records.push({
@@ -46,6 +46,12 @@ export async function readCounts(client: Millrace, topic: string): Promise<Map<s
   return counts;
 }
 
-/** Repeats a check until it passes, and throws its last error after `PATIENCE_MS`. */
+/** Returns the sum of the partitions' ends, which counts the records of a plain, untrimmed topic. */
+export async function countRecords(client: Millrace, topic: string): Promise<number> {
+  const ends = await client.admin().listOffsets(topic, "latest");
+  return ends.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
+}
+
+/** Repeats a check until it passes, and throws its last error after `CHECK_TIMEOUT_MS`. */
 export const eventually = (check: () => unknown): Promise<void> =>
-  untilPasses(check, { timeoutMs: PATIENCE_MS, pollMs: POLL_MS });
+  untilPasses(check, { timeoutMs: CHECK_TIMEOUT_MS, pollMs: POLL_MS });
