@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { World } from "../../integration/backups/world.js";
 import { hostOf, stateOf } from "../../integration/tiering/fixtures.js";
 import { drawSchedule, type FaultKind } from "./cluster/faults.js";
-import { PARTITIONS, TOPIC, Writers } from "./mirrors/writers.js";
+import { PARTITIONS, TOPIC, Writers } from "./site-writers.js";
 
 const STORM_MS = 30_000;
 const kinds: FaultKind[] = ["kill", "power loss", "freeze", "isolation", "cut off from nodes"];

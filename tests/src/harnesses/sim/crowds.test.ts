@@ -6,7 +6,7 @@ import { ClusterClient } from "@millrace/client-core";
 import { LateTransactions, Producer } from "@millrace/client-producer";
 import { type SimNode, Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
-import { Site } from "./mirrors/site.js";
+import { Site } from "./site.js";
 
 const SEEDS = Number(process.env["MILLRACE_CROWD_SEEDS"] ?? 2);
 const READERS = 36;

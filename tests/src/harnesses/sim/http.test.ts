@@ -4,8 +4,8 @@
 import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { drawSchedule, type FaultKind } from "./cluster/faults.js";
-import { Site } from "./mirrors/site.js";
-import { PARTITIONS, TOPIC, Writers } from "./mirrors/writers.js";
+import { Site } from "./site.js";
+import { PARTITIONS, TOPIC, Writers } from "./site-writers.js";
 
 const STORM_MS = 30_000;
 const kinds: FaultKind[] = ["kill", "power loss", "freeze", "isolation", "cut off from nodes"];

@@ -3,7 +3,7 @@
 import { loadBackups } from "@millrace/broker/internal";
 import { expect, it } from "vitest";
 import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { clientOf, finishShop, repeat, startShop } from "./shop.js";
 import { numbered, valuesOf, World } from "./world.js";
 

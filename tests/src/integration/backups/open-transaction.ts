@@ -1,7 +1,7 @@
 // A transaction that has a record in the log and is not ended. The SDK's are never like that for long.
 
 import { RecordBatchBuilder } from "@millrace/protocol";
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 
 /** Writes the value to partition 0. Returns the function that commits or aborts the transaction. */
 export async function openTransaction(

@@ -2,7 +2,7 @@
 
 import { loadBackups } from "@millrace/broker/internal";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { evicted, quick, readValues, TOPIC, tiered, values } from "../tiering/fixtures.js";
 import { openTransaction } from "./open-transaction.js";
 import { valuesOf, World } from "./world.js";

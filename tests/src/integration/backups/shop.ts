@@ -4,7 +4,7 @@ import { Consumer } from "@millrace/client-consumer";
 import { GroupResults } from "@millrace/client-producer/transactions";
 import type { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 import { valuesOf } from "./world.js";
 
 type Stop = () => Promise<unknown>;

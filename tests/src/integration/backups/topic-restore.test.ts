@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { replaySealHeader, replayTargetHeader } from "@millrace/protocol/internal";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { INDEXED, texts } from "../keys/keyed-topics.js";
 import {
   evicted,

@@ -1,7 +1,7 @@
 import { loadMirrors } from "@millrace/broker/internal";
 import { describe, expect, it } from "vitest";
 import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { numbered, World } from "./world.js";
 
 // Virtual time does not wait for an import.

@@ -4,7 +4,7 @@ import { type Backup, loadBackups, type RestoreReport } from "@millrace/broker/i
 import { SimObjectStore } from "@millrace/runtime/sim";
 import { Simulation } from "@millrace/simulation";
 import type { Planted } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 
 const backups = await loadBackups();
 

@@ -3,7 +3,7 @@
 import { Producer } from "@millrace/client-producer";
 import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 
 const quick = { "balancer.settle.ms": 1_000, "balancer.repair.after.ms": 10_000 };
 

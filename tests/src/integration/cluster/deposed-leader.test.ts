@@ -2,7 +2,7 @@ import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 
 it("stores no batch whose check ends after another broker has taken the lead", () => {
   const simulation = new Simulation({ seed: 1 });

@@ -2,7 +2,7 @@
 
 import { expect, it } from "vitest";
 import { submitting } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { World } from "../backups/world.js";
 
 it("refuses a feature's first data before it reaches a controller of an earlier release", () =>

@@ -1,4 +1,4 @@
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 
 /** Returns a broker's place in the site's `hosts` and `machines`. Ids follow the order of joining. */
 export async function placeOf(site: Site, nodeId: number): Promise<number> {

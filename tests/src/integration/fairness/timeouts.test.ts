@@ -7,7 +7,7 @@ import { AbortSource, ClusterClient } from "@millrace/client-core";
 import { LateTransactions } from "@millrace/client-producer";
 import { defineQueue, json } from "millrace";
 import { expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { World } from "../backups/world.js";
 

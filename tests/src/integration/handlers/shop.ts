@@ -4,7 +4,7 @@ import { createNodeRuntime } from "@millrace/runtime/node";
 import { Simulation } from "@millrace/simulation";
 import { Millrace, type MillraceOptions } from "millrace";
 import { UserProcess } from "../../harnesses/sim/handlers/user-process.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 
 /** A process, with the options for a client that runs in it. */
 export interface App {

@@ -1,7 +1,7 @@
 import type { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { OldRelease } from "../../harnesses/sim/everything/old-release.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { openTransaction } from "../backups/open-transaction.js";
 import { numbered, World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";

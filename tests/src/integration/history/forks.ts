@@ -1,7 +1,7 @@
 // The events that fork a history, or must not, on simulated clusters.
 
 import type { Simulation } from "@millrace/simulation";
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 
 /** Restarts the site's only broker, which raises its leader epochs. */
 export async function restart(simulation: Simulation, site: Site, times = 1): Promise<void> {

@@ -4,7 +4,7 @@ import { resetApplication } from "@millrace/streams/internal";
 import { Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
 import { brokerLog } from "../../harnesses/sim/cluster/broker-log.js";
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 import { valuesOf, World } from "../backups/world.js";
 import { type Sites, withSites } from "../mirrors/sites.js";
 import { loseInElection, restart, switchOver, UNCLEAN } from "./forks.js";

@@ -4,7 +4,7 @@ import { repairLog } from "@millrace/storage";
 import { Millrace, MillraceError } from "millrace";
 import { Client } from "millrace/internal";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { simulated } from "../sdk/sdk-world.js";
 import { alter, evicted, quick, stateOf, TOPIC, tiered, values } from "../tiering/fixtures.js";
 import { INDEXED, texts } from "./keyed-topics.js";

@@ -2,7 +2,7 @@
 
 import { Producer } from "@millrace/client-producer";
 import { expect, it } from "vitest";
-import { cutLink, type Site } from "../../harnesses/sim/mirrors/site.js";
+import { cutLink, type Site } from "../../harnesses/sim/site.js";
 import { openTransaction } from "../backups/open-transaction.js";
 import { numbered, withSites } from "./sites.js";
 

@@ -3,7 +3,7 @@
 import { loadBackups } from "@millrace/broker/internal";
 import { SimObjectStore } from "@millrace/runtime/sim";
 import { expect, it } from "vitest";
-import { cutLink, Site } from "../../harnesses/sim/mirrors/site.js";
+import { cutLink, Site } from "../../harnesses/sim/site.js";
 import { openTransaction } from "../backups/open-transaction.js";
 import { finishShop, startShop } from "../backups/shop.js";
 import { valuesOf } from "../backups/world.js";

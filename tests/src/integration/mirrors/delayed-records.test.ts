@@ -3,7 +3,7 @@
 import { ClusterClient } from "@millrace/client-core";
 import { Transactions } from "@millrace/client-producer/transactions";
 import { expect, it } from "vitest";
-import { cutLink, Site } from "../../harnesses/sim/mirrors/site.js";
+import { cutLink, Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { valuesOf, World } from "../backups/world.js";
 import { withSites } from "./sites.js";

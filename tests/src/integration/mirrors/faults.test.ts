@@ -1,6 +1,6 @@
 import { Admin } from "@millrace/client-admin";
 import { describe, expect, it } from "vitest";
-import { cutLink, type Site } from "../../harnesses/sim/mirrors/site.js";
+import { cutLink, type Site } from "../../harnesses/sim/site.js";
 import { numbered, type Sites, withSites } from "./sites.js";
 
 const PASSWORD = "correct horse battery";

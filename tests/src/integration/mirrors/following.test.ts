@@ -2,7 +2,7 @@ import type { BrokerOptions } from "@millrace/broker";
 import { Transactions } from "@millrace/client-producer/transactions";
 import type { LogManager } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { numbered, withSites } from "./sites.js";
 
 const refused = { code: "POLICY_VIOLATION" };

@@ -3,7 +3,7 @@ import { Producer } from "@millrace/client-producer";
 import { Transactions } from "@millrace/client-producer/transactions";
 import { encodeOffsetProgress } from "@millrace/protocol";
 import { expect, it } from "vitest";
-import { cutLink, type Site } from "../../harnesses/sim/mirrors/site.js";
+import { cutLink, type Site } from "../../harnesses/sim/site.js";
 import { numbered, withSites } from "./sites.js";
 
 const packers = ({ client }: Site) =>

@@ -3,7 +3,7 @@ import { SchemaRegistry } from "@millrace/client-schemas";
 import { answerWithoutLog } from "@millrace/schema-registry";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
-import { cutLink, Site } from "../../harnesses/sim/mirrors/site.js";
+import { cutLink, Site } from "../../harnesses/sim/site.js";
 import { World } from "../backups/world.js";
 import { withSites } from "./sites.js";
 

@@ -1,7 +1,7 @@
 import { ClusterSecret } from "@millrace/broker";
 import { loadMirrors } from "@millrace/broker/internal";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { World } from "../backups/world.js";
 import { earlierRelease } from "../settings/earlier-release.js";
 import { type Sites, withSites } from "./sites.js";

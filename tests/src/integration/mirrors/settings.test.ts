@@ -1,6 +1,6 @@
 import { SimObjectStore } from "@millrace/runtime/sim";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { withSites } from "./sites.js";
 
 async function settings(site: Site, topic: string) {

@@ -4,7 +4,7 @@ import { loadMirrors } from "@millrace/broker/internal";
 import type { Logger } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { brokerLog } from "../../harnesses/sim/cluster/broker-log.js";
-import { Site, type SiteOptions } from "../../harnesses/sim/mirrors/site.js";
+import { Site, type SiteOptions } from "../../harnesses/sim/site.js";
 
 export interface Sites {
   readonly simulation: Simulation;

@@ -3,7 +3,7 @@ import { decodeOffsetProgress, encodeCbor } from "@millrace/protocol";
 import { queueProgress } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
 import { logging } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { cutLink, type Site } from "../../harnesses/sim/mirrors/site.js";
+import { cutLink, type Site } from "../../harnesses/sim/site.js";
 import { numbered, withSites } from "./sites.js";
 
 const refused = { code: "POLICY_VIOLATION" };

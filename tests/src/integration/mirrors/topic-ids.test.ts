@@ -2,7 +2,7 @@ import type { BrokerOptions } from "@millrace/broker";
 import { loadMirrors } from "@millrace/broker/internal";
 import { describe, expect, it } from "vitest";
 import { withMethod } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { numbered, valuesOf, World } from "../backups/world.js";
 import { withSites } from "./sites.js";
 

@@ -6,7 +6,7 @@ import { Simulation } from "@millrace/simulation";
 import { createTestBroker } from "@millrace/testing";
 import { defineQueue, Millrace } from "millrace";
 import { describe, expect, it, vi } from "vitest";
-import { Site, type SiteOptions } from "../../harnesses/sim/mirrors/site.js";
+import { Site, type SiteOptions } from "../../harnesses/sim/site.js";
 import { millrace } from "../../support/cli/millrace.js";
 
 const DAY_MS = 86_400_000;

@@ -4,7 +4,7 @@ import { silentLogger } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { Millrace, text } from "millrace";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 
 const DAY_MS = 86_400_000;
 const config = {

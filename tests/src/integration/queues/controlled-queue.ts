@@ -2,7 +2,7 @@
 
 import { QueueConsumer, type QueueRecord } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 
 export const GROUP = "packers";
 export const TOPIC = "orders";

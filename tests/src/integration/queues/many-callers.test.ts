@@ -7,7 +7,7 @@ import { Fleet, reportsWith } from "../../harnesses/sim/jobs/fleet.js";
 import { routine } from "../../harnesses/sim/jobs/routine.js";
 import { Answers, answerOf } from "../../harnesses/sim/ledger/answers.js";
 import { Runs } from "../../harnesses/sim/ledger/runs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 
 const CALLERS = 10_000;
 

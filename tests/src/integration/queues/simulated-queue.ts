@@ -7,7 +7,7 @@ import {
 } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
 import { Simulation } from "@millrace/simulation";
-import { Site, type SiteOptions } from "../../harnesses/sim/mirrors/site.js";
+import { Site, type SiteOptions } from "../../harnesses/sim/site.js";
 
 export const QUEUE = "mailers";
 

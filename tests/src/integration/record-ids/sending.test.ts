@@ -3,7 +3,7 @@
 import { Producer } from "@millrace/client-producer";
 import { expect, it } from "vitest";
 import { submitting } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { numbered, withSites } from "../mirrors/sites.js";
 import { type Scene, simulated } from "../sdk/sdk-world.js";
 import { evicted, quick, tiered, values } from "../tiering/fixtures.js";

@@ -1,6 +1,6 @@
 // Steps that the tests of schedules and of delayed records with ids share.
 
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 
 export const HOUR_MS = 3_600_000;
 

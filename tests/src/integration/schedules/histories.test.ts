@@ -5,7 +5,7 @@ import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { expect, it, vi } from "vitest";
 import { submitting } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { cutLink, Site } from "../../harnesses/sim/mirrors/site.js";
+import { cutLink, Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";

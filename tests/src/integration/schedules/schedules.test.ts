@@ -2,7 +2,7 @@
 
 import { expect, it } from "vitest";
 import { submitting } from "../../harnesses/sim/cluster/planted-bugs.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { clientOf } from "../backups/shop.js";
 import { numbered, World } from "../backups/world.js";
 import { gapsOf, HOUR_MS, jumpClocks, powerCut, runTimesIn, valuesIn } from "./helpers.js";

@@ -5,7 +5,7 @@ import { ClusterClient } from "@millrace/client-core";
 import { LateTransactions } from "@millrace/client-producer";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it, vi } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { numbered } from "../mirrors/sites.js";
 
 const READERS = 34;

@@ -5,7 +5,7 @@ import { SchemaRegistry } from "@millrace/client-schemas";
 import { answerWithoutLog } from "@millrace/schema-registry";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 import { withSites } from "../mirrors/sites.js";
 
 // Virtual time does not wait for the import of a format.

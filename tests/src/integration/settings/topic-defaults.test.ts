@@ -1,6 +1,6 @@
 import { loadMirrors } from "@millrace/broker/internal";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { numbered, World } from "../backups/world.js";
 import { earlierRelease } from "./earlier-release.js";
 

@@ -7,7 +7,7 @@ import { defineQueue, Millrace, originalOf } from "millrace";
 import { beforeAll, expect, it } from "vitest";
 import { loadModules } from "../../harnesses/sim/everything/load-modules.js";
 import { KafkaClient } from "../../harnesses/sim/everything/users/kafka-client.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { World } from "../backups/world.js";
 
 /** One of the three brokers leads two of them. */

@@ -5,7 +5,7 @@ import { Simulation } from "@millrace/simulation";
 import { Streams, type StreamsOptions } from "@millrace/streams";
 import { Millrace } from "millrace";
 import { brokerLog } from "../../harnesses/sim/cluster/broker-log.js";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 
 export interface Run {
   readonly app: Streams;

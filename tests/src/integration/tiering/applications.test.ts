@@ -3,7 +3,7 @@
 import { Streams } from "@millrace/streams";
 import { Millrace, text } from "millrace";
 import { expect, it } from "vitest";
-import type { Site } from "../../harnesses/sim/mirrors/site.js";
+import type { Site } from "../../harnesses/sim/site.js";
 import { valuesOf, World } from "../backups/world.js";
 import {
   evicted,

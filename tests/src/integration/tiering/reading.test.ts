@@ -3,7 +3,7 @@
 import { Consumer, type Gap, QueueConsumer } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
 import { describe, expect, it } from "vitest";
-import { Site } from "../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../harnesses/sim/site.js";
 import { valuesOf, World } from "../backups/world.js";
 import {
   consume,

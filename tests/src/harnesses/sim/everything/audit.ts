@@ -4,7 +4,7 @@ import { Consumer } from "@millrace/client-consumer";
 import type { Delivered } from "../ledger/entries.js";
 import type { Reading } from "../ledger/judge.js";
 import type { Ledger } from "../ledger/ledger.js";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import { demand, demandSoon } from "./guarantees.js";
 
 const GUARANTEE = "Every record is accounted for";

@@ -2,7 +2,7 @@
 
 import type { Simulation } from "@millrace/simulation";
 import { Ledger } from "../ledger/ledger.js";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import { auditOnce } from "./audit.js";
 import { demand, type Fork, Shortfall } from "./guarantees.js";
 import { History } from "./history.js";

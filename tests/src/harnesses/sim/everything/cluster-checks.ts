@@ -1,7 +1,7 @@
 // The checks of a calm cluster, and of a mirror.
 
 import { batchHeaders } from "@millrace/protocol";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import { demandSoon, difference } from "./guarantees.js";
 
 /** Checks that every broker serves, and has every partition in sync. */

@@ -1,7 +1,7 @@
 // The faults and administrative steps that affect a cluster's brokers.
 
 import { METADATA_VERSION_MAX } from "@millrace/controller";
-import { cutLink } from "../mirrors/site.js";
+import { cutLink } from "../site.js";
 import { checkHealth } from "./cluster-checks.js";
 import { demand, difference } from "./guarantees.js";
 import type { World } from "./world.js";

@@ -7,7 +7,7 @@ import { frozenCopy, openAll } from "../../../integration/backups/world.js";
 import { hurryBalancer, reportingRemovals } from "../cluster/balancing.js";
 import { brokerLog } from "../cluster/broker-log.js";
 import type { Planted } from "../cluster/planted-bugs.js";
-import { Site } from "../mirrors/site.js";
+import { Site } from "../site.js";
 import type { Context } from "./applications/application.js";
 import { demand, demandSoon } from "./guarantees.js";
 import { punctualMachine } from "./machines.js";

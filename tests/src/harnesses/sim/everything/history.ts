@@ -3,7 +3,7 @@
 import { isDefinite } from "@millrace/client-producer";
 import type { Simulation } from "@millrace/simulation";
 import type { Ledger } from "../ledger/ledger.js";
-import type { Stored } from "../mirrors/site.js";
+import type { Stored } from "../site.js";
 import { demand, type Fork, type Guarantee } from "./guarantees.js";
 import { resultOf } from "./results.js";
 

@@ -3,7 +3,7 @@
 
 import type { AlterMirrorRequest } from "@millrace/controller/internal";
 import { type Planted, submitting } from "../cluster/planted-bugs.js";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 
 const OLD_METADATA_VERSION = 9;
 

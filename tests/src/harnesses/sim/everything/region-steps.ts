@@ -1,7 +1,7 @@
 // The steps that only the ledger judges: a wrong clock, another region, and a topic that stays behind.
 
 import { Millrace } from "millrace";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import { effectOf, resultOf } from "./results.js";
 import { MAILERS, work } from "./users/mailers.js";
 import { OFFERS } from "./users/offers.js";

@@ -2,7 +2,7 @@
 
 import type { MirrorDescription } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
-import { cutLink, type Site } from "../mirrors/site.js";
+import { cutLink, type Site } from "../site.js";
 import { COUNTS } from "./applications/counts.js";
 import { readTopic } from "./audit.js";
 import { MIRROR } from "./clusters.js";

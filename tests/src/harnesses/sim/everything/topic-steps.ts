@@ -1,7 +1,7 @@
 // An operator's steps on one topic of the active cluster.
 
 import { isMillraceError } from "@millrace/protocol";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import { checkReplicas } from "./cluster-checks.js";
 import { demand, demandSoon } from "./guarantees.js";
 import { effectOf } from "./results.js";

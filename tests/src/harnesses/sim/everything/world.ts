@@ -3,7 +3,7 @@
 import { Producer } from "@millrace/client-producer";
 import type { Simulation } from "@millrace/simulation";
 import type { Planted } from "../cluster/planted-bugs.js";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import { Alarms } from "./applications/alarms.js";
 import type { Application, Context } from "./applications/application.js";
 import { Auditor } from "./applications/auditor.js";

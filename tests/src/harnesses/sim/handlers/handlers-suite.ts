@@ -5,8 +5,8 @@
 
 import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
-import { Site } from "../mirrors/site.js";
 import { withRequestBug } from "../request-bugs.js";
+import { Site } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { drawPlan, habits, INPUT, OUTPUT, PARTITIONS, type Plan, pick } from "./plan.js";
 import { type Order, orders, Replica, type Service } from "./replica.js";

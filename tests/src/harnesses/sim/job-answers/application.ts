@@ -11,7 +11,7 @@ import {
   type QueueDefinition,
 } from "millrace";
 import { punctualMachine } from "../everything/machines.js";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import { History } from "./history.js";
 import { BACKOFF_MS } from "./steps.js";
 

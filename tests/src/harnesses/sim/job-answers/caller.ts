@@ -3,7 +3,7 @@
 import { isMillraceError } from "@millrace/protocol";
 import { jobIdAt } from "@millrace/protocol/internal";
 import type { AddOptions, Millrace, Queue } from "millrace";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import type { Application, CLERK, JobData } from "./application.js";
 import type { Add, Answer, Change } from "./history.js";
 

@@ -4,7 +4,7 @@ import { SimObjectStore } from "@millrace/runtime/sim";
 import type { Simulation } from "@millrace/simulation";
 import type { Planted } from "../cluster/planted-bugs.js";
 import { punctualMachine } from "../everything/machines.js";
-import { Site } from "../mirrors/site.js";
+import { Site } from "../site.js";
 import { Application, CLERK, QUEUE } from "./application.js";
 import { Caller } from "./caller.js";
 

@@ -2,7 +2,7 @@
 
 import type { Simulation } from "@millrace/simulation";
 import type { BrokerHost } from "../broker-host.js";
-import type { Site } from "../mirrors/site.js";
+import type { Site } from "../site.js";
 import { type Fleet, reports } from "./fleet.js";
 
 export interface Scene {

@@ -5,7 +5,7 @@ import { SimObjectStore } from "@millrace/runtime/sim";
 import type { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { punctualMachine } from "../everything/machines.js";
-import { Site } from "../mirrors/site.js";
+import { Site } from "../site.js";
 
 const backups = await loadBackups();
 

@@ -3,7 +3,7 @@
 import { Writable } from "node:stream";
 import type { Millrace, Serde, Tracing } from "millrace";
 import { avro } from "millrace/avro";
-import { Site } from "../../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../../harnesses/sim/site.js";
 import type { Check, Row } from "../table.js";
 import { type Cells, rowOf } from "./columns.js";
 import { check, never, outcomeOf, type Program } from "./program.js";

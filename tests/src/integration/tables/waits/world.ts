@@ -3,7 +3,7 @@
 import { type SimNode, Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { Client } from "millrace/internal";
-import { Site } from "../../../harnesses/sim/mirrors/site.js";
+import { Site } from "../../../harnesses/sim/site.js";
 import { INDEXED } from "../../keys/keyed-topics.js";
 import type { Sdk } from "../table.js";
 

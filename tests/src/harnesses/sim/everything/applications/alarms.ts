@@ -5,7 +5,7 @@ import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { Transactions } from "@millrace/client-producer/transactions";
 import type { Clock } from "@millrace/runtime";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { demand, demandSoon, type Fork } from "../guarantees.js";
 import { effectOf, resultOf } from "../results.js";
 import { Application, type Run } from "./application.js";

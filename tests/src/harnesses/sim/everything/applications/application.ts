@@ -3,7 +3,7 @@
 import type { ClientRuntime } from "@millrace/runtime";
 import type { Simulation } from "@millrace/simulation";
 import { brokerLog } from "../../cluster/broker-log.js";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import type { Checker } from "../checker.js";
 import type { Fork } from "../guarantees.js";
 import { punctualMachine } from "../machines.js";

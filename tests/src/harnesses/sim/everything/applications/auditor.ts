@@ -2,7 +2,7 @@
 // table of the settings.
 
 import { Millrace, type RecordHandler, text } from "millrace";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { demand, demandSoon, difference } from "../guarantees.js";
 import { Application, type Run } from "./application.js";
 

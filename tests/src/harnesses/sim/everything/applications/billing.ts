@@ -1,7 +1,7 @@
 // A transactional group. Each order becomes an invoice with a delayed reminder, or a dead letter.
 
 import { ClusterClient } from "@millrace/client-core";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { Services } from "../../transactions/services.js";
 import { countValues, demand, demandSoon, type Guarantee } from "../guarantees.js";
 import { Application, type Run } from "./application.js";

@@ -4,7 +4,7 @@ import { isMillraceError } from "@millrace/protocol";
 import { memoryStore, type StateStore, type StoreProvider, Streams } from "@millrace/streams";
 import { resetApplication } from "@millrace/streams/internal";
 import { Millrace, text } from "millrace";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { demand, demandSoon } from "../guarantees.js";
 import { Application, type Run } from "./application.js";
 

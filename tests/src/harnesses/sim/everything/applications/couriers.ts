@@ -4,7 +4,7 @@ import { QueueConsumer, type QueueRecord } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
 import { peakCount } from "../../../../integration/queues/rate-figures.js";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { demand, demandSoon, type Fork } from "../guarantees.js";
 import { Application, type Run } from "./application.js";
 

@@ -1,6 +1,6 @@
 // Follows a topic over HTTP. Its cursor moves with it to every other cluster.
 
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { demand, demandSoon } from "../guarantees.js";
 import { Application, type Context, type Run } from "./application.js";
 

@@ -1,8 +1,8 @@
 // The workers of a queue. Each job is done or dead, and none returns after its acceptance.
 
-import type { Site } from "../../mirrors/site.js";
 import { Witness } from "../../queues/witness.js";
 import { DEAD, JOBS, Workers } from "../../queues/workers.js";
+import type { Site } from "../../site.js";
 import { countValues, demand, demandSoon, type Fork } from "../guarantees.js";
 import { Application, type Context, type Run } from "./application.js";
 

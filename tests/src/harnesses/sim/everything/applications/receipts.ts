@@ -3,7 +3,7 @@
 
 import { Millrace, type RecordMetadata } from "millrace";
 import { logging, type Planted } from "../../cluster/planted-bugs.js";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { countValues, demand, type Fork } from "../guarantees.js";
 import { resultOf } from "../results.js";
 import { Application, type Run } from "./application.js";

@@ -3,7 +3,7 @@
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { SchemaRegistry } from "@millrace/client-schemas";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { demand } from "../guarantees.js";
 import { Application, type Run } from "./application.js";
 

@@ -3,7 +3,7 @@
 import { Admin } from "@millrace/client-admin";
 import { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import { demand, demandSoon, type Fork } from "../guarantees.js";
 import { effectOf, resultOf } from "../results.js";
 import { Application, type Run } from "./application.js";

@@ -1,8 +1,8 @@
 // Transactions that write one value to two topics. They stay open for a while, and some are aborted.
 
 import { Transactions } from "@millrace/client-producer/transactions";
-import type { Site } from "../../mirrors/site.js";
-import { SlowClient } from "../../mirrors/writers.js";
+import type { Site } from "../../site.js";
+import { SlowClient } from "../../site-writers.js";
 import { countValues, demand } from "../guarantees.js";
 import { Application, type Run } from "./application.js";
 

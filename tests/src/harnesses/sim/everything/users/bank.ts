@@ -4,7 +4,7 @@
 
 import { isMillraceError, partitionForKey } from "@millrace/protocol";
 import { type ConsumerRecord, isDefinite, type Millrace, type Versioned } from "millrace";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import type { Run } from "../applications/application.js";
 import { readTopic } from "../audit.js";
 import { demand, difference, type Fork } from "../guarantees.js";

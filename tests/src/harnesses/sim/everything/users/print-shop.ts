@@ -14,7 +14,7 @@ import { Sender } from "../../jobs/sender.js";
 import { Answers } from "../../ledger/answers.js";
 import type { Discrepancy } from "../../ledger/judge.js";
 import { Runs } from "../../ledger/runs.js";
-import type { Site } from "../../mirrors/site.js";
+import type { Site } from "../../site.js";
 import type { Context, Run } from "../applications/application.js";
 import { demand, demandSoon, type Fork, type Guarantee } from "../guarantees.js";
 import { punctualMachine } from "../machines.js";

@@ -1,4 +1,4 @@
-// One of the simulated clusters of a mirror, with a client of its own.
+// A simulated cluster with a client of its own. A simulation can have several.
 
 import { Admin, type MirrorDescription } from "@millrace/client-admin";
 import { ClusterClient, errorFromItem } from "@millrace/client-core";
@@ -7,8 +7,8 @@ import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
 import { SCHEDULE_TIME_HEADER } from "@millrace/protocol/internal";
 import type { Logger, ObjectStore } from "@millrace/runtime";
 import type { SimNode, Simulation } from "@millrace/simulation";
-import { ClusterHost } from "../cluster/cluster-host.js";
-import type { Planted } from "../cluster/planted-bugs.js";
+import { ClusterHost } from "./cluster/cluster-host.js";
+import type { Planted } from "./cluster/planted-bugs.js";
 
 export interface SiteOptions {
   readonly nodes?: number;
