@@ -45,7 +45,7 @@ const readers = [
     "docs/operate/import-export.md",
     "docs/guides/designing-topics.md",
     "docs/operate/erasing-records.md",
-    "docs/operate/cluster-secret.md",
+    "docs/operate/security.md#Change the cluster secret",
     "docs/operate/switch-over.md",
   ],
   ["docs/install.md#On a machine", "docs/operate/backups.md", "docs/operate/tiered-storage.md"],
@@ -68,6 +68,9 @@ const packages = flags.tarballs ? '"$CLONE"/tarballs/*.tgz' : '"$CLONE/deploy/mi
 
 /** Sections for a clone, for several machines or for a damaged disk, and those that take minutes. */
 const withoutSections = ["Start", "Several brokers", "Repairing"];
+
+/** A page that copies one of these files is tested as if it printed the file. */
+const COPIED_FILE = /^cp "\$CLONE\/(deploy\/(?:Dockerfile|millrace\.service))" \.$/;
 
 /** A program as one saves it: TypeScript without its types. */
 function javaScriptOf(text) {
@@ -188,7 +191,8 @@ async function readPage(reader, path, log) {
     const startedMs = performance.now();
     const title = step.name ?? step.text.trim().split("\n")[0];
     try {
-      await reader.follow(step);
+      const copied = COPIED_FILE.exec(step.text)?.[1];
+      await reader.follow(copied ? { kind: "file", name: copied, text: textOf(copied) } : step);
     } catch (error) {
       throw new Error(`${path}, "${step.section}": ${title}\n${error.message}`);
     }

@@ -9,18 +9,6 @@ import { serverOptions } from "./settings/server-options.js";
 const read = (path: string): string =>
   readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
 
-test.each([
-  ["dockerfile", "deploy/Dockerfile"],
-  ["ini", "deploy/millrace.service"],
-])(
-  "the %s in docs/operate/deployment.md, which the documentation's own test follows, is %s",
-  (kind, path) => {
-    const [, block] =
-      new RegExp(`\`\`\`${kind}\n(.*?)\`\`\``, "s").exec(read("docs/operate/deployment.md")) ?? [];
-    expect(read(path)).toBe(block);
-  },
-);
-
 test("the unit lets the group of a store read its backups", () => {
   const [, umask] = /^UMask=(\d+)$/m.exec(read("deploy/millrace.service"));
   expect(Number.parseInt(umask, 8) & 0o050).toBe(0);

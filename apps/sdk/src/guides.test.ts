@@ -43,8 +43,6 @@ const guides = [
   "queues",
   "job-results",
   "job-control",
-  "job-limits",
-  "queue-mode",
   "schedules",
   "transactions",
   "typed-topics",
