@@ -11,7 +11,7 @@ import {
   underSignal,
   withDefault,
 } from "@millrace/client-core";
-import { CALLBACK_PATIENCE_MS, slowCallback } from "@millrace/client-core/internal";
+import { SLOW_CALLBACK_WARNING_MS, slowCallback } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
@@ -176,7 +176,7 @@ export async function pipeRecords<Chunk>(
   const next = (): Promise<IteratorResult<Chunk>> => underSignal(records.next(), failed.signal);
   const confirmed = async (step: Promise<void>, isWrite: boolean): Promise<void> => {
     const runtime = Supervisor.runtimeOf(source);
-    const timer = runtime?.clock.setTimer(CALLBACK_PATIENCE_MS, () =>
+    const timer = runtime?.clock.setTimer(SLOW_CALLBACK_WARNING_MS, () =>
       isWrite && hasDroppedCallback(sink)
         ? onFailed(new MillraceError("INVALID_ARGUMENT", DROPS_CALLBACKS, { fatal: false }))
         : runtime.logger.warn({ callback: SINK.name }, slowCallback(SINK)),

@@ -2,7 +2,7 @@
 // transactional runs.
 
 import { type Duration, onAbort } from "@millrace/client-core";
-import { CALLBACK_PATIENCE_MS, slowCallback, warnerOf } from "@millrace/client-core/internal";
+import { SLOW_CALLBACK_WARNING_MS, slowCallback, warnerOf } from "@millrace/client-core/internal";
 import {
   Producer,
   type ProducerConstructorOptions,
@@ -32,13 +32,13 @@ export function createSendTracer(
   const warnOnce = warnerOf(logger);
   let warnedAtMs = Number.NEGATIVE_INFINITY;
   const warn = (): void => {
-    if (clock.monotonicMs() - warnedAtMs >= CALLBACK_PATIENCE_MS) {
+    if (clock.monotonicMs() - warnedAtMs >= SLOW_CALLBACK_WARNING_MS) {
       warnedAtMs = clock.monotonicMs();
       logger.warn({ callback: CALLBACK.name }, slowCallback(CALLBACK));
     }
   };
   return async (records, send, isDeadLetter = false) => {
-    let timer: Timer | undefined = clock.setTimer(CALLBACK_PATIENCE_MS, warn);
+    let timer: Timer | undefined = clock.setTimer(SLOW_CALLBACK_WARNING_MS, warn);
     let sent: ReturnType<typeof send> | undefined;
     let hasFailed = false;
     const watchedSend: typeof send = (traced) => {
@@ -48,7 +48,7 @@ export function createSendTracer(
         (hasFailed ? sent : undefined) ??
         send(traced).finally(() => {
           timer?.cancel();
-          timer &&= clock.setTimer(CALLBACK_PATIENCE_MS, warn);
+          timer &&= clock.setTimer(SLOW_CALLBACK_WARNING_MS, warn);
         });
       return sent;
     };

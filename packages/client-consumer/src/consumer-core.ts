@@ -115,7 +115,7 @@ export class ConsumerCore {
     this.delivery = new Delivery({
       reader: this.#reader,
       clock: runtime.clock,
-      turns: this.#supervisor.turns,
+      slicer: this.#supervisor.slicer,
       work: this.#supervisor.work,
       onDemand: () => {
         this.group?.membership.readerCame();

@@ -21,7 +21,7 @@ import type { RegisterBrokerResponse } from "./commands/brokers/register-broker.
 import type { Doubts, TopicPolicy } from "./commands/command.js";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
 import { readBarrier } from "./commands/read-barrier.js";
-import { patienceOf } from "./fitness/find-faults.js";
+import { faultTimeoutOf } from "./fitness/find-faults.js";
 import { FitnessKeeper } from "./fitness/fitness-keeper.js";
 import type { MetadataImage } from "./image/metadata-image.js";
 import { NEWEST_KNOWN } from "./image/metadata-version.js";
@@ -104,7 +104,7 @@ export class Controller implements ClusterMetadata {
     const fitness = new FitnessKeeper({
       ...common,
       image: () => store.view.image,
-      patienceMs: patienceOf(sessionTimeoutMs({ policy })),
+      faultTimeoutMs: faultTimeoutOf(sessionTimeoutMs({ policy })),
       setFault: (request) => this.#router.decide("setFault", request),
       handOver: () => quorum.handOver(),
     });

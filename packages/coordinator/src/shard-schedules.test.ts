@@ -7,8 +7,8 @@ import { expect, it } from "vitest";
 import { type Coordinator, Shard } from "./index.js";
 import {
   type Lease,
-  type LeaseAnswer,
   type LeaseCommand,
+  type LeaseResponse,
   type LeaseState,
   leaseMachine,
   SESSION_MS,
@@ -67,7 +67,7 @@ class World {
   readonly log = new ModelLog();
   readonly runtime = createModelRuntime();
   readonly #checks: Promise<void>[] = [];
-  #leases: Coordinator<LeaseState, LeaseCommand, LeaseAnswer> | undefined;
+  #leases: Coordinator<LeaseState, LeaseCommand, LeaseResponse> | undefined;
   /** Would-be holders whose command certainly came to nothing. */
   readonly #refused = new Set<string>();
   #lastHolder = 0;

@@ -25,7 +25,7 @@ import { disconnected } from "./members/disconnected.js";
 import { heard } from "./members/heard.js";
 import { heartbeat, rebalanceOver } from "./members/heartbeat.js";
 import { leave } from "./members/leave.js";
-import { patienceWith, rebalanceTimeoutMs } from "./members/membership.js";
+import { rebalanceTimeoutMs, timeoutsOf } from "./members/membership.js";
 import { sessionOver } from "./members/removal.js";
 import { settle } from "./members/settle.js";
 import { commit, commitAll } from "./offsets/commit.js";
@@ -163,7 +163,7 @@ function* firstTimers(
     }
     for (const [memberId, member] of members) {
       const name = { groupId, memberId };
-      const { graceMs, sessionTimeoutMs: sessionMs } = patienceWith(member, config);
+      const { graceMs, sessionTimeoutMs: sessionMs } = timeoutsOf(member, config);
       const returnMs = Math.min(sessionMs, Math.max(graceMs, RETURN_MS));
       yield sessionTimer(name, monotonicMs + (isAlone ? returnMs : sessionMs));
       if ((holdings.get(memberId)?.releasing.length ?? 0) > 0) {

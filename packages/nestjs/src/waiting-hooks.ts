@@ -3,7 +3,7 @@
 
 import { logger } from "./create-client.js";
 
-const PATIENCE_MS = 10_000;
+const SLOW_HOOK_WARNING_MS = 10_000;
 
 const OPTION = 'give MillraceModule or MillraceTransport the option startHandlers: "beforeHooks"';
 const REMEDIES = {
@@ -21,9 +21,9 @@ export async function warnIfSlow(
   const timer = setTimeout(() => {
     if ([...waiters].some((isWaiting) => isWaiting())) {
       logger.warn(
-        `the handlers have waited ${PATIENCE_MS / 1000} s for the ${hook} hooks. If a hook waits for a handler, ${REMEDIES[hook]}. If it is merely slow, "afterHooks" ends this warning`,
+        `the handlers have waited ${SLOW_HOOK_WARNING_MS / 1000} s for the ${hook} hooks. If a hook waits for a handler, ${REMEDIES[hook]}. If it is merely slow, "afterHooks" ends this warning`,
       );
     }
-  }, PATIENCE_MS);
+  }, SLOW_HOOK_WARNING_MS);
   await runHooks().finally(() => clearTimeout(timer));
 }

@@ -4,7 +4,7 @@ import type { LeaderEpoch } from "@millrace/protocol";
 import { includesVoter, isSameVoter, placeAt, votersOf } from "./log-view.js";
 import type { LogState, Message, Outgoing, Voter } from "./types.js";
 
-export type VoteQuestion = Extract<Message, { kind: "vote" }>;
+export type VoteRequest = Extract<Message, { kind: "vote" }>;
 
 export class Candidacy {
   readonly #self: Voter;
@@ -60,7 +60,7 @@ export class Candidacy {
 
   #ask(
     log: LogState,
-    question: Pick<VoteQuestion, "term" | "isPreVote" | "isTransfer">,
+    question: Pick<VoteRequest, "term" | "isPreVote" | "isTransfer">,
   ): Outgoing[] {
     // A full disk may still take back what is not written.
     const end = placeAt(log, log.writtenOffset);

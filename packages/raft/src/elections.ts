@@ -1,13 +1,13 @@
 // How a leader is found: this node's responses to candidates, and its own candidacy.
 
-import type { VoteQuestion } from "./candidacy.js";
+import type { VoteRequest } from "./candidacy.js";
 import { isSameVoter, isUpToDate, placeAt } from "./log-view.js";
 import type { State } from "./state.js";
 import type { Message, TermAndVote, Voter } from "./types.js";
 
-type VoteAnswer = Extract<Message, { kind: "voteAnswer" }>;
+type VoteResponse = Extract<Message, { kind: "voteAnswer" }>;
 
-export function answerVote(state: State, from: Voter, vote: VoteQuestion): void {
+export function answerVote(state: State, from: Voter, vote: VoteRequest): void {
   const isGranted = (vote.isTransfer || !hearsOther(state, from)) && grants(state, from, vote);
   const term = isGranted ? vote.term : state.term;
   const { isPreVote } = vote;
@@ -23,7 +23,7 @@ function hearsOther({ following, leadership, nowMs, timing }: State, { nodeId }:
   return isHeard || leadership !== undefined;
 }
 
-function grants(state: State, from: Voter, vote: VoteQuestion): boolean {
+function grants(state: State, from: Voter, vote: VoteRequest): boolean {
   if (!vote.isPreVote && vote.term > state.term) {
     state.beginTerm(vote.term, `node ${from.nodeId} asks for votes`);
   }
@@ -72,7 +72,7 @@ export function stand(
   state.outgoing.push(...state.candidacy.askForVotes(state.log, state.term, isTransfer));
 }
 
-export function count(state: State, from: Voter, answer: VoteAnswer): void {
+export function count(state: State, from: Voter, answer: VoteResponse): void {
   const { role, term, candidacy, log } = state;
   if (role !== "candidate" || !answer.isGranted) {
     return;

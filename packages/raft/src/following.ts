@@ -6,7 +6,7 @@ import { epochBefore, lastCommonPlace, placeAt } from "./log-view.js";
 import type { BatchFacts, LogEnd, LogState, Message, Voter } from "./types.js";
 
 export type AppendMessage = Extract<Message, { kind: "append" }>;
-export type AppendAnswer = Extract<Message, { kind: "appendAnswer" }>;
+export type AppendResponse = Extract<Message, { kind: "appendAnswer" }>;
 
 export interface LogChange {
   readonly truncateTo?: Offset;
@@ -110,7 +110,7 @@ export class Following {
    * Returns the report that is due to the leader: once for each of its messages, and whenever the
    * flushed offset changes.
    */
-  answer(log: LogState): AppendAnswer | undefined {
+  answer(log: LogState): AppendResponse | undefined {
     const endOffset = Math.min(this.#matchedOffset ?? 0, log.endOffset);
     const flushedOffset = Math.min(endOffset, log.flushedOffset);
     const hasMoved = flushedOffset !== this.#toldFlushed || endOffset < this.#toldEnd;

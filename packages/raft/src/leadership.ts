@@ -1,7 +1,7 @@
 // A leader's term: who follows, what a majority has, and when it is over.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
-import type { AppendAnswer } from "./following.js";
+import type { AppendResponse } from "./following.js";
 import { epochBefore, isSameVoter, votersOf } from "./log-view.js";
 import { type Moment, Progress, sendableEnd } from "./progress.js";
 import type { LogState, Outgoing, Voter } from "./types.js";
@@ -30,7 +30,7 @@ export class Leadership {
       .map((voter) => this.#find(voter) ?? new Progress(voter, this.#term, { log, nowMs }));
   }
 
-  answered(from: Voter, answer: AppendAnswer, log: LogState): void {
+  answered(from: Voter, answer: AppendResponse, log: LogState): void {
     this.#find(from)?.answered(answer, log);
   }
 
@@ -64,7 +64,7 @@ export class Leadership {
   }
 
   /** In words, when this node must not go on leading. */
-  whyOver(log: LogState, nowMs: number, patienceMs: number): string | undefined {
+  whyOver(log: LogState, nowMs: number, quorumTimeoutMs: number): string | undefined {
     if (nowMs >= this.#resignsAtMs) {
       return "this node has resigned";
     }
@@ -72,7 +72,9 @@ export class Leadership {
       votersOf(log).map((voter) => this.#find(voter)?.lastHeardMs ?? nowMs),
     );
     const silenceMs = Math.round(nowMs - heardMs);
-    return silenceMs < patienceMs ? undefined : `no majority has responded for ${silenceMs} ms`;
+    return silenceMs < quorumTimeoutMs
+      ? undefined
+      : `no majority has responded for ${silenceMs} ms`;
   }
 
   messages(moment: Moment): Outgoing[] {

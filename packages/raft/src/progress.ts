@@ -10,7 +10,7 @@
 // Only `#matchedOffset` counts towards a commit, and it never falls.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
-import type { AppendAnswer } from "./following.js";
+import type { AppendResponse } from "./following.js";
 import { epochBefore, lastCommonPlace } from "./log-view.js";
 import type { LogState, Message, Voter } from "./types.js";
 
@@ -53,7 +53,10 @@ export class Progress {
     return this.#lastHeardMs;
   }
 
-  answered({ isMatching, log: place, flushedOffset, sentAtMs }: AppendAnswer, log: LogState): void {
+  answered(
+    { isMatching, log: place, flushedOffset, sentAtMs }: AppendResponse,
+    log: LogState,
+  ): void {
     this.#lastHeardMs = Math.max(this.#lastHeardMs, sentAtMs);
     this.#matchedOffset = Math.max(this.#matchedOffset, flushedOffset);
     // A later message has arrived, and the entries have not.

@@ -8,7 +8,7 @@ export type BudgetOverride = (budget: Budget) => number;
 let override: BudgetOverride | undefined;
 
 export class Budget {
-  /** It ends in its unit, such as `.bytes` or `.records`. */
+  /** The name ends in the budget's unit, such as `.bytes` or `.records`. */
   readonly name: string;
   readonly defaultLimit: number;
 

@@ -2,7 +2,7 @@
 // so its backlog never outgrows the keys.
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
-import { Supervisor, type Turns } from "@millrace/client-consumer/internal";
+import { Supervisor, type TimeSlicer } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
 import { onAbort } from "@millrace/client-core";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
@@ -13,7 +13,7 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   #cursor: Iterator<[string, Change]> | undefined;
   readonly #wakers: (() => void)[] = [];
   readonly #release: () => void;
-  readonly #turns: Turns;
+  readonly #slicer: TimeSlicer;
   readonly #supervisor: Supervisor;
   #closed: Promise<void> | undefined;
   #hasLoop = false;
@@ -24,12 +24,12 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
 
   constructor(
     signal: AbortSignalLike | undefined,
-    { runtime, turns }: { readonly runtime: ClientRuntime; readonly turns: Turns },
+    { runtime, slicer }: { readonly runtime: ClientRuntime; readonly slicer: TimeSlicer },
     onEnd: () => void,
   ) {
     this.#supervisor = new Supervisor(runtime, { reader: this, isMember: false });
     this.#supervisor.work.beginReading("loop");
-    this.#turns = turns;
+    this.#slicer = slicer;
     const stopListening = onAbort(signal, () => void this.return());
     this.#isEnded = signal?.aborted === true;
     this.#release = () => {
@@ -78,8 +78,8 @@ export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
   async next(): Promise<IteratorResult<Change>> {
     this.#hasLoop = true;
     this.#supervisor.work.endBody();
-    while (this.#pending.size > 0 ? this.#turns.isSpent() : !this.#isEnded) {
-      await (this.#pending.size > 0 ? this.#turns.next() : this.#news());
+    while (this.#pending.size > 0 ? this.#slicer.isSpent() : !this.#isEnded) {
+      await (this.#pending.size > 0 ? this.#slicer.next() : this.#news());
     }
     if (this.#pending.size > 0) {
       this.#cursor ??= this.#pending.entries();

@@ -13,22 +13,22 @@ export interface RowCall<Result> {
   run(): Promise<Result>;
 }
 
-interface Turn {
+interface QueuedCall {
   readonly isUpdate: boolean;
   begin(): void;
   fail(error: MillraceError): void;
 }
 
-interface Line {
+interface RowQueue {
   running: number;
   /** Whether the running call is an update. */
   isUpdating: boolean;
-  readonly waiting: Set<Turn>;
+  readonly waiting: Set<QueuedCall>;
 }
 
 export class RowOrder {
   /** Only rows with a running call have an entry. */
-  readonly #lines = new Map<string, Line>();
+  readonly #queues = new Map<string, RowQueue>();
   readonly #runtime: ClientRuntime;
 
   constructor(runtime: ClientRuntime) {
@@ -37,19 +37,19 @@ export class RowOrder {
 
   /** Begins the call synchronously, unless it must wait. */
   run<Result>(id: string, { isUpdate, run, signal }: RowCall<Result>): Promise<Result> {
-    const line = this.#lines.get(id) ?? { running: 0, isUpdating: false, waiting: new Set() };
-    this.#lines.set(id, line);
+    const queue = this.#queues.get(id) ?? { running: 0, isUpdating: false, waiting: new Set() };
+    this.#queues.set(id, queue);
     const begin = async (): Promise<Result> => {
-      line.running += 1;
-      line.isUpdating = isUpdate;
+      queue.running += 1;
+      queue.isUpdating = isUpdate;
       try {
         return await run();
       } finally {
-        line.running -= 1;
-        this.#advance(id, line);
+        queue.running -= 1;
+        this.#advance(id, queue);
       }
     };
-    if (line.waiting.size === 0 && admits(line, isUpdate)) {
+    if (queue.waiting.size === 0 && admits(queue, isUpdate)) {
       return begin();
     }
     const inContext = contextsOf(this.#runtime).capture();
@@ -65,32 +65,32 @@ export class RowOrder {
         },
         fail(error: MillraceError) {
           stopListening();
-          line.waiting.delete(turn);
+          queue.waiting.delete(turn);
           reject(unsent(error));
         },
       };
-      line.waiting.add(turn);
+      queue.waiting.add(turn);
       const stopListening = onAbort(signal, () => {
         turn.fail(abortedError(signal as AbortSignalLike));
-        this.#advance(id, line);
+        this.#advance(id, queue);
       });
     });
   }
 
   /** Whether a plain write of the row would have to wait. */
   isHeld(id: string): boolean {
-    const line = this.#lines.get(id);
-    return line !== undefined && (line.isUpdating || line.waiting.size > 0);
+    const queue = this.#queues.get(id);
+    return queue !== undefined && (queue.isUpdating || queue.waiting.size > 0);
   }
 
   /** Whether a call has yet to hand its record over. */
   get hasUnsent(): boolean {
-    return [...this.#lines.keys()].some((id) => this.isHeld(id));
+    return [...this.#queues.keys()].some((id) => this.isHeld(id));
   }
 
   /** Rejects the calls that have not begun. */
   failWaiting(error: MillraceError): void {
-    for (const { waiting } of this.#lines.values()) {
+    for (const { waiting } of this.#queues.values()) {
       for (const turn of waiting) {
         turn.fail(error);
       }
@@ -100,19 +100,19 @@ export class RowOrder {
   /** Resolves when the present calls have ended. */
   async ended(): Promise<void> {
     const last = { isUpdate: true, signal: undefined, run: () => Promise.resolve() };
-    await Promise.allSettled(Array.from(this.#lines.keys(), (id) => this.run(id, last)));
+    await Promise.allSettled(Array.from(this.#queues.keys(), (id) => this.run(id, last)));
   }
 
-  #advance(id: string, line: Line): void {
-    for (const turn of line.waiting) {
-      if (!admits(line, turn.isUpdate)) {
+  #advance(id: string, queue: RowQueue): void {
+    for (const turn of queue.waiting) {
+      if (!admits(queue, turn.isUpdate)) {
         return;
       }
-      line.waiting.delete(turn);
+      queue.waiting.delete(turn);
       turn.begin();
     }
-    if (line.running === 0) {
-      this.#lines.delete(id);
+    if (queue.running === 0) {
+      this.#queues.delete(id);
     }
   }
 }
@@ -120,5 +120,5 @@ export class RowOrder {
 const unsent = ({ cause, code, reason }: MillraceError): MillraceError =>
   new MillraceError(code, reason, { cause, details: { definite: true } });
 
-const admits = ({ isUpdating, running }: Line, isUpdate: boolean): boolean =>
+const admits = ({ isUpdating, running }: RowQueue, isUpdate: boolean): boolean =>
   running === 0 || !(isUpdate || isUpdating);

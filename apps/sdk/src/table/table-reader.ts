@@ -5,7 +5,7 @@ import {
   confirmedEnds,
   onMissedTombstones,
   onPassedOffsets,
-  Turns,
+  TimeSlicer,
   whenReadable,
 } from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
@@ -171,11 +171,11 @@ export class TableReader<Key, Value> {
   }
 
   async #follow(): Promise<void> {
-    const turns = new Turns(this.#runtime.clock);
+    const slicer = new TimeSlicer(this.#runtime.clock);
     for await (const batch of this.#consumer.batches()) {
       for (const record of batch) {
-        if (turns.isSpent()) {
-          await turns.next();
+        if (slicer.isSpent()) {
+          await slicer.next();
         }
         const decoded = await this.#hooks.decode(record);
         this.#reloadIfAdded(batch.partition);

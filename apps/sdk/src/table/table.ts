@@ -2,7 +2,7 @@
 
 import type { ConsumerEvents, ConsumerHealth, ReaderCloseOptions } from "@millrace/client-consumer";
 import { Consumer } from "@millrace/client-consumer";
-import { EventListeners, Turns } from "@millrace/client-consumer/internal";
+import { EventListeners, TimeSlicer } from "@millrace/client-consumer/internal";
 import type { Duration } from "@millrace/client-core";
 import {
   AbortSource,
@@ -115,7 +115,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #onUnconfirmedEnd: "fail" | "accept" | undefined;
   /** The codecs and `onInvalid` run in the context that has opened the table, also at a reload. */
   readonly #inContext: InContext;
-  readonly #turns: Turns;
+  readonly #slicer: TimeSlicer;
   readonly #closing: Closing;
   readonly #shutdown: Shutdown;
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
@@ -172,7 +172,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#onInvalid = watchedOnInvalid(given.onInvalid, cluster.runtime);
     this.#onUnconfirmedEnd = given.onUnconfirmedEnd;
     this.#inContext = contextsOf(cluster.runtime).capture();
-    this.#turns = new Turns(cluster.runtime.clock);
+    this.#slicer = new TimeSlicer(cluster.runtime.clock);
     this.#closing = new Closing(cluster.runtime.clock, "reader", warnerOf(cluster.runtime.logger));
     this.#shutdown = shutdown;
     this.#events = new EventListeners<TableEvents>(cluster.runtime, () => this.health());
@@ -236,7 +236,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   changes(options: TableWaitOptions = {}): AsyncIterableIterator<TableChange<KeyOut, ValueOut>> {
     const { signal } = readOptions(options, waitOptions);
     this.#assertRunning();
-    const surroundings = { runtime: this.#runtime, turns: this.#turns };
+    const surroundings = { runtime: this.#runtime, slicer: this.#slicer };
     const feed = new ChangeFeed<TableChange<KeyOut, ValueOut>>(signal, surroundings, () =>
       this.#feeds.delete(feed),
     );

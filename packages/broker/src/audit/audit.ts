@@ -54,7 +54,7 @@ const RETRY_MS = 2_000;
 const WRITING = { operation: "writing the audit log" };
 
 /** The origin of a request. */
-interface Asking {
+interface RequestOrigin {
   readonly isNode: boolean;
   readonly remoteAddress: string;
   readonly credentials: { readonly user: Pick<User, "name" | "loginName"> | undefined };
@@ -101,7 +101,7 @@ export class Audit implements LoginWatch {
     work: () => T | Promise<T>,
     request: {
       readonly name: string;
-      readonly asking: Asking;
+      readonly asking: RequestOrigin;
       readonly changes: () => readonly string[];
       readonly changesIn?: ((answer: T) => readonly string[]) | undefined;
       readonly bodyOf: (answer: T) => unknown;
@@ -174,7 +174,7 @@ export class Audit implements LoginWatch {
     name: request,
   }: Outcome & {
     readonly name: string;
-    readonly asking: Asking;
+    readonly asking: RequestOrigin;
     /** The rate limit for refused requests. */
     readonly limit?: MinuteLimit;
   }): void {

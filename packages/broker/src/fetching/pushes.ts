@@ -29,7 +29,7 @@ export interface PushReader {
   serve(round: Round): void;
 }
 
-interface Audience {
+interface Subscribers {
   readonly readers: Set<PushReader>;
   readonly unwatch: () => void;
 }
@@ -61,7 +61,7 @@ export class Pushes {
   /** The times of the last fetches by connection number, oldest first. */
   readonly #recent = new WeakMap<Partition, Map<number, number>>();
   readonly #readers = new Set<PushReader>();
-  readonly #audiences = new Map<Partition, Audience>();
+  readonly #subscribers = new Map<Partition, Subscribers>();
   readonly #due = new Set<Iterable<PushReader>>();
   #timer: Timer | undefined;
   #unsubscribe: (() => void) | undefined;
@@ -93,7 +93,7 @@ export class Pushes {
     }
     this.#readers.add(reader);
     for (const partition of partitions) {
-      this.#audienceOf(partition).readers.add(reader);
+      this.#subscribersOf(partition).readers.add(reader);
     }
     this.#wake([reader]);
     return () => this.#remove(reader, partitions);
@@ -101,11 +101,11 @@ export class Pushes {
 
   #remove(reader: PushReader, partitions: readonly Partition[]): void {
     for (const partition of partitions) {
-      const { readers, unwatch } = this.#audienceOf(partition);
+      const { readers, unwatch } = this.#subscribersOf(partition);
       readers.delete(reader);
       if (readers.size === 0) {
         unwatch();
-        this.#audiences.delete(partition);
+        this.#subscribers.delete(partition);
       }
     }
     this.#readers.delete(reader);
@@ -115,14 +115,14 @@ export class Pushes {
     }
   }
 
-  #audienceOf(partition: Partition): Audience {
-    let audience = this.#audiences.get(partition);
-    if (audience === undefined) {
+  #subscribersOf(partition: Partition): Subscribers {
+    let subscribers = this.#subscribers.get(partition);
+    if (subscribers === undefined) {
       const readers = new Set<PushReader>();
-      audience = { readers, unwatch: watchForReaders(partition, () => this.#wake(readers)) };
-      this.#audiences.set(partition, audience);
+      subscribers = { readers, unwatch: watchForReaders(partition, () => this.#wake(readers)) };
+      this.#subscribers.set(partition, subscribers);
     }
-    return audience;
+    return subscribers;
   }
 
   #awaitTick(): void {

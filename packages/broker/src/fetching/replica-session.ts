@@ -31,10 +31,10 @@ import { Misfits } from "./full-response.js";
 
 type Request = RequestOf<"fetch">;
 type Wanted = Request["partitions"][number];
-type Answer = ResponseOf<"fetch">["partitions"][number];
+type PartitionResponse = ResponseOf<"fetch">["partitions"][number];
 
 /** A partition's offsets for the response, before the length of its records is known. */
-type Marks = Answer & { recordsLength: number };
+type Marks = PartitionResponse & { recordsLength: number };
 
 /** There is one on a connection. */
 export const REPLICA_SESSION_ID = 1;
@@ -65,10 +65,10 @@ interface Followed {
 }
 
 /** One partition's part of a response, or why it has none. */
-type Read = { readonly answer: Answer; readonly slice?: LogSlice } | "too large";
+type Read = { readonly answer: PartitionResponse; readonly slice?: LogSlice } | "too large";
 
-export interface ReplicaAnswer {
-  readonly partitions: readonly Answer[];
+export interface ReplicaResponse {
+  readonly partitions: readonly PartitionResponse[];
   readonly slices: readonly LogSlice[];
 }
 
@@ -162,9 +162,9 @@ export class ReplicaSession implements FollowerSession {
     this.#endWait = undefined;
   }
 
-  async read(maxBytes: number, nowMs: number): Promise<ReplicaAnswer> {
+  async read(maxBytes: number, nowMs: number): Promise<ReplicaResponse> {
     this.#assertNoneIsForgotten(nowMs);
-    const partitions: Answer[] = [];
+    const partitions: PartitionResponse[] = [];
     const slices: LogSlice[] = [];
     let bytesLeft = maxBytes;
     const misfits = new Misfits(maxBytes);
@@ -202,7 +202,7 @@ export class ReplicaSession implements FollowerSession {
     this.endWait();
   }
 
-  #takeStaleMarks(nowMs: number): Answer[] {
+  #takeStaleMarks(nowMs: number): PartitionResponse[] {
     const marks = this.#stale.toArray().flatMap(({ leader }) => (leader ? marksOf(leader) : []));
     this.#stale.clear();
     this.#staleToldMs = nowMs;
@@ -358,12 +358,12 @@ export class ReplicaSession implements FollowerSession {
     return this.#refuse(marks, refusal("KAFKA_STORAGE_ERROR", message));
   }
 
-  #refuse(marks: Marks, problem: Partial<Answer>): Read {
+  #refuse(marks: Marks, problem: Partial<PartitionResponse>): Read {
     this.#forget(marks);
     return { answer: { ...marks, ...problem } };
   }
 
-  #notLed(wanted: Wanted): Answer {
+  #notLed(wanted: Wanted): PartitionResponse {
     const { topicId, partition } = wanted;
     const lookup = this.#partitions.find(topicId, partition);
     const current = this.#partitions.currentLeader(topicId, partition);
@@ -388,9 +388,12 @@ export class ReplicaSession implements FollowerSession {
 const refusal = (
   error: WireErrorName,
   errorMessage: string,
-): Pick<Answer, "errorCode" | "errorMessage"> => ({ errorCode: errorCode(error), errorMessage });
+): Pick<PartitionResponse, "errorCode" | "errorMessage"> => ({
+  errorCode: errorCode(error),
+  errorMessage,
+});
 
-function refusalFor(reason: unknown): Partial<Answer> {
+function refusalFor(reason: unknown): Partial<PartitionResponse> {
   const { error, message } = wireErrorOf(reason);
   return refusal(error, message);
 }
@@ -402,7 +405,7 @@ const epochProblem = (partition: Partition, { currentLeaderEpoch }: Wanted): Wir
  * Why the follower gets no records: its log is not the beginning of the leader's, or ends where the
  * leader's has no more.
  */
-function problemOf(leader: ReplicaLeader, wanted: Wanted): Partial<Answer> | undefined {
+function problemOf(leader: ReplicaLeader, wanted: Wanted): Partial<PartitionResponse> | undefined {
   const { logStartOffset, logEndOffset } = leader.log;
   const { fetchOffset } = wanted;
   const leaderEnd = leader.divergence(wanted);

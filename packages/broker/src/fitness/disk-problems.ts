@@ -11,14 +11,14 @@ const seconds = (durationMs: number): string => `${(durationMs / 1000).toFixed(1
 /** Whether the disk hangs, fails or is slow, whatever the other brokers' disks do. */
 export const isImpaired = (
   { error, pendingMs, slowForMs }: DiskCondition,
-  patienceMs: number,
-): boolean => error !== undefined || pendingMs >= patienceMs || slowForMs >= SLOW_DISK_MS;
+  faultTimeoutMs: number,
+): boolean => error !== undefined || pendingMs >= faultTimeoutMs || slowForMs >= SLOW_DISK_MS;
 
 /** Returns the problem of an impaired disk. */
 export function diskProblem(
   nodeId: NodeId,
   disk: DiskCondition,
-  patienceMs: number,
+  faultTimeoutMs: number,
 ): ClusterProblem {
   if (disk.error !== undefined) {
     const fault = { kind: "stalled-disk", peers: [], error: disk.error } as const;
@@ -26,7 +26,7 @@ export function diskProblem(
     return { code: faultCode(fault), severity: "error", message };
   }
   const subject = `The disk of broker ${nodeId}`;
-  return disk.pendingMs >= patienceMs
+  return disk.pendingMs >= faultTimeoutMs
     ? {
         code: "stalled-disk",
         severity: "error",

@@ -19,7 +19,7 @@ import type { UnreadableFiles } from "./unreadable-files.js";
 /** A disk that stalls in rounds can finish one trial quickly, just before a round's end. */
 const TRIALS_TO_PASS = 2;
 
-/** The other codes are answers, such as "not found". */
+/** The errors that show a faulty disk. Others, such as "not found", are normal outcomes. */
 const failureCodes: ReadonlySet<FileErrorCode> = new Set([
   "IO_ERROR",
   "PERMISSION_DENIED",
@@ -30,7 +30,7 @@ const failureCodes: ReadonlySet<FileErrorCode> = new Set([
 export interface DiskTrialOptions {
   /** Its operations must be reported to this trial. */
   readonly fileSystem: FileSystem;
-  /** Without it no operation is reported, so no trial runs. */
+  /** Times the disk's operations. If it is undefined, no trial runs. */
   readonly watch: Pick<DiskWatch, "timeTrial"> | undefined;
   readonly logs: FullLogs;
   readonly unreadable: UnreadableFiles;

@@ -11,7 +11,7 @@ import type { BrokerCondition, DiskCondition, LinkState } from "@millrace/protoc
 import { type Clock, DialError, type Logger } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
 
-/** A broker is probed after this part of the patience, and doubted after the second. */
+/** A broker is probed after this part of the fault timeout, and doubted after the second. */
 const PROBE_PART = 1 / 4;
 const DOUBT_PART = 1 / 2;
 
@@ -21,7 +21,7 @@ export interface LinkWatchOptions {
   readonly controller: Pick<ClusterMetadata, "image" | "nodeId">;
   readonly nodes: NodeRequests;
   /** A broker that is silent for this long is unreached. */
-  readonly patienceMs: number;
+  readonly faultTimeoutMs: number;
   /** The time between two calls of `check`. */
   readonly intervalMs: number;
   readonly readDisk: () => DiskCondition;
@@ -75,8 +75,8 @@ export class LinkWatch {
 
   /** Whether the others' reports about this broker may still describe a pause of its process. */
   get wasFrozen(): boolean {
-    const { clock, patienceMs } = this.#options;
-    return clock.monotonicMs() - this.#resumedAtMs < patienceMs;
+    const { clock, faultTimeoutMs } = this.#options;
+    return clock.monotonicMs() - this.#resumedAtMs < faultTimeoutMs;
   }
 
   /** Returns the brokers that neither respond nor refuse, so that they may be running. */
@@ -94,7 +94,7 @@ export class LinkWatch {
 
   /** Returns the brokers that have not responded since their start, although they had the time. */
   get unconfirmed(): NodeId[] {
-    const overdueMs = this.#options.patienceMs * PROBE_PART;
+    const overdueMs = this.#options.faultTimeoutMs * PROBE_PART;
     return [...this.#links.values()]
       .filter(({ isConfirmed, silentMs }) => !isConfirmed && silentMs >= overdueMs)
       .map(({ nodeId }) => nodeId);
@@ -102,7 +102,7 @@ export class LinkWatch {
 
   /** Returns what the other brokers have said about themselves in the last few seconds. */
   get reports(): ReadonlyMap<NodeId, PeerReport> {
-    const sinceMs = this.#options.clock.monotonicMs() - this.#options.patienceMs;
+    const sinceMs = this.#options.clock.monotonicMs() - this.#options.faultTimeoutMs;
     const reports = new Map<NodeId, PeerReport>();
     for (const { nodeId, report } of this.#links.values()) {
       if (report !== undefined && report.atMs >= sinceMs) {
@@ -126,7 +126,7 @@ export class LinkWatch {
    * @param probesAll also brokers that respond get a probe, to exchange reports with them
    */
   check(probesAll: boolean): void {
-    const { clock, intervalMs, nodes, patienceMs } = this.#options;
+    const { clock, intervalMs, nodes, faultTimeoutMs } = this.#options;
     const sinceMs = this.#checkedAtMs;
     this.#checkedAtMs = clock.monotonicMs();
     if (this.#checkedAtMs - sinceMs >= this.#doubtMs) {
@@ -143,7 +143,7 @@ export class LinkWatch {
     }
     this.#followMetadata();
     for (const link of this.#links.values()) {
-      if (probesAll || !link.isConfirmed || link.silentMs >= patienceMs * PROBE_PART) {
+      if (probesAll || !link.isConfirmed || link.silentMs >= faultTimeoutMs * PROBE_PART) {
         void this.#probe(link);
       }
     }
@@ -181,11 +181,11 @@ export class LinkWatch {
   }
 
   get #doubtMs(): number {
-    return this.#options.patienceMs * DOUBT_PART;
+    return this.#options.faultTimeoutMs * DOUBT_PART;
   }
 
   #stateOf({ isConfirmed, silentMs }: Link): LinkState {
-    if (silentMs >= this.#options.patienceMs) {
+    if (silentMs >= this.#options.faultTimeoutMs) {
       return "unreached";
     }
     return isConfirmed && silentMs < this.#doubtMs ? "reached" : "doubtful";
@@ -248,10 +248,10 @@ export class LinkWatch {
   }
 
   async #send(link: Link): Promise<boolean> {
-    const { clock, controller, nodes, patienceMs, readDisk } = this.#options;
+    const { clock, controller, nodes, faultTimeoutMs, readDisk } = this.#options;
     const request = { nodeId: controller.nodeId, disk: readDisk() };
     try {
-      const options = { channel: "control", timeoutMs: patienceMs } as const;
+      const options = { channel: "control", timeoutMs: faultTimeoutMs } as const;
       const { body } = await nodes.request(link.nodeId, "probeBroker", request, options);
       link.isConfirmed = true;
       link.report = { ...body, atMs: clock.monotonicMs() };

@@ -10,9 +10,9 @@ import type { ClusterMetadata } from "@millrace/controller";
 import {
   brokerNames,
   faultText,
+  faultTimeoutOf,
   isFault,
   isSound,
-  patienceOf,
 } from "@millrace/controller/internal";
 import type { NodeId } from "@millrace/protocol";
 import type { BrokerCondition, BrokerFault, DiskCondition } from "@millrace/protocol/internal";
@@ -33,7 +33,7 @@ export interface OwnFitnessOptions {
   readonly runtime: { readonly clock: Clock; readonly logger: Logger };
   readonly controller: ClusterMetadata;
   readonly nodes: NodeRequests;
-  /** Without it the disk counts as idle. */
+  /** Times the disk's operations. If it is undefined, the disk counts as idle. */
   readonly disk: DiskWatch | undefined;
   readonly trial: DiskTrial;
   readonly sessionTimeoutMs: number;
@@ -42,7 +42,7 @@ export interface OwnFitnessOptions {
 export class OwnFitness implements ConditionSource {
   readonly links: LinkWatch;
   /** A disk operation or a silent link counts as failed after this time. */
-  readonly patienceMs: number;
+  readonly faultTimeoutMs: number;
   /** Closes all client connections. The broker sets it when it begins to serve. */
   disconnectClients: (reason: string) => void = () => {};
   readonly #options: OwnFitnessOptions;
@@ -58,13 +58,13 @@ export class OwnFitness implements ConditionSource {
   constructor(options: OwnFitnessOptions) {
     const { controller, nodes, runtime, sessionTimeoutMs } = options;
     this.#options = options;
-    this.patienceMs = patienceOf(sessionTimeoutMs);
+    this.faultTimeoutMs = faultTimeoutOf(sessionTimeoutMs);
     this.links = new LinkWatch({
       clock: runtime.clock,
       logger: runtime.logger,
       controller,
       nodes,
-      patienceMs: this.patienceMs,
+      faultTimeoutMs: this.faultTimeoutMs,
       intervalMs: sessionTimeoutMs / HEARTBEATS_PER_SESSION,
       readDisk: () => this.disk,
     });
@@ -155,7 +155,7 @@ export class OwnFitness implements ConditionSource {
     this.#options.trial.check();
     const { disk } = this;
     this.#lacksMetadataRoom = disk.error === "STORAGE_FULL";
-    const isDiskImpaired = isImpaired(disk, this.patienceMs);
+    const isDiskImpaired = isImpaired(disk, this.faultTimeoutMs);
     this.links.check(isControllerSilent || isDiskImpaired);
     const mayBeReplaced = this.mayBeReplaced(isControllerSilent);
     this.#cutOffSinceMs = mayBeReplaced ? (this.#cutOffSinceMs ?? nowMs) : undefined;
@@ -227,7 +227,7 @@ export class OwnFitness implements ConditionSource {
       const grownMs = this.#isClusterAlive
         ? 0
         : Math.min(1.5 * lastPauseMs, DISCONNECT_PAUSE_MS_MAX);
-      const pauseMs = Math.max(this.patienceMs, grownMs);
+      const pauseMs = Math.max(this.faultTimeoutMs, grownMs);
       this.#disconnection = { dueAtMs: nowMs + pauseMs, pauseMs };
       this.disconnectClients(this.whyUnfit ?? "");
     }

@@ -13,7 +13,7 @@ const OUTDATED =
 /** Returns them as problems of health. */
 export function suspicions(fitness: OwnFitness, controller: ClusterMetadata): ClusterProblem[] {
   const { image, nodeId: ownId } = controller;
-  const { fault, isOutdated, patienceMs, whyUnfit } = fitness;
+  const { fault, isOutdated, faultTimeoutMs, whyUnfit } = fitness;
   const isRecorded = (nodeId: NodeId): boolean => isFault(image.brokers.get(nodeId)?.fault);
   const own: ClusterProblem[] = isOutdated
     ? [
@@ -26,8 +26,8 @@ export function suspicions(fitness: OwnFitness, controller: ClusterMetadata): Cl
     : [];
   const disks = [...impairedDisks(fitness, ownId)]
     .filter(([nodeId]) => !isRecorded(nodeId) && !(nodeId === ownId && fault !== undefined))
-    .map(([nodeId, disk]) => diskProblem(nodeId, disk, patienceMs));
-  // The controller records such a fault only after the whole patience.
+    .map(([nodeId, disk]) => diskProblem(nodeId, disk, faultTimeoutMs));
+  // The controller records such a fault only after the whole fault timeout.
   const unreached = fitness.links.unconfirmed
     .filter((nodeId) => isSound(image.brokers.get(nodeId)))
     .map((nodeId) => notReachedYet(nodeId, ownId));
@@ -51,7 +51,9 @@ export async function findUnreliable(
   const running = [...image.brokers.values()].filter(({ isFenced }) => !isFenced);
   const unresponsive = await fitness.links.findUnresponsive(running.map(({ nodeId }) => nodeId));
   const stalled = [...impairedDisks(fitness, ownId)]
-    .filter(([, { error, pendingMs }]) => error !== undefined || pendingMs >= fitness.patienceMs)
+    .filter(
+      ([, { error, pendingMs }]) => error !== undefined || pendingMs >= fitness.faultTimeoutMs,
+    )
     .map(([nodeId]) => nodeId);
   return [...unresponsive, ...stalled];
 }
@@ -59,5 +61,5 @@ export async function findUnreliable(
 function impairedDisks(fitness: OwnFitness, ownId: NodeId): ReadonlyMap<NodeId, DiskCondition> {
   const others = Array.from(fitness.links.reports, ([nodeId, { disk }]) => [nodeId, disk] as const);
   const all = [[ownId, fitness.disk] as const, ...others];
-  return new Map(all.filter(([, disk]) => isImpaired(disk, fitness.patienceMs)));
+  return new Map(all.filter(([, disk]) => isImpaired(disk, fitness.faultTimeoutMs)));
 }

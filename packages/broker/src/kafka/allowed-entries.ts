@@ -4,7 +4,7 @@
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { problemOf } from "./translation/errors.js";
-import type { KafkaAnswer, KafkaCall, KafkaOperation } from "./translation/handler.js";
+import type { KafkaCall, KafkaOperation, KafkaResponse } from "./translation/handler.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 type Lists = Readonly<Record<string, readonly unknown[] | null>>;
@@ -26,7 +26,7 @@ function serveAllowed<N extends ApiName>(
   operation: KafkaOperation<N, BrokerServices>,
   request: RequestOf<N>,
   call: KafkaCall,
-): KafkaAnswer<N> | Promise<KafkaAnswer<N>> {
+): KafkaResponse<N> | Promise<KafkaResponse<N>> {
   const { entries = [] } = operation.authorize;
   const allowed: Record<string, readonly unknown[]> = {};
   /** By the response's list: the refusal of each entry; undefined: it is served. */
@@ -58,7 +58,7 @@ function serveAllowed<N extends ApiName>(
   if (isAllowed) {
     return operation.handle(broker, request, call);
   }
-  const complete = (answer: KafkaAnswer<N>): KafkaAnswer<N> => {
+  const complete = (answer: KafkaResponse<N>): KafkaResponse<N> => {
     if (answer === undefined) {
       // There is no response to say it in.
       call.disconnect("a request with acks=0 names a forbidden topic: add an ACL for it");

@@ -16,7 +16,7 @@ import { BaseConnection, type ConnectionOptions } from "../network/base-connecti
 import type { Held } from "../network/outstanding.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import { type Admitted, admit } from "./admission.js";
-import { type Answered, serve } from "./dispatch.js";
+import { type ServedRequest, serve } from "./dispatch.js";
 import type { KafkaApis } from "./kafka-operations.js";
 import { loginStep } from "./security/sasl.js";
 import type { KafkaCall } from "./translation/handler.js";
@@ -47,7 +47,7 @@ interface Received extends Admitted, Held {
   /** When it came, by the monotonic clock. */
   readonly atMs: number;
   /** To be sent when all before it are. */
-  answer: Answered | undefined;
+  answer: ServedRequest | undefined;
   release: (() => void) | undefined;
 }
 
@@ -182,7 +182,7 @@ export class KafkaConnection extends BaseConnection {
     const { name, header, message } = received;
     this.#inService.push(received);
     this.outstanding.add();
-    const finish = (answer: Answered): void => {
+    const finish = (answer: ServedRequest): void => {
       received.answer = answer;
       if (answer.pause !== undefined) {
         void this.#pauseFor(answer.pause);
@@ -221,7 +221,7 @@ export class KafkaConnection extends BaseConnection {
   }
 
   /** A bare token has no room for an error: a failed login closes the connection, as in Kafka. */
-  async #serveBareToken(token: Uint8Array): Promise<Answered> {
+  async #serveBareToken(token: Uint8Array): Promise<ServedRequest> {
     try {
       const { authBytes, user } = await loginStep(this.credentials, token);
       this.#expectsBareTokens = user === undefined;

@@ -15,10 +15,10 @@ import { execute } from "../requests/execute.js";
 import { hasLongList, runSliced } from "../requests/slices.js";
 import type { KafkaApis } from "./kafka-operations.js";
 import { problemOf } from "./translation/errors.js";
-import type { KafkaAnswer, KafkaCall, KafkaOperation } from "./translation/handler.js";
+import type { KafkaCall, KafkaOperation, KafkaResponse } from "./translation/handler.js";
 import { identifierProblem } from "./translation/text-limits.js";
 
-export interface Answered {
+export interface ServedRequest {
   /** The response to send; undefined when the client expects none. */
   readonly chunks: readonly Uint8Array[] | undefined;
   /** The connection of a throttled client serves no further request until this resolves. */
@@ -60,15 +60,15 @@ export function serve<N extends ApiName>(
   broker: BrokerServices,
   served: KafkaApis,
   { name, header, message, createCall }: KafkaRequest<N>,
-): Answered | Promise<Answered> {
+): ServedRequest | Promise<ServedRequest> {
   if (!isInRange(name, header.apiVersion)) {
     return { chunks: unknownVersion(header) };
   }
   const { clientId, body: request } = decodeRequest(name, header.apiVersion, message);
   const operation: KafkaOperation<N, BrokerServices> = served.operation(name);
-  type Reply = Answered & { readonly body: KafkaAnswer<N> };
+  type Reply = ServedRequest & { readonly body: KafkaResponse<N> };
   const call = createCall(clientId);
-  const encode = (body: KafkaAnswer<N>, pause?: Promise<unknown>): Reply | Promise<Reply> => {
+  const encode = (body: KafkaResponse<N>, pause?: Promise<unknown>): Reply | Promise<Reply> => {
     if (body === undefined || !hasLongList(body as object, NESTED)) {
       return { body, chunks: body && encodeResponse(name, header, body), pause };
     }

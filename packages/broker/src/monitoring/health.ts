@@ -49,12 +49,12 @@ export interface Health {
 export function fitnessHealth({
   disk: { pendingMs },
   notReachedBy,
-  patienceMs,
+  faultTimeoutMs,
   whyUnfit,
 }: OwnFitness): Pick<Health, "diskStalledMs" | "fault" | "notReachedBy"> {
   return {
     ...(whyUnfit !== undefined && { fault: whyUnfit }),
     ...(notReachedBy.length > 0 && { notReachedBy }),
-    ...(pendingMs >= patienceMs && { diskStalledMs: pendingMs }),
+    ...(pendingMs >= faultTimeoutMs && { diskStalledMs: pendingMs }),
   };
 }

@@ -17,10 +17,10 @@ import { Sender } from "../partitions/appending/sender.js";
 import type { ByteBudget, ConnectionBudgets } from "../requests/byte-budget.js";
 import type { Steps } from "../requests/caller.js";
 import { ClientFacts } from "./client-facts.js";
+import type { FairScheduler, Worker } from "./fair-scheduler.js";
 import { OutputGate } from "./output-gate.js";
 import { Outstanding, type OutstandingOptions } from "./outstanding.js";
 import type { Peer } from "./peer.js";
-import type { FairScheduler, Worker } from "./turns.js";
 
 export interface ConnectionOptions {
   /** Later connections to this broker have higher numbers. */

@@ -20,7 +20,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import type { AcceptedConnection, ConnectionEvents, ServerRuntime, Timer } from "@millrace/runtime";
-import type { Answer } from "../handlers/base/handler.js";
+import type { HandlerResponse } from "../handlers/base/handler.js";
 import {
   brokerHeartbeat,
   envelope,
@@ -217,13 +217,13 @@ const handlers = {
     member: BootstrapMember,
     request: RequestOf<"fetch">,
     call: NodeCall,
-  ): Promise<Answer<"fetch">> {
+  ): Promise<HandlerResponse<"fetch">> {
     if (!isMetadataFetch(request)) {
       throw starting();
     }
     return fetchMetadata(member, request, call);
   },
-  describeCluster: (member: BootstrapMember): Answer<"describeCluster"> => ({
+  describeCluster: (member: BootstrapMember): HandlerResponse<"describeCluster"> => ({
     body: describe(member),
   }),
 };
@@ -252,7 +252,7 @@ async function run<N extends keyof typeof handlers>(
     member: BootstrapMember,
     request: RequestOf<N>,
     call: NodeCall,
-  ) => Answer<N> | Promise<Answer<N>>;
+  ) => HandlerResponse<N> | Promise<HandlerResponse<N>>;
   const request = body.as(apis[api].request, "body") as RequestOf<N>;
   const answer = await handler(member, request, call);
   return encodeResponse(api, correlationId, answer.body, answer.records);

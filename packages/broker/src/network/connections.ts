@@ -14,8 +14,8 @@ import type { User } from "../security/login.js";
 import { RepeatedWarnings, UnauthenticatedLogger } from "../util/repeated-warnings.js";
 import type { BaseConnection, ConnectionOptions } from "./base-connection.js";
 import { ClientConnection } from "./connection.js";
+import { FairScheduler } from "./fair-scheduler.js";
 import { Peer } from "./peer.js";
-import { FairScheduler } from "./turns.js";
 
 /** The number of slots for unauthenticated connections. */
 export const UNAUTHENTICATED_MAX = 1_000;

@@ -17,10 +17,10 @@ import { encodeResponseSliced, readRequestSliced } from "@millrace/protocol/inte
 import { type Logger, printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type {
-  Answer,
   CallConnection,
   ConnectionCall,
   ConnectionOperation,
+  HandlerResponse,
 } from "../handlers/base/handler.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
 import { noRoom } from "../requests/byte-budget.js";
@@ -147,7 +147,7 @@ export class NativeCall implements Held, Omit<ConnectionCall, "access"> {
     return execute(broker, operation, exchange);
   }
 
-  #encode(answer: Answer<ApiName>): Reply | Promise<Reply> {
+  #encode(answer: HandlerResponse<ApiName>): Reply | Promise<Reply> {
     const { body, items, records, release } = answer;
     const { figures, runtime } = this.#host.broker;
     figures.answered(this.#api, runtime.clock.monotonicMs() - this.startedAtMs);
@@ -161,7 +161,7 @@ export class NativeCall implements Held, Omit<ConnectionCall, "access"> {
     return { chunks, release, isBounded: records !== undefined };
   }
 
-  #encodeLong({ body, records, release }: Answer<ApiName>): Reply | Promise<Reply> {
+  #encodeLong({ body, records, release }: HandlerResponse<ApiName>): Reply | Promise<Reply> {
     const isBounded = records !== undefined;
     const work = encodeResponseSliced(this.#api, this.correlationId, body, records);
     const encoded = runSliced(work, this.#host.exclusiveSteps());

@@ -200,7 +200,7 @@ export class OutputGate {
   }
 
   /** How long the buffered bytes may stay as they are. */
-  get #patienceMs(): number {
+  get #stallTimeoutMs(): number {
     const { connection, timeoutMs } = this.#options;
     const isReceiving = this.receiptAgeMs < timeoutMs;
     return timeoutMs + (isReceiving ? connection.bufferedBytes / SLOWEST_BYTES_PER_MS : 0);
@@ -238,7 +238,7 @@ export class OutputGate {
       if (takenBytes > this.#takenBytes) {
         this.#takenBytes = takenBytes;
         this.#takenAtMs = nowMs;
-      } else if (nowMs - this.#takenAtMs >= this.#patienceMs) {
+      } else if (nowMs - this.#takenAtMs >= this.#stallTimeoutMs) {
         this.#options.onStalled();
         return;
       }

@@ -12,7 +12,11 @@ import {
 } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
-import type { Answer, CallConnection, ConnectionOperation } from "../handlers/base/handler.js";
+import type {
+  CallConnection,
+  ConnectionOperation,
+  HandlerResponse,
+} from "../handlers/base/handler.js";
 import type { NativeOperations } from "../handlers/native-operations.js";
 import type { NodeRequestOptions, NodeRequests } from "../nodes/node-requests.js";
 import { createCaller } from "../requests/caller.js";
@@ -90,7 +94,7 @@ export class AllNodes implements NodeRequests {
 }
 
 /** Copies the records out of the handler's pooled buffers, and releases those. */
-function receive<Name extends ApiName>(answer: Answer<Name>): Received<Name> {
+function receive<Name extends ApiName>(answer: HandlerResponse<Name>): Received<Name> {
   try {
     if (answer.items !== undefined) {
       throw new Error("a response with encoded items needs a connection");

@@ -43,7 +43,7 @@ export interface LocalStart {
 }
 
 type Wanted = RequestOf<"fetch">["partitions"][number];
-type Answer = ResponseOf<"fetch">["partitions"][number];
+type PartitionResponse = ResponseOf<"fetch">["partitions"][number];
 
 /**
  * The fetcher's next step for the partition: ask again, or wait because the leader knows the fetch
@@ -144,7 +144,7 @@ export class ReplicaFollower {
   }
 
   /** @param records the log copies them, so the caller may reuse their buffer after the call */
-  take(answer: Answer, records: Uint8Array): Next | Promise<Next> {
+  take(answer: PartitionResponse, records: Uint8Array): Next | Promise<Next> {
     this.gate?.passed(records.length, answer.highWatermark);
     if (this.#isOver) {
       return "wait";
@@ -191,7 +191,7 @@ export class ReplicaFollower {
    * A truncation can leave an empty log behind the tier's end. As the next leader, this replica
    * would lack the records in between.
    */
-  #wouldLeaveHole({ logStartOffset: leaderStart }: Answer): boolean {
+  #wouldLeaveHole({ logStartOffset: leaderStart }: PartitionResponse): boolean {
     const { logEndOffset, logStartOffset, uploadedOffset = Number.POSITIVE_INFINITY } = this.log;
     return (
       logStartOffset === logEndOffset && logStartOffset > Math.max(leaderStart, uploadedOffset)
@@ -211,7 +211,7 @@ export class ReplicaFollower {
     }
   }
 
-  #append(answer: Answer, records: Uint8Array): Next {
+  #append(answer: PartitionResponse, records: Uint8Array): Next {
     const { leaderEpoch, log } = this;
     const outcome = log.appendAsFollower(records, {
       leaderEpoch,
@@ -247,7 +247,7 @@ export class ReplicaFollower {
    * because the leader serves nothing below its log start. The start here follows once they are
    * flushed.
    */
-  #startAtBatch(baseOffset: Offset, answer: Answer, records: Uint8Array): Promise<Next> {
+  #startAtBatch(baseOffset: Offset, answer: PartitionResponse, records: Uint8Array): Promise<Next> {
     this.#askedOffset = baseOffset;
     return this.#cut(
       () => this.log.truncateFullyAndStartAt(baseOffset, this.log.producers.before(baseOffset)),
@@ -274,7 +274,7 @@ export class ReplicaFollower {
     return next;
   }
 
-  #heard({ highWatermark, logStartOffset }: Answer): void {
+  #heard({ highWatermark, logStartOffset }: PartitionResponse): void {
     this.#leaderHighWatermark = Math.max(this.#leaderHighWatermark, highWatermark);
     this.#leaderStartOffset = logStartOffset;
     this.remember();

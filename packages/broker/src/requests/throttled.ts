@@ -38,7 +38,7 @@ export async function throttled<Reply>(
   } = allowance;
   const own = quotas.ofConnection(caller);
   const isFetch = quota === "fetch";
-  const patience = isInOrder ? { maxMs: IN_ORDER_WAIT_MAX_MS } : {};
+  const waitLimit = isInOrder ? { maxMs: IN_ORDER_WAIT_MAX_MS } : {};
   const onCancel = (end: () => void): (() => void) => {
     if (!isInOrder) {
       return caller.whenClosed(end);
@@ -48,7 +48,7 @@ export async function throttled<Reply>(
     return () => caller.waits.delete(end);
   };
   // A fetch waits before it reads, so that no records stay in memory meanwhile.
-  const turn = isFetch ? quotas.wait([read, own, time], { ...patience, onCancel }) : undefined;
+  const turn = isFetch ? quotas.wait([read, own, time], { ...waitLimit, onCancel }) : undefined;
   if (turn !== undefined) {
     const isPaid = await turn;
     assertOpen(caller);
@@ -76,7 +76,7 @@ export async function throttled<Reply>(
     return announce ? announce(reply, quotas.throttleMs([read, own, time])) : reply;
   }
   const meters = isProduce ? [time, written, own] : [time];
-  const delay = quota === "exempt" ? undefined : quotas.wait(meters, isProduce ? {} : patience);
+  const delay = quota === "exempt" ? undefined : quotas.wait(meters, isProduce ? {} : waitLimit);
   if (delay !== undefined && announce !== undefined) {
     return announce(reply, quotas.throttleMs(meters), delay);
   }

@@ -256,7 +256,7 @@ export class Access {
   }
 }
 
-interface Wish {
+interface DeniedRequest {
   /**
    * "token": it does not name the right. "owner": the token names it, but whom it acts for lacks
    * it.
@@ -269,7 +269,7 @@ interface Wish {
 }
 
 /** Describes the missing permission, and the command that grants it. */
-function lackOf({ lacking, name, operation, principal, type }: Wish): string {
+function lackOf({ lacking, name, operation, principal, type }: DeniedRequest): string {
   const user = principal === ANONYMOUS ? "a client that has not logged in" : printable(principal);
   const who = lacking === "owner" ? `${user}, who owns this token,` : user;
   const kind = type === "transactionalId" ? "transactional id" : type;

@@ -14,7 +14,7 @@ import {
 import type { CloseReason, Connection, Network } from "@millrace/runtime";
 import { CLUSTER_SECRET_MECHANISM, type ClusterSecret } from "../security/cluster-secret.js";
 
-export interface WireAnswer<N extends ApiName> {
+export interface WireResponse<N extends ApiName> {
   /** "NONE" on success. */
   readonly error: string;
   readonly message: string | null;
@@ -72,7 +72,7 @@ export class WireClient {
     return client;
   }
 
-  hello(rest: Partial<RequestOf<"hello">> = {}): Promise<WireAnswer<"hello">> {
+  hello(rest: Partial<RequestOf<"hello">> = {}): Promise<WireResponse<"hello">> {
     return this.request("hello", {
       software: "test",
       softwareVersion: "1",
@@ -86,7 +86,7 @@ export class WireClient {
     api: N,
     body: RequestOf<N>,
     records?: Uint8Array,
-  ): Promise<WireAnswer<N>> {
+  ): Promise<WireResponse<N>> {
     const correlationId = this.#nextCorrelationId;
     this.#nextCorrelationId += 1;
     const chunks = encodeRequest(api, correlationId, body, records && [records]);
@@ -98,7 +98,7 @@ export class WireClient {
     api: N,
     correlationId: number,
     chunks: readonly Uint8Array[],
-  ): Promise<WireAnswer<N>> {
+  ): Promise<WireResponse<N>> {
     return new Promise((resolve, reject) => {
       this.#waiting.set(correlationId, (message) => {
         const frame = decodeResponseFrame(message);

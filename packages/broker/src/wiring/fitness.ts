@@ -8,7 +8,7 @@ export function fitnessPart(broker: PartContext): Part {
   const { controller, fitness, nodes, runtime } = broker;
   const stopListening = [
     nodes.onLost((nodeId) => fitness.links.refused(nodeId)),
-    controller.subscribe(cutterOfReplacedBrokers(broker)),
+    controller.subscribe(disconnectReplacedBrokers(broker)),
   ];
   return {
     metrics(text) {
@@ -25,7 +25,7 @@ export function fitnessPart(broker: PartContext): Part {
         stop();
       }
       const { pendingMs } = fitness.disk;
-      if (pendingMs >= fitness.patienceMs) {
+      if (pendingMs >= fitness.faultTimeoutMs) {
         const message = "the disk hangs, so this process can exit only when it responds again";
         runtime.logger.warn({ pendingMs }, message);
       }
@@ -38,7 +38,7 @@ export function fitnessPart(broker: PartContext): Part {
  * a broker learns late that it has been replaced. The cut fails the requests that wait for it, and
  * their senders turn to the new leaders.
  */
-function cutterOfReplacedBrokers({ controller, nodeId: ownId, nodes }: PartContext): () => void {
+function disconnectReplacedBrokers({ controller, nodeId: ownId, nodes }: PartContext): () => void {
   let replaced = new Set<NodeId>();
   return () => {
     const before = replaced;

@@ -19,7 +19,7 @@ export interface Obstacle {
 /** Looks at what goes on. @returns undefined when all is well */
 export type Lookout = () => Obstacle | undefined;
 
-const PATIENCE_MS = 2_000;
+const OBSTACLE_NOTICE_DELAY_MS = 2_000;
 const INTERVAL_MS = 500;
 
 /** Counts up without flickering digits. */
@@ -69,7 +69,7 @@ export class Waiting {
     const obstacle = this.#lookout();
     if (obstacle === undefined) {
       this.#goOn();
-    } else if (obstacle.forMs >= PATIENCE_MS) {
+    } else if (obstacle.forMs >= OBSTACLE_NOTICE_DELAY_MS) {
       this.#tell(obstacle);
     }
   }

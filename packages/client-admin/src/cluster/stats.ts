@@ -4,7 +4,7 @@ import type { Duration } from "@millrace/client-core";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../calls/call.js";
 
-type Answer = ResponseOf<"describeStats">;
+type StatsResponse = ResponseOf<"describeStats">;
 
 /** Selects the statistics to request from a node. */
 export interface NodeStatsOptions<Time = number> extends CallOptions<Time> {
@@ -19,17 +19,17 @@ export interface NodeStatsOptions<Time = number> extends CallOptions<Time> {
 }
 
 /** A client that is connected to the node. */
-export type ClientStats = Answer["clients"][number];
+export type ClientStats = StatsResponse["clients"][number];
 /** A group that the node coordinates. */
-export type GroupStats = Answer["groups"][number];
+export type GroupStats = StatsResponse["groups"][number];
 /**
  * A node's statistics of a topic: sums over the partitions that it leads, and counts since its
  * start.
  */
-export type TopicStats = Answer["topics"][number];
+export type TopicStats = StatsResponse["topics"][number];
 
 /** One node's statistics, by its own clock. */
-export interface NodeStats extends Omit<Answer, "series"> {
+export interface NodeStats extends Omit<StatsResponse, "series"> {
   /**
    * By name, oldest point first; -1: the node did not run then. `appendedRecords`, `appendedBytes`,
    * `fetchedBytes`, `requests` and `errors` are per second, names that end in `Us` are

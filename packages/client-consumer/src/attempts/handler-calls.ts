@@ -14,10 +14,10 @@
 // A stopped attempt has not failed and has not finished. Its record is delivered again, and its
 // transactional output is dropped.
 //
-// The other files of this folder have the remaining rules for users' code: turns.ts and pacer.ts
+// The other files of this folder have the remaining rules for users' code: time-slicer.ts and pacer.ts
 // share the event loop, and supervisor.ts says how long `close` waits.
 
-import { CALLBACK_PATIENCE_MS, isThenable, slowCallback } from "@millrace/client-core/internal";
+import { isThenable, SLOW_CALLBACK_WARNING_MS, slowCallback } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import { contextsOf, type InContext } from "@millrace/runtime/internal";
@@ -126,15 +126,15 @@ export class HandlerCalls {
   async #callAround(attempt: Attempt, around: AroundAttempt): Promise<unknown> {
     const { clock, logger } = this.#supervisor.runtime;
     const warn = (): void => logger.warn({ callback: tracing.name }, slowCallback(tracing));
-    let patience: Timer = clock.setTimer(CALLBACK_PATIENCE_MS, warn);
+    let warningTimer: Timer = clock.setTimer(SLOW_CALLBACK_WARNING_MS, warn);
     let handled: Promise<unknown> | undefined;
     const watchAgain = (): void => {
-      patience = clock.setTimer(CALLBACK_PATIENCE_MS, () => attempt.isOver || warn());
+      warningTimer = clock.setTimer(SLOW_CALLBACK_WARNING_MS, () => attempt.isOver || warn());
     };
     const work = (): unknown => {
       const result = this.#callInTime(attempt);
       if (isThenable(result)) {
-        patience.cancel();
+        warningTimer.cancel();
         handled = Promise.resolve(result);
         handled.then(watchAgain, watchAgain);
       }
@@ -149,7 +149,7 @@ export class HandlerCalls {
       // A tracer need not wait for the handler, but the commit must.
       return handled === undefined ? value : await handled;
     } finally {
-      patience.cancel();
+      warningTimer.cancel();
     }
   }
 

@@ -10,7 +10,7 @@
 // shows if the handlers have begun to compute.
 
 import type { Clock } from "@millrace/runtime";
-import type { Turns } from "./turns.js";
+import type { TimeSlicer } from "./time-slicer.js";
 
 /** The tasks that start handlers in one turn of the event loop. */
 const DEFERRED_STARTS_MAX = 4;
@@ -30,7 +30,7 @@ export interface PacedRun {
 
 export class Pacer {
   readonly #clock: Pick<Clock, "defer" | "monotonicMs">;
-  readonly #turns: Turns;
+  readonly #slicer: TimeSlicer;
   readonly #run: PacedRun;
   #deferredCount = 0;
   #latest: object | undefined;
@@ -40,9 +40,9 @@ export class Pacer {
   #taskStartMs = 0;
   #startCount = 0;
 
-  constructor(clock: Pick<Clock, "defer" | "monotonicMs">, turns: Turns, run: PacedRun) {
+  constructor(clock: Pick<Clock, "defer" | "monotonicMs">, slicer: TimeSlicer, run: PacedRun) {
     this.#clock = clock;
-    this.#turns = turns;
+    this.#slicer = slicer;
     this.#run = run;
   }
 
@@ -86,7 +86,7 @@ export class Pacer {
   async ownTurn(): Promise<void> {
     do {
       await new Promise<void>((resolve) => this.#clock.defer(resolve));
-    } while (this.#turns.isSpentNow());
+    } while (this.#slicer.isSpentNow());
   }
 
   /** Returns whether a handler has started. */
@@ -95,7 +95,7 @@ export class Pacer {
       return false;
     }
     const nowMs = this.#clock.monotonicMs();
-    const hasTime = !this.#turns.isSpentAt(nowMs);
+    const hasTime = !this.#slicer.isSpentAt(nowMs);
     if (hasTime) {
       const started = this.#run.startNext(nowMs);
       if (started === undefined) {

@@ -13,10 +13,10 @@ import type { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Timer } from "@millrace/runtime";
 import { OverdueHandlers } from "./overdue-handlers.js";
 import { type CutOff, RunningWork } from "./running-work.js";
-import { Turns } from "./turns.js";
+import { TimeSlicer } from "./time-slicer.js";
 
-/** Handlers that take longer to finish are told in the log. */
-const PATIENCE_MS = 5_000;
+/** A stop logs a warning when it has waited this long for running handlers. */
+const SLOW_STOP_WARNING_MS = 5_000;
 /** A consumer's last requests get this long, also when its handlers have used up the timeout. */
 const LAST_REQUESTS_MS = 2_000;
 
@@ -46,7 +46,7 @@ let newestRuntime: WeakRef<Runtime> | undefined;
 
 export class Supervisor {
   readonly runtime: Runtime;
-  readonly turns: Turns;
+  readonly slicer: TimeSlicer;
   readonly overdue: OverdueHandlers;
   readonly closing: Closing;
   readonly work: RunningWork;
@@ -57,7 +57,7 @@ export class Supervisor {
 
   constructor(runtime: Runtime, { isMember, onSlowClose, reader }: SupervisedReader) {
     this.runtime = runtime;
-    this.turns = new Turns(runtime.clock);
+    this.slicer = new TimeSlicer(runtime.clock);
     this.overdue = new OverdueHandlers(runtime);
     this.closing = new Closing(runtime.clock, "reader", warnerOf(runtime.logger));
     this.work = new RunningWork({ isMember });
@@ -100,7 +100,7 @@ export class Supervisor {
   async awaitHandlers(run: Promise<void> | undefined, reason: () => MillraceError): Promise<void> {
     const { clock, logger } = this.runtime;
     const sinceMs = clock.monotonicMs();
-    const patience = clock.setTimer(PATIENCE_MS, () => logger.warn({}, STILL_WAITING));
+    const warningTimer = clock.setTimer(SLOW_STOP_WARNING_MS, () => logger.warn({}, STILL_WAITING));
     const remindLater = (): Timer =>
       clock.setTimer(GRACE_MS, () => {
         reminder = remindLater();
@@ -109,7 +109,7 @@ export class Supervisor {
     let reminder = this.#onSlowClose && remindLater();
     const abort = (): void => this.#stopping.abort(reason());
     await this.closing.waitForHandlers(Promise.allSettled([run]), abort);
-    patience.cancel();
+    warningTimer.cancel();
     reminder?.cancel();
     abort();
     this.work.close();

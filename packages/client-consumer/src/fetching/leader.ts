@@ -72,15 +72,15 @@ export interface LeaderOptions {
   wakeAt(atMs: number): void;
 }
 
-/** The content of one fetch request. */
-interface Asked {
+/** A partition of a fetch request, as it was when the request was sent. */
+interface RequestedPartition {
   readonly state: PartitionState;
   readonly generation: number;
   readonly awaitedOffset: Offset;
 }
 
 interface Plan {
-  readonly asked: ReadonlyMap<string, Asked>;
+  readonly asked: ReadonlyMap<string, RequestedPartition>;
   request: SessionRequest;
   maxBytes: number;
   readonly maxPartitionBytes: number;
@@ -239,7 +239,7 @@ export class Leader {
       wakeAt(this.#restsUntilMs);
       return undefined;
     }
-    const asked = new Map<string, Asked>();
+    const asked = new Map<string, RequestedPartition>();
     const wanted = new Map<string, FetchPartition>();
     const maxPartitionBytes = config.maxPartitionBytes ?? this.#answerSize.shareOf(states.length);
     const maxBytes = Math.min(config.maxBytes, buffer.roomBytes);

@@ -14,7 +14,7 @@ export interface PrefetchLimits {
 }
 
 /** The first batch that a partition still has, and those behind it. */
-export interface Turn {
+export interface NextChunk {
   readonly state: PartitionState;
   readonly chunk: FetchedChunk;
 }
@@ -27,7 +27,7 @@ const RESPONSE_SHARE = 1 / 4;
 export class PrefetchBuffer {
   readonly #limits: PrefetchLimits;
   /** Partitions with chunks; the first is next. */
-  readonly #turns = new YoungSet<PartitionState>();
+  readonly #rotation = new YoungSet<PartitionState>();
   #bytes = 0;
 
   constructor(limits: PrefetchLimits) {
@@ -69,21 +69,21 @@ export class PrefetchBuffer {
   add(state: PartitionState, bytes: Uint8Array): void {
     state.chunks.push({ bytes, at: 0, openTo: 0, openEndOffset: -1 });
     this.#count(state, bytes.length);
-    this.#turns.add(state);
+    this.#rotation.add(state);
   }
 
   /**
    * The partition whose turn it is, with its oldest chunk; undefined when there is nothing to hand
    * out.
    */
-  peek(): Turn | undefined {
-    for (const state of this.#turns) {
+  peek(): NextChunk | undefined {
+    for (const state of this.#rotation) {
       if (!state.isPaused && !state.hasOpenBatch) {
         const chunk = this.#unusedChunk(state);
         if (chunk !== undefined) {
           return { state, chunk };
         }
-        this.#turns.delete(state);
+        this.#rotation.delete(state);
       }
     }
     return undefined;
@@ -94,15 +94,15 @@ export class PrefetchBuffer {
    * another partition's. The batch stays until the position has passed it, so that a loop may be
    * left in its middle.
    */
-  open({ state, chunk }: Turn, { sizeBytes, lastOffset }: BatchHeader): void {
+  open({ state, chunk }: NextChunk, { sizeBytes, lastOffset }: BatchHeader): void {
     this.#release(state, chunk, chunk.at + sizeBytes);
     chunk.openEndOffset = lastOffset + 1;
-    this.#turns.delete(state);
-    this.#turns.add(state);
+    this.#rotation.delete(state);
+    this.#rotation.add(state);
   }
 
   /** The next `sizeBytes` of the chunk are of no use. */
-  drop({ state, chunk }: Turn, sizeBytes: number): void {
+  drop({ state, chunk }: NextChunk, sizeBytes: number): void {
     chunk.at += sizeBytes;
     this.#release(state, chunk, chunk.at);
   }
@@ -128,7 +128,7 @@ export class PrefetchBuffer {
     this.#bytes -= state.bufferedBytes;
     state.bufferedBytes = 0;
     state.chunks.length = 0;
-    this.#turns.delete(state);
+    this.#rotation.delete(state);
   }
 
   /** Counts the chunk's bytes up to `end` no more. */

@@ -5,7 +5,7 @@ import type { RequestOf, ResponseOf, TopicId } from "@millrace/protocol";
 import { partitionKey } from "../partitions/partition-state.js";
 
 type HeartbeatRequest = RequestOf<"consumerGroupHeartbeat">;
-type HeartbeatAnswer = ResponseOf<"consumerGroupHeartbeat">;
+type HeartbeatResponse = ResponseOf<"consumerGroupHeartbeat">;
 export type MemberSettings = NonNullable<HeartbeatRequest["settings"]>;
 
 /** A partition that the group gave this member. */
@@ -108,7 +108,7 @@ export class Member {
   }
 
   /** Takes in the response to `request`. */
-  answered(request: HeartbeatRequest, answer: HeartbeatAnswer): AssignmentChange {
+  answered(request: HeartbeatRequest, answer: HeartbeatResponse): AssignmentChange {
     const isOld = this.#epoch === 0 ? request.memberEpoch !== 0 : answer.memberEpoch < this.#epoch;
     if (isOld) {
       // A newer answer overtook this one, or it was for a membership that has ended.
@@ -152,7 +152,7 @@ export class Member {
     return lost;
   }
 
-  #adopt(answer: HeartbeatAnswer): AssignmentChange {
+  #adopt(answer: HeartbeatResponse): AssignmentChange {
     const lost: OwnedPartition[] = [];
     const gained: OwnedPartition[] = [];
     const wanted = new Set<string>();

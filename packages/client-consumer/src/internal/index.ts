@@ -5,7 +5,7 @@
 export type { RunningWork } from "../attempts/running-work.js";
 export { stopReasons } from "../attempts/stop-reasons.js";
 export { Supervisor } from "../attempts/supervisor.js";
-export { Turns } from "../attempts/turns.js";
+export { TimeSlicer } from "../attempts/time-slicer.js";
 export { EventListeners } from "../event-listeners.js";
 export { firstRecords } from "../first-records.js";
 export { keyRule } from "../key-option.js";

@@ -22,8 +22,8 @@ export interface ReplayRequest {
 }
 
 export interface ReplayVerdict {
-  /** Who gets the record. With `"nobody"`, the letter stays open. */
-  readonly audience: "all" | "group" | "nobody";
+  /** Who gets the record. With `"none"`, the letter stays open. */
+  readonly recipients: "all" | "group" | "none";
   /**
    * `"unproven"`: only the letter names its source. `"outdated"`: its key has a newer value in a
    * compacted topic. `"unchecked"`: that may be so, but the caller may not read the topic.
@@ -71,10 +71,10 @@ async function prove(source: Source, letters: readonly FailedRecord[]): Promise<
 }
 
 function protectHistories(verdicts: Verdicts): void {
-  for (const [letter, { audience }] of verdicts) {
-    if (audience === "all") {
+  for (const [letter, { recipients }] of verdicts) {
+    if (recipients === "all") {
       verdicts.set(letter, {
-        audience: letter.group === null ? "nobody" : "group",
+        recipients: letter.group === null ? "none" : "group",
         doubt: "history",
       });
     }
@@ -89,7 +89,7 @@ async function protectNewerValues(
   const replicas = metadata.partitions.flatMap((partition) => partition.replicas);
   const isGroupSafe = !(await hasOlderBrokers(source, replicas));
   const risky = [...verdicts].filter(
-    ([, { audience }]) => audience === "all" || (audience === "group" && !isGroupSafe),
+    ([, { recipients }]) => recipients === "all" || (recipients === "group" && !isGroupSafe),
   );
   if (risky.length === 0) {
     return;
@@ -103,8 +103,8 @@ async function protectNewerValues(
     verdicts.set(letter, { ...verdict, ...doubt, staysVisible: !isGroupSafe });
   }
   for (const letter of outdated ?? []) {
-    const audience = isGroupSafe && letter.group !== null ? "group" : "nobody";
-    verdicts.set(letter, { audience, doubt: "outdated" });
+    const recipients = isGroupSafe && letter.group !== null ? "group" : "none";
+    verdicts.set(letter, { recipients, doubt: "outdated" });
   }
 }
 
@@ -119,8 +119,8 @@ async function planSource(
   const proven = new Set(isClaim ? await prove(source, letters).catch(undefinedIfRefused) : []);
   const verdictOf = (letter: FailedRecord): ReplayVerdict =>
     isClaim
-      ? { audience: proven.has(letter) ? "group" : "nobody", doubt: "unproven" }
-      : { audience: request.isForAll || letter.group === null ? "all" : "group" };
+      ? { recipients: proven.has(letter) ? "group" : "none", doubt: "unproven" }
+      : { recipients: request.isForAll || letter.group === null ? "all" : "group" };
   const verdicts = new Map(letters.map((letter) => [letter, verdictOf(letter)]));
   const { client, signal, topic } = source;
   // A page that has been open for long must see added partitions and a new index.
@@ -161,7 +161,7 @@ export async function planReplayTo(
   letters: readonly FailedRecord[],
 ): Promise<ReadonlyMap<FailedRecord, ReplayVerdict>> {
   const isIndexed = await hasKeyIndex(target, letters);
-  const verdict: ReplayVerdict = { audience: "all", ...(isIndexed && { doubt: "history" }) };
+  const verdict: ReplayVerdict = { recipients: "all", ...(isIndexed && { doubt: "history" }) };
   return new Map(letters.map((letter) => [letter, verdict]));
 }
 
@@ -171,7 +171,7 @@ export function replayOf(
   topic: string,
   verdict: ReplayVerdict | undefined,
 ): ReturnType<typeof originalOf> & Pick<ReplayVerdict, "partition"> {
-  const group = verdict?.audience === "group" ? (letter.group ?? undefined) : undefined;
+  const group = verdict?.recipients === "group" ? (letter.group ?? undefined) : undefined;
   const record = originalOf(letter, topic, { group });
   // An unchanged job keeps its id without the mark of its origin.
   const needless = [REPLAY_ORIGIN_HEADER, verdict?.staysVisible === true && REPLAY_SEAL_HEADER];
@@ -180,20 +180,22 @@ export function replayOf(
 }
 
 /** Returns what the operator should know about letters with this verdict. */
-export function describeReplay({ audience, doubt, staysVisible }: ReplayVerdict): string[] {
+export function describeReplay({ recipients, doubt, staysVisible }: ReplayVerdict): string[] {
   const sentences: string[] = [];
   if (doubt === "outdated") {
-    const fate = audience === "group" ? "go only to the group that failed" : "stay open";
+    const fate = recipients === "group" ? "go only to the group that failed" : "stay open";
     sentences.push(
       `Letters whose key has a newer value in a compacted topic ${fate}, so that this value stays.`,
     );
-  } else if (doubt === "history" && audience === "all") {
+  } else if (doubt === "history" && recipients === "all") {
     sentences.push(
       "The target has key.index, so each record becomes a new event of its key, even if the key has that event already.",
     );
   } else if (doubt === "history") {
     const fate =
-      audience === "group" ? "go only to the group that failed" : "stay open if they name no group";
+      recipients === "group"
+        ? "go only to the group that failed"
+        : "stay open if they name no group";
     sentences.push(
       `Letters of a topic with key.index ${fate}, so that no key gets an event twice.`,
     );
@@ -201,16 +203,16 @@ export function describeReplay({ audience, doubt, staysVisible }: ReplayVerdict)
     sentences.push(
       "A source topic is compacted, and you may not read it. The records replace any newer values of their keys.",
     );
-  } else if (doubt === "unproven" && audience === "group") {
+  } else if (doubt === "unproven" && recipients === "group") {
     sentences.push(
       "Letters whose dead-letter topic is not named after their source go only to the group that failed.",
     );
   }
-  if (audience === "group" && staysVisible === true) {
+  if (recipients === "group" && staysVisible === true) {
     sentences.push(
       "A replica of the compacted source is silent or runs an older release, so only the SDK's other groups skip the replay.",
     );
-  } else if (audience === "group") {
+  } else if (recipients === "group") {
     sentences.push(
       "Other readers skip a replay for one group. Kafka's clients still see it, and so do older SDKs (up to 0.6.0) outside a group.",
     );

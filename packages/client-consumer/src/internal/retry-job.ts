@@ -33,7 +33,7 @@ interface FailedJob extends JobState, JobRecord {
   readonly jobId: string;
 }
 
-export interface RetryMeans {
+export interface RetryContext {
   readonly client: ClusterClient;
   readonly groupId: string;
   readonly signal: AbortSignalLike | undefined;
@@ -51,12 +51,12 @@ const OLDER_BROKER =
   "a job with a generated id runs again, but brokers up to 0.7.0 go on reporting its first failure; upgrade all brokers";
 
 /** The retries of one client and queue wait here, because a refused lock is asked for only after a backoff. */
-const turns = new WeakMap<ClusterClient, Map<string, Mutex>>();
+const retryLocks = new WeakMap<ClusterClient, Map<string, Mutex>>();
 
 function turnsOf(client: ClusterClient, topic: string): Mutex {
-  const byTopic = turns.get(client) ?? new Map<string, Mutex>();
+  const byTopic = retryLocks.get(client) ?? new Map<string, Mutex>();
   const mutex = byTopic.get(topic) ?? new Mutex();
-  turns.set(client, byTopic.set(topic, mutex));
+  retryLocks.set(client, byTopic.set(topic, mutex));
   return mutex;
 }
 
@@ -79,7 +79,7 @@ export function retryOf(
 ): Replay {
   const { origin, record } = letter;
   const replay = replayOf(letter, origin?.topic ?? "", verdict);
-  if (origin === undefined || jobId === undefined || verdict?.audience !== "group") {
+  if (origin === undefined || jobId === undefined || verdict?.recipients !== "group") {
     return replay;
   }
   const headers = [...replay.headers, replayOriginHeader(origin)];
@@ -91,8 +91,8 @@ export function retryOf(
   return { ...replay, headers: headersOfCopy([...others, id]) };
 }
 
-export async function retryJob(means: RetryMeans, jobId: string): Promise<RetryOutcome> {
-  const { client, find, signal, warn } = means;
+export async function retryJob(context: RetryContext, jobId: string): Promise<RetryOutcome> {
+  const { client, find, signal, warn } = context;
   const job = await find(jobId);
   if (!isFailed(job)) {
     return "not failed";
@@ -105,7 +105,7 @@ export async function retryJob(means: RetryMeans, jobId: string): Promise<RetryO
     }
     const source = await LetterSource.open(place);
     return await source.marks.exclusively({ signal, warn, needsLock: true }, () =>
-      replayFailure(means, job, source, pages),
+      replayFailure(context, job, source, pages),
     );
   });
 }
@@ -119,7 +119,7 @@ function noneIfMissing(error: unknown): [] {
 
 /** A worker that dies before its acknowledgement leaves several letters of one failure. */
 async function openLettersOf(
-  { groupId }: RetryMeans,
+  { groupId }: RetryContext,
   job: FailedJob,
   source: LetterSource,
   pages: readonly PageRanges[],
@@ -139,18 +139,18 @@ async function openLettersOf(
 }
 
 async function replayFailure(
-  means: RetryMeans,
+  context: RetryContext,
   job: FailedJob,
   source: LetterSource,
   pages: readonly PageRanges[],
 ): Promise<RetryOutcome> {
-  const { client, find, send, signal, warn } = means;
+  const { client, find, send, signal, warn } = context;
   const { jobId, topic } = job;
   const isUnchanged = async (): Promise<boolean> => {
     const current = await find(jobId);
     return isFailed(current) && jobIdAt(current) === jobIdAt(job);
   };
-  const { last, spans } = await openLettersOf(means, job, source, pages);
+  const { last, spans } = await openLettersOf(context, job, source, pages);
   const request = { allowed: [topic], isForAll: false, isLoggedIn: true, signal };
   const [verdict] = (await planReplay(client, last ? [last] : [], request)).values();
   await source.marks.demandWritable(spans);
@@ -158,7 +158,7 @@ async function replayFailure(
   if (!(await isUnchanged())) {
     return "not failed";
   }
-  if (last === undefined || verdict?.audience !== "group") {
+  if (last === undefined || verdict?.recipients !== "group") {
     return "no letter";
   }
   throwIfAborted(signal);

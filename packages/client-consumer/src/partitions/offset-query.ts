@@ -51,7 +51,7 @@ export function lagOf(end: PartitionOffset, position: Offset): PartitionLag {
   return { topic, partition, position, endOffset, lag: Math.max(0, endOffset - position) };
 }
 
-export type OffsetAnswer = ResponseOf<"listOffsets">["partitions"][number];
+export type OffsetResponse = ResponseOf<"listOffsets">["partitions"][number];
 
 /** The items whose partitions one node leads, by that node. */
 export function byLeader<Item>(
@@ -80,7 +80,7 @@ export async function queryOffsets<Query extends OffsetQuery>(
   client: ClusterPort,
   options: QueryOptions,
   queries: readonly Query[],
-  onAnswer: (query: Query, answer: OffsetAnswer) => void,
+  onAnswer: (query: Query, answer: OffsetResponse) => void,
 ): Promise<void> {
   const leaders = byLeader(queries, ({ state }) => state);
   const requests = [...leaders].map(async ([nodeId, own]) => {
@@ -138,7 +138,7 @@ async function askLeader(
   client: ClusterPort,
   request: QueryOptions & { readonly nodeId: number },
   queries: readonly OffsetQuery[],
-): Promise<readonly OffsetAnswer[]> {
+): Promise<readonly OffsetResponse[]> {
   const partitions = queries.map(({ state, timestamp }) => ({
     topicId: state.topicId,
     partition: state.partition,

@@ -5,7 +5,7 @@ import { errorFromItem } from "@millrace/client-core";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { Gap } from "../consumer-events.js";
-import { type OffsetAnswer, type OffsetQuery, queryOffsets } from "./offset-query.js";
+import { type OffsetQuery, type OffsetResponse, queryOffsets } from "./offset-query.js";
 import { resume } from "./out-of-range.js";
 import type { PartitionState } from "./partition-state.js";
 import type { LogRange } from "./start-lookup.js";
@@ -53,7 +53,7 @@ export class StartFinder {
     }
   }
 
-  #take(state: PartitionState, lookup: StartLookup, answer: OffsetAnswer): void {
+  #take(state: PartitionState, lookup: StartLookup, answer: OffsetResponse): void {
     if (answer.errorCode !== 0) {
       const error = errorFromItem(answer);
       if (!error.retriable && !error.refreshMetadata) {

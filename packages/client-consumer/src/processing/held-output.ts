@@ -1,21 +1,21 @@
-// Commits the held output of a transactional run, and tells each output what has become of it.
+// Commits what the handlers of a transactional run have sent, and reports whether it was stored.
 
 import type { RequestOf } from "@millrace/protocol";
 import type { Result } from "../partitions/held-results.js";
-import { type Obstacle, ResultsChanged, type ResultsOutlet } from "./results-outlet.js";
+import { type OutputRefusal, ResultsChanged, type ResultsOutlet } from "./results-outlet.js";
 
-/** The output of one record, beside its partition. */
+/** What the handler of one record has sent. Its partition buffers it until the next commit. */
 export interface HeldOutput extends Result {
   readonly output: Result;
   /** Rises with the time at which its handler returned. */
   readonly sequence: number;
   onStored?(): void;
   /** Takes the output out of its partition's results. It throws if the record cannot do without it. */
-  onObstacle(obstacle: Obstacle): void | Promise<void>;
+  onRefused(refusal: OutputRefusal): void | Promise<void>;
 }
 
-/** Returns the outlet for a group's commits, whose results are `HeldOutput`s. */
-export function outletOfHeld(outlet: ResultsOutlet): ResultsOutlet {
+/** Wraps an outlet, so that a commit calls `onStored` or `onRefused` of its `HeldOutput`s. */
+export function withOutputCallbacks(outlet: ResultsOutlet): ResultsOutlet {
   return {
     get progressAtMs() {
       return outlet.progressAtMs ?? Number.NEGATIVE_INFINITY;
@@ -35,17 +35,17 @@ async function commit(
     ? [...given].sort((one, other) => one.sequence - other.sequence)
     : given;
   const outputs = held.map(({ output }) => output);
-  const obstacles = await (outlet.tryCommit?.(outputs, offsets) ?? outlet.commit(outputs, offsets));
-  if (!obstacles || obstacles.size === 0) {
+  const refusals = await (outlet.tryCommit?.(outputs, offsets) ?? outlet.commit(outputs, offsets));
+  if (!refusals || refusals.size === 0) {
     for (const each of held) {
       each.onStored?.();
     }
     return;
   }
   for (const each of held) {
-    const obstacle = obstacles.get(each.output);
-    if (obstacle !== undefined) {
-      await each.onObstacle(obstacle);
+    const refusal = refusals.get(each.output);
+    if (refusal !== undefined) {
+      await each.onRefused(refusal);
     }
   }
   throw new ResultsChanged();

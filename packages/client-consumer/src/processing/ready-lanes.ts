@@ -1,11 +1,11 @@
 // The lanes whose first record may start, in the order in which they became ready. A lane leaves and
 // joins them for each of its records, which a linked list does without the hashing of a `Set`.
 
-import type { Lane } from "./run-task.js";
+import type { TaskLane } from "./run-task.js";
 
 export class ReadyLanes {
-  #first: Lane | undefined;
-  #last: Lane | undefined;
+  #first: TaskLane | undefined;
+  #last: TaskLane | undefined;
   #size = 0;
 
   get size(): number {
@@ -13,16 +13,16 @@ export class ReadyLanes {
   }
 
   /** Each lane's `nextReady` leads to the others. */
-  get first(): Lane | undefined {
+  get first(): TaskLane | undefined {
     return this.#first;
   }
 
-  has(lane: Lane): boolean {
+  has(lane: TaskLane): boolean {
     return lane.previousReady !== undefined || this.#first === lane;
   }
 
   /** A lane that is ready already keeps its place. */
-  add(lane: Lane): void {
+  add(lane: TaskLane): void {
     if (!this.has(lane)) {
       this.#link(this.#last, lane);
       this.#last = lane;
@@ -30,7 +30,7 @@ export class ReadyLanes {
     }
   }
 
-  delete(lane: Lane): void {
+  delete(lane: TaskLane): void {
     if (this.has(lane)) {
       this.#link(lane.previousReady, lane.nextReady);
       lane.previousReady = undefined;
@@ -39,7 +39,7 @@ export class ReadyLanes {
     }
   }
 
-  #link(before: Lane | undefined, after: Lane | undefined): void {
+  #link(before: TaskLane | undefined, after: TaskLane | undefined): void {
     if (before === undefined) {
       this.#first = after;
     } else {

@@ -36,11 +36,11 @@ export interface ResultsOutlet {
   tryCommit?(
     results: readonly Result[],
     offsets: RequestOf<"offsetCommit">,
-  ): Promise<ReadonlyMap<Result, Obstacle>>;
+  ): Promise<ReadonlyMap<Result, OutputRefusal>>;
 }
 
 /** The broker's refusal of a result. A duplicate has been stored before, and `later` asks for the next commit. */
-export type Obstacle = MillraceError | "duplicate" | "later";
+export type OutputRefusal = MillraceError | "duplicate" | "later";
 
 /** Some results have left a commit, which is to be made again from the present positions. */
 export class ResultsChanged extends MillraceError {

@@ -11,8 +11,8 @@ import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { type DeadLetter, noOutlet } from "./dead-letters.js";
 import type { GroupJournal } from "./group-journal.js";
-import { type HeldOutput, outletOfHeld } from "./held-output.js";
-import type { Obstacle, ResultsOutlet } from "./results-outlet.js";
+import { type HeldOutput, withOutputCallbacks } from "./held-output.js";
+import type { OutputRefusal, ResultsOutlet } from "./results-outlet.js";
 import type { RunTask } from "./run-task.js";
 
 /** Results that wait for their commit, in memory. Beyond that no handler starts. */
@@ -42,7 +42,7 @@ export interface TransactionalRun {
 function refusedOutput(
   { isLeaving, partition, topic }: PartitionState,
   offset: Offset,
-  obstacle: Obstacle,
+  obstacle: OutputRefusal,
 ): MillraceError {
   const cause = isMillraceError(obstacle) ? obstacle : new MillraceError("VERSION_CONFLICT");
   return new MillraceError(
@@ -92,7 +92,7 @@ export class RunResults {
       compression: this.#run.compression,
     };
     this.#outlet = await (outlet.results?.(reader) ?? noOutlet.results());
-    this.#journal?.commitWith(outletOfHeld(this.#outlet));
+    this.#journal?.commitWith(withOutputCallbacks(this.#outlet));
   }
 
   /**
@@ -137,7 +137,7 @@ export class RunResults {
       output,
       bytes: output.bytes + (task?.bytes ?? 0),
       sequence: this.#count++,
-      onObstacle: async (obstacle) => {
+      onRefused: async (obstacle) => {
         const error = refusedOutput(state, offset, obstacle);
         const letter = task && (await this.#run.bury?.(task, error));
         if (letter === undefined) {
@@ -157,12 +157,16 @@ export class RunResults {
    * Resolves when a commit has decided. If the run or the lease ends and a last commit fails, the
    * output stays held like any other: it is stored with the record's position, or neither is.
    */
-  #commitAppends(task: RunTask, output: Result, sequence: number): Promise<Obstacle | undefined> {
+  #commitAppends(
+    task: RunTask,
+    output: Result,
+    sequence: number,
+  ): Promise<OutputRefusal | undefined> {
     const { partitionState: state, record } = task;
     const { signal, unlink } = linkSignals([this.#run.signal, state.signal]);
     return new Promise((resolve) => {
       let isAwaited = true;
-      const settle = (obstacle?: Obstacle): void => {
+      const settle = (obstacle?: OutputRefusal): void => {
         isAwaited = false;
         unlink();
         resolve(obstacle);
@@ -172,7 +176,7 @@ export class RunResults {
         bytes: output.bytes,
         sequence,
         onStored: settle,
-        onObstacle(obstacle) {
+        onRefused(obstacle) {
           if (!isAwaited && obstacle !== "duplicate") {
             throw refusedOutput(state, record.offset, obstacle);
           }

@@ -14,11 +14,11 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import { ReadyLanes } from "./ready-lanes.js";
 import { type RunLimit, type RunRoomOptions, reachedLimit } from "./run-capacity.js";
 import {
-  type Lane,
   newLane,
   newProgress,
   type PartitionProgress,
   type RunTask,
+  type TaskLane,
 } from "./run-task.js";
 
 export interface RunScheduleOptions extends RunRoomOptions {
@@ -35,9 +35,9 @@ export class RunSchedule {
    * Those that are not empty; the first record of a lane that is neither ready nor resting is
    * running.
    */
-  readonly #lanes = new YoungMap<unknown, Lane>();
+  readonly #lanes = new YoungMap<unknown, TaskLane>();
   readonly #readyLanes = new ReadyLanes();
-  readonly #restingLanes = new Set<Lane>();
+  readonly #restingLanes = new Set<TaskLane>();
   #running = 0;
   #setAside = 0;
   /** Partitions with records under suspicion. */
@@ -285,7 +285,7 @@ export class RunSchedule {
     }
   }
 
-  #laneOf(state: PartitionState, record: ConsumerRecord): Lane {
+  #laneOf(state: PartitionState, record: ConsumerRecord): TaskLane {
     const text = this.#options.orderBy === "partition" ? undefined : record.keyText();
     const key = text === undefined ? state : text === null ? record : `${state.key}/${text}`;
     let lane = this.#lanes.get(key);
@@ -300,7 +300,7 @@ export class RunSchedule {
   #ready(isWanted: (task: RunTask) => boolean): RunTask | undefined {
     for (let lane = this.#readyLanes.first; lane !== undefined; ) {
       // `#head` may take the lane off the list.
-      const { nextReady }: Lane = lane;
+      const { nextReady }: TaskLane = lane;
       const task = this.#head(lane);
       lane = nextReady;
       if (task !== undefined && !task.partitionState.isPaused && isWanted(task)) {
@@ -378,7 +378,7 @@ export class RunSchedule {
   /**
    * The lane's first task that still counts; those for a place the consumer has left are dropped.
    */
-  #head(lane: Lane): RunTask | undefined {
+  #head(lane: TaskLane): RunTask | undefined {
     for (;;) {
       const task = lane.tasks[0];
       if (task === undefined || task.generation === task.partitionState.generation) {
@@ -390,7 +390,7 @@ export class RunSchedule {
     }
   }
 
-  #slowDown(lane: Lane): void {
+  #slowDown(lane: TaskLane): void {
     if (!lane.isSlow) {
       lane.isSlow = true;
       for (const each of lane.tasks) {
@@ -448,7 +448,7 @@ export class RunSchedule {
     }
   }
 
-  #dropIfEmpty(lane: Lane): void {
+  #dropIfEmpty(lane: TaskLane): void {
     if (lane.tasks.length === 0) {
       this.#lanes.delete(lane.key);
       this.#readyLanes.delete(lane);

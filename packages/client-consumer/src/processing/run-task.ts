@@ -10,7 +10,7 @@ export interface RunTask {
   readonly partitionState: PartitionState;
   readonly generation: number;
   readonly bytes: number;
-  readonly lane: Lane;
+  readonly lane: TaskLane;
   /** How often it was tried without success. */
   attempts: number;
   state: "waiting" | "running" | "resting" | "setAside" | "done";
@@ -20,7 +20,7 @@ export interface RunTask {
   startedAtMs: number;
 }
 
-export interface Lane {
+export interface TaskLane {
   readonly key: unknown;
   readonly tasks: RunTask[];
   bytes: number;
@@ -29,8 +29,8 @@ export interface Lane {
   /** One of its records had to be tried again, and it was not empty since. */
   isSlow: boolean;
   /** Its neighbours in `ReadyLanes`. */
-  previousReady: Lane | undefined;
-  nextReady: Lane | undefined;
+  previousReady: TaskLane | undefined;
+  nextReady: TaskLane | undefined;
 }
 
 /** The unfinished records of one partition. */
@@ -52,7 +52,7 @@ export interface PartitionProgress {
   carefulTo: Offset;
 }
 
-export const newLane = (key: unknown): Lane => ({
+export const newLane = (key: unknown): TaskLane => ({
   key,
   tasks: [],
   bytes: 0,

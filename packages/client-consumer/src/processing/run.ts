@@ -100,7 +100,7 @@ export class Run implements LoopOwner {
       group: context.journal?.groupId,
       around: context.config.aroundAttempt,
     });
-    this.#pacer = new Pacer(context.runtime.clock, context.supervisor.turns, {
+    this.#pacer = new Pacer(context.runtime.clock, context.supervisor.slicer, {
       countStartable: () => (this.#stop.signal.aborted ? 0 : this.#schedule.startableCount),
       startNext: (nowMs) => this.#startNext(nowMs),
       onCaughtUp: () => this.#afterStarts(),

@@ -20,7 +20,7 @@ import { asMillraceError } from "../partitions/partition-failure.js";
 import { QueueIsolation } from "./queue-isolation.js";
 import { groupBy, type QueueLink } from "./queue-link.js";
 import type { QueueLocks } from "./queue-locks.js";
-import { PATIENCE_MS, QueuePriority } from "./queue-priority.js";
+import { QueuePriority, SLOW_FETCH_MS } from "./queue-priority.js";
 import { Job, needsUpgrade, type QueuePartition } from "./queue-record.js";
 
 /** A run or a loop. */
@@ -209,8 +209,8 @@ export class QueueFetcher {
     }
     if (chosen.length < this.assignedPartitions.length) {
       const rests = this.assignedPartitions.map(restsUntilMs).filter((atMs) => atMs > nowMs);
-      const patience = chosen.length < usable.length ? [nowMs + PATIENCE_MS] : [];
-      this.#wakeAfter(Math.min(...rests, ...patience) - nowMs + 1);
+      const slowFetchDeadlines = chosen.length < usable.length ? [nowMs + SLOW_FETCH_MS] : [];
+      this.#wakeAfter(Math.min(...rests, ...slowFetchDeadlines) - nowMs + 1);
     }
   }
 

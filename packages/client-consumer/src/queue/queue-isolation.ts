@@ -8,7 +8,7 @@ import type { QueueLocks } from "./queue-locks.js";
 import type { Job } from "./queue-record.js";
 
 /** A job that has run for this long delays no other, because it may hang. */
-const PATIENCE_MS = 30_000;
+const ISOLATION_TIMEOUT_MS = 30_000;
 
 export class QueueIsolation {
   /** The leader whose suspect the worker has returned, and asks for once it is idle. */
@@ -33,9 +33,9 @@ export class QueueIsolation {
   /** How long the worker takes no record, unless its jobs end earlier. */
   get pauseMs(): number {
     if (this.hasSuspect) {
-      return this.#patienceMs([this.#suspect as Job]);
+      return this.#remainingWaitMs([this.#suspect as Job]);
     }
-    return this.wantedFrom === undefined ? 0 : this.#patienceMs(this.#locks.held);
+    return this.wantedFrom === undefined ? 0 : this.#remainingWaitMs(this.#locks.held);
   }
 
   /** Returns whether the worker keeps a job that this leader has delivered. */
@@ -46,17 +46,17 @@ export class QueueIsolation {
     if (this.hasSuspect) {
       return false;
     }
-    const isIdle = this.#patienceMs(this.#locks.held) === 0;
+    const isIdle = this.#remainingWaitMs(this.#locks.held) === 0;
     this.wantedFrom = isIdle ? undefined : nodeId;
     this.#suspect = isIdle ? job : undefined;
     return isIdle;
   }
 
-  #patienceMs(jobs: Iterable<Job>): number {
+  #remainingWaitMs(jobs: Iterable<Job>): number {
     const { nowMs } = this.#link;
     let untilMs = nowMs;
     for (const { startedAtMs = nowMs } of jobs) {
-      untilMs = Math.max(untilMs, startedAtMs + PATIENCE_MS);
+      untilMs = Math.max(untilMs, startedAtMs + ISOLATION_TIMEOUT_MS);
     }
     return Math.ceil(untilMs - nowMs);
   }

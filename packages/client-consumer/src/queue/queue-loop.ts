@@ -37,7 +37,7 @@ export class QueueLoop implements JobSink {
       this.#bodyEnded = new Promise((resolve) => {
         this.#onBodyEnded = resolve;
       });
-      job.turns = this.#context.supervisor.turns;
+      job.turns = this.#context.supervisor.slicer;
       job.judge = ({ error, kind }) => {
         if (kind === "rejected" && error !== undefined) {
           reportJob(this.#context, job, error, { kind: "dead", cause: error });

@@ -18,7 +18,7 @@ interface Backlog {
 /** Records of any rank may have reached a leader that has had no fetch for this long. */
 const KNOWN_FOR_MS = 50;
 /** A leader whose fetch takes longer holds back no other. */
-export const PATIENCE_MS = 1_000;
+export const SLOW_FETCH_MS = 1_000;
 const NONE = Number.POSITIVE_INFINITY;
 
 export class QueuePriority {
@@ -99,7 +99,7 @@ export class QueuePriority {
       return NONE;
     }
     if (backlog?.askedUpTo !== undefined) {
-      return ageMs < PATIENCE_MS ? backlog.rank : NONE;
+      return ageMs < SLOW_FETCH_MS ? backlog.rank : NONE;
     }
     return backlog !== undefined && ageMs < KNOWN_FOR_MS
       ? backlog.rank

@@ -13,7 +13,7 @@ import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal
 import type { AbortSignalLike, Logger } from "@millrace/runtime";
 import type { Attempt } from "../attempts/attempt.js";
 import { stopReasons } from "../attempts/stop-reasons.js";
-import type { Turns } from "../attempts/turns.js";
+import type { TimeSlicer } from "../attempts/time-slicer.js";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { Outcome } from "../processing/fate.js";
 import { progressNote } from "./job-notes.js";
@@ -79,7 +79,7 @@ export class Job {
   /** The call of its handler; undefined in a loop, and while it waits for its turn. */
   attempt: Attempt | undefined;
   /** The worker's share of the event loop; undefined until the job is handed to user code. */
-  turns: Turns | undefined;
+  turns: TimeSlicer | undefined;
   /** Aborts when the run that has the job ends. */
   runEnd: AbortSignalLike | undefined;
   /** When its handler was called, by the monotonic clock. */

@@ -108,7 +108,7 @@ export class QueueRun implements JobSink {
       group: config.groupId,
       around: config.aroundAttempt,
     });
-    this.#pacer = new Pacer(runtime.clock, context.supervisor.turns, {
+    this.#pacer = new Pacer(runtime.clock, context.supervisor.slicer, {
       countStartable: () => this.#waiting.length,
       startNext: () => this.#startNext(),
     });
@@ -240,7 +240,7 @@ export class QueueRun implements JobSink {
       } else {
         job.runEnd = this.#stop.signal;
         job.judge = (failure) => this.#judge(job, failure);
-        job.turns = supervisor.turns;
+        job.turns = supervisor.slicer;
         job.attempt = this.#calls.prepare({ record, number: record.attempt, lease: job.signal });
         const value = await this.#calls.call(job.attempt);
         if (results !== undefined) {

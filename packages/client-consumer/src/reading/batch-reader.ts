@@ -15,7 +15,7 @@ import type { FirstPass } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 import { ConsumerBatch, type CorruptRange, type RecordFilter } from "../consumer-batch.js";
 import type { Gap } from "../consumer-events.js";
-import type { PrefetchBuffer, Turn } from "../fetching/prefetch-buffer.js";
+import type { NextChunk, PrefetchBuffer } from "../fetching/prefetch-buffer.js";
 import { asMillraceError, errorAt } from "../partitions/partition-failure.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { DecompressAhead, isWorthDecompressingAhead } from "./decompress-ahead.js";
@@ -94,7 +94,7 @@ export class BatchReader {
     this.#options.onPassed(state);
   }
 
-  #readHeader({ state, chunk }: Turn): BatchHeader | undefined {
+  #readHeader({ state, chunk }: NextChunk): BatchHeader | undefined {
     const leftBytes = chunk.bytes.length - chunk.at;
     if (chunk.at > 0 && leftBytes < RECORD_BATCH_HEADER_BYTES) {
       return undefined;
@@ -120,7 +120,7 @@ export class BatchReader {
   }
 
   /** False: handed out already, without records for users, or damaged and to be skipped. */
-  #isWorthReading({ state, chunk }: Turn, header: BatchHeader): boolean {
+  #isWorthReading({ state, chunk }: NextChunk, header: BatchHeader): boolean {
     if (header.lastOffset < state.position) {
       return false;
     }
@@ -133,7 +133,7 @@ export class BatchReader {
     return !header.isControl && header.recordCount > 0;
   }
 
-  #open(turn: Turn, header: BatchHeader): OpenBatch | Promise<OpenBatch | undefined> {
+  #open(turn: NextChunk, header: BatchHeader): OpenBatch | Promise<OpenBatch | undefined> {
     const { buffer } = this.#options;
     const { state, chunk } = turn;
     const { generation } = state;

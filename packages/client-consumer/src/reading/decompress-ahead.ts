@@ -10,7 +10,7 @@ import {
   readBatch,
   readBatchHeader,
 } from "@millrace/protocol";
-import type { Turn } from "../fetching/prefetch-buffer.js";
+import type { NextChunk } from "../fetching/prefetch-buffer.js";
 import type { FetchedChunk } from "../partitions/partition-state.js";
 
 /** With the current batch, these leave one of the four threads of Node's pool to others. */
@@ -47,7 +47,7 @@ export class DecompressAhead {
   }
 
   /** Starts on the unopened batches of the `next` turn, and forgets all others. */
-  start(next: Turn | undefined, current: Turn): void {
+  start(next: NextChunk | undefined, current: NextChunk): void {
     const earlier = this.#attempts;
     this.#attempts = new WeakMap();
     // Partitions take turns, so another partition's second batch is a whole round away.

@@ -7,7 +7,7 @@ import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
 import type { RunningWork } from "../attempts/running-work.js";
-import type { Turns } from "../attempts/turns.js";
+import type { TimeSlicer } from "../attempts/time-slicer.js";
 import type { PartitionActivity } from "../partitions/consumer-health.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { BatchReader, OpenBatch } from "./batch-reader.js";
@@ -56,7 +56,7 @@ export interface LoopBound {
 export interface DeliveryOptions {
   readonly reader: BatchReader;
   readonly clock: Pick<Clock, "defer">;
-  readonly turns: Turns;
+  readonly slicer: TimeSlicer;
   readonly work: RunningWork;
   /** An iteration begins: records are wanted. */
   onDemand(): void;
@@ -69,7 +69,7 @@ export interface DeliveryOptions {
 }
 
 export class Delivery {
-  readonly turns: Turns;
+  readonly slicer: TimeSlicer;
   readonly work: RunningWork;
   #lastCommit: Promise<void> | undefined;
   readonly #options: DeliveryOptions;
@@ -85,7 +85,7 @@ export class Delivery {
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
-    this.turns = options.turns;
+    this.slicer = options.slicer;
     this.work = options.work;
   }
 

@@ -42,7 +42,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   }
 
   next(): Promise<IteratorResult<T, undefined>> {
-    if (this.#waitingCount === 0 && !this.#delivery.turns.isSpent()) {
+    if (this.#waitingCount === 0 && !this.#delivery.slicer.isSpent()) {
       try {
         const value = this.#advance();
         if (value !== undefined) {
@@ -107,9 +107,9 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     try {
       while (!this.#isDone) {
         this.#delivery.begin(this, this.#createBound);
-        if (this.#delivery.turns.isSpentNow()) {
+        if (this.#delivery.slicer.isSpentNow()) {
           this.processed();
-          await this.#delivery.turns.next();
+          await this.#delivery.slicer.next();
           continue;
         }
         const value = this.#advance();

@@ -170,8 +170,8 @@ export class Poller implements LoopOwner {
   async #fill(maxRecords: number, decode: Decode<unknown> | undefined): Promise<void> {
     const { delivery, maxBytes } = this.#options;
     for (let count = 0, bytes = 0; count < maxRecords && bytes < maxBytes; ) {
-      if (delivery.turns.isSpentNow()) {
-        await delivery.turns.next();
+      if (delivery.slicer.isSpentNow()) {
+        await delivery.slicer.next();
       }
       const open = this.#cursor?.open ?? (await delivery.next(this, undefined));
       if (open === undefined || delivery.isClosed) {

@@ -28,7 +28,7 @@ import { ConnectionLogin, type LoginDeadline } from "./connection-login.js";
 import { InFlightTable } from "./correlation.js";
 import { nodeHello } from "./credits.js";
 import { Download } from "./download.js";
-import { PendingRequest, type RawAnswer, type RequestHolder } from "./pending-request.js";
+import { PendingRequest, type RawResponse, type RequestHolder } from "./pending-request.js";
 import { SOFTWARE_NAME, SOFTWARE_VERSION } from "./software.js";
 
 /** The settings that all connections of a client share, including its credentials. */
@@ -298,7 +298,7 @@ export class BrokerConnection implements RequestHolder {
       url: this.url,
       peer: { mechanisms: hello.authMechanisms, security: this.#connection.security },
       isOpen: () => this.isOpen,
-      ask: (body, patience) => this.#ask("authenticate", body, patience),
+      ask: (body, deadline) => this.#ask("authenticate", body, deadline),
     });
     await this.#login.run({ deadlineMs, signal });
     this.#hello = this.#settings.isNode === true ? nodeHello(hello) : hello;
@@ -316,7 +316,7 @@ export class BrokerConnection implements RequestHolder {
     { deadlineMs, signal }: LoginDeadline,
   ): Promise<ResponseOf<Name>> {
     const { clock } = this.#settings.runtime;
-    const answer = await new Promise<RawAnswer>((resolve, reject) => {
+    const answer = await new Promise<RawResponse>((resolve, reject) => {
       const request = new PendingRequest({
         api,
         correlationId: OWN_CORRELATION_ID,

@@ -11,12 +11,12 @@ import { openRequest } from "./open-request.js";
 import type { PendingRequest } from "./pending-request.js";
 
 /** The time that a ping gets before a second connection is opened, and again afterwards. */
-const PATIENCE_MS = 1_000;
+const PING_TIMEOUT_MS = 1_000;
 /** A ping waits behind the requests before it, and an older broker sends no receipts for them. */
 const UPLOAD_BYTES_PER_MS = 32;
 /**
  * On a very slow line, even one piece of a response takes seconds. Each replacement therefore
- * doubles the patience, until this much time has passed without one.
+ * doubles the ping's timeout, until this much time has passed without one.
  */
 const MEMORY_MS = 300_000;
 
@@ -51,11 +51,11 @@ export class ConnectionCheck {
     if (clock.monotonicMs() - this.#replacedAtMs > MEMORY_MS) {
       this.#replacements = 0;
     }
-    const patienceMs =
-      PATIENCE_MS * 2 ** this.#replacements + outstandingBytes / UPLOAD_BYTES_PER_MS;
+    const pingTimeoutMs =
+      PING_TIMEOUT_MS * 2 ** this.#replacements + outstandingBytes / UPLOAD_BYTES_PER_MS;
     const end = new AbortSource();
     const { signal, unlink } = linkSignals([closing, end.signal]);
-    if (await this.#isDead(connection, patienceMs, signal).catch(() => false)) {
+    if (await this.#isDead(connection, pingTimeoutMs, signal).catch(() => false)) {
       this.#replacements++;
       this.#replacedAtMs = clock.monotonicMs();
       const { url } = connection;
@@ -69,7 +69,7 @@ export class ConnectionCheck {
 
   async #isDead(
     connection: BrokerConnection,
-    patienceMs: number,
+    pingTimeoutMs: number,
     signal: AbortSignalLike,
   ): Promise<boolean> {
     const { clock, probe } = this.#options;
@@ -77,12 +77,12 @@ export class ConnectionCheck {
     const isSilent = (): boolean =>
       connection.isOpen && connection.lastMessageAtMs === lastMessageAtMs;
     const isPinged = this.ping(signal);
-    await clock.sleep(patienceMs, signal);
+    await clock.sleep(pingTimeoutMs, signal);
     const probedAtMs = clock.monotonicMs();
     if (!isPinged || !isSilent() || !(await probe(connection))) {
       return false;
     }
-    await clock.sleep(Math.max(PATIENCE_MS, clock.monotonicMs() - probedAtMs), signal);
+    await clock.sleep(Math.max(PING_TIMEOUT_MS, clock.monotonicMs() - probedAtMs), signal);
     return isSilent();
   }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ClusterClient } from "../cluster-client.js";
-import type { FakeAnswer } from "../test-support/fake-broker.js";
+import type { FakeResponse } from "../test-support/fake-broker.js";
 import { codeOf, inWorld, type World } from "../test-support/world.js";
 
 const ask = (client: ClusterClient, timeoutMs?: number): Promise<unknown> =>
@@ -9,7 +9,7 @@ const ask = (client: ClusterClient, timeoutMs?: number): Promise<unknown> =>
 describe("a connection that breaks", () => {
   it("rejects what was written as unknown, what was not as never sent, and then works again", () =>
     inWorld(async (world) => {
-      let answer: FakeAnswer = "none";
+      let answer: FakeResponse = "none";
       const broker = await world.broker("broker", { limits: { maxInFlightRequests: 2 } });
       const client = world.client();
       await ask(client);

@@ -47,7 +47,7 @@ export interface ConnectionLoginOptions {
   isOpen(): boolean;
   ask(
     body: RequestOf<"authenticate">,
-    patience: LoginDeadline,
+    deadline: LoginDeadline,
   ): Promise<ResponseOf<"authenticate">>;
 }
 
@@ -63,10 +63,10 @@ export class ConnectionLogin {
   }
 
   /** @throws what `LoginSettings.authenticate` throws */
-  async run(patience: LoginDeadline): Promise<void> {
+  async run(deadline: LoginDeadline): Promise<void> {
     const { ask, peer, url } = this.#options;
     const renewInMs = await this.#settings.authenticate?.(
-      (mechanism, authBytes) => ask({ mechanism, authBytes }, patience),
+      (mechanism, authBytes) => ask({ mechanism, authBytes }, deadline),
       { ...peer, isPrivate: privateUrl.test(url) },
     );
     if (renewInMs !== undefined) {

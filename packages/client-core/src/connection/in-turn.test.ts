@@ -1,7 +1,7 @@
 import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { AbortSource } from "../abort.js";
-import { AllFailed, type Attempt, inTurn, PATIENCE_MS } from "./in-turn.js";
+import { AllFailed, type Attempt, inTurn, NEXT_ATTEMPT_DELAY_MS } from "./in-turn.js";
 
 /** Attempts that end after so many milliseconds: with their number, or an error for a negative one. */
 async function run(durationsMs: readonly number[], abortAtMs?: number) {
@@ -45,7 +45,7 @@ describe("attempts in turn", () => {
   it("begin the next one beside a silent one, and discard what comes too late", async () => {
     const { outcome, startedAtMs, discarded } = await run([5_000, 30, 10]);
     expect(outcome).toBe(1);
-    expect(startedAtMs).toEqual([0, PATIENCE_MS]);
+    expect(startedAtMs).toEqual([0, NEXT_ATTEMPT_DELAY_MS]);
     expect(discarded).toEqual([0]);
   });
 

@@ -6,7 +6,7 @@ import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import { AbortSource, abortedError, linkSignals } from "../abort.js";
 
 /** An attempt that has no response for this long gets a parallel one. */
-export const PATIENCE_MS = 1_000;
+export const NEXT_ATTEMPT_DELAY_MS = 1_000;
 
 export type Attempt<T> = (signal: AbortSignalLike) => Promise<T>;
 
@@ -57,7 +57,7 @@ export async function inTurn<T>(
         }
         running++;
         if (rest.length > 0) {
-          timer = clock.setTimer(PATIENCE_MS, next);
+          timer = clock.setTimer(NEXT_ATTEMPT_DELAY_MS, next);
         }
         attempt(linked.signal).then(
           (value) => {

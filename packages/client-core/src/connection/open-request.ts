@@ -5,7 +5,7 @@ import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import { throwIfAborted } from "../abort.js";
 import type { Answer, RequestOptions } from "../request.js";
 import type { CorrelationIds } from "./correlation.js";
-import { PendingRequest, type RawAnswer } from "./pending-request.js";
+import { PendingRequest, type RawResponse } from "./pending-request.js";
 
 export interface RequestContext {
   readonly clock: Clock;
@@ -53,7 +53,7 @@ export function openRequest<Name extends ApiName>(
       onWaiting,
       followedBy,
       // The connection has read the body by the schema of this very API.
-      onAnswer: resolve as (answer: RawAnswer) => void,
+      onAnswer: resolve as (answer: RawResponse) => void,
       onError: reject,
       onSettled,
     });

@@ -18,7 +18,7 @@ import type { Answer, RequestOptions } from "../request.js";
 import type { Costed } from "./credits.js";
 
 /** A response before its body got a type. */
-export interface RawAnswer {
+export interface RawResponse {
   readonly body: unknown;
   readonly records: Uint8Array;
   readonly release?: (() => void) | undefined;
@@ -47,7 +47,7 @@ export interface PendingRequestOptions {
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
   /** A request that must follow this one. A node that lacks it gets neither. */
   readonly followedBy?: ApiName | undefined;
-  onAnswer(answer: RawAnswer): void;
+  onAnswer(answer: RawResponse): void;
   onError(error: unknown): void;
   /** After either of the two. */
   readonly onSettled?: ((request: PendingRequest, error: unknown) => void) | undefined;
@@ -192,7 +192,7 @@ export class PendingRequest implements Costed {
     return encodeRequest(api, correlationId, body, records, version);
   }
 
-  answer(answer: RawAnswer): void {
+  answer(answer: RawResponse): void {
     if (this.#settle()) {
       this.#options.onAnswer(answer);
       this.#options.onSettled?.(this, undefined);

@@ -77,8 +77,8 @@ export {
 } from "./start-position.js";
 export { zoneDoubt } from "./time-zone.js";
 export {
-  CALLBACK_PATIENCE_MS,
   isThenable,
+  SLOW_CALLBACK_WARNING_MS,
   slowCallback,
   synchronous,
   watchCallback,

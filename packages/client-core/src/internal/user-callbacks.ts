@@ -3,7 +3,7 @@
 import type { ClientRuntime } from "@millrace/runtime";
 
 /** A callback that takes longer than this is named in the log. */
-export const CALLBACK_PATIENCE_MS = 10_000;
+export const SLOW_CALLBACK_WARNING_MS = 10_000;
 
 /** Returns whether `await` would wait for this value. It need not be a native promise. */
 export const isThenable = (value: unknown): value is PromiseLike<unknown> =>
@@ -30,7 +30,7 @@ export interface WatchedCallback {
 }
 
 export const slowCallback = ({ consequence, name }: WatchedCallback): string =>
-  `${name} has not ended after ${CALLBACK_PATIENCE_MS / 1000} s, and ${consequence} until it does`;
+  `${name} has not ended after ${SLOW_CALLBACK_WARNING_MS / 1000} s, and ${consequence} until it does`;
 
 /** Awaits the result of a callback, and logs a warning that names the callback if that takes long. */
 export async function watchCallback<T>(
@@ -41,7 +41,7 @@ export async function watchCallback<T>(
   if (!isThenable(result)) {
     return result;
   }
-  const timer = clock.setTimer(CALLBACK_PATIENCE_MS, () =>
+  const timer = clock.setTimer(SLOW_CALLBACK_WARNING_MS, () =>
     logger.warn({ callback: callback.name }, slowCallback(callback)),
   );
   try {

@@ -1,5 +1,5 @@
-// One page of a key's history, for the SDK and for a broker's HTTP readers. It is the same from a leader
-// of release 0.7.0, which counts replays as events and cannot read backwards.
+// Reads one page of a key's history, for the SDK and for a broker's HTTP readers. A leader of release
+// 0.7.0 counts replays as events and cannot read backwards, so this file makes up for both.
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { NO_VERSION, parseVersion } from "@millrace/protocol/internal";

@@ -20,7 +20,7 @@ import type {
 } from "./topic-metadata.js";
 
 type MetadataResponse = ResponseOf<"metadata">;
-type TopicAnswer = MetadataResponse["topics"][number];
+type TopicResponse = MetadataResponse["topics"][number];
 
 interface Entry {
   readonly topic: TopicMetadata;
@@ -33,7 +33,7 @@ interface Entry {
 }
 
 /** When a request for metadata was written; its response knows nothing of what happened after. */
-export interface Asked {
+export interface SentRequest {
   readonly version: number;
   readonly names: ReadonlySet<string>;
 }
@@ -123,7 +123,7 @@ export class TopicDirectory {
   /** Takes a response in. Returns the errors of single topics, by name. */
   apply(
     response: MetadataResponse,
-    asked: Asked,
+    asked: SentRequest,
     nowMs: number,
   ): ReadonlyMap<string, MillraceError> {
     this.#brokers = response.brokers;
@@ -151,7 +151,7 @@ export class TopicDirectory {
 
   #applyTopic(
     name: string,
-    answer: TopicAnswer,
+    answer: TopicResponse,
     version: number,
     nowMs: number,
   ): MillraceError | undefined {
@@ -222,7 +222,7 @@ function inOrder(partitions: readonly PartitionMetadata[]): readonly PartitionMe
   return [...partitions].sort((a, b) => a.partition - b.partition);
 }
 
-function topicError(name: string, answer: TopicAnswer): MillraceError | undefined {
+function topicError(name: string, answer: TopicResponse): MillraceError | undefined {
   const details = { topic: name };
   if (answer.errorCode === errorCode("UNKNOWN_TOPIC_OR_PARTITION")) {
     return unknownTopicError(name);

@@ -9,7 +9,7 @@ export const TRANSACTION_SEND: unique symbol = Symbol.for("millrace.transactionS
 
 /** The guarantees that a write gives. */
 export interface Guarantees {
-  /** That of its own transaction. */
+  /** The `send` of its own transaction. */
   readonly send?: unknown;
   readonly expect?: unknown;
 }

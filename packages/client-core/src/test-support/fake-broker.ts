@@ -23,14 +23,14 @@ export interface FakeRequest {
   readonly connection: AcceptedConnection;
 }
 
-export type FakeAnswer =
+export type FakeResponse =
   | { readonly body: unknown; readonly records?: readonly Uint8Array[] }
   | { readonly error: WireErrorName; readonly message?: string }
   | { readonly raw: Uint8Array }
   | "none"
   | "reset";
 
-export type FakeHandler = (request: FakeRequest) => FakeAnswer | Promise<FakeAnswer>;
+export type FakeHandler = (request: FakeRequest) => FakeResponse | Promise<FakeResponse>;
 
 export interface FakeBrokerOptions {
   readonly port?: number;

@@ -23,7 +23,7 @@ export interface SpaceWaiter {
 export type HeldBytes = (topic: string, partition: number, enough: number) => number;
 
 /** The waiters of one partition, which keep their order. */
-interface Lane {
+interface WaiterQueue {
   readonly topic: string;
   readonly partition: number;
   readonly waiters: Set<SpaceWaiter>;
@@ -33,9 +33,9 @@ export class BufferSpace {
   readonly capacityBytes: number;
   readonly #unreservedBytes: number;
   readonly #heldBytes: HeldBytes;
-  readonly #line = new Map<SpaceWaiter, Lane>();
-  /** By topic and partition. A lane for any partition comes behind its topic's other lanes. */
-  readonly #lanes = new Map<string, Map<number, Lane>>();
+  readonly #line = new Map<SpaceWaiter, WaiterQueue>();
+  /** By topic and partition. A queue for any partition comes behind its topic's other queues. */
+  readonly #queues = new Map<string, Map<number, WaiterQueue>>();
   #usedBytes = 0;
   /** Space that an admission frees is given out by the same loop, and so to the same call first. */
   #isAdmitting = false;
@@ -68,12 +68,12 @@ export class BufferSpace {
   /** Joins the line. The reserve may admit the waiter before this returns. */
   wait(waiter: SpaceWaiter): void {
     const { partition, topic } = waiter;
-    const lanes = this.#lanes.get(topic) ?? new Map<number, Lane>();
-    const lane = lanes.get(ANY_PARTITION) ??
-      lanes.get(partition) ?? { topic, partition, waiters: new Set() };
-    this.#lanes.set(topic, lanes.set(lane.partition, lane));
-    this.#line.set(waiter, lane);
-    if (lane.waiters.add(waiter).size === 1) {
+    const queues = this.#queues.get(topic) ?? new Map<number, WaiterQueue>();
+    const queue = queues.get(ANY_PARTITION) ??
+      queues.get(partition) ?? { topic, partition, waiters: new Set() };
+    this.#queues.set(topic, queues.set(queue.partition, queue));
+    this.#line.set(waiter, queue);
+    if (queue.waiters.add(waiter).size === 1) {
       this.#admitWaiters();
     }
   }
@@ -94,14 +94,14 @@ export class BufferSpace {
   }
 
   #remove(waiter: SpaceWaiter): void {
-    const lane = this.#line.get(waiter);
+    const queue = this.#line.get(waiter);
     this.#line.delete(waiter);
-    lane?.waiters.delete(waiter);
-    if (lane?.waiters.size === 0) {
-      const lanes = this.#lanes.get(lane.topic);
-      lanes?.delete(lane.partition);
-      if (lanes?.size === 0) {
-        this.#lanes.delete(lane.topic);
+    queue?.waiters.delete(waiter);
+    if (queue?.waiters.size === 0) {
+      const queues = this.#queues.get(queue.topic);
+      queues?.delete(queue.partition);
+      if (queues?.size === 0) {
+        this.#queues.delete(queue.topic);
       }
     }
   }
@@ -120,9 +120,9 @@ export class BufferSpace {
   }
 
   #admitToReserve(): void {
-    for (const lanes of this.#lanes.values()) {
-      for (const { partition, topic, waiters } of lanes.values()) {
-        if (partition === ANY_PARTITION && lanes.size > 1) {
+    for (const queues of this.#queues.values()) {
+      for (const { partition, topic, waiters } of queues.values()) {
+        if (partition === ANY_PARTITION && queues.size > 1) {
           continue;
         }
         this.#admitWhile(waiters, (bytes) => {

@@ -27,7 +27,7 @@ interface TargetPartition {
   readonly topicId: TopicId;
 }
 
-interface Question {
+interface PendingConfirmation {
   readonly recordId: string;
   /** The envelope's offset; -1 if it is unknown. */
   readonly offset: number;
@@ -37,7 +37,7 @@ interface Question {
 
 export class Confirmations {
   readonly #options: Options;
-  readonly #queues = new Map<string, Question[]>();
+  readonly #queues = new Map<string, PendingConfirmation[]>();
 
   constructor(options: Options) {
     this.#options = options;
@@ -59,9 +59,13 @@ export class Confirmations {
     });
   }
 
-  async #drain(name: string, targetPartition: TargetPartition, queue: Question[]): Promise<void> {
+  async #drain(
+    name: string,
+    targetPartition: TargetPartition,
+    queue: PendingConfirmation[],
+  ): Promise<void> {
     const { client, isIdleTimeout, signal, timeoutMs } = this.#options;
-    const patience = {
+    const retryOptions = {
       signal,
       timeoutMs,
       isIdleTimeout,
@@ -72,7 +76,7 @@ export class Confirmations {
       try {
         const { holders, isUnchecked = false } = await client.retry(
           () => this.#ask(targetPartition, questions),
-          patience,
+          retryOptions,
         );
         for (const [index, { resolve }] of questions.entries()) {
           resolve({ holder: holders[index] ?? null, isUnchecked });
@@ -88,7 +92,7 @@ export class Confirmations {
 
   async #ask(
     targetPartition: TargetPartition,
-    questions: readonly Question[],
+    questions: readonly PendingConfirmation[],
   ): Promise<ResponseOf<"confirmScheduled">> {
     const { client, signal } = this.#options;
     const { partitions } = await client.metadata.topic(SCHEDULED_TOPIC, { signal });

@@ -3,6 +3,7 @@
 
 import { onAbort } from "@millrace/client-core";
 import type { Timer } from "@millrace/runtime";
+import { CONCURRENT_COMMITS_MAX } from "./commit-semaphore.js";
 import { hasExpectation, WrittenKeys } from "./key-appends.js";
 import {
   bytesOf,
@@ -13,10 +14,9 @@ import {
   type Member,
   type Prepared,
   rejectIfAborted,
-  SHARED_MS_MAX,
+  SHARED_COMMIT_TIMEOUT_MS,
 } from "./shared-commit.js";
 import { SharingWindow } from "./sharing-window.js";
-import { TURNS_MAX } from "./turns.js";
 
 /** With this many commits under way, the next one waits until one ends, or for `LINGER_MS`. */
 const EAGER_COMMITS = 2;
@@ -28,7 +28,7 @@ const SUSPENSION_MS = { refused: 1_000, overdue: 10_000 } as const;
 
 /** Transactions with the same key may share a commit. Returns undefined for one that must not. */
 function sharingKey({ bytes, options, records }: Prepared): string | undefined {
-  if (bytes > MEMBER_BYTES_MAX || options.timeoutMs <= SHARED_MS_MAX) {
+  if (bytes > MEMBER_BYTES_MAX || options.timeoutMs <= SHARED_COMMIT_TIMEOUT_MS) {
     return undefined;
   }
   const targets = new Set<string>();
@@ -47,13 +47,13 @@ function sharingKey({ bytes, options, records }: Prepared): string | undefined {
   return `${isIdleTimeout ? "default" : timeoutMs},${compression},${[...targets].sort().join()}`;
 }
 
-interface LaneServices extends CommitServices {
+interface SharingServices extends CommitServices {
   readonly window: SharingWindow;
 }
 
 export class CommitQueue {
-  readonly #services: LaneServices;
-  readonly #lanes = new Map<string, Lane>();
+  readonly #services: SharingServices;
+  readonly #groups = new Map<string, SharingGroup>();
 
   constructor(services: CommitServices) {
     this.#services = { ...services, window: new SharingWindow(services.clock) };
@@ -71,16 +71,17 @@ export class CommitQueue {
         void commitAlone(member, this.#services);
         return;
       }
-      const lane = this.#lanes.get(key) ?? new Lane(this.#services, () => this.#lanes.delete(key));
-      this.#lanes.set(key, lane);
-      lane.add(member);
+      const group =
+        this.#groups.get(key) ?? new SharingGroup(this.#services, () => this.#groups.delete(key));
+      this.#groups.set(key, group);
+      group.add(member);
     });
   }
 }
 
 /** The transactions of one sharing key. */
-class Lane {
-  readonly #services: LaneServices;
+class SharingGroup {
+  readonly #services: SharingServices;
   readonly #onIdle: () => void;
   /** In the order of arrival, each with the function that stops listening to its signal. */
   readonly #waiting = new Map<Member, () => void>();
@@ -89,7 +90,7 @@ class Lane {
   #linger: Timer | undefined;
   #suspension: Timer | undefined;
 
-  constructor(services: LaneServices, onIdle: () => void) {
+  constructor(services: SharingServices, onIdle: () => void) {
     this.#services = services;
     this.#onIdle = onIdle;
   }
@@ -105,7 +106,7 @@ class Lane {
 
   #plan(): void {
     const { clock } = this.#services;
-    if (this.#isStarting || this.#running >= TURNS_MAX) {
+    if (this.#isStarting || this.#running >= CONCURRENT_COMMITS_MAX) {
       return;
     }
     if (this.#waiting.size === 0) {
@@ -131,7 +132,7 @@ class Lane {
     this.#stopLingering();
     this.#isStarting = false;
     // The rest of a burst stays here, where it can still share a later commit.
-    while (this.#waiting.size > 0 && this.#running < TURNS_MAX) {
+    while (this.#waiting.size > 0 && this.#running < CONCURRENT_COMMITS_MAX) {
       void this.#commit(this.#takeNext());
     }
     this.#plan();

@@ -29,7 +29,7 @@ export interface GroupReader {
  * - `duplicate`: all its append ids are stored already.
  * - `later`: it appends to a key that an earlier result writes, so it needs the next commit.
  */
-export type Obstacles = Map<HeldRecords, MillraceError | "duplicate" | "later">;
+export type OutputRefusals = Map<HeldRecords, MillraceError | "duplicate" | "later">;
 
 export class GroupResults {
   readonly #client: ClusterPort;
@@ -114,36 +114,36 @@ export class GroupResults {
   }
 
   /** As `commit`, but resolves to the results that are in the way. With any of them, nothing is stored. */
-  async tryCommit(results: readonly HeldRecords[], offsets: GroupOffsets): Promise<Obstacles> {
-    const obstacles: Obstacles = new Map();
+  async tryCommit(results: readonly HeldRecords[], offsets: GroupOffsets): Promise<OutputRefusals> {
+    const refusals: OutputRefusals = new Map();
     const keys = new WrittenKeys();
     for (const held of results.some(({ hasAppends }) => hasAppends) ? results : []) {
       if (!keys.admit(held.records) && held.hasAppends) {
-        obstacles.set(held, "later");
+        refusals.set(held, "later");
       }
     }
-    if (obstacles.size > 0) {
-      return obstacles;
+    if (refusals.size > 0) {
+      return refusals;
     }
     const result = await this.#storeAll(results, { offsets });
     if ("error" in result) {
-      await this.#trace(results, result, obstacles);
-      if (obstacles.size === 0) {
+      await this.#trace(results, result, refusals);
+      if (refusals.size === 0) {
         throw result.error;
       }
     }
-    return obstacles;
+    return refusals;
   }
 
   /** A leader refuses a batch as a whole, so the suspects are tried in halves, which are rolled back. */
   async #trace(
     results: readonly HeldRecords[],
     { verdicts }: Refusal,
-    obstacles: Obstacles,
+    refusals: OutputRefusals,
   ): Promise<void> {
     for (const [index, verdict] of verdicts.entries()) {
       if (verdict.kind === "duplicate" || verdict.kind === "refused") {
-        obstacles.set(
+        refusals.set(
           results[index] as HeldRecords,
           verdict.kind === "refused" ? verdict.error : verdict.kind,
         );
@@ -152,7 +152,7 @@ export class GroupResults {
     for (const half of halvesOfSuspects(results, verdicts).filter(({ length }) => length > 0)) {
       const trial = await this.#storeAll(half, { isTrial: true });
       if ("error" in trial) {
-        await this.#trace(half, trial, obstacles);
+        await this.#trace(half, trial, refusals);
       }
     }
   }

@@ -35,7 +35,7 @@ export const hasAppendId = ({ appendId }: TakenRecord): boolean => appendId !== 
 /** One append, as its leader checks it. */
 interface Condition {
   readonly first: TakenRecord;
-  /** Its last record, if it has an id. */
+  /** The append's last record, if the append has an id. */
   named: TakenRecord | undefined;
 }
 

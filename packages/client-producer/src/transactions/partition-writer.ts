@@ -106,7 +106,7 @@ export class PartitionWriter {
     const noteFailure = (error: unknown): never => {
       if (isMillraceError(error) && error.retriable) {
         this.#retrying.set(name, (this.#retrying.get(name) ?? new Map()).set(batch, error));
-        open.options.turn?.leave();
+        open.options.permit?.release();
       }
       throw error;
     };

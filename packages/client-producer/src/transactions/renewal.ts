@@ -1,4 +1,4 @@
-// Keeps a transaction open while its records advance on a slow line. A client that has stopped or
+// Keeps a transaction open while its records advance on a slow connection. A client that has stopped or
 // is frozen renews nothing, so it holds up readers for one timeout at most.
 
 import type { ClusterPort } from "../cluster-port.js";

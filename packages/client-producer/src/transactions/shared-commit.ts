@@ -5,15 +5,15 @@ import { AbortSource, abortedError, linkSignals } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import type { TakenRecord } from "../intake/taken-record.js";
+import type { CommitSemaphore } from "./commit-semaphore.js";
 import type { StoreOptions } from "./store-options.js";
 import type { OnDuplicate } from "./transaction-duplicates.js";
 import { nothingCommitted } from "./transaction-errors.js";
 import type { StoreResult, TransactionStore } from "./transaction-store.js";
-import type { Turns } from "./turns.js";
 import { halvesOfSuspects, type Verdict } from "./verdicts.js";
 
 /** A shared transaction is rolled back if its records are not stored within this time. */
-export const SHARED_MS_MAX = 1_000;
+export const SHARED_COMMIT_TIMEOUT_MS = 1_000;
 
 /** A transaction whose callback has returned. */
 export interface Prepared {
@@ -33,7 +33,7 @@ export interface Member extends Prepared {
 export interface CommitServices {
   readonly clock: Clock;
   readonly store: Pick<TransactionStore, "store">;
-  readonly turns: Turns;
+  readonly semaphore: CommitSemaphore;
 }
 
 /** Either sharing has worked, or the members are being stored alone for this reason. */
@@ -61,14 +61,14 @@ function settle({ reject, resolve }: Member, verdict: Verdict | undefined): void
 }
 
 /** Settles the member. Resolves when it has ended or has begun to wait for a partition, and never rejects. */
-export function commitAlone(member: Member, { store, turns }: CommitServices): Promise<void> {
+export function commitAlone(member: Member, { store, semaphore }: CommitServices): Promise<void> {
   const { bytes, options, records, reject } = member;
-  return new Promise((onLeft) => {
-    const turn = turns.create(bytes, options.signal, onLeft);
-    turn
-      .take()
-      .then(() => store.store([records], { ...options, turn }))
-      .finally(() => turn.leave())
+  return new Promise((onReleased) => {
+    const permit = semaphore.create(bytes, options.signal, onReleased);
+    permit
+      .acquire()
+      .then(() => store.store([records], { ...options, permit }))
+      .finally(() => permit.release())
       .then(
         (result) => settle(member, "verdicts" in result ? result.verdicts[0] : undefined),
         reject,
@@ -145,20 +145,20 @@ function separate(members: readonly Member[], services: CommitServices): void {
 async function attempt(
   members: readonly Member[],
   limit: TimeLimit,
-  { store, turns }: CommitServices,
+  { store, semaphore }: CommitServices,
 ): Promise<StoreResult> {
   const { signal, unlink } = linkSignals([limit.signal, ...members.map((it) => it.options.signal)]);
   const { options } = members[0] as Member;
   const writes = members.map((member) => member.records);
-  const turn = turns.create(bytesOf(members), signal);
+  const permit = semaphore.create(bytesOf(members), signal);
   try {
-    await turn.take();
+    await permit.acquire();
     limit.start();
     const onDuplicate = toOwners(members);
     return await store.store(writes, { ...options, signal, onDuplicate, isShared: true });
   } finally {
     limit.cancel();
-    turn.leave();
+    permit.release();
     unlink();
   }
 }
@@ -181,7 +181,7 @@ function toOwners(members: readonly Member[]): OnDuplicate {
   };
 }
 
-/** Aborts its signal `SHARED_MS_MAX` after the attempt has got its turn. */
+/** Aborts its signal `SHARED_COMMIT_TIMEOUT_MS` after the attempt has got its permit. */
 class TimeLimit {
   readonly #clock: Clock;
   readonly #source = new AbortSource();
@@ -202,7 +202,7 @@ class TimeLimit {
 
   start(): void {
     this.#startMs = this.#clock.monotonicMs();
-    this.#timer = this.#clock.setTimer(SHARED_MS_MAX, () =>
+    this.#timer = this.#clock.setTimer(SHARED_COMMIT_TIMEOUT_MS, () =>
       this.#source.abort(new MillraceError("TRANSACTION_ABORTABLE")),
     );
   }

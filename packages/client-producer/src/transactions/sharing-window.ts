@@ -1,8 +1,8 @@
 // Limits the bytes that a client has in shared transactions at one time, as TCP's congestion window
-// does. On a slow line they would miss their time limit, and all be sent a second time.
+// does. On a slow connection they would miss their time limit, and all be sent a second time.
 
 import type { Clock } from "@millrace/runtime";
-import { SHARED_MS_MAX, type SharedOutcome } from "./shared-commit.js";
+import { SHARED_COMMIT_TIMEOUT_MS, type SharedOutcome } from "./shared-commit.js";
 
 const BYTES_MIN = 4 * 1024;
 const BYTES_INITIAL = 32 * 1024;
@@ -23,7 +23,7 @@ export class SharingWindow {
 
   /**
    * Returns the function to call when the commit has ended. A lone transaction takes no room, but
-   * also shows what the line can carry.
+   * also shows what the connection can carry.
    */
   enter(bytes: number, isShared: boolean): (outcome: SharedOutcome) => void {
     const startMs = this.#clock.monotonicMs();
@@ -32,7 +32,7 @@ export class SharingWindow {
     this.#usedBytes += takenBytes;
     return (outcome) => {
       this.#usedBytes -= takenBytes;
-      const isQuick = this.#clock.monotonicMs() - startMs < SHARED_MS_MAX / 2;
+      const isQuick = this.#clock.monotonicMs() - startMs < SHARED_COMMIT_TIMEOUT_MS / 2;
       if (outcome === "overdue") {
         this.#sizeBytes = Math.max(BYTES_MIN, Math.min(BYTES_INITIAL, this.#sizeBytes / 2));
       } else if (outcome === "settled" && isQuick) {

@@ -4,14 +4,14 @@ import type { RetryOptions } from "@millrace/client-core";
 import type { RequestOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Compression } from "../producer-config.js";
+import type { Permit } from "./commit-semaphore.js";
 import type { OnDuplicate } from "./transaction-duplicates.js";
-import type { Turn } from "./turns.js";
 
 /** Positions of a consumer group, committed with the records. */
 export type GroupOffsets = RequestOf<"offsetCommit">;
 
 export interface StoreOptions extends Compression {
-  /** From the first record stored to the commit; then the brokers roll back. */
+  /** The brokers roll back if the commit has not come this long after the first record. */
   readonly timeoutMs: number;
   /** The SDK has chosen `timeoutMs`, so it starts again while the records advance. */
   readonly isIdleTimeout?: boolean | undefined;
@@ -27,7 +27,7 @@ export interface StoreOptions extends Compression {
   /** The records are rolled back in any case. The caller only wants to know whether they are refused. */
   readonly isTrial?: boolean;
   /** The commit gives it up while it waits for a partition. */
-  readonly turn?: Turn;
+  readonly permit?: Permit;
 }
 
 /** Returns how long a request of the commit may still be retried. */

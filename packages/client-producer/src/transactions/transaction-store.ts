@@ -152,7 +152,7 @@ export class TransactionStore {
     if (obstacles.length > 0 && options.isShared) {
       return { stored: [], failures: obstacles };
     }
-    if (obstacles.length > 0 || options.turn?.isHeld === false) {
+    if (obstacles.length > 0 || options.permit?.isHeld === false) {
       placed = await this.#whenWritable(writes, topics, options);
     }
     const conflicts = this.#screen.isWorthwhile(writes)
@@ -195,19 +195,19 @@ export class TransactionStore {
     });
   }
 
-  /** Waits without a turn and without an open transaction, so it holds up no writer and no reader. */
+  /** Waits without a permit and without an open transaction, so it holds up no writer and no reader. */
   async #whenWritable(
     writes: readonly Write[],
     known: ReadonlyMap<string, TopicMetadata>,
     options: StoreOptions,
   ): Promise<PartitionRecords[]> {
-    const { signal, turn } = options;
+    const { signal, permit } = options;
     const attempt = async (): Promise<PartitionRecords[]> => {
-      turn?.leave();
+      permit?.release();
       const found = await Promise.all(
         [...known.keys()].map((name) => this.#client.metadata.topic(name, { signal })),
       );
-      await turn?.take();
+      await permit?.acquire();
       const placed = place(
         writes,
         new Map(found.map((topic) => [topic.name, topic])),
@@ -215,7 +215,7 @@ export class TransactionStore {
       );
       const [obstacle] = this.#obstaclesOf(placed);
       if (obstacle !== undefined) {
-        turn?.leave();
+        permit?.release();
         throw obstacle.error;
       }
       return placed;
@@ -235,7 +235,7 @@ export class TransactionStore {
     if (pauseMs >= this.#limit(options).timeoutMs) {
       throw nothingCommitted(error);
     }
-    options.turn?.leave();
+    options.permit?.release();
     // No connection may be open, and the caller waits for the outcome.
     await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve, { keepsAlive: true }));
   }

@@ -31,6 +31,7 @@ import type { ClusterPort } from "../cluster-port.js";
 import { codecOf } from "../intake/compression-option.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { CommitQueue } from "./commit-queue.js";
+import { CommitSemaphore } from "./commit-semaphore.js";
 import { type AroundSend, HeldRecords } from "./held-records.js";
 import type { Committed } from "./shared-commit.js";
 import type { StoreOptions } from "./store-options.js";
@@ -41,7 +42,6 @@ import type {
 } from "./transaction-duplicates.js";
 import { nothingCommitted } from "./transaction-errors.js";
 import { TransactionStore } from "./transaction-store.js";
-import { Turns } from "./turns.js";
 
 /** The part of a transaction that sends. */
 export interface Transaction {
@@ -101,8 +101,8 @@ export interface TransactionOptions<Time = number> {
   readonly compression?: CompressionCodec | undefined;
 }
 
-/** From the end of the callback on; the default of a producer's `deliveryTimeoutMs`. */
-const PATIENCE_MS = 120_000;
+/** How long a commit is retried after its callback. It equals the default `deliveryTimeoutMs`. */
+const COMMIT_RETRY_TIMEOUT_MS = 120_000;
 
 const CALLBACK = { name: "the callback of transaction()", consequence: "its records are not sent" };
 
@@ -126,7 +126,11 @@ export class Transactions {
     this.#aroundSend = aroundSend;
     this.#client = client;
     const store = new TransactionStore(client);
-    this.#commits = new CommitQueue({ clock: client.runtime.clock, store, turns: new Turns() });
+    this.#commits = new CommitQueue({
+      clock: client.runtime.clock,
+      store,
+      semaphore: new CommitSemaphore(),
+    });
   }
 
   /**
@@ -211,7 +215,7 @@ export class Transactions {
   /** Stores the records again if they were rolled back while the process was frozen. */
   async #commit(held: HeldRecords, options: Omit<StoreOptions, "giveUpAtMs">): Promise<Committed> {
     const { clock } = this.#client.runtime;
-    for (let leftMs = Math.max(PATIENCE_MS, options.timeoutMs); ; ) {
+    for (let leftMs = Math.max(COMMIT_RETRY_TIMEOUT_MS, options.timeoutMs); ; ) {
       const giveUpAtMs = clock.monotonicMs() + leftMs;
       const timer = new IdleTimer(clock, leftMs);
       try {

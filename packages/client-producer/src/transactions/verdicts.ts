@@ -25,7 +25,7 @@ export interface Failure {
 export type Verdict =
   /** Nothing is known against the write. */
   | { readonly kind: "unaffected" }
-  /** It may be a cause, which an attempt with fewer writes will show. */
+  /** The write may have caused the failure, which an attempt with fewer writes will show. */
   | { readonly kind: "suspect" }
   /** All its append ids are committed already. */
   | { readonly kind: "duplicate" }

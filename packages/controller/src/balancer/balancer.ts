@@ -209,10 +209,10 @@ export class Balancer {
     }
   }
 
-  #input(isImpatient: boolean): PlanInput {
+  #input(skipsSettling: boolean): PlanInput {
     const { clock, metadata } = this.#options;
     const { image } = metadata;
-    const states = this.#history.states(image, clock.monotonicMs(), isImpatient);
+    const states = this.#history.states(image, clock.monotonicMs(), skipsSettling);
     return { image, states, reports: this.#reports };
   }
 

@@ -54,9 +54,9 @@ export class BrokerHistory {
     this.#periods = periods;
   }
 
-  /** @param isImpatient running brokers are ready without `balancer.settle.ms` */
-  states(image: MetadataImage, nowMs: number, isImpatient: boolean): BrokerStates {
-    const settleMs = isImpatient ? 0 : Number(clusterSetting(image, "balancer.settle.ms"));
+  /** @param skipsSettling running brokers are ready without `balancer.settle.ms` */
+  states(image: MetadataImage, nowMs: number, skipsSettling: boolean): BrokerStates {
+    const settleMs = skipsSettling ? 0 : Number(clusterSetting(image, "balancer.settle.ms"));
     const repairMs = Number(clusterSetting(image, "balancer.repair.after.ms"));
     const states = new Map<NodeId, BrokerState>();
     for (const [nodeId, { isUp, sinceMs }] of this.#periods) {

@@ -25,7 +25,7 @@ function faultsOf(cluster, { disks = {}, links = {}, silent = [], longFenced = [
     conditions: new Map(reporting.map((nodeId) => [nodeId, conditionOf(nodeId)])),
     controllerId: 0,
     longFenced: new Set(longFenced),
-    patienceMs: 3_000,
+    faultTimeoutMs: 3_000,
   });
   return Array.from(faults, ([nodeId, { kind, peers }]) => `${nodeId} ${kind} ${peers}`.trim());
 }

@@ -16,18 +16,18 @@ const STALLED_FACTOR = 4;
 const SLOW_FACTOR = 10;
 /** A shorter period of slow syncs is normal, for example while a large file is deleted. */
 export const SLOW_DISK_MS = 3_000;
-const PATIENCE_MS_MIN = 3_000;
+const FAULT_TIMEOUT_MS_MIN = 3_000;
 
 /**
  * Returns the time after which a disk operation or a silent link counts as failed. It is longer
  * than a session, so a broker whose whole process has stopped is fenced first.
  */
-export const patienceOf = (sessionTimeoutMs: number): number =>
-  Math.max(PATIENCE_MS_MIN, 1.5 * sessionTimeoutMs);
+export const faultTimeoutOf = (sessionTimeoutMs: number): number =>
+  Math.max(FAULT_TIMEOUT_MS_MIN, 1.5 * sessionTimeoutMs);
 
 export interface Facts extends LinkFacts {
-  /** The result of `patienceOf`. */
-  readonly patienceMs: number;
+  /** The result of `faultTimeoutOf`. */
+  readonly faultTimeoutMs: number;
 }
 
 /** Returns the fault of each unfit broker. */
@@ -41,7 +41,7 @@ export function findFaults(image: MetadataImage, facts: Facts): ReadonlyMap<Node
       faults.set(nodeId, { kind: "stalled-disk", peers: [], error });
     } else if (isSlow(disk, others) && !isReceivingReplicas(image, nodeId)) {
       faults.set(nodeId, { kind: "slow-disk", peers: [] });
-    } else if (hasStalled(disk, others, facts.patienceMs)) {
+    } else if (hasStalled(disk, others, facts.faultTimeoutMs)) {
       faults.set(nodeId, { kind: "stalled-disk", peers: [] });
     } else if (isDiskFault(known) && lacksProof(disk, others)) {
       faults.set(nodeId, known);
@@ -67,9 +67,9 @@ const lacksProof = (disk: DiskCondition, others: readonly DiskCondition[]): bool
 const hasStalled = (
   { pendingMs }: DiskCondition,
   others: readonly DiskCondition[],
-  patienceMs: number,
+  faultTimeoutMs: number,
 ): boolean =>
-  pendingMs >= patienceMs &&
+  pendingMs >= faultTimeoutMs &&
   areMost(others, ({ longestMs }) => longestMs * STALLED_FACTOR <= pendingMs);
 
 /** An idle disk proves nothing, and a slow disk that has stopped altogether counts as stalled. */

@@ -15,7 +15,7 @@ class Scene {
   keeper = new FitnessKeeper({
     runtime: { clock: { monotonicMs: () => this.cluster.nowMs }, logger: silentLogger },
     nodeId: 0,
-    patienceMs: 3_000,
+    faultTimeoutMs: 3_000,
     image: () => this.cluster.image,
     setFault: async (request) => {
       this.cluster.run("setFault", request);

@@ -28,8 +28,8 @@ export interface FitnessKeeperOptions {
   readonly nodeId: NodeId;
   /** Returns the committed metadata. */
   readonly image: () => MetadataImage;
-  /** The result of `patienceOf`. */
-  readonly patienceMs: number;
+  /** The result of `faultTimeoutOf`. */
+  readonly faultTimeoutMs: number;
   readonly setFault: (request: SetFaultRequest) => Promise<unknown>;
   /** Asks another voter to become the controller. */
   readonly handOver: () => void;
@@ -70,14 +70,14 @@ export class FitnessKeeper {
     this.observe();
     this.#reports.clear();
     this.#changing = new Set();
-    this.#mayHandOverAtMs = this.#nowMs + this.#options.patienceMs;
+    this.#mayHandOverAtMs = this.#nowMs + this.#options.faultTimeoutMs;
   }
 
   /** Takes the heartbeat of a broker's current incarnation. */
   heard({ brokerEpoch, condition = UNREMARKABLE, nodeId }: BrokerHeartbeatRequest): void {
     this.#reports.set(nodeId, { brokerEpoch, condition, atMs: this.#nowMs });
     // One review for each round of heartbeats is enough, and this node's own never get lost.
-    if (nodeId === this.#options.nodeId || isAlarming(condition, this.#options.patienceMs)) {
+    if (nodeId === this.#options.nodeId || isAlarming(condition, this.#options.faultTimeoutMs)) {
       this.#review();
     }
   }
@@ -107,13 +107,13 @@ export class FitnessKeeper {
     const broker = brokers.get(nodeId);
     const isCurrent = report?.brokerEpoch === broker?.brokerEpoch && broker?.isFenced === false;
     // While the metadata log is stalled, a silent broker is not fenced.
-    return isCurrent && this.#nowMs - (report?.atMs ?? 0) < this.#options.patienceMs
+    return isCurrent && this.#nowMs - (report?.atMs ?? 0) < this.#options.faultTimeoutMs
       ? report?.condition
       : undefined;
   }
 
   #review(): void {
-    const { nodeId: controllerId, patienceMs } = this.#options;
+    const { nodeId: controllerId, faultTimeoutMs } = this.#options;
     const image = this.#options.image();
     const brokers = [...image.brokers.values()];
     if (!allBrokersSupport(image, "fitness")) {
@@ -128,11 +128,11 @@ export class FitnessKeeper {
       const condition = this.#conditionOf(image, nodeId);
       if (condition !== undefined) {
         conditions.set(nodeId, condition);
-      } else if (isFenced && this.history.downForMs(nodeId, this.#nowMs) >= patienceMs) {
+      } else if (isFenced && this.history.downForMs(nodeId, this.#nowMs) >= faultTimeoutMs) {
         longFenced.add(nodeId);
       }
     }
-    const faults = findFaults(image, { conditions, controllerId, longFenced, patienceMs });
+    const faults = findFaults(image, { conditions, controllerId, longFenced, faultTimeoutMs });
     const isComplete = brokers.every((it) => !isActive(it) || conditions.has(it.nodeId));
     for (const broker of brokers) {
       const fault = faults.get(broker.nodeId);
@@ -192,14 +192,14 @@ export class FitnessKeeper {
       ({ nodeId }) => isSound(brokers.get(nodeId)) && !faults.has(nodeId),
     );
     if (hasSuccessor && this.#nowMs >= this.#mayHandOverAtMs) {
-      this.#mayHandOverAtMs = this.#nowMs + this.#options.patienceMs;
+      this.#mayHandOverAtMs = this.#nowMs + this.#options.faultTimeoutMs;
       this.#options.handOver();
     }
   }
 }
 
-const isAlarming = ({ disk, links }: BrokerCondition, patienceMs: number): boolean =>
-  disk.pendingMs >= patienceMs ||
+const isAlarming = ({ disk, links }: BrokerCondition, faultTimeoutMs: number): boolean =>
+  disk.pendingMs >= faultTimeoutMs ||
   disk.error !== undefined ||
   links.some(({ state }) => state === "unreached");
 

@@ -17,7 +17,7 @@ import { type Fitness, fitnessLevels, fitnessOf } from "./fitness.js";
  * The change that a command requests for a partition. An omitted field stays, or follows from the
  * rest.
  */
-export interface PartitionWish {
+export interface PartitionProposal {
   readonly replicas?: readonly NodeId[];
   readonly addingReplicas?: readonly NodeId[];
   readonly removingReplicas?: readonly NodeId[];
@@ -107,7 +107,10 @@ export const isMoving = ({ addingReplicas, removingReplicas }: PartitionImage): 
   addingReplicas.length + removingReplicas.length > 0;
 
 /** The wish that starts a reassignment, or gives the running one another goal. */
-export function reassignmentTo(partition: PartitionImage, goal: readonly NodeId[]): PartitionWish {
+export function reassignmentTo(
+  partition: PartitionImage,
+  goal: readonly NodeId[],
+): PartitionProposal {
   const original = without(partition.replicas, partition.addingReplicas);
   const leaving = without(original, goal);
   return {
@@ -129,31 +132,31 @@ const none: readonly NodeId[] = [];
 export function changedPartition(
   rules: ReplicationRules,
   before: PartitionImage,
-  wish: PartitionWish,
+  proposed: PartitionProposal,
 ): PartitionImage {
   const next: Draft = { ...before };
-  const { isr, lost = none, replicas, replicasWithLog = before.replicasWithLog } = wish;
+  const { isr, lost = none, replicas, replicasWithLog = before.replicasWithLog } = proposed;
   next.replicasWithLog = replicasWithLog;
   next.isr = without(isr ?? before.isr, lost);
   if (replicas !== undefined) {
     const isReplica = (node: NodeId): boolean => replicas.includes(node);
     next.replicas = replicas;
-    next.addingReplicas = wish.addingReplicas ?? none;
-    next.removingReplicas = wish.removingReplicas ?? none;
+    next.addingReplicas = proposed.addingReplicas ?? none;
+    next.removingReplicas = proposed.removingReplicas ?? none;
     next.replicasWithLog = replicasWithLog.filter(isReplica);
     next.isr = next.isr.filter(isReplica);
   }
   finishReassignment(rules, next);
-  const members = [...before.isr, ...before.eligibleLeaderReplicas, ...(wish.regained ?? none)];
+  const members = [...before.isr, ...before.eligibleLeaderReplicas, ...(proposed.regained ?? none)];
   next.eligibleLeaderReplicas = without(eligibleReplicas(rules, members, next), lost);
-  elect(rules, next, wish);
+  elect(rules, next, proposed);
   // An unclean election may have made the last of the new replicas the only one in sync.
   if (finishReassignment(rules, next)) {
     next.eligibleLeaderReplicas = eligibleReplicas(rules, next.eligibleLeaderReplicas, next);
     elect(rules, next, {});
   }
-  const isNewLeader = next.leader !== before.leader || wish.isNewLeadership === true;
-  if (!isNewLeader && wish.isNewEpoch !== true && isSame(before, next)) {
+  const isNewLeader = next.leader !== before.leader || proposed.isNewLeadership === true;
+  if (!isNewLeader && proposed.isNewEpoch !== true && isSame(before, next)) {
     return before;
   }
   next.leaderEpoch += isNewLeader ? 1 : 0;
@@ -189,13 +192,13 @@ export function partitionChanges(
 export function* changePartitions(
   image: MetadataImage,
   rules: ReplicationRules,
-  wishOf: (partition: PartitionImage) => PartitionWish | undefined,
+  wishOf: (partition: PartitionImage) => PartitionProposal | undefined,
 ): Generator<MetadataRecord, void, undefined> {
   for (const { partitions } of image.topicsById.values()) {
     for (const partition of partitions) {
-      const wish = wishOf(partition);
-      if (wish !== undefined) {
-        yield* partitionChanges(partition, changedPartition(rules, partition, wish));
+      const proposed = wishOf(partition);
+      if (proposed !== undefined) {
+        yield* partitionChanges(partition, changedPartition(rules, partition, proposed));
       }
     }
   }
@@ -247,7 +250,7 @@ function eligibleReplicas(
  * The leader stays while it is in sync, unless a fitter replica is in sync too. Without any in
  * sync, one that is eligible leads.
  */
-function elect(rules: ReplicationRules, next: Draft, wish: PartitionWish): void {
+function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal): void {
   const { leader, replicas, isr, eligibleLeaderReplicas: eligible } = next;
   const mayLead = (node: NodeId): boolean => rules.fitnessOf(node) !== "down";
   // A leader that is about to stop keeps its place until its controlled shutdown takes it.
@@ -256,7 +259,7 @@ function elect(rules: ReplicationRules, next: Draft, wish: PartitionWish): void 
   const first = (nodes: readonly NodeId[], isAllowed: (node: NodeId) => boolean) =>
     nodes.filter(isAllowed).sort((one, other) => rankOf(one) - rankOf(other))[0];
   const inSync = first(
-    [wish.leader ?? leader, leader, ...replicas],
+    [proposed.leader ?? leader, leader, ...replicas],
     (node) => isr.includes(node) && (node === leader || mayLead(node)),
   );
   if (inSync !== undefined) {
@@ -264,10 +267,10 @@ function elect(rules: ReplicationRules, next: Draft, wish: PartitionWish): void 
     return;
   }
   // Only an operator elects a half-made copy: that ends the move, and deletes the complete replica.
-  const unclean = wish.isUnclean === true ? replicas : without(replicas, next.addingReplicas);
+  const unclean = proposed.isUnclean === true ? replicas : without(replicas, next.addingReplicas);
   const other =
     first(replicas, (node) => eligible.includes(node) && mayLead(node)) ??
-    (wish.isUnclean === true || rules.allowsUnclean?.(next) === true
+    (proposed.isUnclean === true || rules.allowsUnclean?.(next) === true
       ? first(unclean, mayLead)
       : undefined);
   next.leader = other ?? -1;

@@ -9,7 +9,7 @@ import { allPartitions, brokerNames, counted, examples, type Found } from "./hea
 import { goalOf, without } from "./partition-state.js";
 import { possibleVoters } from "./possible-voters.js";
 
-export interface StopQuestion {
+export interface StopRequest {
   readonly nodeIds: readonly NodeId[];
   /** `stop`: the brokers will return with their disks. `remove`: they will not. */
   readonly goal: "stop" | "remove";
@@ -35,7 +35,7 @@ export interface Obstacle {
 }
 
 /** Returns the reasons against the goal; none if it is safe. */
-export function stopObstacles(image: MetadataImage, question: StopQuestion): Obstacle[] {
+export function stopObstacles(image: MetadataImage, question: StopRequest): Obstacle[] {
   const partitions = allPartitions(image);
   const { goal, nodeIds } = question;
   return goal === "stop"
@@ -51,13 +51,13 @@ export function stopObstacles(image: MetadataImage, question: StopQuestion): Obs
 }
 
 /** Whether a broker can be counted on while the others stop. */
-const isReliable = (image: MetadataImage, { unresponsive = [] }: StopQuestion, nodeId: NodeId) =>
+const isReliable = (image: MetadataImage, { unresponsive = [] }: StopRequest, nodeId: NodeId) =>
   isSound(image.brokers.get(nodeId)) && !unresponsive.includes(nodeId);
 
 /** Returns what makes one of these brokers reliable again; undefined if all of them are. */
 function repairAdvice(
   image: MetadataImage,
-  question: StopQuestion,
+  question: StopRequest,
   { nodeIds, word }: { readonly nodeIds: readonly NodeId[]; readonly word: "and" | "or" },
 ): string | undefined {
   const unreliable = nodeIds.filter((nodeId) => !isReliable(image, question, nodeId));
@@ -76,7 +76,7 @@ function repairAdvice(
 function* unavailable(
   image: MetadataImage,
   partitions: readonly Found[],
-  question: StopQuestion,
+  question: StopRequest,
 ): Iterable<Obstacle> {
   const { nodeIds: stopping } = question;
   const left = ({ partition }: Found): number =>
@@ -114,7 +114,7 @@ function* unavailable(
 function replicaAdvice(
   image: MetadataImage,
   found: readonly Found[],
-  question: StopQuestion,
+  question: StopRequest,
 ): string {
   const { nodeIds: stopping } = question;
   const others = found.flatMap(({ partition }) => without(partition.replicas, stopping));
@@ -159,7 +159,7 @@ function* interruptedMoves(
 const voterIds = (image: MetadataImage, controllerId: NodeId): readonly NodeId[] =>
   hasVoters(image) ? image.voters.map(({ nodeId }) => nodeId) : [controllerId];
 
-function* lostQuorum(image: MetadataImage, question: StopQuestion): Iterable<Obstacle> {
+function* lostQuorum(image: MetadataImage, question: StopRequest): Iterable<Obstacle> {
   const { controllerId, nodeIds } = question;
   const voters = voterIds(image, controllerId);
   // A voter that runs on another disk has forgotten its votes.

@@ -9,7 +9,7 @@ import { readBarrier } from "../commands/read-barrier.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 
 /** Others that start at the same time have elected a leader by then. */
-const PATIENCE_MS = 30_000;
+const REFETCH_TIMEOUT_MS = 30_000;
 
 export interface RefetchOptions {
   readonly runtime: Pick<ServerRuntime, "clock"> & { readonly logger: Logger };
@@ -40,7 +40,7 @@ export async function whenDecidedElsewhere(
     "this node's copy of the metadata is damaged: it is fetched again when other nodes decide without this one",
   );
   try {
-    await retry({ clock, signal, limitMs: PATIENCE_MS }, async () => {
+    await retry({ clock, signal, limitMs: REFETCH_TIMEOUT_MS }, async () => {
       const controllerId = await nodes.findController(urls);
       if (controllerId === nodeId) {
         throw new Error("the others wait for this node");

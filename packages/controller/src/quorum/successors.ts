@@ -10,8 +10,8 @@ import type { NewestLog, OtherNodes } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";
 
-/** Nodes that start at the same time are there by then. */
-const PATIENCE_MS = 5_000;
+/** The wait for other nodes is logged after this time, which a common start does not need. */
+const PEER_WAIT_NOTICE_MS = 5_000;
 
 export interface SuccessorsOptions {
   readonly runtime: Pick<ServerRuntime, "clock"> & { readonly logger: Logger };
@@ -31,7 +31,7 @@ export async function learnFromSuccessors(
   signal: AbortSignalLike,
 ): Promise<boolean> {
   const { clock, logger } = runtime;
-  const tellsAtMs = clock.monotonicMs() + PATIENCE_MS;
+  const tellsAtMs = clock.monotonicMs() + PEER_WAIT_NOTICE_MS;
   let wasTold = false;
   let isOld = false;
   const retrying = (error: unknown): void => {

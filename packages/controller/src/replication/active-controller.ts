@@ -8,7 +8,7 @@ import type { Doubts, MetadataCommand, TopicPolicy } from "../commands/command.j
 import { type FormerController, metadataMachine } from "../commands/metadata-machine.js";
 import { METADATA_BATCH_BYTES_MAX } from "../log/metadata-log.js";
 import type { MetadataStore } from "../log/metadata-store.js";
-import type { LedLog } from "../quorum/led-log.js";
+import type { LeaderMetadataLog } from "../quorum/leader-metadata-log.js";
 
 /** Commands without a response; further ones are refused. */
 const COMMANDS_MAX = 1000;
@@ -16,7 +16,7 @@ const COMMANDS_MAX = 1000;
 export interface ActiveControllerOptions {
   readonly runtime: ShardRuntime;
   readonly store: MetadataStore;
-  readonly log: LedLog;
+  readonly log: LeaderMetadataLog;
   readonly self: Voter;
   readonly policy: TopicPolicy;
   /** The controller before this one, and how long it has been silent. */

@@ -16,7 +16,7 @@ import type { ControllerRuntime } from "../cluster-metadata.js";
 import type { Doubts, TopicPolicy } from "../commands/command.js";
 import { encodeMetadataRecord } from "../image/metadata-record.js";
 import type { MetadataStore } from "../log/metadata-store.js";
-import { LedLog } from "../quorum/led-log.js";
+import { LeaderMetadataLog } from "../quorum/leader-metadata-log.js";
 import type { Quorum } from "../quorum/quorum.js";
 import { ActiveController } from "./active-controller.js";
 
@@ -37,7 +37,7 @@ export interface MetadataLeaderOptions {
 
 interface Term {
   readonly epoch: LeaderEpoch;
-  readonly log: LedLog;
+  readonly log: LeaderMetadataLog;
   /** All that earlier leaders left is committed when the view gets there. */
   readonly fromOffset: Offset;
   hasBegun: boolean;
@@ -115,7 +115,7 @@ export class MetadataLeader {
     const { quorum, runtime, self, store } = this.#options;
     const { nodeId } = self;
     const { clock, compute, logger } = runtime;
-    const log = new LedLog(store, epoch);
+    const log = new LeaderMetadataLog(store, epoch);
     if (!store.isAlone) {
       const value = encodeMetadataRecord({ kind: "newLeader", body: { nodeId } });
       const batch = new RecordBatchBuilder();

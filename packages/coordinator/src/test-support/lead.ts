@@ -3,11 +3,11 @@
 import type { MillraceError } from "@millrace/protocol";
 import { type Coordinator, Shard } from "../index.js";
 import { createModelRuntime, ModelLog } from "../testing/index.js";
-import { type LeaseAnswer, type LeaseCommand, leaseMachine } from "./leases.js";
+import { type LeaseCommand, type LeaseResponse, leaseMachine } from "./leases.js";
 
 /** What became of a command so far. */
 export interface Outcome {
-  answer?: LeaseAnswer;
+  answer?: LeaseResponse;
   error?: string;
 }
 
@@ -37,7 +37,7 @@ export async function lead(log: ModelLog = new ModelLog(), maxWaiting = 100) {
 }
 
 export function outcomeOf(
-  coordinator: Coordinator<unknown, LeaseCommand, LeaseAnswer>,
+  coordinator: Coordinator<unknown, LeaseCommand, LeaseResponse>,
   command: LeaseCommand,
 ): Outcome {
   const outcome: Outcome = {};

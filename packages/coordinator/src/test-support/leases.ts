@@ -34,8 +34,8 @@ export type LeaseRecord =
   | { readonly kind: "lease"; readonly name: string; readonly holder: string | null }
   | { readonly kind: "renewal"; readonly name: string; readonly atMs: number };
 
-export type LeaseAnswer = Lease;
-type LeaseDecision = Decision<LeaseAnswer, LeaseRecord, LeaseCommand>;
+export type LeaseResponse = Lease;
+type LeaseDecision = Decision<LeaseResponse, LeaseRecord, LeaseCommand>;
 
 const free: Lease = { holder: null, offset: -1 };
 
@@ -45,7 +45,7 @@ const session = (name: string, fromMs: number): TimerChange<LeaseCommand> => ({
   command: { kind: "expire", name },
 });
 
-export const leaseMachine: StateMachine<LeaseState, LeaseCommand, LeaseAnswer, LeaseRecord> = {
+export const leaseMachine: StateMachine<LeaseState, LeaseCommand, LeaseResponse, LeaseRecord> = {
   notLeader: "NOT_COORDINATOR",
 
   codec: {

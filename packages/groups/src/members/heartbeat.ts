@@ -13,8 +13,8 @@ import {
   kindProblem,
   type Membership,
   membershipOf,
-  patienceWith,
   sessionTimeoutMs,
+  timeoutsOf,
 } from "./membership.js";
 import type { MemberEffects } from "./removal.js";
 import { isSame, settingsProblem } from "./settings.js";
@@ -59,7 +59,7 @@ export function heartbeat(
     return { waitFor: group.holdings.changeOf(memberId), untilMs, ...effects };
   }
   const { epoch, partitions } = holding;
-  const answer = { memberEpoch: epoch, partitions, ...patienceWith(member, state.config) };
+  const answer = { memberEpoch: epoch, partitions, ...timeoutsOf(member, state.config) };
   return { answer, ...effects };
 }
 

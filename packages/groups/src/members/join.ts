@@ -16,7 +16,7 @@ import type { Group, GroupState, Holding, Member } from "../state/group-state.js
 import { freeBytes, GROUP_BYTES, sizeOfMember } from "../state/size.js";
 import { settleTimer } from "../timers.js";
 import { renewSession } from "./heard.js";
-import { memberWithInstance, patienceWith, sessionTimeoutMs } from "./membership.js";
+import { memberWithInstance, sessionTimeoutMs, timeoutsOf } from "./membership.js";
 import { forget } from "./removal.js";
 import { settingsProblem } from "./settings.js";
 import { holdingRecord } from "./settle.js";
@@ -62,7 +62,7 @@ export function join(
     answer: {
       memberEpoch: holding.epoch,
       partitions: holding.partitions,
-      ...patienceWith(member, state.config),
+      ...timeoutsOf(member, state.config),
     },
     records,
     volatile,

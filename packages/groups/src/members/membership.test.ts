@@ -226,11 +226,11 @@ describe("a member that is told to give up other partitions than before", () => 
 
 describe("a coordinator that was started again", () => {
   it.each([
-    { isAlone: true, patienceMs: 5_000 },
-    { isAlone: false, patienceMs: 30_000 },
+    { isAlone: true, waitMs: 5_000 },
+    { isAlone: false, waitMs: 30_000 },
   ])(
-    "waits $patienceMs ms for members that do not come back (alone: $isAlone)",
-    async ({ isAlone, patienceMs }) => {
+    "waits $waitMs ms for members that do not come back (alone: $isAlone)",
+    async ({ isAlone, waitMs }) => {
       const before = await brokerWith({ a: 2 });
       await converge(new TestMember(before, "gone"));
       const { log, runtime } = before;
@@ -238,7 +238,7 @@ describe("a coordinator that was started again", () => {
       const broker = await brokerWith({ a: 2 }, { log, runtime, isAlone });
       const x = new TestMember(broker, "x");
       await x.beat();
-      await broker.advance(patienceMs - 1);
+      await broker.advance(waitMs - 1);
       expect(await converge(x)).toEqual({ x: "" });
       await broker.advance(1);
       expect(await converge(x)).toEqual({ x: "a0 a1" });

@@ -74,7 +74,7 @@ export function rebalanceTimeoutMs({ settings }: Member, config: GroupsConfig): 
  * How long a member keeps its partitions, without a connection and without a word. One with an
  * instance id is expected back.
  */
-export function patienceWith(
+export function timeoutsOf(
   member: Member,
   config: GroupsConfig,
 ): { readonly graceMs: number; readonly sessionTimeoutMs: number } {

@@ -7,7 +7,7 @@ import { pagesOf } from "../queues/queue-pages.js";
 import type { CommittedOffset, Group, GroupState } from "../state/group-state.js";
 import { pendingIn } from "./pending.js";
 
-type Answered = { readonly topicId: string; readonly partition: number };
+type PartitionResponse = { readonly topicId: string; readonly partition: number };
 
 /** A literal instead of spreads, which cost ten times as much in a list of 100,000 partitions. */
 const withoutOffset = (topicId: string, partition: number) => ({
@@ -59,7 +59,7 @@ export function fetchOffsets(
   };
 }
 
-const standstillsOf = ({ offsets }: Group, partitions: readonly Answered[]) =>
+const standstillsOf = ({ offsets }: Group, partitions: readonly PartitionResponse[]) =>
   partitions.flatMap(({ partition, topicId }) => {
     const committed = offsets.get(topicId)?.get(partition);
     return committed === undefined
@@ -87,7 +87,7 @@ function firstFailureOf({ offset, progress }: CommittedOffset): typeof NO_FAILUR
   }
 }
 
-function* committedPartitions(group: Group | undefined): Generator<Answered, void, void> {
+function* committedPartitions(group: Group | undefined): Generator<PartitionResponse, void, void> {
   for (const [topicId, offsets] of group?.offsets ?? []) {
     for (const partition of offsets.keys()) {
       yield { topicId, partition };

@@ -5,7 +5,7 @@ import type { ModelBroker, ModelConnection, Outcome } from "./model-broker.js";
 import { topicIdOf } from "./model-broker.js";
 
 type Settings = NonNullable<RequestOf<"consumerGroupHeartbeat">["settings"]>;
-type Answer = ResponseOf<"consumerGroupHeartbeat">;
+type HeartbeatResponse = ResponseOf<"consumerGroupHeartbeat">;
 
 const defaults: Settings = {
   topics: ["a"],
@@ -53,7 +53,7 @@ export class TestMember {
   }
 
   /** A heartbeat that waits; `adopt` its response yourself. */
-  wait(maxWaitMs = 10_000): Promise<Outcome<Answer>> {
+  wait(maxWaitMs = 10_000): Promise<Outcome<HeartbeatResponse>> {
     return this.#broker.settle(
       this.#broker.groups.heartbeat(this.request(maxWaitMs), this.connection),
     );
@@ -68,7 +68,7 @@ export class TestMember {
     return error;
   }
 
-  adopt({ memberEpoch, partitions }: Answer): void {
+  adopt({ memberEpoch, partitions }: HeartbeatResponse): void {
     const now = new Map<string, number>(
       partitions.flatMap(({ topicId, epoch, partitions: numbers }) =>
         numbers.map((partition) => [`${this.#nameOf(topicId)}${partition}`, epoch] as const),

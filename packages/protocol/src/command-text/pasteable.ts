@@ -83,7 +83,7 @@ const PLAIN = /^[\w.:@+/-][\w.:@+/=-]*$/;
 
 /** Quotes, backslashes, and the control and direction characters that a terminal must not receive. */
 const UNQUOTABLE = /['\\\p{Cc}\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/u;
-/** In the format of `printf`, these stand for themselves. */
+/** The characters that need no escape in a format of `printf`. */
 const LITERAL = /[\p{L}\p{N}_.:@+/= ]/u;
 
 const encoder = createTextEncoder();

@@ -179,7 +179,7 @@ export const sweepJobsRequest = withOptional(
     delayed: boolean,
     waiting: boolean,
     retrying: boolean,
-    /** That of the last response; null at first. */
+    /** The cursor of the last response; null in the first request. */
     cursor: nullable(sweepCursor),
     /** A random text, which stays the same until the client gets a response. */
     requestId: sparse<string | undefined>(text(16), undefined),

@@ -1,6 +1,6 @@
 // Plays a script: lines that begin with ">" are commands, all others are what came of them, and are
 // written again. Time passes only on command, and all that is random is the node's id: the lower it
-// is, the sooner its patience ends.
+// is, the sooner its election timeout ends.
 
 import { type Letter, ModelNode } from "../testing/index.js";
 import type { Voter } from "../types.js";

@@ -31,7 +31,7 @@ function productHigh(aLow: number, aHigh: number, bLow: number, bHigh: number): 
 }
 
 /** One of the four accumulators, each of which takes every fourth word of 8 bytes. */
-class Lane {
+class Accumulator {
   #low: number;
   #high: number;
 
@@ -75,7 +75,7 @@ const round = (lane: bigint, word: bigint): bigint =>
 
 /** Returns the hash of the whole stripes before `end`. */
 function* hashStripes(bytes: Uint8Array, end: number): Steps<bigint> {
-  const lanes = [PRIME_1 + PRIME_2, PRIME_2, 0n, -PRIME_1].map((start) => new Lane(start));
+  const lanes = [PRIME_1 + PRIME_2, PRIME_2, 0n, -PRIME_1].map((start) => new Accumulator(start));
   for (let at = 0; at < end; at += STEP_BYTES) {
     for (const [index, lane] of lanes.entries()) {
       lane.add(bytes, at + 8 * index, Math.min(end, at + STEP_BYTES));

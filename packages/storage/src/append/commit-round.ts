@@ -330,14 +330,14 @@ function takeRound(log: LogState): PendingBatch[] {
   });
 }
 
-interface RollQuestion {
+interface RollInput {
   readonly header: BatchHeader;
   /** Bytes that go into the segment before the batch. */
   readonly pendingBytes: number;
   readonly config: LogConfig;
 }
 
-function isRollDue(segment: Segment, question: RollQuestion): boolean {
+function isRollDue(segment: Segment, question: RollInput): boolean {
   const { header, pendingBytes, config } = question;
   const sizeBytes = segment.sizeBytes + pendingBytes;
   if (sizeBytes === 0) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type CompactionQuestion, groupSegments, planCompaction } from "./compaction-plan.js";
+import { type CompactionInput, groupSegments, planCompaction } from "./compaction-plan.js";
 
 const segment = (index: number, more: { newestMs?: number; firstMs?: number } = {}) => ({
   baseOffset: index * 10,
@@ -10,7 +10,7 @@ const segment = (index: number, more: { newestMs?: number; firstMs?: number } = 
   ...more,
 });
 
-function plan(more: Partial<CompactionQuestion> = {}, rules = {}) {
+function plan(more: Partial<CompactionInput> = {}, rules = {}) {
   return planCompaction({
     segments: [segment(0), segment(1), segment(2), segment(3)],
     cleanedTo: 0,

@@ -19,7 +19,7 @@ export interface CompactionRules {
   readonly minCleanableDirtyRatio: number;
 }
 
-export interface CompactionQuestion {
+export interface CompactionInput {
   /** All segments but the active one, in order. */
   readonly segments: readonly SealedSegment[];
   /** Everything below was covered by a pass. */
@@ -44,7 +44,7 @@ export interface CompactionPlan {
   readonly isDue: boolean;
 }
 
-export function planCompaction(question: CompactionQuestion): CompactionPlan {
+export function planCompaction(question: CompactionInput): CompactionPlan {
   const { segments, logStartOffset, logEndOffset, rules, nowMs } = question;
   // Beyond the log end: something was lost, and what is clean is not known any more.
   const isLost = question.cleanedTo > logEndOffset;

@@ -60,15 +60,15 @@ export async function swapSegments(
   // Its index files get the names that the new segment's have.
   await first.leaveIndexFiles();
   const syncDirectory = (): Promise<void> => {
-    return patiently(log, () => fileSystem.syncDirectory(directory));
+    return retryOnShortage(log, () => fileSystem.syncDirectory(directory));
   };
-  await patiently(log, () => fileSystem.rename(cleaned.path, path + SWAP_SUFFIX));
+  await retryOnShortage(log, () => fileSystem.rename(cleaned.path, path + SWAP_SUFFIX));
   await syncDirectory();
   for (const segment of replaced) {
-    await patiently(log, () => log.services.retire(segment));
+    await retryOnShortage(log, () => log.services.retire(segment));
   }
   await syncDirectory();
-  await patiently(log, () => fileSystem.rename(path + SWAP_SUFFIX, path));
+  await retryOnShortage(log, () => fileSystem.rename(path + SWAP_SUFFIX, path));
   await syncDirectory();
   const location = segmentLocation(log, first.baseOffset);
   const segment = new Segment({ ...location, summary: cleaned.indexes });
@@ -82,7 +82,7 @@ export async function swapSegments(
 }
 
 /** Retries a step while file handles or space are short: half a swap cannot be undone. */
-async function patiently(log: LogState, step: () => Promise<void>): Promise<void> {
+async function retryOnShortage(log: LogState, step: () => Promise<void>): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
       await step();

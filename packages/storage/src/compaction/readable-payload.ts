@@ -12,7 +12,7 @@ const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;
 /** Records between two looks at the clock. */
 export const RECORDS_PER_LOOK = 64;
 
-export interface ReadingMeans {
+export interface ReadingContext {
   readonly compute: Compute;
   readonly pacer: CompactionPacer;
 }
@@ -23,7 +23,7 @@ export interface ReadingMeans {
  */
 export async function readablePayload(
   { header, bytes }: SourceBatch,
-  { compute, pacer }: ReadingMeans,
+  { compute, pacer }: ReadingContext,
 ): Promise<Uint8Array | undefined> {
   const batch = readBatch(bytes, 0, { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX });
   if (!(batch instanceof Promise)) {

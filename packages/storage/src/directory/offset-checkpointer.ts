@@ -15,7 +15,7 @@ export interface OffsetCheckpointerOptions {
   readonly runtime: StorageRuntime;
   readonly storage: StorageConfig;
   readonly directory: DataDirectory;
-  /** In an array of their own. */
+  /** Returns a copy of the list of logs. */
   readonly logs: () => readonly Log[];
 }
 

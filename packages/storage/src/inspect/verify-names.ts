@@ -4,7 +4,7 @@
 import type { RecordBatch } from "@millrace/protocol";
 import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
 import { BatchEntries, FIELDS, HASH, NameHash, OFFSET } from "../names/entries.js";
-import { NameRun, type RunMeans } from "../names/name-run.js";
+import { NameRun, type RunContext } from "../names/name-run.js";
 import type { NameScheme } from "../names/name-types.js";
 import { PageCache } from "../names/page-cache.js";
 import { RunDamage, readRunHeader } from "../names/run-file.js";
@@ -48,7 +48,7 @@ export class NamesCheck {
 
   async open(runtime: InspectRuntime, directory: string, names: readonly string[]): Promise<void> {
     const cache = new PageCache(CACHE_BYTES);
-    const means: RunMeans = {
+    const context: RunContext = {
       runtime,
       openFiles: new Set(),
       filterCache: cache,
@@ -58,7 +58,7 @@ export class NamesCheck {
       const path = `${directory}/${name}`;
       const header = await readRunHeader(runtime, path);
       if (header !== undefined && schemes.has(header.schemeId)) {
-        this.#ahead.push(new NameRun(means, path, header));
+        this.#ahead.push(new NameRun(context, path, header));
       } else {
         this.#report("hint", path, "damaged or of another release; the broker builds it again");
       }

@@ -6,7 +6,7 @@ import { Budget } from "@millrace/runtime/internal";
 import type { Log } from "../log/log.js";
 import { logName } from "../state/log-state.js";
 import { BatchEntries, FIELDS } from "./entries.js";
-import type { IndexMeans } from "./index-means.js";
+import type { IndexContext } from "./index-context.js";
 import type { IndexStore } from "./index-store.js";
 import type { NameSource, OffsetRange } from "./name-types.js";
 
@@ -17,15 +17,15 @@ const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;
 export class IndexBuilder {
   readonly #log: Log;
   readonly #source: NameSource;
-  readonly #means: IndexMeans;
+  readonly #context: IndexContext;
   readonly #store: IndexStore;
   /** The reads under way, by their first offset. Callers that need the same one share it. */
   readonly #steps = new Map<number, Promise<void>>();
 
-  constructor(log: Log, source: NameSource, means: IndexMeans, store: IndexStore) {
+  constructor(log: Log, source: NameSource, context: IndexContext, store: IndexStore) {
     this.#log = log;
     this.#source = source;
-    this.#means = means;
+    this.#context = context;
     this.#store = store;
   }
 
@@ -37,7 +37,7 @@ export class IndexBuilder {
 
   /** Fills the range's gaps for a query. If that takes long, health shows the progress. */
   async cover(range: OffsetRange): Promise<void> {
-    const { clock, stalls } = this.#means.runtime;
+    const { clock, stalls } = this.#context.runtime;
     const work = { operation: "building a name index", subject: logName(this.#log) };
     try {
       await this.#store.load();
@@ -59,9 +59,9 @@ export class IndexBuilder {
   /** Fills the gaps of the local records from `from` on, the newest first, in turns with other logs. */
   async follow(from: number): Promise<void> {
     const log = this.#log;
-    const { runtime, turns } = this.#means;
+    const { runtime, locks } = this.#context;
     if (!this.#store.isLoaded) {
-      await turns.reading.run(() => this.#store.load());
+      await locks.reading.run(() => this.#store.load());
     }
     const to = log.flushedOffset;
     const next = (): OffsetRange | undefined =>
@@ -69,7 +69,7 @@ export class IndexBuilder {
         ? undefined
         : this.gaps({ from: Math.max(from, log.logStartOffset), to }).at(-1);
     while (next() !== undefined) {
-      await turns.reading.run(async () => {
+      await locks.reading.run(async () => {
         const gap = next();
         if (gap !== undefined) {
           await this.step(gap.from);
@@ -81,7 +81,7 @@ export class IndexBuilder {
 
   /** Whether the tables have outgrown their memory, so that no name may be added. */
   get isFull(): boolean {
-    return this.#means.tableBytes > 2 * this.#means.limits.tableBytes;
+    return this.#context.tableBytes > 2 * this.#context.limits.tableBytes;
   }
 
   /** Adds the entries of a range that lies in a gap. */
@@ -92,8 +92,8 @@ export class IndexBuilder {
     if (table.isSealed) {
       void this.#store.storeSealed();
     }
-    if (this.#means.tableBytes > this.#means.limits.tableBytes) {
-      void this.#means.relieve();
+    if (this.#context.tableBytes > this.#context.limits.tableBytes) {
+      void this.#context.flushLargestTables();
     }
   }
 
@@ -117,7 +117,7 @@ export class IndexBuilder {
       store.isClosed || store.parts.generation !== generation || from < this.#source.startOffset();
     try {
       if (this.isFull) {
-        await this.#means.relieve();
+        await this.#context.flushLargestTables();
       }
       const { entries, logBytes, to } = await this.#read(from);
       const [gap] = this.gaps({ from, to });
@@ -132,7 +132,7 @@ export class IndexBuilder {
   }
 
   async #read(offset: number): Promise<{ entries: number[]; logBytes: number; to: number }> {
-    const { hash, limits, runtime } = this.#means;
+    const { hash, limits, runtime } = this.#context;
     const unpacking = { compute: runtime.compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     const endOffset = this.#log.logEndOffset;
     const gapEnd = this.gaps({ from: offset, to: endOffset })[0]?.to ?? endOffset;

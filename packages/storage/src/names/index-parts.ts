@@ -3,7 +3,7 @@
 
 import { Budget } from "@millrace/runtime/internal";
 import { FIELDS, HASH, OFFSET, SECOND } from "./entries.js";
-import { type IndexMeans, randomWord } from "./index-means.js";
+import { type IndexContext, randomWord } from "./index-context.js";
 import type { NameRun } from "./name-run.js";
 import { NameTable } from "./name-table.js";
 import type { OffsetRange } from "./name-types.js";
@@ -17,11 +17,11 @@ export class IndexParts {
   /** Changes whenever offsets may name other records than before. */
   generation = 0;
   #all: readonly IndexPart[] = [];
-  readonly #means: IndexMeans;
+  readonly #context: IndexContext;
   readonly #removeRun: (run: NameRun) => void;
 
-  constructor(means: IndexMeans, removeRun: (run: NameRun) => void) {
-    this.#means = means;
+  constructor(context: IndexContext, removeRun: (run: NameRun) => void) {
+    this.#context = context;
     this.#removeRun = removeRun;
   }
 
@@ -65,7 +65,7 @@ export class IndexParts {
     if (before instanceof NameTable && before.to === offset && !before.isSealed) {
       return before;
     }
-    const table = new NameTable(offset, randomWord(this.#means.runtime));
+    const table = new NameTable(offset, randomWord(this.#context.runtime));
     this.replace([], [table]);
     return table;
   }
@@ -82,8 +82,8 @@ export class IndexParts {
     table.to = to;
     table.logBytes += logBytes;
     table.isSealed =
-      table.count >= this.#means.limits.tableEntries || table.logBytes >= TABLE_LOG_BYTES.limit;
-    this.#means.tableBytes += table.sizeBytes - sizeBytes;
+      table.count >= this.#context.limits.tableEntries || table.logBytes >= TABLE_LOG_BYTES.limit;
+    this.#context.tableBytes += table.sizeBytes - sizeBytes;
   }
 
   /** The files of the old runs are removed. */
@@ -92,7 +92,7 @@ export class IndexParts {
     this.#all = [...kept, ...fresh].sort((one, other) => one.from - other.from);
     for (const part of old) {
       if (part instanceof NameTable) {
-        this.#means.tableBytes -= part.sizeBytes;
+        this.#context.tableBytes -= part.sizeBytes;
       } else {
         this.#removeRun(part);
       }

@@ -4,7 +4,7 @@
 import type { Log } from "../log/log.js";
 import { logName } from "../state/log-state.js";
 import { FIELDS, secondOf } from "./entries.js";
-import type { IndexMeans } from "./index-means.js";
+import type { IndexContext } from "./index-context.js";
 import { type IndexPart, IndexParts } from "./index-parts.js";
 import { mergeEntries, planMerge } from "./merge.js";
 import type { NameRun } from "./name-run.js";
@@ -22,7 +22,7 @@ export class IndexStore {
   isClosed = false;
   readonly #log: Log;
   readonly #source: NameSource;
-  readonly #means: IndexMeans;
+  readonly #context: IndexContext;
   readonly #directory: RunDirectory;
   /** The work that uses files right now. */
   readonly #running = new Set<Promise<unknown>>();
@@ -32,12 +32,12 @@ export class IndexStore {
   /** The lowest offset to which the log was cut before the runs were loaded. */
   #cutBeforeLoad = Number.POSITIVE_INFINITY;
 
-  constructor(log: Log, source: NameSource, means: IndexMeans) {
+  constructor(log: Log, source: NameSource, context: IndexContext) {
     this.#log = log;
     this.#source = source;
-    this.#means = means;
-    this.#directory = new RunDirectory(log, source, means);
-    this.parts = new IndexParts(means, (run) => this.#directory.remove(run));
+    this.#context = context;
+    this.#directory = new RunDirectory(log, source, context);
+    this.parts = new IndexParts(context, (run) => this.#directory.remove(run));
   }
 
   load(): Promise<void> {
@@ -63,7 +63,7 @@ export class IndexStore {
   discard({ message: problem, path }: RunDamage): void {
     const run = this.parts.runs.find(({ file }) => file.path === path);
     if (run !== undefined && !this.isClosed) {
-      const { logger } = this.#means.runtime;
+      const { logger } = this.#context.runtime;
       logger.warn({ path, problem }, "a file of the name index is unreadable, and is built again");
       this.parts.replace([run], []);
     }
@@ -98,7 +98,7 @@ export class IndexStore {
   async #storeAll(): Promise<void> {
     const next = (): NameTable | undefined => this.parts.tables.find(({ isSealed }) => isSealed);
     while (!this.isClosed && next() !== undefined) {
-      await this.#means.turns.storing.run(() => this.#useFiles(() => this.#store(next())));
+      await this.#context.locks.storing.run(() => this.#useFiles(() => this.#store(next())));
       void this.merge();
     }
   }
@@ -118,7 +118,7 @@ export class IndexStore {
       return planMerge(runs, secondOf(this.#source.recentSinceMs()));
     };
     while (!this.isClosed && next().length > 0) {
-      await this.#means.turns.merging.run(() => this.#useFiles(() => this.#merge(next())));
+      await this.#context.locks.merging.run(() => this.#useFiles(() => this.#merge(next())));
     }
   }
 
@@ -169,7 +169,7 @@ export class IndexStore {
   }
 
   #reported(operation: string, running: Promise<void>, onEnd: () => void): Promise<void> {
-    const { stalls } = this.#means.runtime;
+    const { stalls } = this.#context.runtime;
     const work = { operation, subject: logName(this.#log) };
     const ended = running.finally(onEnd);
     ended.then(

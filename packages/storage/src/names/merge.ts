@@ -25,15 +25,16 @@ export function planMerge<Run extends Mergeable>(
   runs: readonly Run[],
   recentSecond: number,
 ): Run[] {
-  const fit = (older: Run, newer: Run): boolean =>
-    older.to === newer.from && older.maxSecond >= recentSecond === newer.maxSecond >= recentSecond;
+  const isRecent = (run: Run): boolean => run.maxSecond >= recentSecond;
+  const canMerge = (older: Run, newer: Run): boolean =>
+    older.to === newer.from && isRecent(older) === isRecent(newer);
   for (let end = runs.length; end >= RUNS_MIN; end--) {
     let [sum, largest] = [0, 0];
     for (let start = end - 1; start >= Math.max(0, end - RUNS_MAX); start--) {
       const run = runs[start] as Run;
       sum += run.count;
       largest = Math.max(largest, run.count);
-      if (sum > ENTRIES_MAX || (start < end - 1 && !fit(run, runs[start + 1] as Run))) {
+      if (sum > ENTRIES_MAX || (start < end - 1 && !canMerge(run, runs[start + 1] as Run))) {
         break;
       }
       if (end - start >= RUNS_MIN && sum >= GROWTH * largest) {

@@ -7,7 +7,7 @@ import type { Log } from "../log/log.js";
 import { type LogDependent, logName } from "../state/log-state.js";
 import { FIELDS, HASH, OFFSET, SECOND, secondOf } from "./entries.js";
 import { IndexBuilder } from "./index-builder.js";
-import type { IndexMeans } from "./index-means.js";
+import type { IndexContext } from "./index-context.js";
 import type { IndexPart } from "./index-parts.js";
 import { IndexStore } from "./index-store.js";
 import type { NameTable } from "./name-table.js";
@@ -15,7 +15,7 @@ import type { Matches, NameAge, NameQuery, NameSource } from "./name-types.js";
 import { RunDamage } from "./run-file.js";
 import { ENTRY_BYTES } from "./run-format.js";
 
-/** A resting table for less of the log than this is not worth a file. */
+/** An idle table is written to a file only if it covers this much of the log. */
 const STORED_LOG_BYTES_MIN = 256 * 1024;
 /** A query gives up if the files that it has built again are unreadable again and again. */
 const REBUILDS_MAX = 3;
@@ -25,7 +25,7 @@ const STALE_RUN_BYTES_MIN = 1024 * 1024;
 
 /** The names of a batch that is not appended yet. */
 export class PendingNames {
-  /** Their offsets count from the batch's start, and they have no time. */
+  /** Triples of hash, offset within the batch, and time. The time is 0 until the append. */
   readonly entries: number[] = [];
 
   /** @param index the record's place in the batch, which must not fall */
@@ -51,7 +51,7 @@ export type AppendedBatch = Pick<
 export class NameIndex implements LogDependent {
   readonly #log: Log;
   readonly #source: NameSource;
-  readonly #means: IndexMeans;
+  readonly #context: IndexContext;
   readonly #store: IndexStore;
   readonly #builder: IndexBuilder;
   /** The end of each table at the last `maintain`. */
@@ -60,12 +60,12 @@ export class NameIndex implements LogDependent {
   /** The end of the last run that was dropped because of compaction. */
   #rebuiltTo = 0;
 
-  constructor(log: Log, source: NameSource, means: IndexMeans) {
+  constructor(log: Log, source: NameSource, context: IndexContext) {
     this.#log = log;
     this.#source = source;
-    this.#means = means;
-    this.#store = new IndexStore(log, source, means);
-    this.#builder = new IndexBuilder(log, source, means, this.#store);
+    this.#context = context;
+    this.#store = new IndexStore(log, source, context);
+    this.#builder = new IndexBuilder(log, source, context, this.#store);
   }
 
   get isClosed(): boolean {
@@ -133,7 +133,7 @@ export class NameIndex implements LogDependent {
     }
   }
 
-  /** Answers from memory. False means that no record has one of the hashes; true means nothing. */
+  /** Answers from memory. False means that no record has one of the hashes. After true, `find` decides. */
   mayHave(hashes: readonly number[], query: NameQuery): boolean {
     return (
       this.isClosed ||
@@ -208,7 +208,7 @@ export class NameIndex implements LogDependent {
 
   /** Indexes the flushed records on this disk from `from` on, in the background. Never rejects. */
   follow(from: number): Promise<void> {
-    const { stalls } = this.#means.runtime;
+    const { stalls } = this.#context.runtime;
     const work = { operation: "updating a name index", subject: logName(this.#log) };
     this.#following ??= this.#builder
       .follow(from)
@@ -222,7 +222,7 @@ export class NameIndex implements LogDependent {
     return this.#following;
   }
 
-  /** Drops what retention has overtaken, stores the tables that rest, and merges. Never rejects. */
+  /** Drops what retention has overtaken, stores the idle tables, and merges. Never rejects. */
   async maintain(): Promise<void> {
     const store = this.#store;
     const start = this.#source.startOffset();

@@ -6,7 +6,7 @@ import { Mutex } from "@millrace/runtime/internal";
 import type { Log } from "../log/log.js";
 import type { StorageRuntime } from "../storage-config.js";
 import { NameHash } from "./entries.js";
-import type { IndexLimits, IndexMeans } from "./index-means.js";
+import type { IndexContext, IndexLimits } from "./index-context.js";
 import { NameIndex } from "./name-index.js";
 import type { NameSource } from "./name-types.js";
 import { PageCache } from "./page-cache.js";
@@ -21,14 +21,14 @@ export class NameIndexes {
   readonly limits: IndexLimits = { tableEntries: 60_000, tableBytes: 16 * MIB };
   readonly filterCache: PageCache = new PageCache(8 * MIB);
   readonly entryCache: PageCache = new PageCache(2 * MIB);
-  readonly #means: IndexMeans;
+  readonly #context: IndexContext;
   readonly #indexes = new Map<Log, NameIndex>();
-  #relieving: Promise<void> | undefined;
+  #flushing: Promise<void> | undefined;
 
   /** @param directoryId random and lasting, so it serves as the hash's seed */
   constructor(runtime: StorageRuntime, directoryId: string, hasDiskRoom: () => boolean) {
     this.hash = new NameHash(uuidToBytes(directoryId));
-    this.#means = {
+    this.#context = {
       runtime,
       hash: this.hash,
       limits: this.limits,
@@ -36,21 +36,21 @@ export class NameIndexes {
       filterCache: this.filterCache,
       entryCache: this.entryCache,
       openFiles: new Set(),
-      turns: { reading: new Mutex(), storing: new Mutex(), merging: new Mutex() },
+      locks: { reading: new Mutex(), storing: new Mutex(), merging: new Mutex() },
       hasDiskRoom,
-      relieve: () => this.#relieve(),
+      flushLargestTables: () => this.#flushLargestTables(),
     };
   }
 
   /** The memory of all indexes. */
   get sizeBytes(): number {
-    const { entryCache, filterCache, tableBytes } = this.#means;
+    const { entryCache, filterCache, tableBytes } = this.#context;
     return tableBytes + filterCache.sizeBytes + entryCache.sizeBytes;
   }
 
   /** Lets the cache grow until it holds the filters of this many names. */
   cacheFiltersOf(names: number): void {
-    const { filterCache } = this.#means;
+    const { filterCache } = this.#context;
     filterCache.bytesMax = Math.max(filterCache.bytesMax, names * CACHED_BYTES_PER_NAME);
   }
 
@@ -58,7 +58,7 @@ export class NameIndexes {
   open(log: Log, source: NameSource): NameIndex {
     let index = this.#indexes.get(log);
     if (index === undefined) {
-      index = new NameIndex(log, source, this.#means);
+      index = new NameIndex(log, source, this.#context);
       this.#indexes.set(log, index);
       log.attach(index);
     }
@@ -67,7 +67,7 @@ export class NameIndexes {
 
   /** The owner calls it about once a second, and need not wait for it. Never rejects. */
   async maintain(): Promise<void> {
-    for (const file of this.#means.openFiles) {
+    for (const file of this.#context.openFiles) {
       file.closeIfIdle();
     }
     for (const [log, index] of this.#indexes) {
@@ -84,20 +84,20 @@ export class NameIndexes {
     );
   }
 
-  #relieve(): Promise<void> {
-    if (this.#relieving === undefined) {
-      this.#relieving = this.#storeLargest().finally(() => {
-        this.#relieving = undefined;
+  #flushLargestTables(): Promise<void> {
+    if (this.#flushing === undefined) {
+      this.#flushing = this.#storeLargest().finally(() => {
+        this.#flushing = undefined;
       });
       // Each index reports its own failure.
-      this.#relieving.catch(() => undefined);
+      this.#flushing.catch(() => undefined);
     }
-    return this.#relieving;
+    return this.#flushing;
   }
 
   /** Stores the largest tables. An index that fails is passed over, as long as the others make room. */
   async #storeLargest(): Promise<void> {
-    const isRelieved = (): boolean => this.#means.tableBytes <= this.limits.tableBytes;
+    const isRelieved = (): boolean => this.#context.tableBytes <= this.limits.tableBytes;
     const bySize = this.#usable()
       .map((index) => ({ index, bytes: index.tableBytes }))
       .filter(({ bytes }) => bytes > 0)

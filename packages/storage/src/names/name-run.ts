@@ -29,8 +29,8 @@ const READS_AT_ONCE = 4;
 /** The candidates of the latest `find`, which uses them before it returns. */
 const scratch = new Int32Array(4096);
 
-export interface RunMeans extends RunFiles {
-  /** For filters and fences, which every query needs. */
+export interface RunContext extends RunFiles {
+  /** Caches the pages of filters and fences, which every query needs. */
   readonly filterCache: PageCache;
   readonly entryCache: PageCache;
 }
@@ -48,20 +48,20 @@ export class NameRun {
   readonly #filterCache: CachedPages;
   readonly #entryCache: CachedPages;
 
-  constructor(means: RunMeans, path: string, header: RunHeader) {
+  constructor(context: RunContext, path: string, header: RunHeader) {
     this.header = header;
     this.from = header.from;
     this.to = header.to;
     this.count = header.count;
     this.maxSecond = header.maxSecond;
-    this.file = new RunFile(means, path, header.salt);
+    this.file = new RunFile(context, path, header.salt);
     this.#filterPages = header.filterPages;
     this.#kinds = header.counts.reduce(
       (bits, count, at) => (count > 0 ? bits | (1 << Math.floor(at / PERIODS)) : bits),
       0,
     );
-    this.#filterCache = new CachedPages(means.filterCache);
-    this.#entryCache = new CachedPages(means.entryCache);
+    this.#filterCache = new CachedPages(context.filterCache);
+    this.#entryCache = new CachedPages(context.entryCache);
   }
 
   /** The bytes of memory that it takes. */

@@ -7,7 +7,7 @@ import { removeIfPresent } from "../files/files.js";
 import { TEMPORARY_SUFFIX } from "../files/segment-name.js";
 import type { Log } from "../log/log.js";
 import type { SortedEntries } from "./entries.js";
-import { type IndexMeans, randomWord } from "./index-means.js";
+import { type IndexContext, randomWord } from "./index-context.js";
 import { NameRun } from "./name-run.js";
 import type { NameSource } from "./name-types.js";
 import { readRunHeader } from "./run-file.js";
@@ -32,19 +32,19 @@ export interface NewRun extends Pick<RunPlan, "count" | "from" | "maxSecond" | "
 export class RunDirectory {
   readonly #log: Log;
   readonly #source: NameSource;
-  readonly #means: IndexMeans;
+  readonly #context: IndexContext;
   /** The removals under way, by path. */
   readonly #removals = new Map<string, Promise<void>>();
 
-  constructor(log: Log, source: NameSource, means: IndexMeans) {
+  constructor(log: Log, source: NameSource, context: IndexContext) {
     this.#log = log;
     this.#source = source;
-    this.#means = means;
+    this.#context = context;
   }
 
   /** Resolves to the runs that describe the log, in its order, and removes all other ones. */
   async load(): Promise<NameRun[]> {
-    const { runtime } = this.#means;
+    const { runtime } = this.#context;
     const { directory } = this.#log;
     const entries = await runtime.fileSystem.readDirectory(directory);
     const names = entries
@@ -79,12 +79,12 @@ export class RunDirectory {
     for (const name of names.filter((each) => !keptNames.has(each))) {
       await this.#removeFile(`${directory}/${name}`);
     }
-    return kept.map((header) => new NameRun(this.#means, this.#pathOf(header), header));
+    return kept.map((header) => new NameRun(this.#context, this.#pathOf(header), header));
   }
 
   /** Resolves to undefined if the run is no longer wanted. The file is closed before it is renamed. */
   async write(run: NewRun): Promise<NameRun | undefined> {
-    const { compute, fileSystem } = this.#means.runtime;
+    const { compute, fileSystem } = this.#context.runtime;
     await this.#demandRoom(run.count);
     const plan = await this.#planOf(run);
     const path = this.#pathOf(plan);
@@ -111,7 +111,7 @@ export class RunDirectory {
         return undefined;
       }
       await fileSystem.rename(temporary, path);
-      return new NameRun(this.#means, path, header);
+      return new NameRun(this.#context, path, header);
     } finally {
       await removeIfPresent(fileSystem, temporary).catch(() => undefined);
     }
@@ -138,7 +138,7 @@ export class RunDirectory {
   }
 
   async #removeFile(path: string): Promise<void> {
-    const { fileSystem } = this.#means.runtime;
+    const { fileSystem } = this.#context.runtime;
     await removeIfPresent(fileSystem, path);
     await fileSystem.syncDirectory(this.#log.directory);
   }
@@ -148,9 +148,9 @@ export class RunDirectory {
   }
 
   async #demandRoom(count: number): Promise<void> {
-    const available = await this.#means.runtime.fileSystem.availableBytes(this.#log.directory);
+    const available = await this.#context.runtime.fileSystem.availableBytes(this.#log.directory);
     const wanted = ROOM_FACTOR * (count * ENTRY_BYTES + 4 * PAGE_BYTES);
-    if (available < wanted || !this.#means.hasDiskRoom()) {
+    if (available < wanted || !this.#context.hasDiskRoom()) {
       throw new MillraceError("STORAGE_FULL", "the disk is too full for the name index");
     }
   }
@@ -158,7 +158,7 @@ export class RunDirectory {
   async #planOf({ count, from, maxSecond, minSecond, to }: NewRun): Promise<RunPlan> {
     const source = this.#source;
     const { partition, topicId } = this.#log;
-    const { hash, runtime } = this.#means;
+    const { hash, runtime } = this.#context;
     return {
       schemeId: source.scheme.id,
       seed: hash.seed,
@@ -181,7 +181,7 @@ export class RunDirectory {
       topicId === this.#log.topicId &&
       partition === this.#log.partition &&
       schemeId === this.#source.scheme.id &&
-      seed.every((byte, at) => byte === this.#means.hash.seed[at])
+      seed.every((byte, at) => byte === this.#context.hash.seed[at])
     );
   }
 

@@ -46,13 +46,13 @@ const BUSY_PART = 1 / 64;
 
 export class TailCache {
   readonly #maxBytes: number;
-  readonly #quiet = new Turns();
-  readonly #busy = new Turns();
+  readonly #quiet = new EvictionQueue();
+  readonly #busy = new EvictionQueue();
   #sizeBytes = 0;
   /** How many cached batches are views of each buffer. */
   readonly #holders = new Map<ArrayBufferLike, number>();
   /**
-   * The turns of batches that their tails dropped. Removing turns visits all of them, so a deleted
+   * The slots of batches that their tails dropped. Removing slots visits all of them, so a deleted
    * topic's logs share one such pass.
    */
   readonly #staleTurns = new Map<LogTail, number>();
@@ -71,8 +71,8 @@ export class TailCache {
   add(tail: LogTail, batch: TailBatch): void {
     this.#hold(batch.bytes.buffer);
     const isBusy = tail.cachedBytes > this.#maxBytes * BUSY_PART;
-    const turns = isBusy ? this.#busy : this.#quiet;
-    turns.add(tail, batch.bytes.byteLength + BATCH_OVERHEAD_BYTES);
+    const queue = isBusy ? this.#busy : this.#quiet;
+    queue.add(tail, batch.bytes.byteLength + BATCH_OVERHEAD_BYTES);
     while (this.#sizeBytes > this.#maxBytes) {
       this.#removeStaleTurns();
       const larger = this.#quiet.bytes > this.#busy.bytes ? this.#quiet : this.#busy;
@@ -128,8 +128,8 @@ export class TailCache {
   }
 }
 
-/** The eviction order: a log has one turn for each batch, in the order they were added. */
-class Turns {
+/** The eviction order: a log has one slot for each batch, in the order they were added. */
+class EvictionQueue {
   /**
    * Undefined before `#head`, or what was dropped would stay in memory until the next compaction.
    */
@@ -152,29 +152,29 @@ class Turns {
   }
 
   next(): LogTail | undefined {
-    const turn = this.#queue[this.#head];
-    if (turn === undefined) {
+    const slot = this.#queue[this.#head];
+    if (slot === undefined) {
       return undefined;
     }
     this.#queue[this.#head++] = undefined;
-    this.#bytes -= turn.bytes;
+    this.#bytes -= slot.bytes;
     if (this.#head > COMPACT_AT && this.#head * 2 > this.#queue.length) {
       this.#queue = this.#queue.slice(this.#head);
       this.#head = 0;
     }
-    return turn.tail;
+    return slot.tail;
   }
 
-  /** Removes the first turns of each tail, as many as `counts` gives it, and lowers the counts. */
+  /** Removes the first slots of each tail, as many as `counts` gives it, and lowers the counts. */
   remove(counts: Map<LogTail, number>): void {
-    this.#queue = this.#queue.filter((turn) => {
-      if (turn === undefined) {
+    this.#queue = this.#queue.filter((slot) => {
+      if (slot === undefined) {
         return false;
       }
-      const count = counts.get(turn.tail) ?? 0;
+      const count = counts.get(slot.tail) ?? 0;
       if (count > 0) {
-        counts.set(turn.tail, count - 1);
-        this.#bytes -= turn.bytes;
+        counts.set(slot.tail, count - 1);
+        this.#bytes -= slot.bytes;
       }
       return count === 0;
     });

@@ -2,7 +2,7 @@
 // continue while a commit is in flight, until they have spent their budget.
 
 import type { Consumer, Gap } from "@millrace/client-consumer";
-import { Turns } from "@millrace/client-consumer/internal";
+import { TimeSlicer } from "@millrace/client-consumer/internal";
 import { AbortSource, type ClusterClient, onAbort, underSignal } from "@millrace/client-core";
 import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -65,14 +65,14 @@ export class Worker {
   /** Resolves when the requested commit has refilled the budget. */
   #nextSeal: Promise<void> | undefined;
   #committingSinceMs: number | undefined;
-  readonly #turns: Turns;
+  readonly #slicer: TimeSlicer;
   /** Resolves when the tasks have continued after a turn of the event loop. */
   #continued: Promise<void> | undefined;
 
   constructor({ sdk, onGap, ...options }: WorkerOptions) {
     const { client, config, graph } = options;
     this.#sdk = sdk;
-    this.#turns = new Turns(client.runtime.clock);
+    this.#slicer = new TimeSlicer(client.runtime.clock);
     this.#consumer = sdk.consumer({
       group: config.name,
       topics: graph.inputs.map(({ topic }) => topic),
@@ -183,8 +183,8 @@ export class Worker {
   }
 
   #mustYield(): boolean {
-    if (this.#continued === undefined && this.#turns.isSpentNow()) {
-      this.#continued = this.#turns.next().then(() => {
+    if (this.#continued === undefined && this.#slicer.isSpentNow()) {
+      this.#continued = this.#slicer.next().then(() => {
         this.#continued = undefined;
         // A closing client must not wait for the rest of a batch, which the next run reads again.
         return this.#sdk.isClosed ? this.#stop() : this.#processAll();

@@ -1,4 +1,4 @@
-// A record of a key, with its version.
+// A record of a key's history. It has a version, and hides the headers that `append` has added.
 
 import { ConsumerRecord } from "@millrace/client-consumer";
 import type { KeyEvent } from "@millrace/client-core/internal";

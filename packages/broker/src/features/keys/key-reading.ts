@@ -16,19 +16,19 @@ import {
   versionOfRecord,
 } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
-import type { Answer } from "../../handlers/base/handler.js";
+import type { HandlerResponse } from "../../handlers/base/handler.js";
 import { assertOpen, type Caller } from "../../requests/caller.js";
-import { Slots } from "../../util/slots.js";
+import { KeyedSemaphore } from "../../util/keyed-semaphore.js";
 import { type BatchFacts, eventsIn, KeyRecords, KeySet } from "./log/key-records.js";
 import { KeySearch } from "./log/key-search.js";
 import type { KeyTarget } from "./log/key-target.js";
-import { type LedLog, type OpenTransactions, PATIENCE_MS } from "./log/led-log.js";
+import { KEY_WAIT_TIMEOUT_MS, type LeaderLog, type OpenTransactions } from "./log/leader-log.js";
 
 const PAGE_BYTES = new Budget("keys.page.bytes", 1024 * 1024);
 /** A caller fills this many pages of one topic at once, and only while it takes its responses. */
 const PAGES_AT_ONCE = new Budget("keys.pages", 8);
 
-const slotsByCaller = new WeakMap<Caller, Slots<TopicId>>();
+const slotsByCaller = new WeakMap<Caller, KeyedSemaphore<TopicId>>();
 
 interface Start {
   /** The first offset of interest. */
@@ -43,14 +43,14 @@ type Outcome = Pick<
 >;
 
 /** An answer, or the batch for whose transaction the read must wait. */
-type Attempt = Answer<"readKey"> | BatchFacts;
+type Attempt = HandlerResponse<"readKey"> | BatchFacts;
 
 /** @throws MillraceError `VERSION_LOST`, `KEY_PENDING` */
 export async function readCommitted(
   target: KeyTarget,
   request: RequestOf<"readKey">,
   caller: Caller,
-): Promise<Answer<"readKey">> {
+): Promise<HandlerResponse<"readKey">> {
   const { log } = target;
   const { after, isLatest, key, limit, topicId } = request;
   if (log.partition.leader?.isCaughtUp === false) {
@@ -58,7 +58,7 @@ export async function readCommitted(
     throw new MillraceError("KEY_PENDING", message);
   }
   const firstEnd = log.partition.highWatermark;
-  const slots = slotsByCaller.get(caller) ?? new Slots(PAGES_AT_ONCE.limit);
+  const slots = slotsByCaller.get(caller) ?? new KeyedSemaphore(PAGES_AT_ONCE.limit);
   slotsByCaller.set(caller, slots);
   for (;;) {
     const attempt = await slots.run(topicId, async () => {
@@ -72,13 +72,13 @@ export async function readCommitted(
     }
     await (attempt === undefined
       ? log.nextTurn()
-      : target.waits.whenEnded(log, attempt.header, PATIENCE_MS));
+      : target.waits.whenEnded(log, attempt.header, KEY_WAIT_TIMEOUT_MS));
   }
 }
 
 /** One attempt of a read. */
 class KeyReading {
-  readonly #log: LedLog;
+  readonly #log: LeaderLog;
   readonly #origin: string;
   readonly #isReplaced: boolean;
   readonly #search: KeySearch;
@@ -246,7 +246,7 @@ class KeyReading {
     { hasEarlier, hasMore, mayBeOutdated, nextOffset }: Outcome,
     start: Start,
     searchedFrom: Offset = start.from,
-  ): Promise<Answer<"readKey">> {
+  ): Promise<HandlerResponse<"readKey">> {
     const { isCompacted, partition, runtime } = this.#log;
     const mayBeCompacted = isCompacted
       ? start.from < partition.log.logEndOffset

@@ -14,7 +14,7 @@ import {
 } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { PLACEMENT_REMEDY } from "../../partitions/names/key-placement.js";
-import { LedLog, SCAN_BYTES } from "./log/led-log.js";
+import { LeaderLog, SCAN_BYTES } from "./log/leader-log.js";
 
 const READS_PER_REQUEST = 64;
 /** The request that turns the setting on waits this long for the result. */
@@ -33,7 +33,7 @@ export async function checkPart(
   if (placement === undefined) {
     throw new MillraceError("KEY_PENDING", "the leader has not learned of key.index yet");
   }
-  const log = new LedLog(partition, broker.runtime);
+  const log = new LeaderLog(partition, broker.runtime);
   const misplacedIn = (batch: RecordBatch): Offset | undefined =>
     [...batch].find(
       ({ key, offset }) =>

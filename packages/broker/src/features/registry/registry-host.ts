@@ -129,14 +129,14 @@ export class RegistryHost {
       return answer;
     }
     if (!given.operation.startsWith("delete")) {
-      return await this.#submitPatiently(caller, given);
+      return await this.#submitWithRetries(caller, given);
     }
     // A repeated deletion could remove a second "latest" version, so only a read is repeated.
-    await this.#submitPatiently(caller, { ...given, operation: "listTypes" });
+    await this.#submitWithRetries(caller, { ...given, operation: "listTypes" });
     return await this.#host.submit(given);
   }
 
-  #submitPatiently(caller: Requester | undefined, given: Command): Promise<RegistryResponse> {
+  #submitWithRetries(caller: Requester | undefined, given: Command): Promise<RegistryResponse> {
     const { clock, stalls } = this.#broker.runtime;
     const deadlineMs = clock.monotonicMs() + FAILOVER_WAIT_MS;
     const isAwaited = (): boolean => caller?.isOpen !== false && clock.monotonicMs() < deadlineMs;

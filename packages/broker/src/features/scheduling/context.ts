@@ -1,7 +1,7 @@
 // The parts of a scheduler that its helpers share.
 
 import type { Offset, TopicId } from "@millrace/protocol";
-import type { Lane, ScheduleCounts, SchedulerServices } from "./delivery/lane.js";
+import type { DeliveryLane, ScheduleCounts, SchedulerServices } from "./delivery/lane.js";
 import type { Loser } from "./labels/conflicts.js";
 import type { ScheduleLog } from "./log/schedule-log.js";
 import type { Section } from "./waiting/section.js";
@@ -17,7 +17,7 @@ export interface SchedulerContext {
   /** Returns undefined for an entry that has left the index. */
   sectionAt(offset: Offset): Section | undefined;
   /** As `sectionAt`, and undefined for a schedule or a note. */
-  laneAt(offset: Offset): Lane | undefined;
+  laneAt(offset: Offset): DeliveryLane | undefined;
   /** Returns the offset before which the index has seen every record. */
   readEnd(): Offset;
   /**

@@ -5,7 +5,7 @@ import { MillraceError, type Offset } from "@millrace/protocol";
 import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
-import type { Lane } from "./delivery/lane.js";
+import type { DeliveryLane } from "./delivery/lane.js";
 import { type Holder, holderOf, NO_ENVELOPE } from "./log/dropped-duplicates.js";
 import { enableLabels, enableReplacements } from "./log/enable-labels.js";
 import { OTHER_CHECKSUM } from "./log/entry.js";
@@ -59,7 +59,7 @@ export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> =
       await inTime(broker, scheduler.labelled.whenSettled());
       const nameOf = (topicId: string): string =>
         broker.controller.image.topicsById.get(topicId)?.name ?? "";
-      const isWanted = ({ topicId }: Lane): boolean =>
+      const isWanted = ({ topicId }: DeliveryLane): boolean =>
         (request.topicId ?? topicId) === topicId &&
         nameOf(topicId) !== "" &&
         access.topicProblem(topicId) === undefined;

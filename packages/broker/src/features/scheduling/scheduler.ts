@@ -32,7 +32,7 @@ import { Budget, jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/
 import type { Partition } from "../../partitions/partition.js";
 import type { SchedulerContext } from "./context.js";
 import {
-  Lane,
+  DeliveryLane,
   type LaneContext,
   type ScheduleCounts,
   type SchedulerServices,
@@ -85,11 +85,11 @@ export class Scheduler {
   readonly #sections: Section[] = [];
   readonly #sectionNumbers = new Map<TopicId, Map<SectionKey, number>>();
   /** The lanes that have work and wait for their turn. */
-  readonly #ready = new Set<Lane>();
+  readonly #ready = new Set<DeliveryLane>();
   /** The lanes that are delivering, or pausing after a failure. */
-  readonly #busy = new Set<Lane>();
+  readonly #busy = new Set<DeliveryLane>();
   /** The lanes that have work and wait for a promotion. */
-  readonly #dormant = new Set<Lane>();
+  readonly #dormant = new Set<DeliveryLane>();
   /** The callbacks of the requests that wait for the index to read on. */
   readonly #readers = new Set<() => void>();
   readonly #unwatch: () => void;
@@ -159,8 +159,8 @@ export class Scheduler {
     return this.#sections;
   }
 
-  get lanes(): readonly Lane[] {
-    return this.#sections.filter((section) => section instanceof Lane);
+  get lanes(): readonly DeliveryLane[] {
+    return this.#sections.filter((section) => section instanceof DeliveryLane);
   }
 
   /**
@@ -176,7 +176,7 @@ export class Scheduler {
   }
 
   /** Returns a page of the records of some lanes, in the order of delivery. */
-  list(lanes: readonly Lane[], page: Omit<PageQuery, "isWanted">): Promise<Preview[]> {
+  list(lanes: readonly DeliveryLane[], page: Omit<PageQuery, "isWanted">): Promise<Preview[]> {
     const wanted = new Set(lanes.map((lane) => this.#numberOf(lane.topicId, lane.partition)));
     return this.#listing.page({ ...page, isWanted: (section) => wanted.has(section) });
   }
@@ -232,9 +232,9 @@ export class Scheduler {
     return entry === undefined ? undefined : this.#sections[entry.section - 1];
   }
 
-  #laneAt(offset: Offset): Lane | undefined {
+  #laneAt(offset: Offset): DeliveryLane | undefined {
     const section = this.#sectionAt(offset);
-    return section instanceof Lane ? section : undefined;
+    return section instanceof DeliveryLane ? section : undefined;
   }
 
   /** Creates the section if it is missing. */
@@ -257,7 +257,7 @@ export class Scheduler {
       onRemoved: (offset) => this.labelled.remove(topicId, offset),
     };
     return typeof key === "number"
-      ? new Lane({ topicId, partition: key }, context)
+      ? new DeliveryLane({ topicId, partition: key }, context)
       : new Section(topicId, key, context);
   }
 
@@ -295,7 +295,7 @@ export class Scheduler {
       // Later ones are this leader's own.
       if (!this.isLoaded) {
         const number = this.#numberOf(target.topicId, target.partition);
-        (this.#sections[number - 1] as Lane).last = delivery;
+        (this.#sections[number - 1] as DeliveryLane).last = delivery;
       }
     },
   };
@@ -453,7 +453,7 @@ export class Scheduler {
 
   #release(offsets: readonly Offset[]): void {
     for (const offset of offsets) {
-      const lane = this.#laneAt(offset) as Lane;
+      const lane = this.#laneAt(offset) as DeliveryLane;
       lane.addDue(offset);
       if (!this.#busy.has(lane)) {
         this.#ready.add(lane);
@@ -478,12 +478,15 @@ export class Scheduler {
     }
   }
 
-  #workOf({ partition, topicId }: Lane): { readonly operation: string; readonly subject: string } {
+  #workOf({ partition, topicId }: DeliveryLane): {
+    readonly operation: string;
+    readonly subject: string;
+  } {
     const topic = this.#services.controller.image.topicsById.get(topicId)?.name ?? topicId;
     return { operation: "delivering delayed records", subject: `${topic}-${partition}` };
   }
 
-  async #deliver(lane: Lane): Promise<void> {
+  async #deliver(lane: DeliveryLane): Promise<void> {
     const { runtime } = this.#services;
     const work = this.#workOf(lane);
     this.#busy.add(lane);

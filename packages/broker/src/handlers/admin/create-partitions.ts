@@ -38,11 +38,11 @@ async function extend(broker: Services, { timeoutMs, topics, validateOnly }: Req
 async function ready(
   broker: Services,
   topic: ExtendedTopic,
-  patience: { readonly timeoutMs: number },
+  readyTimeout: { readonly timeoutMs: number },
 ) {
   const { name, topicId } = topic;
   const isExtended = topic.error === "NONE" && topicId !== null;
-  const problem = isExtended ? await logsReady(broker, topicId, patience) : undefined;
+  const problem = isExtended ? await logsReady(broker, topicId, readyTimeout) : undefined;
   if (problem === undefined) {
     return { name, topicId, ...wireResult(topic) };
   }

@@ -68,7 +68,7 @@ async function create(
 async function ready(
   broker: Services,
   topic: CreatedTopic,
-  patience: { readonly timeoutMs: number },
+  readyTimeout: { readonly timeoutMs: number },
 ): Promise<CreatedTopic> {
   if (topic.topicId === null) {
     return topic;
@@ -79,7 +79,7 @@ async function ready(
       "topic names that begin with __ are reserved for internal topics; prefer another name",
     );
   }
-  const problem = await logsReady(broker, topic.topicId, patience);
+  const problem = await logsReady(broker, topic.topicId, readyTimeout);
   if (problem === undefined) {
     return topic;
   }

@@ -27,7 +27,7 @@ type Services = Needs<
   | "stats"
 >;
 
-type Answer = ResponseOf<"describeStats">;
+type StatsResponse = ResponseOf<"describeStats">;
 
 const CLIENTS_MAX = 1_000;
 /** One request reads this much, for this long, to count the records of transactions. */
@@ -86,7 +86,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
   },
 };
 
-function describeClients(broker: Services): Answer["clients"] {
+function describeClients(broker: Services): StatsResponse["clients"] {
   return [...broker.clients()]
     .slice(-CLIENTS_MAX)
     .map(({ clientId, facts, number, remoteAddress }) => ({
@@ -100,7 +100,7 @@ function describeClients(broker: Services): Answer["clients"] {
     }));
 }
 
-function describeGroups(broker: Services, access: Access): Answer["groups"] {
+function describeGroups(broker: Services, access: Access): StatsResponse["groups"] {
   const find = broker.partitions.hosted.bind(broker.partitions);
   return broker.groups.all().flatMap((coordinator) =>
     shown([...coordinator.overview()], access).map((group) => {
@@ -116,7 +116,7 @@ function describeGroups(broker: Services, access: Access): Answer["groups"] {
 function describeUndelivered(
   { partitions }: Services,
   { isInternal, name: topic, topicId }: TopicImage,
-): NonNullable<Answer["undelivered"]> {
+): NonNullable<StatsResponse["undelivered"]> {
   const counts = isInternal ? [] : [...partitions.undelivered.of(topicId)];
   return counts.map(([reason, records]) => ({ topic, reason, records }));
 }
@@ -137,7 +137,7 @@ function describeTopic(
   topic: TopicImage,
   led: readonly Partition[],
   records: number,
-): Answer["topics"][number] {
+): StatsResponse["topics"][number] {
   const { isInternal, name, partitions, topicId } = topic;
   const sum = (of: (partition: (typeof led)[number]) => number): number =>
     led.reduce((total, partition) => total + of(partition), 0);

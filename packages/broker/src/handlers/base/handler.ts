@@ -54,7 +54,7 @@ export interface Introduction {
 
 export type ConnectionCall = Call<CallConnection> & { readonly correlationId?: number };
 
-export interface Answer<N extends ApiName> {
+export interface HandlerResponse<N extends ApiName> {
   readonly body: ResponseOf<N>;
   /** Encoded already: the items of the list at the end of `body`, which is empty there. */
   readonly items?: readonly Uint8Array[];
@@ -67,7 +67,7 @@ export interface Answer<N extends ApiName> {
 /** An operation that every caller can use, with or without a connection. */
 export type NativeOperation<N extends ApiName, Services = unknown> = Operation<
   RequestOf<N>,
-  Answer<N>,
+  HandlerResponse<N>,
   Call,
   Services
 >;
@@ -75,7 +75,7 @@ export type NativeOperation<N extends ApiName, Services = unknown> = Operation<
 /** An operation that keeps state in the caller's connection. */
 export type ConnectionOperation<N extends ApiName, Services = unknown> = Operation<
   RequestOf<N>,
-  Answer<N>,
+  HandlerResponse<N>,
   ConnectionCall,
   Services
 >;

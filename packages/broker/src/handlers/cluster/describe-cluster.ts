@@ -33,7 +33,7 @@ type Services = Needs<
   | "stalls"
 >;
 
-type BrokerAnswer = ResponseOf<"describeCluster">["brokers"][number];
+type BrokerResponse = ResponseOf<"describeCluster">["brokers"][number];
 
 export const describeCluster: NativeOperation<"describeCluster", Services> = {
   // Every client sees the addresses, as in `metadata`. The handler hides the rest.
@@ -48,7 +48,7 @@ export const describeCluster: NativeOperation<"describeCluster", Services> = {
     const voters = votersOf(quorum);
     const controllerId = lastControllerOf(quorum);
     const byNumber = [...image.brokers.values()].sort((one, other) => one.nodeId - other.nodeId);
-    const brokers = byNumber.map((entry): BrokerAnswer => {
+    const brokers = byNumber.map((entry): BrokerResponse => {
       const { nodeId, rack, isDraining, nodeUrl, softwareVersion } = entry;
       return {
         nodeId,

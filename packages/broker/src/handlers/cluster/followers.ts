@@ -7,10 +7,10 @@ import type { Needs } from "../../broker-services.js";
 import { REPLICA_SESSION_ID, ReplicaSession } from "../../fetching/replica-session.js";
 import { chunksOf } from "../../fetching/slice-chunks.js";
 import type {
-  Answer,
   CallConnection,
   ConnectionCall,
   ConnectionOperation,
+  HandlerResponse,
 } from "../base/handler.js";
 
 type Services = Needs<"newestReplicaSession" | "partitions" | "replicaSessions" | "runtime">;
@@ -76,7 +76,7 @@ export async function fetchAsReplica(
   broker: Services,
   request: RequestOf<"fetch">,
   call: ConnectionCall,
-): Promise<Answer<"fetch">> {
+): Promise<HandlerResponse<"fetch">> {
   const session = broker.replicaSessions.get(call.caller);
   if (session?.nodeId !== request.replicaId) {
     throw new MillraceError(

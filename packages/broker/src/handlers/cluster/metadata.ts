@@ -24,7 +24,7 @@ import type { Needs } from "../../broker-services.js";
 import type { Call } from "../../requests/operation.js";
 import type { Access } from "../../security/access.js";
 import { itemError } from "../../util/wire-error.js";
-import type { Answer, NativeOperation } from "../base/handler.js";
+import type { HandlerResponse, NativeOperation } from "../base/handler.js";
 
 type Services = Needs<
   | "advertisedUrl"
@@ -37,7 +37,7 @@ type Services = Needs<
   | "runtime"
 >;
 
-type TopicAnswer = ResponseOf<"metadata">["topics"][number];
+type TopicResponse = ResponseOf<"metadata">["topics"][number];
 
 /**
  * Topics as `metadata` answers them, encoded. All clients ask for the same ones, again and again,
@@ -62,7 +62,7 @@ export class EncodedTopics {
   }
 }
 
-const encodeTopic = (topic: TopicAnswer): Uint8Array => encodeCbor(topic, topicMetadata);
+const encodeTopic = (topic: TopicResponse): Uint8Array => encodeCbor(topic, topicMetadata);
 
 /**
  * A client asks a second broker after one second without a response. A broker with outdated
@@ -85,7 +85,7 @@ function respond(
   broker: Services,
   request: RequestOf<"metadata">,
   call: Call,
-): Answer<"metadata"> | Promise<Answer<"metadata">> {
+): HandlerResponse<"metadata"> | Promise<HandlerResponse<"metadata">> {
   const { topicsById, topicsByName } = broker.controller.image;
   const { access } = call;
   // The response time must not reveal whether a hidden topic exists.
@@ -105,7 +105,7 @@ async function withUnknown(
   broker: Services,
   request: RequestOf<"metadata">,
   call: Call,
-): Promise<Answer<"metadata">> {
+): Promise<HandlerResponse<"metadata">> {
   await broker.freshMetadata.whenCurrent();
   const steps = call.caller.steps();
   await steps.next(true);
@@ -155,7 +155,11 @@ const problemOf = (topic: TopicImage | undefined, name: string, access: Access) 
     ? undefined
     : access.problem("topic", name);
 
-function answerOf(broker: Services, items: readonly Uint8Array[], call: Call): Answer<"metadata"> {
+function answerOf(
+  broker: Services,
+  items: readonly Uint8Array[],
+  call: Call,
+): HandlerResponse<"metadata"> {
   const body = {
     clusterId: broker.clusterId,
     controllerId: broker.controller.controllerId,
@@ -210,7 +214,7 @@ export function urlOf(
   return url ?? (staysPlain ? (nodeUrl?.replace(/^wss:/i, "ws:") ?? null) : nodeUrl);
 }
 
-function found(broker: Needs<"controller" | "partitions">, topic: TopicImage): TopicAnswer {
+function found(broker: Needs<"controller" | "partitions">, topic: TopicImage): TopicResponse {
   const { image } = broker.controller;
   const isIndexed = topicConfig(image, topic.name).get(KEY_INDEX_KEY) === "true";
   return {
@@ -236,11 +240,11 @@ function found(broker: Needs<"controller" | "partitions">, topic: TopicImage): T
 
 const nothing = { isInternal: false, maxMessageBytes: 0, partitions: [] } as const;
 
-function refused(name: string, error: MillraceError): TopicAnswer {
+function refused(name: string, error: MillraceError): TopicResponse {
   return { ...nothing, name, topicId: null, ...itemError(error) };
 }
 
-function unknownName(name: string, { topicsByName }: MetadataImage): TopicAnswer {
+function unknownName(name: string, { topicsByName }: MetadataImage): TopicResponse {
   const absence = topicsByName.has(name)
     ? "the topic is being restored or copied; wait for its end"
     : "no topic of this name; create it first: millrace topics create NAME";
@@ -255,7 +259,7 @@ function unknownName(name: string, { topicsByName }: MetadataImage): TopicAnswer
   };
 }
 
-function unknownId(topicId: string): TopicAnswer {
+function unknownId(topicId: string): TopicResponse {
   return {
     ...nothing,
     name: null,

@@ -23,7 +23,7 @@ import { decodePlain } from "../../nodes/command-codec.js";
 import { raftMessage } from "../../nodes/raft-codec.js";
 import type { Caller } from "../../requests/caller.js";
 import type { Call, Operation } from "../../requests/operation.js";
-import type { Answer } from "../base/handler.js";
+import type { HandlerResponse } from "../base/handler.js";
 
 /** The services of a node before its broker serves. */
 export type NodeServices = Needs<"nodeId" | "controller" | "controllerLink" | "brokerWatch"> &
@@ -33,7 +33,12 @@ export type NodeCall = Pick<Call, "records" | "releaseRequest"> & {
   readonly caller: Pick<Caller, "whenClosed">;
 };
 
-type NodeOperation<N extends ApiName> = Operation<RequestOf<N>, Answer<N>, NodeCall, NodeServices>;
+type NodeOperation<N extends ApiName> = Operation<
+  RequestOf<N>,
+  HandlerResponse<N>,
+  NodeCall,
+  NodeServices
+>;
 
 export const raft: NodeOperation<"raft"> = {
   authorize: { callers: "nodes" },
@@ -117,7 +122,7 @@ export async function fetchMetadata(
   broker: NodeServices,
   { partitions: [wanted] }: RequestOf<"fetch">,
   call: NodeCall,
-): Promise<Answer<"fetch">> {
+): Promise<HandlerResponse<"fetch">> {
   const link = linkOf(broker);
   const fetchOffset = wanted?.fetchOffset ?? 0;
   call.releaseRequest(0);
@@ -140,8 +145,8 @@ export async function fetchMetadata(
     return answer(new Uint8Array(0), { errorCode: errorCode(error.code), errorMessage });
   }
 
-  type Fetched = Answer<"fetch">["body"]["partitions"][number];
-  function answer(batches: Uint8Array, rest: Partial<Fetched>): Answer<"fetch"> {
+  type Fetched = HandlerResponse<"fetch">["body"]["partitions"][number];
+  function answer(batches: Uint8Array, rest: Partial<Fetched>): HandlerResponse<"fetch"> {
     const partition = {
       topicId: METADATA_TOPIC_ID,
       partition: 0,

@@ -20,9 +20,9 @@ import { groupBy } from "../../util/group-by.js";
 import type { PartitionName } from "../../util/partition-map.js";
 import { itemError } from "../../util/wire-error.js";
 import type {
-  Answer,
   ConnectionCall,
   ConnectionOperation,
+  HandlerResponse,
   NativeOperation,
 } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
@@ -111,7 +111,7 @@ export async function commitOffsets(
   request: RequestOf<"offsetCommit">,
   call: ConnectionCall,
   transaction?: TransactionName,
-): Promise<Answer<"offsetCommit">> {
+): Promise<HandlerResponse<"offsetCommit">> {
   refuseRepeats(request.partitions);
   const { image } = broker.controller;
   if (call.caller.isNode && request.partitions.every(({ topicId }) => isHidden(image, topicId))) {
@@ -131,7 +131,7 @@ export async function commitOffsets(
 async function commitHidden(
   broker: Services,
   { groupId, partitions }: RequestOf<"offsetCommit">,
-): Promise<Answer<"offsetCommit">> {
+): Promise<HandlerResponse<"offsetCommit">> {
   const groups = broker.groups.of(groupId);
   // Copy the bytes, because the request's buffer will be reused.
   const owned = partitions.map((each) => ({
@@ -227,7 +227,7 @@ export const consumerGroupDescribe: NativeOperation<"consumerGroupDescribe", Ser
     call.caller.inTurn(() => describeGroups(broker, groupIds, call)),
 };
 
-type Described = Answer<"consumerGroupDescribe">["body"]["groups"][number];
+type Described = HandlerResponse<"consumerGroupDescribe">["body"]["groups"][number];
 
 /** Without topics that the caller may not know of. */
 function withoutHidden<Group extends Described>(group: Group, access: Access): Group {
@@ -252,7 +252,7 @@ async function describeGroups(
   broker: Services,
   groupIds: readonly string[],
   call: Call,
-): Promise<Answer<"consumerGroupDescribe">> {
+): Promise<HandlerResponse<"consumerGroupDescribe">> {
   const nothing = { type: "consumer", state: "empty", epoch: 0, assignor: "", members: [] };
   const groups = await forEachGroup(groupIds, call, async (groupId) => {
     try {

@@ -19,7 +19,7 @@ import { ensureDownload } from "../../partitions/ensure-download.js";
 import type { Isolation } from "../../partitions/partition.js";
 import type { Steps } from "../../requests/caller.js";
 import type { Call } from "../../requests/operation.js";
-import type { Answer, ConnectionOperation } from "../base/handler.js";
+import type { ConnectionOperation, HandlerResponse } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { fetchAsReplica } from "../cluster/followers.js";
 import { fetchMetadata, isMetadataFetch } from "../cluster/nodes.js";
@@ -80,7 +80,7 @@ export const fetch: ConnectionOperation<"fetch", FetchServices> = {
     const { isolationLevel: isolation, maxBytes, maxWaitMs, minBytes } = request;
     const wanted = session?.wanted() ?? request.partitions;
     session?.supersede?.();
-    const answer = ({ answers, slices }: ReadPass): Answer<"fetch"> => {
+    const answer = ({ answers, slices }: ReadPass): HandlerResponse<"fetch"> => {
       const changed = session?.changed(answers) ?? answers;
       const told = isNew ? answers : changed;
       return {

@@ -7,7 +7,7 @@ import type { Needs } from "../../broker-services.js";
 import type { Call } from "../../requests/operation.js";
 import { forwardedUserOf } from "../../security/login.js";
 import { forwarded } from "../base/forwarded.js";
-import type { Answer, NativeOperation } from "../base/handler.js";
+import type { HandlerResponse, NativeOperation } from "../base/handler.js";
 import { appendBatches, produce } from "./produce.js";
 
 type Services = Needs<
@@ -90,7 +90,7 @@ async function produceHere(
   broker: Services,
   request: RequestOf<"produce">,
   call: Call,
-): Promise<Answer<"produce">> {
+): Promise<HandlerResponse<"produce">> {
   const areLed = request.partitions.map(
     ({ partition, topicId }) => broker.partitions.find(topicId, partition).ok,
   );

@@ -59,7 +59,7 @@ const visibleEnd: Latest = (partition, isolation) => {
   return isolation === COMMITTED ? Math.max(visible, partition.logStartOffset) : end;
 };
 
-interface Question extends RequestOf<"listOffsets"> {
+interface OffsetsQuery extends RequestOf<"listOffsets"> {
   readonly latest: Latest;
   /** Further negative timestamps, each with the offset that it stands for. */
   readonly sentinels?: ReadonlyMap<number, (partition: Partition) => number>;
@@ -68,7 +68,7 @@ interface Question extends RequestOf<"listOffsets"> {
 /** Looks up one partition after the other; other connections get their turns in between. */
 export async function listAll(
   broker: Services,
-  question: Question,
+  question: OffsetsQuery,
   { access, caller }: Call,
 ): Promise<Listed[]> {
   const verdictOn = await broker.leaderCheck.confirm(question.partitions.filter(dependsOnEnd));
@@ -89,7 +89,7 @@ export async function listAll(
 async function list(
   broker: Services,
   wanted: Wanted,
-  question: Question,
+  question: OffsetsQuery,
   verdictOn: LeaderVerdicts,
 ): Promise<Listed> {
   const lookup = broker.partitions.find(wanted.topicId, wanted.partition);
@@ -152,7 +152,7 @@ const none: Found = { offset: -1, timestamp: -1 };
 async function find(
   partition: Partition,
   timestamp: number,
-  { isolationLevel: isolation, latest, sentinels }: Question,
+  { isolationLevel: isolation, latest, sentinels }: OffsetsQuery,
 ): Promise<Found | "unknown"> {
   if (timestamp === LATEST_TIMESTAMP) {
     if (partition.leader?.isCaughtUp === false) {

@@ -35,7 +35,7 @@ import type { IdSender } from "../../partitions/record-ids/id-sender.js";
 import type { Call } from "../../requests/operation.js";
 import { mapSliced } from "../../requests/slices.js";
 import { wireErrorOf } from "../../util/wire-error.js";
-import type { Answer, NativeOperation } from "../base/handler.js";
+import type { HandlerResponse, NativeOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { joinTransaction } from "../transactions/transactions.js";
 import { inAppendOrder, inRequestOrder } from "./append-order.js";
@@ -138,14 +138,14 @@ export function appendBatches(
   broker: Services,
   request: RequestOf<"produce">,
   call: ProduceCall,
-): MaybeAnswer {
+): ResponseOrPromise {
   checkLengths(request, call.records);
-  const answer = (appended: readonly WaitOrRefusal[]): MaybeAnswer => {
+  const answer = (appended: readonly WaitOrRefusal[]): ResponseOrPromise => {
     // The logs have their copies.
     call.releaseRecords?.();
     return answerFor(broker, appended, { request, call });
   };
-  const whenAppended = (started: readonly BatchInProgress[]): MaybeAnswer =>
+  const whenAppended = (started: readonly BatchInProgress[]): ResponseOrPromise =>
     areAppended(started)
       ? answer(started)
       : Promise.all(started.map((entry) => Promise.resolve(entry))).then(answer);
@@ -153,7 +153,7 @@ export function appendBatches(
   return started instanceof Promise ? started.then(whenAppended) : whenAppended(started);
 }
 
-type MaybeAnswer = Answer<"produce"> | Promise<Answer<"produce">>;
+type ResponseOrPromise = HandlerResponse<"produce"> | Promise<HandlerResponse<"produce">>;
 
 /** A batch after step 4: it waits to become durable, or it was refused. */
 type WaitOrRefusal = DurabilityWait | BatchResponse;
@@ -170,7 +170,7 @@ function answerFor(
   broker: Services,
   started: readonly WaitOrRefusal[],
   { request, call }: { readonly request: RequestOf<"produce">; readonly call: ProduceCall },
-): MaybeAnswer {
+): ResponseOrPromise {
   if (request.acks === 0) {
     call.holdUntil(new Promise<void>((resolve) => whenDecided(started, resolve)));
     return {
@@ -388,7 +388,7 @@ function answerWhenDurable(
   broker: Services,
   started: readonly WaitOrRefusal[],
   { timeoutMs, call }: { readonly timeoutMs: number; readonly call: ProduceCall },
-): Promise<Answer<"produce">> {
+): Promise<HandlerResponse<"produce">> {
   return new Promise((resolve) => {
     let releaseRequest = (): void => {};
     const answer = (): void => resolve({ body: { partitions: outcomesOf(started, timeoutMs) } });

@@ -16,10 +16,10 @@ type Services = Needs<
   "advertisedUrl" | "config" | "controller" | "logins" | "nodeId" | "partitions" | "runtime"
 >;
 
-type Wished = RequestOf<"createTopics">["topics"][number];
+type RequestedTopic = RequestOf<"createTopics">["topics"][number];
 
 /** The brokers of each partition, where the client chose them. */
-function chosenReplicas(assignments: Wished["assignments"]): ChosenReplicas | undefined {
+function chosenReplicas(assignments: RequestedTopic["assignments"]): ChosenReplicas | undefined {
   const sorted = [...assignments].sort((one, other) => one.partitionIndex - other.partitionIndex);
   if (sorted.some(({ partitionIndex }, index) => partitionIndex !== index)) {
     throw new MillraceError(
@@ -30,7 +30,7 @@ function chosenReplicas(assignments: Wished["assignments"]): ChosenReplicas | un
   return sorted.length === 0 ? undefined : sorted.map(({ brokerIds }) => brokerIds);
 }
 
-function nativeTopic({ assignments, configs, ...topic }: Wished) {
+function nativeTopic({ assignments, configs, ...topic }: RequestedTopic) {
   const fits = (count: number, { length }: readonly unknown[]): boolean =>
     count === -1 || count === length;
   const isConsistent = assignments.every(
@@ -57,7 +57,7 @@ function nativeTopic({ assignments, configs, ...topic }: Wished) {
 type NativeTopic = ReturnType<typeof nativeTopic>;
 
 /** Returns each name once, with the topic to create or with the reason why it is not. */
-function byName(topics: readonly Wished[]): Map<string, NativeTopic | Problem> {
+function byName(topics: readonly RequestedTopic[]): Map<string, NativeTopic | Problem> {
   const found = new Map<string, NativeTopic | Problem>();
   for (const topic of topics) {
     try {

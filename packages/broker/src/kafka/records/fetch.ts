@@ -32,7 +32,7 @@ const FORBIDDEN = errorCode("TOPIC_AUTHORIZATION_FAILED");
  * Returns the response for one partition. The new leader is omitted: Kafka sends it from version 16
  * on, and @platformatic/kafka cannot read a response with that field.
  */
-function partitionAnswer(fetched: Fetched, slice: Sent | undefined, isolation: Isolation) {
+function partitionResponse(fetched: Fetched, slice: Sent | undefined, isolation: Isolation) {
   const code = kafkaCode(fetched.errorCode);
   const hasList = code === 0 ? isolation === COMMITTED : code === UNKNOWN_TOPIC;
   return {
@@ -46,7 +46,7 @@ function partitionAnswer(fetched: Fetched, slice: Sent | undefined, isolation: I
   };
 }
 
-type PartitionAnswer = ReturnType<typeof partitionAnswer>;
+type PartitionResponse = ReturnType<typeof partitionResponse>;
 
 const unknown = (partitionIndex: number, code: number) => ({
   partitionIndex,
@@ -73,7 +73,7 @@ async function read(
   broker: FetchServices,
   { wanted, bounds }: { readonly wanted: Map<string, Wanted>; readonly bounds: Bounds },
   call: KafkaCall,
-): Promise<ReadonlyMap<string, PartitionAnswer>> {
+): Promise<ReadonlyMap<string, PartitionResponse>> {
   const { clock } = broker.runtime;
   const endMs = clock.monotonicMs() + bounds.maxWaitMs;
   const emptyTails = new Map<string, Sent>();
@@ -89,7 +89,7 @@ async function read(
         readStoredBatches(partition, range, bounds.withoutAborted),
     };
     const { answers: all, slices } = await longPoll(broker, poll, call);
-    const answers = new Map<string, PartitionAnswer>();
+    const answers = new Map<string, PartitionResponse>();
     let hasNews = false;
     let hasPassed = false;
     for (const fetched of all) {
@@ -106,7 +106,7 @@ async function read(
       }
       hasNews ||= slice !== undefined || fetched.errorCode !== 0;
       const sent = slice ?? (fetched.errorCode === 0 ? emptyTails.get(key) : undefined);
-      answers.set(key, partitionAnswer(fetched, sent, bounds.isolation));
+      answers.set(key, partitionResponse(fetched, sent, bounds.isolation));
     }
     if (hasNews || !hasPassed) {
       call.whenSent(() => releaseAll(slices));

@@ -67,8 +67,8 @@ export const listOffsets: KafkaOperation<"listOffsets", Services> = {
   refuse: ({ topics }, { errorCode }) => ({ topics: forAllPartitions(topics, { errorCode }) }),
 };
 
-type EpochQuestion = RequestOf<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
-type EpochAnswer = ResponseInput<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
+type EpochRequest = RequestOf<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
+type EpochResponse = ResponseInput<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
 
 /**
  * Consumers ask it after a change of leaders: what they read beyond the response was lost
@@ -111,9 +111,9 @@ export const offsetForLeaderEpoch: KafkaOperation<"offsetForLeaderEpoch", Servic
 async function epochEnd(
   broker: Services,
   topicId: TopicId | undefined,
-  { currentLeaderEpoch, leaderEpoch, partition }: EpochQuestion,
-): Promise<EpochAnswer> {
-  const refused = (error: WireErrorName): EpochAnswer => ({
+  { currentLeaderEpoch, leaderEpoch, partition }: EpochRequest,
+): Promise<EpochResponse> {
+  const refused = (error: WireErrorName): EpochResponse => ({
     partition,
     errorCode: kafkaCode(errorCode(error)),
   });

@@ -10,7 +10,7 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
-import type { Answer } from "../../handlers/base/handler.js";
+import type { HandlerResponse } from "../../handlers/base/handler.js";
 import { type Services as AppendServices, appendBatches } from "../../handlers/records/produce.js";
 import { topicResource } from "../../requests/authorization.js";
 import { brokerAddresses } from "../translation/addresses.js";
@@ -106,7 +106,7 @@ function append(
   }
   const target = { topicId, partition, recordsLength: records.length };
   const body = { acks: request.acks, timeoutMs: request.timeoutMs, partitions: [target] };
-  const first = (answer: Answer<"produce">): Produced => {
+  const first = (answer: HandlerResponse<"produce">): Produced => {
     const produced = answer.body.partitions[0] ?? refused(errorCode("UNKNOWN_SERVER_ERROR"));
     return produced.errorCode === 0 ? produced : asKafkaRefuses(broker, produced, { target, call });
   };

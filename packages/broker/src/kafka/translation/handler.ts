@@ -38,11 +38,11 @@ interface Entries<N extends ApiName> {
 }
 
 /** Undefined: the client expects no response. */
-export type KafkaAnswer<N extends ApiName> = ResponseInput<N> | undefined;
+export type KafkaResponse<N extends ApiName> = ResponseInput<N> | undefined;
 
 /** An API that both protocols have needs the same permissions in both. */
 export interface KafkaOperation<N extends ApiName, Services = unknown>
-  extends Operation<RequestOf<N>, KafkaAnswer<N>, KafkaCall, Services> {
+  extends Operation<RequestOf<N>, KafkaResponse<N>, KafkaCall, Services> {
   readonly authorize: Authorization<RequestOf<N>> & { readonly entries?: readonly Entries<N>[] };
   /**
    * Returns the response for an error that `handle` threw, because Kafka has no error for a whole

@@ -20,7 +20,7 @@ import { exitCodes } from "../../exit-codes.js";
 import { parsePastMoment } from "../../parse.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
-import { PatientStore } from "./patient-store.js";
+import { RetryingStore } from "./retrying-store.js";
 
 export interface Source {
   readonly store: ObjectStore;
@@ -88,7 +88,7 @@ export async function withSource<T>(
     // A directory's failure is no short fault.
     const isDirectory = storeUrl.startsWith("file:");
     return await work({
-      store: isDirectory ? store : new PatientStore(store, { signal, onOutage }),
+      store: isDirectory ? store : new RetryingStore(store, { signal, onOutage }),
       runtime,
     });
   } catch (error) {

@@ -36,7 +36,7 @@ const CHUNK_RECORDS_MAX = 500;
 const PAUSE_MS_MAX = 100;
 const CHUNK_BYTES = 32 * 1024;
 
-interface Lane {
+interface Sender {
   readonly client: ClusterClient;
   readonly producer: Producer;
   /** Chunks of records that take turns. */
@@ -46,7 +46,7 @@ interface Lane {
 
 export class ProduceLoad {
   readonly #options: LoadOptions;
-  readonly #lanes: readonly Lane[];
+  readonly #senders: readonly Sender[];
   readonly #chunkRecords: number;
   #acknowledged = 0;
 
@@ -57,7 +57,7 @@ export class ProduceLoad {
     const fitting = Math.floor(CHUNK_BYTES / Math.max(1, recordBytes));
     this.#chunkRecords = Math.max(1, Math.min(CHUNK_RECORDS_MAX, fitting, perMillisecond));
     const chunks = this.#makeChunks();
-    this.#lanes = Array.from({ length: options.producers }, () => this.#openLane(chunks));
+    this.#senders = Array.from({ length: options.producers }, () => this.#openLane(chunks));
   }
 
   get acknowledged(): number {
@@ -69,10 +69,10 @@ export class ProduceLoad {
     const { samples } = this.#options;
     const start = performance.now();
     samples.add(0, start);
-    const share = Math.floor(records / this.#lanes.length);
-    const extra = records - share * this.#lanes.length;
+    const share = Math.floor(records / this.#senders.length);
+    const extra = records - share * this.#senders.length;
     await Promise.all(
-      this.#lanes.map((lane, index) => this.#runLane(lane, share + (index < extra ? 1 : 0))),
+      this.#senders.map((sender, index) => this.#runLane(sender, share + (index < extra ? 1 : 0))),
     );
     const end = performance.now();
     samples.pause();
@@ -80,9 +80,9 @@ export class ProduceLoad {
   }
 
   async close(): Promise<void> {
-    for (const lane of this.#lanes) {
-      await lane.producer.close();
-      await lane.client.close();
+    for (const sender of this.#senders) {
+      await sender.producer.close();
+      await sender.client.close();
     }
   }
 
@@ -102,7 +102,7 @@ export class ProduceLoad {
     );
   }
 
-  #openLane(chunks: Lane["chunks"]): Lane {
+  #openLane(chunks: Sender["chunks"]): Sender {
     const { auth, runtime, bootstrap, acks, batchBytes, lingerMs, compression } = this.#options;
     const client = new ClusterClient({ auth, runtime, bootstrap, clientId: "millrace-bench" });
     const maxRequestBytes = Math.max(1024 * 1024, batchBytes);
@@ -117,7 +117,7 @@ export class ProduceLoad {
     return { client, producer, chunks, nextChunk: 0 };
   }
 
-  async #runLane(lane: Lane, records: number): Promise<void> {
+  async #runLane(sender: Sender, records: number): Promise<void> {
     const { producers, rate, recordBytes, windowBytes, signal } = this.#options;
     const inFlight = new Set<Promise<void>>();
     const chunkBytes = Math.max(1, this.#chunkRecords * recordBytes);
@@ -137,8 +137,8 @@ export class ProduceLoad {
       }
       stopped.throwIfAborted();
       const sending = this.#send(
-        lane.producer,
-        this.#nextChunk(lane, length, dueMs),
+        sender.producer,
+        this.#nextChunk(sender, length, dueMs),
         dueMs,
       ).finally(() => inFlight.delete(sending));
       sending.catch((error: unknown) => failed.abort(error));
@@ -150,9 +150,9 @@ export class ProduceLoad {
     await Promise.all(inFlight);
   }
 
-  #nextChunk(lane: Lane, length: number, dueMs: number): readonly ProducerRecord[] {
-    const chunk = lane.chunks[lane.nextChunk] ?? [];
-    lane.nextChunk = (lane.nextChunk + 1) % lane.chunks.length;
+  #nextChunk(sender: Sender, length: number, dueMs: number): readonly ProducerRecord[] {
+    const chunk = sender.chunks[sender.nextChunk] ?? [];
+    sender.nextChunk = (sender.nextChunk + 1) % sender.chunks.length;
     const cut = length === chunk.length ? chunk : chunk.slice(0, length);
     const { sendTimes, recordBytes, topic } = this.#options;
     if (sendTimes === undefined || recordBytes < MARK_BYTES) {

@@ -13,14 +13,14 @@ interface SafeOptions extends ClientOptions {
   readonly wait?: boolean;
 }
 
-interface Question {
+interface SafetyQuery {
   readonly goal: "stop" | "remove";
   readonly nodeIds: readonly number[];
 }
 
 async function answer(
   context: CommandContext,
-  { goal, nodeIds }: Question,
+  { goal, nodeIds }: SafetyQuery,
   options: SafeOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
@@ -45,7 +45,7 @@ async function answer(
   }
 }
 
-function safeCommand(goal: Question["goal"]): Definition {
+function safeCommand(goal: SafetyQuery["goal"]): Definition {
   const name = `safe-to-${goal}`;
   return (command) =>
     command

@@ -1,7 +1,7 @@
 // The brokers' log during `cluster start`. Brokers warn while they wait for each other, which is
 // normal then. These warnings appear only if the start fails or takes long.
 
-const PATIENCE_MS = 15_000;
+const WARNING_DELAY_MS = 15_000;
 /** A broker's last warnings about a starting peer arrive shortly after that peer serves. */
 const GRACE_MS = 1_000;
 
@@ -21,7 +21,7 @@ export class StartLog {
   constructor(brokerCount: number, print: (line: string) => void) {
     this.#brokerCount = brokerCount;
     this.#print = print;
-    this.#timer = setTimeout(() => this.release(), PATIENCE_MS).unref();
+    this.#timer = setTimeout(() => this.release(), WARNING_DELAY_MS).unref();
   }
 
   add(given: string): void {

@@ -91,7 +91,7 @@ async function sendAll(
       const send = (letter: FailedRecord): Promise<unknown> =>
         producer.send(replayOf(letter, topicFor(letter, options), verdicts.get(letter)));
       const isForAll = (letter: FailedRecord): boolean => reachesAllGroups(page, letter, options);
-      const kept = [...verdicts.values()].filter(({ audience }) => audience === "nobody");
+      const kept = [...verdicts.values()].filter(({ recipients }) => recipients === "none");
       counts.groupless += kept.filter(({ doubt }) => doubt === "history").length;
       counts.outdated += kept.filter(({ doubt }) => doubt === "outdated").length;
       for (let from = 0; from < chosen.length && errors.every(isOfOneRecord); from += STEP) {

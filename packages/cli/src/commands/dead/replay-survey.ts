@@ -49,14 +49,14 @@ export const topicFor = ({ origin }: FailedRecord, { to }: ReplayTargets): strin
   to ?? origin?.topic ?? "";
 
 export const lettersToSend = ({ chosen, verdicts }: PlannedPage): FailedRecord[] =>
-  chosen.filter((letter) => (verdicts.get(letter)?.audience ?? "nobody") !== "nobody");
+  chosen.filter((letter) => (verdicts.get(letter)?.recipients ?? "none") !== "none");
 
 /** With --to each letter is sent, because the target's readers are not the groups that have failed. */
 export const reachesAllGroups = (
   { verdicts }: PlannedPage,
   letter: FailedRecord,
   { to }: ReplayTargets,
-): boolean => to === undefined && verdicts.get(letter)?.audience === "all";
+): boolean => to === undefined && verdicts.get(letter)?.recipients === "all";
 
 export async function* planned(
   client: ClusterClient,
@@ -88,10 +88,10 @@ function tally(
     if (sourceless.places.length < LISTED_MAX) {
       sourceless.places.push(`${letter.record.partition}@${letter.record.offset}`);
     }
-  } else if (verdict.audience !== "nobody") {
+  } else if (verdict.recipients !== "none") {
     survey.count += 1;
     topics.add(topic);
-    if (verdict.audience === "all" && targets.to === undefined) {
+    if (verdict.recipients === "all" && targets.to === undefined) {
       notes.add(
         `Every group that reads ${topic} gets them, not only the one that failed. --group addresses one group; --to sends them elsewhere.`,
       );

@@ -6,7 +6,7 @@ import { Unhealthy } from "./check.js";
 import { type Address, openSocket } from "./network-steps.js";
 
 /** The kind of program that listens on a port, as its response shows. */
-export type Answer =
+export type HealthResponse =
   | {
       readonly kind: "http";
       readonly status: number;
@@ -25,14 +25,14 @@ const BODY_CHARACTERS_MAX = 1024 * 1024;
 const TLS_ALERT = 0x15;
 const TLS_HANDSHAKE = 0x16;
 
-function classifyBytes(bytes: Buffer): Answer {
+function classifyBytes(bytes: Buffer): HealthResponse {
   const isTlsRecord = (bytes[0] === TLS_ALERT || bytes[0] === TLS_HANDSHAKE) && bytes[1] === 0x03;
   return isTlsRecord
     ? { kind: "tls" }
     : { kind: "other", bytes: printable(bytes.toString("latin1"), 40) };
 }
 
-function classifyResponse(response: IncomingMessage, body: string): Answer {
+function classifyResponse(response: IncomingMessage, body: string): HealthResponse {
   const { headers, statusCode: status = 0, statusMessage = "" } = response;
   // Web servers refuse plain HTTP on their TLS port with a 400 that names the cause, Millrace with
   // 426.
@@ -46,7 +46,7 @@ function classifyResponse(response: IncomingMessage, body: string): Answer {
  * Requests `/health`. A body that is cut off, too long or too slow is returned as far as it came.
  * @throws Unhealthy when the connection fails
  */
-export function askHealth(address: Address, timeoutMs: number): Promise<Answer> {
+export function askHealth(address: Address, timeoutMs: number): Promise<HealthResponse> {
   // The socket does the TLS, so the request itself is plain HTTP.
   const request = httpRequest({
     path: "/health",
@@ -56,7 +56,7 @@ export function askHealth(address: Address, timeoutMs: number): Promise<Answer> 
   return new Promise((resolve, reject) => {
     let response: IncomingMessage | undefined;
     let body = "";
-    const finish = (withoutResponse: Answer = { kind: "closed" }): void => {
+    const finish = (withoutResponse: HealthResponse = { kind: "closed" }): void => {
       clearTimeout(timer);
       resolve(response === undefined ? withoutResponse : classifyResponse(response, body));
       request.destroy();

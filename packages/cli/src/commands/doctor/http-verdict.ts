@@ -3,7 +3,7 @@
 import { printable } from "@millrace/runtime";
 import { counted, formatBytes } from "../../terminal/numbers.js";
 import { Unhealthy } from "./check.js";
-import type { Answer } from "./health-request.js";
+import type { HealthResponse } from "./health-request.js";
 
 export interface BrokerHealth {
   readonly status: string;
@@ -78,7 +78,7 @@ function numberIn(value: unknown, name: string): number | undefined {
 }
 
 /** @throws Unhealthy when it is no Millrace broker, or one that does not serve */
-export function judgeAnswer(answer: Answer): BrokerHealth {
+export function judgeAnswer(answer: HealthResponse): BrokerHealth {
   switch (answer.kind) {
     case "tls":
       throw new Unhealthy(

@@ -15,7 +15,7 @@ import { type Address, openSocket } from "./network-steps.js";
 
 export type Hello = ResponseOf<"hello">;
 
-interface UpgradeAnswer {
+interface UpgradeResponse {
   readonly status: number;
   readonly protocol: string | undefined;
   readonly body: string;
@@ -26,7 +26,7 @@ const REFUSAL_CHARACTERS_MAX = 1_000;
 function upgrade(
   address: Address,
   options: { readonly origin: string | undefined; readonly timeoutMs: number },
-): Promise<UpgradeAnswer> {
+): Promise<UpgradeResponse> {
   const headers = {
     Connection: "Upgrade",
     Upgrade: "websocket",

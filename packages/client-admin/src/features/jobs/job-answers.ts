@@ -17,7 +17,7 @@ import { countSeparately } from "./older-brokers/counts.js";
 import { currentOutcome, newestOutcome, statusAt } from "./older-brokers/job-outcome.js";
 import { findResult } from "./older-brokers/stored-result.js";
 
-type Question = Partial<RequestOf<"findJob">> & { readonly topic: string };
+type FindJobRequest = Partial<RequestOf<"findJob">> & { readonly topic: string };
 
 const defaults = {
   jobId: null,
@@ -28,7 +28,7 @@ const defaults = {
 };
 
 function statusOf(
-  { place, topic }: Question,
+  { place, topic }: FindJobRequest,
   { delayed, job, jobId, record, removedAt }: ResponseOf<"findJob">,
 ): JobStatus {
   if (delayed !== null) {
@@ -49,7 +49,7 @@ function statusOf(
 
 async function ask(
   { context, groupId, options }: JobQuery,
-  question: Question,
+  question: FindJobRequest,
 ): Promise<JobOutcome> {
   const answer = await call(context, options, (attempt) =>
     askBroker(context, "findJob", { ...defaults, groupId, ...question }, attempt),
@@ -68,7 +68,7 @@ async function ask(
 export async function findJob(
   query: JobQuery,
   name: JobName | JobIdentifier,
-  { withResult = false, withValue = false }: Pick<Question, "withResult" | "withValue"> = {},
+  { withResult = false, withValue = false }: Pick<FindJobRequest, "withResult" | "withValue"> = {},
 ): Promise<JobOutcome> {
   const { topic } = name;
   if ("offset" in name) {

@@ -8,7 +8,7 @@ import { tightDisks } from "../../partitions/disk-room.js";
 import { isFault, takesRecords } from "../../partitions/fitness.js";
 import {
   changePartitions,
-  type PartitionWish,
+  type PartitionProposal,
   replicationRules,
   withoutUnfit,
 } from "../../partitions/partition-state.js";
@@ -45,7 +45,7 @@ export function setFault(
 }
 
 export interface ReportDiskRequest extends BrokerIncarnation {
-  /** It takes no records for want of space. */
+  /** Whether the broker refuses records because its disk is full. */
   readonly isDiskFull: boolean;
 }
 
@@ -81,7 +81,7 @@ function handoverRecords(
   const rules = replicationRules(image, changed);
   // Followers cannot catch up with such a leader, so its ISR would never grow again.
   const isUseless = isFault(changed.fault) && changed.fault.kind !== "slow-disk";
-  const wishOf = (partition: PartitionImage): PartitionWish => {
+  const wishOf = (partition: PartitionImage): PartitionProposal => {
     const { eligibleLeaderReplicas: eligible, isr, leader } = partition;
     const isAlone = leader === nodeId && isr.length === 1;
     // An eligible replica has every acknowledged record, and an empty ISR elects one.

@@ -58,7 +58,7 @@ export interface RegisterBrokerRequest extends DiskState {
   readonly configuration?: StartUpValues;
   /** @internal The broker of the controller's own process registers. Default false. */
   readonly isController?: boolean;
-  /** It takes no records for want of space. Default false. */
+  /** Whether the broker refuses records because its disk is full. Default false. */
   readonly isDiskFull?: boolean;
 }
 

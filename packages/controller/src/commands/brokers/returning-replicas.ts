@@ -14,7 +14,7 @@ import type { MetadataRecord } from "../../image/metadata-record.js";
 import { isStrandedOn, outdatedStrandings, strandedRecord } from "../../partitions/former-disks.js";
 import {
   changedPartition,
-  type PartitionWish,
+  type PartitionProposal,
   partitionChanges,
   replicationRules,
   without,
@@ -62,8 +62,8 @@ export function* returnRecords(image: MetadataImage, given: Return): Iterable<Me
   yield* outdatedStrandings(image, nodeId);
   for (const { partitions } of image.topicsById.values()) {
     for (const before of partitions) {
-      const wish = before.replicas.includes(nodeId) ? wishOf(before) : undefined;
-      const after = wish === undefined ? before : changedPartition(rules, before, wish);
+      const proposed = before.replicas.includes(nodeId) ? wishOf(before) : undefined;
+      const after = proposed === undefined ? before : changedPartition(rules, before, proposed);
       if (formerDisk !== undefined && after.leader === -1 && complete(before).includes(nodeId)) {
         yield strandedRecord(formerDisk, after);
       }
@@ -75,7 +75,7 @@ export function* returnRecords(image: MetadataImage, given: Return): Iterable<Me
 function wishesOf(
   image: MetadataImage,
   given: Return,
-): (partition: PartitionImage) => PartitionWish | undefined {
+): (partition: PartitionImage) => PartitionProposal | undefined {
   const { broker, disk } = given;
   const { nodeId } = broker;
   const missing = new Map(

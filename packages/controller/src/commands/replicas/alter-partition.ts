@@ -40,9 +40,9 @@ export interface IsrProposal {
   /** The partition epoch that the leader's request is based on. */
   readonly partitionEpoch: number;
   /**
-   * Each with the incarnation that caught up: a newer one may have lost what the older had
-   * (KIP-903). Without the leader: its log is damaged, and another of these shall lead. None: an
-   * eligible one shall.
+   * The proposed in-sync replicas, each with the incarnation that caught up: a newer one may have lost
+   * what the older had (KIP-903). A leader with a damaged log leaves itself out, and one of the others
+   * is elected. An empty list elects an eligible replica.
    */
   readonly isr: readonly BrokerIncarnation[];
   /**
@@ -82,12 +82,12 @@ export function alterPartition(
       const isr = proposal.isr.map(({ nodeId }) => nodeId);
       const { damaged = [] } = proposal;
       const lost = isr.includes(request.nodeId) ? damaged : [request.nodeId, ...damaged];
-      const wish = {
+      const proposed = {
         isr: withoutUnfit(rules, partition, without(isr, lost)),
         lost,
         isNewEpoch: true,
       };
-      const after = changedPartition(rules, partition, wish);
+      const after = changedPartition(rules, partition, proposed);
       changed.set(partition, after);
       records.push(...partitionChanges(partition, after));
     }

@@ -60,8 +60,8 @@ export function startMoves(
     const [leader = -1] = move.to;
     const elects =
       without(move.to, move.from).length === 0 && context.policy.isLeaderRebalanceEnabled !== false;
-    const wish = { ...reassignmentTo(before, move.to), ...(elects && { leader }) };
-    const after = changedPartition(rules, before, wish);
+    const proposed = { ...reassignmentTo(before, move.to), ...(elects && { leader }) };
+    const after = changedPartition(rules, before, proposed);
     changed.set(before, after);
     records.push(...partitionChanges(before, after));
     return true;

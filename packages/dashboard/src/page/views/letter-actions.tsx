@@ -51,7 +51,7 @@ async function replay(
     );
     open.delete(letter);
   };
-  const isForAll = (letter: FailedRecord): boolean => verdicts.get(letter)?.audience === "all";
+  const isForAll = (letter: FailedRecord): boolean => verdicts.get(letter)?.recipients === "all";
   letters.checkFinish(all);
   let total = 0;
   const warn = (text: string): void => {
@@ -122,16 +122,16 @@ function ReplayDialog({
   const notes = new Set([...verdicts.values()].flatMap(describeReplay));
   const claimOf = (letter: FailedRecord): string | undefined => {
     const source = letter.origin?.topic ?? "";
-    const { audience, doubt } = verdicts.get(letter) ?? {};
-    const needsConsent = doubt === "unproven" && (isForAll || audience === "nobody");
+    const { recipients, doubt } = verdicts.get(letter) ?? {};
+    const needsConsent = doubt === "unproven" && (isForAll || recipients === "none");
     return needsConsent || allowed.includes(source) ? source : undefined;
   };
   const permitted = chosen.filter(
-    (letter) => (verdicts.get(letter)?.audience ?? "nobody") !== "nobody",
+    (letter) => (verdicts.get(letter)?.recipients ?? "none") !== "none",
   );
   const topics = [...new Set(permitted.flatMap(({ origin }) => origin?.topic ?? []))];
   const groups = [...new Set((plan.data ? permitted : chosen).flatMap(({ group }) => group ?? []))];
-  const reachesAll = permitted.some((letter) => verdicts.get(letter)?.audience === "all");
+  const reachesAll = permitted.some((letter) => verdicts.get(letter)?.recipients === "all");
   const withoutGroup = permitted.filter(({ group }) => group === null).length;
   const records = plural(permitted.length, "record");
   const submit = async (): Promise<void> => {

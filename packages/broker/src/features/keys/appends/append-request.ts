@@ -21,19 +21,19 @@ import {
   withoutSteering,
 } from "@millrace/protocol/internal";
 import type { Log, LogConfig } from "@millrace/storage";
-import type { Answer } from "../../../handlers/base/handler.js";
+import type { HandlerResponse } from "../../../handlers/base/handler.js";
 import type { Services as ProduceServices } from "../../../handlers/records/produce.js";
 import type { Call } from "../../../requests/operation.js";
 import type { Access } from "../../../security/access.js";
 import { demandWritableKey } from "../../../security/writable-key.js";
 import { itemError } from "../../../util/wire-error.js";
 import { type KeyFigures, type TargetServices, targetOf } from "../log/key-target.js";
-import { PATIENCE_MS } from "../log/led-log.js";
+import { KEY_WAIT_TIMEOUT_MS } from "../log/leader-log.js";
 import { AppendWriter } from "./append-writer.js";
 import { appendToKey } from "./key-append.js";
 
 /** The other appends of a request wait at most this long for one whose index is being built. */
-const SHARED_PATIENCE_MS = 250;
+const SHARED_INDEX_TIMEOUT_MS = 250;
 
 export type AppendServices = ProduceServices & TargetServices & { readonly keyFigures: KeyFigures };
 
@@ -44,15 +44,15 @@ export async function appendAll(
   broker: AppendServices,
   { appends, timeoutMs }: RequestOf<"appendKeys">,
   call: Call,
-): Promise<Answer<"appendKeys">> {
+): Promise<HandlerResponse<"appendKeys">> {
   const sent = recordsOf(broker, appends, call.records);
   const isAlone = appends.length === 1;
-  const asker = {
+  const waitPolicy = {
     producerId: -1,
-    patienceMs: isAlone ? PATIENCE_MS : SHARED_PATIENCE_MS,
-    patienceFor: () => (isAlone ? PATIENCE_MS : 0),
+    indexTimeoutMs: isAlone ? KEY_WAIT_TIMEOUT_MS : SHARED_INDEX_TIMEOUT_MS,
+    transactionWaitMs: () => (isAlone ? KEY_WAIT_TIMEOUT_MS : 0),
   };
-  const means = { broker, asker, writer: new AppendWriter(broker, call, timeoutMs) };
+  const context = { broker, waitPolicy, writer: new AppendWriter(broker, call, timeoutMs) };
   const counts = broker.keyFigures.appends;
   const warned = new Set<TopicId>();
   const serve = async (entry: Entry, given: readonly DecodedRecord[]): Promise<Result> => {
@@ -64,7 +64,7 @@ export async function appendAll(
       const appendId = utf8Of(entry.appendId);
       const records = storedForm(given, key, appendId);
       const append = { key, expect, appendId, isNamed, isRepeat, records };
-      const { isDuplicate, version, warning } = await appendToKey(means, target, append);
+      const { isDuplicate, version, warning } = await appendToKey(context, target, append);
       counts[isDuplicate ? "repeated" : "stored"] += 1;
       const isFirst = warned.size < warned.add(topicId).size;
       const errorMessage = warning ?? (isFirst ? retentionWarning(target.log.partition.log) : null);
@@ -82,7 +82,7 @@ export async function appendAll(
     end += entry.recordCount;
     return serve(entry, sent.slice(end - entry.recordCount, end));
   });
-  means.writer.flush();
+  context.writer.flush();
   return { body: { results: await Promise.all(results) } };
 }
 

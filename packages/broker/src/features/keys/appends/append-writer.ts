@@ -35,7 +35,7 @@ export interface CheckedAppend {
   readonly target: KeyTarget;
   readonly records: readonly RecordInput[];
   readonly keyHash: number;
-  /** It is stored only while this shows no change. */
+  /** Counts other writes to the key. The append is stored only while there are none. */
   readonly observation: Observation;
 }
 

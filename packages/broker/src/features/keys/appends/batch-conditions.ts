@@ -8,15 +8,15 @@ import { type BatchHeader, MillraceError } from "@millrace/protocol";
 import { KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget } from "../log/key-target.js";
-import { PATIENCE_MS } from "../log/led-log.js";
+import { KEY_WAIT_TIMEOUT_MS } from "../log/leader-log.js";
 import type { AppendServices } from "./append-request.js";
 import { demandNeverStored, findCommitted } from "./earlier-append.js";
 import {
-  type Asker,
   checkVersion,
   type Expectation,
   mismatchError,
   type Verdict,
+  type WaitPolicy,
 } from "./version-check.js";
 
 /** Even the higher id waits this long, because the holder is often about to commit. */
@@ -76,14 +76,14 @@ async function outcomesOf(
   causes: Causes,
 ): Promise<Outcome[] | undefined> {
   const { producerId } = batch.header;
-  const patienceFor = (holder: BatchHeader): number =>
-    producerId < holder.producerId ? PATIENCE_MS : YIELD_AFTER_MS;
-  const asker = { producerId, patienceMs: PATIENCE_MS, patienceFor };
+  const transactionWaitMs = (holder: BatchHeader): number =>
+    producerId < holder.producerId ? KEY_WAIT_TIMEOUT_MS : YIELD_AFTER_MS;
+  const waitPolicy = { producerId, indexTimeoutMs: KEY_WAIT_TIMEOUT_MS, transactionWaitMs };
   const outcomes: Outcome[] = [];
   const steps = [
-    (condition: Condition) => checkVersion(batch.target, condition, asker),
+    (condition: Condition) => checkVersion(batch.target, condition, waitPolicy),
     (condition: Condition, index: number) =>
-      checkId(batch, condition, outcomes[index] as Verdict, asker),
+      checkId(batch, condition, outcomes[index] as Verdict, waitPolicy),
   ];
   for (const step of steps) {
     for (const [index, condition] of conditions.entries()) {
@@ -105,13 +105,13 @@ async function checkId(
   { header, target }: CheckedBatch,
   { appendId, expect, key }: Condition,
   verdict: Verdict,
-  asker: Asker,
+  waitPolicy: WaitPolicy,
 ): Promise<Outcome> {
   if (appendId === undefined) {
     return verdict;
   }
-  const search = new KeySearch(target.log, new KeySet([key]), asker.patienceMs);
-  const first = await findCommitted(target, search, { appendId, key }, asker);
+  const search = new KeySearch(target.log, new KeySet([key]), waitPolicy.indexTimeoutMs);
+  const first = await findCommitted(target, search, { appendId, key }, waitPolicy);
   if (first !== undefined) {
     return first === "changed" ? first : "repeated";
   }

@@ -6,8 +6,8 @@ import { isCompacted } from "@millrace/storage";
 import type { PlacedRecord } from "../log/key-records.js";
 import type { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";
-import type { LedLog } from "../log/led-log.js";
-import type { Asker, Verdict } from "./version-check.js";
+import type { LeaderLog } from "../log/leader-log.js";
+import type { Verdict, WaitPolicy } from "./version-check.js";
 
 /** A client repeats an append for two minutes, and its clock may differ. */
 const REPEAT_WINDOW_MS = 300_000;
@@ -15,7 +15,7 @@ const REPEAT_WINDOW_MS = 300_000;
 interface Attempt {
   readonly expect: string;
   readonly isRepeat: boolean;
-  /** That of its last record. */
+  /** The timestamp of its last record. */
   readonly timestamp: number;
 }
 
@@ -27,7 +27,7 @@ export async function findCommitted(
   { log, waits }: KeyTarget,
   search: KeySearch,
   { appendId, key }: { readonly appendId: Uint8Array; readonly key: Uint8Array },
-  asker: Asker,
+  waitPolicy: WaitPolicy,
 ): Promise<PlacedRecord | "changed" | undefined> {
   const { highWatermark } = log.partition;
   const found = await search.appended(key, appendId);
@@ -36,11 +36,11 @@ export async function findCommitted(
   }
   const { batch, record } = found;
   const isOpen = log.isOpen(batch.header);
-  if (isOpen && batch.header.producerId === asker.producerId) {
+  if (isOpen && batch.header.producerId === waitPolicy.producerId) {
     return undefined;
   }
   if (isOpen || log.isAborted(batch)) {
-    await waits.whenEnded(log, batch.header, asker.patienceFor(batch.header));
+    await waits.whenEnded(log, batch.header, waitPolicy.transactionWaitMs(batch.header));
     return "changed";
   }
   if (record.offset >= highWatermark) {
@@ -52,7 +52,7 @@ export async function findCommitted(
 
 /** @throws MillraceError `APPEND_OUTCOME_UNKNOWN` if the search can have missed the append's id */
 export async function demandNeverStored(
-  log: LedLog,
+  log: LeaderLog,
   search: KeySearch,
   attempt: Attempt,
   verdict: Verdict,
@@ -65,7 +65,7 @@ export async function demandNeverStored(
 
 /** Whether the log lacks records at offsets where an earlier attempt could have been stored. */
 async function mayBeRemoved(
-  { partition, runtime }: LedLog,
+  { partition, runtime }: LeaderLog,
   search: KeySearch,
   { expect, isRepeat, timestamp }: Attempt,
   verdict: Verdict,

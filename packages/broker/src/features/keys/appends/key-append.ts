@@ -19,7 +19,7 @@ import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
 import type { AppendWriter, StoredAppend } from "./append-writer.js";
 import { demandNeverStored, findCommitted } from "./earlier-append.js";
-import { type Asker, checkVersion, mismatchError, type Verdict } from "./version-check.js";
+import { checkVersion, mismatchError, type Verdict, type WaitPolicy } from "./version-check.js";
 
 export interface SentAppend {
   readonly key: Uint8Array;
@@ -27,14 +27,14 @@ export interface SentAppend {
   readonly appendId: Uint8Array;
   readonly isNamed: boolean;
   readonly isRepeat: boolean;
-  /** With their key, and the last one with the id. */
+  /** Each record has the key, and the last one also has the append id. */
   readonly records: readonly RecordInput[];
 }
 
-export interface AppendMeans {
+export interface AppendContext {
   readonly broker: TargetServices;
   readonly writer: AppendWriter;
-  readonly asker: Asker;
+  readonly waitPolicy: WaitPolicy;
 }
 
 export interface AppendResult extends StoredAppend {
@@ -43,7 +43,7 @@ export interface AppendResult extends StoredAppend {
 
 /** @throws MillraceError `VERSION_CONFLICT`, `KEY_PENDING`, `APPEND_OUTCOME_UNKNOWN`, and a producer's errors */
 export async function appendToKey(
-  means: AppendMeans,
+  context: AppendContext,
   target: KeyTarget,
   append: SentAppend,
 ): Promise<AppendResult> {
@@ -56,15 +56,15 @@ export async function appendToKey(
     target.log.assertCurrent();
     const observation = names.heads.observe(observedHash);
     try {
-      const checked = checkVersion(target, { key, hash: keyHash, expect }, means.asker);
+      const checked = checkVersion(target, { key, hash: keyHash, expect }, context.waitPolicy);
       const verdict = checked instanceof Promise ? await checked : checked;
       const isNew = verdict === "match" && !isAny && !isNamed && !mayMatchAgain(append);
-      const next = isNew ? "store" : await decide(means, target, append, verdict);
+      const next = isNew ? "store" : await decide(context, target, append, verdict);
       if (typeof next === "object") {
         return next;
       }
       const stored =
-        next === "store" && (await means.writer.store({ target, records, keyHash, observation }));
+        next === "store" && (await context.writer.store({ target, records, keyHash, observation }));
       if (stored) {
         // The one change is its own batch. Compaction removes a tombstone, and so changes the version.
         if (!isAny && observation.changes === 1 && records.at(-1)?.value !== null) {
@@ -83,7 +83,7 @@ const mayMatchAgain = ({ expect, isRepeat }: SentAppend): boolean =>
   isRepeat && (expect === ANY_VERSION || expect === NO_VERSION);
 
 async function decide(
-  { asker, broker }: AppendMeans,
+  { waitPolicy, broker }: AppendContext,
   target: KeyTarget,
   append: SentAppend,
   verdict: Verdict,
@@ -93,8 +93,8 @@ async function decide(
   if (verdict === "changed") {
     return "check again";
   }
-  const search = new KeySearch(log, new KeySet([key]), asker.patienceMs);
-  const first = await findCommitted(target, search, append, asker);
+  const search = new KeySearch(log, new KeySet([key]), waitPolicy.indexTimeoutMs);
+  const first = await findCommitted(target, search, append, waitPolicy);
   if (first === "changed") {
     return "check again";
   }

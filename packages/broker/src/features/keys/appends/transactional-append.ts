@@ -11,7 +11,7 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import { ANY_VERSION, appendName, nameKinds, utf8Of } from "@millrace/protocol/internal";
-import type { Answer } from "../../../handlers/base/handler.js";
+import type { HandlerResponse } from "../../../handlers/base/handler.js";
 import { appendBatches, refuse } from "../../../handlers/records/produce.js";
 import type { Call } from "../../../requests/operation.js";
 import { wireErrorOf } from "../../../util/wire-error.js";
@@ -29,7 +29,7 @@ export async function appendInTransaction(
   broker: AppendServices,
   request: Request,
   call: Call,
-): Promise<Answer<"produceExpecting">> {
+): Promise<HandlerResponse<"produceExpecting">> {
   const causes: Causes = { refused: undefined, repeated: request.appendIds && [] };
   const serve = request.isDryRun ? checkOnly : checkAndAppend;
   const produced = await serve(broker, request, call, causes).catch((error: unknown) => {

@@ -14,7 +14,7 @@ import {
 import { type BatchFacts, KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";
-import type { LedLog } from "../log/led-log.js";
+import type { LeaderLog } from "../log/leader-log.js";
 
 export interface Expectation {
   readonly key: Uint8Array;
@@ -23,13 +23,13 @@ export interface Expectation {
   readonly expect: string;
 }
 
-export interface Asker {
+export interface WaitPolicy {
   /** The records of this producer's open transaction do not count. -1: none. */
   readonly producerId: number;
   /** How long to wait for the index. */
-  readonly patienceMs: number;
+  readonly indexTimeoutMs: number;
   /** Returns how long to wait for the open transaction of a batch that has the key. */
-  patienceFor(holder: BatchHeader): number;
+  transactionWaitMs(holder: BatchHeader): number;
 }
 
 /** `changed`: the check has waited, and must begin again with a new observation. */
@@ -39,7 +39,7 @@ export type Verdict = "match" | "mismatch" | "changed";
 export function checkVersion(
   target: KeyTarget,
   expectation: Expectation,
-  asker: Asker,
+  waitPolicy: WaitPolicy,
 ): Verdict | Promise<Verdict> {
   const { log } = target;
   const { expect, hash } = expectation;
@@ -49,25 +49,27 @@ export function checkVersion(
       ? log.openTransactions.size === 0
       : names.heads.versionOf(hash) === expect &&
         (logStartOffset === 0 || (parseVersion(expect)?.offset ?? -1) >= logStartOffset);
-  return isKnown ? "match" : compare(target, expectation, asker, log.partition.log.logEndOffset);
+  return isKnown
+    ? "match"
+    : compare(target, expectation, waitPolicy, log.partition.log.logEndOffset);
 }
 
 async function compare(
   target: KeyTarget,
   expectation: Expectation,
-  asker: Asker,
+  waitPolicy: WaitPolicy,
   before: Offset,
 ): Promise<Verdict> {
   const { log, origin, waits } = target;
   const { expect, key } = expectation;
   const { highWatermark } = log.partition;
   const isOwn = ({ header }: BatchFacts): boolean =>
-    header.producerId === asker.producerId && log.isOpen(header);
-  const search = new KeySearch(log, new KeySet([key]), asker.patienceMs);
+    header.producerId === waitPolicy.producerId && log.isOpen(header);
+  const search = new KeySearch(log, new KeySet([key]), waitPolicy.indexTimeoutMs);
   const head = await search.last(before, { isSkipped: isOwn });
-  const holder = head && (await holderOf(log, search, head.batch, asker));
+  const holder = head && (await holderOf(log, search, head.batch, waitPolicy));
   if (holder !== undefined) {
-    await waits.whenEnded(log, holder.header, asker.patienceFor(holder.header));
+    await waits.whenEnded(log, holder.header, waitPolicy.transactionWaitMs(holder.header));
     return "changed";
   }
   const version = head === undefined ? NO_VERSION : versionOfRecord(head.record, origin);
@@ -83,16 +85,16 @@ async function compare(
   // The second look leaves out later records, so a busy key cannot put the verdict off for ever.
   const { offset } = head.record;
   await log.whenSettled(offset);
-  const verdict = await compare(target, expectation, asker, offset + 1);
+  const verdict = await compare(target, expectation, waitPolicy, offset + 1);
   return verdict === "mismatch" ? verdict : "changed";
 }
 
 /** Resolves to the batch of a transaction whose end can change the key's history up to its head. */
 async function holderOf(
-  log: LedLog,
+  log: LeaderLog,
   search: KeySearch,
   head: BatchFacts,
-  { producerId }: Asker,
+  { producerId }: WaitPolicy,
 ): Promise<BatchFacts | undefined> {
   if (log.isOpen(head.header) || log.isAborted(head)) {
     return head;

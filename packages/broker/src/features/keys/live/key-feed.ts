@@ -7,7 +7,7 @@ import { Budget } from "@millrace/runtime/internal";
 import { firstIndexWhere } from "../../../util/first-index.js";
 import { type BatchFacts, groupByKey, KeyRecords, type KeySet } from "../log/key-records.js";
 import type { SearchStep } from "../log/key-search.js";
-import { type LedLog, SCAN_BYTES } from "../log/led-log.js";
+import { type LeaderLog, SCAN_BYTES } from "../log/leader-log.js";
 
 /** All feeds together keep this much. */
 const RECENT_BYTES_MAX = 16 * 1024 * 1024;
@@ -28,7 +28,7 @@ interface RecentBatch {
 }
 
 export class KeyFeed {
-  readonly log: LedLog;
+  readonly log: LeaderLog;
   /** The feed has opened all batches before this offset. */
   endOffset: Offset;
   /** Why the feed has stopped, if a read has failed. */
@@ -47,7 +47,7 @@ export class KeyFeed {
   #isReading = false;
   #isClosed = false;
 
-  constructor(log: LedLog, memory: { bytes: number }) {
+  constructor(log: LeaderLog, memory: { bytes: number }) {
     const { partition } = log;
     this.log = log;
     this.#memory = memory;

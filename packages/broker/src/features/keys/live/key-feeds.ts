@@ -1,17 +1,17 @@
 // A broker's feeds. A partition has one while it has live readers by key.
 
 import type { Partition } from "../../../partitions/partition.js";
-import { LedLog } from "../log/led-log.js";
+import { LeaderLog } from "../log/leader-log.js";
 import { KeyFeed } from "./key-feed.js";
 
 export class KeyFeeds {
-  readonly #runtime: LedLog["runtime"];
+  readonly #runtime: LeaderLog["runtime"];
   readonly #feeds = new Map<Partition, KeyFeed>();
   /** The feeds that were asked for since the last `maintain`. */
   readonly #used = new Set<KeyFeed>();
   readonly #memory = { bytes: 0 };
 
-  constructor(runtime: LedLog["runtime"]) {
+  constructor(runtime: LeaderLog["runtime"]) {
     this.#runtime = runtime;
   }
 
@@ -24,7 +24,7 @@ export class KeyFeeds {
     let feed = this.#feeds.get(partition);
     if (feed === undefined || feed.isClosed || !feed.log.isCurrent) {
       feed?.close();
-      feed = new KeyFeed(new LedLog(partition, this.#runtime), this.#memory);
+      feed = new KeyFeed(new LeaderLog(partition, this.#runtime), this.#memory);
       this.#feeds.set(partition, feed);
     }
     this.#used.add(feed);

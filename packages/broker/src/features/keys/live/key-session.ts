@@ -3,7 +3,7 @@
 
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import type { Answer } from "../../../handlers/base/handler.js";
+import type { HandlerResponse } from "../../../handlers/base/handler.js";
 import type { Call } from "../../../requests/operation.js";
 import { KeySet } from "../log/key-records.js";
 import { LiveRead, type LiveServices, type ReadOwner, Reports } from "./live-read.js";
@@ -62,7 +62,11 @@ export class KeySession implements ReadOwner {
   }
 
   /** Resolves when a read has something to report, or the wait was ended. */
-  async poll(call: Call, maxBytes: number, reportsAll: boolean): Promise<Answer<"fetchKeys">> {
+  async poll(
+    call: Call,
+    maxBytes: number,
+    reportsAll: boolean,
+  ): Promise<HandlerResponse<"fetchKeys">> {
     const { access, caller } = call;
     this.endPoll();
     const poll = { isOver: false, resume: undefined as (() => void) | undefined };

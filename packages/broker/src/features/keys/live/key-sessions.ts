@@ -1,7 +1,7 @@
 // Finds the session of a `fetchKeys` request. A session belongs to its connection, and ends with it.
 
 import { MillraceError, type RequestOf } from "@millrace/protocol";
-import type { Answer } from "../../../handlers/base/handler.js";
+import type { HandlerResponse } from "../../../handlers/base/handler.js";
 import { assertOpen, type Caller } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";
 import { KeySession } from "./key-session.js";
@@ -28,7 +28,7 @@ export class KeySessions {
     this.#broker = broker;
   }
 
-  fetch(request: Request, call: Call): Promise<Answer<"fetchKeys">> {
+  fetch(request: Request, call: Call): Promise<HandlerResponse<"fetchKeys">> {
     const { caller } = call;
     const { config, quotas } = this.#broker;
     const { sequence, sessionId } = request;

@@ -24,7 +24,7 @@ import type { FeedReader, KeyFeed } from "./key-feed.js";
 import type { KeyFeeds } from "./key-feeds.js";
 
 /** The other reads of a session wait at most this long for one whose index is being built. */
-const INDEX_PATIENCE_MS = 500;
+const INDEX_TIMEOUT_MS = 500;
 /** A response leaves after this much was scanned, so that quotas can slow the reader. */
 const SCANNED_BYTES_MAX = new Budget("keys.live.scan.bytes", 8 * 1024 * 1024);
 /** One read takes no more of a response, so that a reader which is behind leaves room for others. */
@@ -65,7 +65,7 @@ export interface ReadOwner {
 export class LiveRead implements FeedReader {
   readonly keys: KeySet;
   readonly wanted: Wanted;
-  /** It reports at its next `advance`, with or without records. */
+  /** Whether the read reports at its next `advance`, with or without records. */
   isDue = false;
   readonly #owner: ReadOwner;
   readonly #isCommitted: boolean;
@@ -165,7 +165,7 @@ export class LiveRead implements FeedReader {
   }
 
   async #search({ endOffset, log }: KeyFeed): Promise<SearchStep> {
-    const step = await new KeySearch(log, this.keys, INDEX_PATIENCE_MS).step(
+    const step = await new KeySearch(log, this.keys, INDEX_TIMEOUT_MS).step(
       this.#position,
       endOffset,
     );

@@ -5,8 +5,8 @@ import type { Offset } from "@millrace/protocol";
 import { appendName, lacksRecords, nameKinds } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
 import type { Partition } from "../../../partitions/partition.js";
+import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import { sameBytes } from "../../../util/same-bytes.js";
-import { Slots } from "../../../util/slots.js";
 import {
   appendIdOf,
   type BatchFacts,
@@ -15,7 +15,12 @@ import {
   type PlacedRecord,
 } from "./key-records.js";
 import { askIndex } from "./key-waits.js";
-import { type LedLog, type OpenTransactions, PATIENCE_MS, SCAN_BYTES } from "./led-log.js";
+import {
+  KEY_WAIT_TIMEOUT_MS,
+  type LeaderLog,
+  type OpenTransactions,
+  SCAN_BYTES,
+} from "./leader-log.js";
 
 /** One step asks the index for this many offsets of each key. */
 const PAGE_OFFSETS = new Budget("keys.search.offsets", 256);
@@ -30,7 +35,7 @@ const STEP_BYTES = new Budget("keys.search.bytes", 1024 * 1024);
 const BATCHES_AT_ONCE = new Budget("keys.search.batches", 16);
 
 /** Reads from the object store have slots of their own, so that an outage delays no other. */
-const slotsByPartition = new WeakMap<Partition, Slots<"local" | "remote">>();
+const slotsByPartition = new WeakMap<Partition, KeyedSemaphore<"local" | "remote">>();
 
 export interface SearchStep {
   /** In the order of the log, and none without records. Their transactions may be open or aborted. */
@@ -58,18 +63,18 @@ interface BackwardOptions {
 }
 
 export class KeySearch {
-  readonly #log: LedLog;
+  readonly #log: LeaderLog;
   readonly #keys: KeySet;
-  readonly #patienceMs: number;
+  readonly #indexTimeoutMs: number;
   #lastGapOffset: Offset = -1;
   /** The batches that a search backwards has read ahead, by the offset in the index. */
   #readAhead: Map<Offset, KeyRecords> | undefined;
 
-  /** @param patienceMs how long to wait for an index that is being built */
-  constructor(log: LedLog, keys: KeySet, patienceMs: number = PATIENCE_MS) {
+  /** @param indexTimeoutMs how long to wait for an index that is being built */
+  constructor(log: LeaderLog, keys: KeySet, indexTimeoutMs: number = KEY_WAIT_TIMEOUT_MS) {
     this.#log = log;
     this.#keys = keys;
-    this.#patienceMs = patienceMs;
+    this.#indexTimeoutMs = indexTimeoutMs;
   }
 
   /**
@@ -157,7 +162,7 @@ export class KeySearch {
   async at(offset: Offset): Promise<KeyRecords> {
     let found: KeyRecords | undefined;
     const { partition } = this.#log;
-    const slots = slotsByPartition.get(partition) ?? new Slots(BATCHES_AT_ONCE.limit);
+    const slots = slotsByPartition.get(partition) ?? new KeyedSemaphore(BATCHES_AT_ONCE.limit);
     slotsByPartition.set(partition, slots);
     await slots.run(partition.wholeLog.isRemote(offset) ? "remote" : "local", () =>
       this.#log.scan({ from: offset, to: offset + 1, maxBytes: 1 }, (facts, batch) => {
@@ -267,7 +272,7 @@ export class KeySearch {
 
   async #askIndex<T>(from: Offset, lookUp: () => Promise<T>): Promise<T> {
     try {
-      return await askIndex(this.#log, { from, timeoutMs: this.#patienceMs }, lookUp);
+      return await askIndex(this.#log, { from, timeoutMs: this.#indexTimeoutMs }, lookUp);
     } finally {
       this.#log.assertCurrent();
     }

@@ -13,7 +13,7 @@ import { shortId } from "../../../history/stamp.js";
 import { historyOf } from "../../../history/topic-history.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { TransactionWaits } from "./key-waits.js";
-import { LedLog } from "./led-log.js";
+import { LeaderLog } from "./leader-log.js";
 
 export type TargetServices = Needs<
   "clusterId" | "controller" | "freshMetadata" | "leaderCheck" | "partitions" | "runtime"
@@ -27,7 +27,7 @@ export class KeyFigures {
 }
 
 export interface KeyTarget {
-  readonly log: LedLog;
+  readonly log: LeaderLog;
   /** The topic's part of its versions. */
   readonly origin: string;
   readonly waits: TransactionWaits;
@@ -82,7 +82,7 @@ function presentTarget(broker: TargetServices, topicId: TopicId, key: Uint8Array
     throw new MillraceError("KEY_PENDING", message);
   }
   return {
-    log: new LedLog(partition, broker.runtime),
+    log: new LeaderLog(partition, broker.runtime),
     origin: originOf(broker, partition),
     waits: broker.transactionWaits,
     replacement: isTopicReplaced(image, topicId) ? readOnlyReason(image, topicId) : undefined,
@@ -107,7 +107,10 @@ function originOf({ clusterId, controller }: TargetServices, partition: Partitio
  * Makes sure that the log has every record which was committed before the call.
  * @throws MillraceError `LEADER_NOT_AVAILABLE`
  */
-export async function confirmLeader({ leaderCheck }: TargetServices, log: LedLog): Promise<void> {
+export async function confirmLeader(
+  { leaderCheck }: TargetServices,
+  log: LeaderLog,
+): Promise<void> {
   const { partition } = log;
   const verdictOn = await leaderCheck.confirm([partition]);
   log.assertCurrent();

@@ -6,7 +6,7 @@ import { type BatchHeader, isMillraceError, MillraceError, type Offset } from "@
 import type { Needs } from "../../../broker-services.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
-import type { LedLog } from "./led-log.js";
+import type { LeaderLog } from "./leader-log.js";
 
 /** Any number of requests may wait for a transaction or an index until it has taken this long. */
 const GRACE_MS = 250;
@@ -27,7 +27,7 @@ export class TransactionWaits {
   }
 
   /** @throws MillraceError `KEY_PENDING` */
-  async whenEnded(log: LedLog, header: BatchHeader, timeoutMs: number): Promise<void> {
+  async whenEnded(log: LeaderLog, header: BatchHeader, timeoutMs: number): Promise<void> {
     const credits = this.#broker.config["connection.max.in.flight.requests"];
     if (this.#longWaits + 1 > credits * LONG_WAITS_SHARE) {
       const sinceMs = log.openTransactions.get(header.producerId)?.sinceMs ?? 0;
@@ -54,7 +54,7 @@ const indexPending = (): MillraceError =>
  * @throws MillraceError `KEY_PENDING`
  */
 export async function askIndex<T>(
-  log: LedLog,
+  log: LeaderLog,
   { from, timeoutMs }: { readonly from: Offset; readonly timeoutMs: number },
   lookUp: () => Promise<T>,
 ): Promise<T> {
@@ -68,7 +68,7 @@ export async function askIndex<T>(
 }
 
 function duringBuild<T>(
-  { partition, runtime: { clock } }: LedLog,
+  { partition, runtime: { clock } }: LeaderLog,
   lookUp: () => Promise<T>,
 ): Promise<T> {
   const waiting = waitingLookUps.get(partition) ?? new Set();

@@ -13,7 +13,7 @@ import { causeOf, Problems, startOver } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { FetchedPartition, Source } from "../sources/source.js";
 import type { Worker, WorkerContext } from "../worker.js";
-import { type Asked, PartitionCopy } from "./partition-copy.js";
+import { PartitionCopy, type SentFetch } from "./partition-copy.js";
 import { Throttle } from "./throttle.js";
 
 const MIB = 1024 * 1024;
@@ -198,7 +198,7 @@ export class Copier implements Worker {
   /** Never rejects. */
   async #take(
     copy: PartitionCopy,
-    { asked, fetched, hadRoom }: { asked: Asked; fetched: FetchedPartition; hadRoom: boolean },
+    { asked, fetched, hadRoom }: { asked: SentFetch; fetched: FetchedPartition; hadRoom: boolean },
   ): Promise<void> {
     const stall = copy.stall(asked, fetched, hadRoom);
     try {

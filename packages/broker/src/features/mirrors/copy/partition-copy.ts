@@ -41,7 +41,7 @@ export interface Route {
 }
 
 /** A fetch, with the state in which it was sent. */
-export interface Asked extends WantedPartition {
+export interface SentFetch extends WantedPartition {
   readonly route: Route;
   readonly endOffset: number;
 }
@@ -138,7 +138,7 @@ export class PartitionCopy {
   }
 
   /** Returns the next fetch; undefined while the partition takes no records. */
-  ask(): Asked | undefined {
+  ask(): SentFetch | undefined {
     const { route } = this;
     if (route === undefined || this.#entry === undefined) {
       return undefined;
@@ -154,7 +154,7 @@ export class PartitionCopy {
    * Appends a response's records. Returns false if the response proves nothing.
    * @throws MillraceError the source's error, the log's refusal, or a divergence
    */
-  async take(asked: Asked, fetched: FetchedPartition): Promise<boolean> {
+  async take(asked: SentFetch, fetched: FetchedPartition): Promise<boolean> {
     demandSuccess([fetched]);
     const { highWatermark, logStartOffset, records } = fetched;
     const { partition } = this;
@@ -183,7 +183,11 @@ export class PartitionCopy {
    * Returns a fault if the source keeps responding without its next records.
    * @param hadRoom whether no other partition's records came first in the response
    */
-  stall({ offset }: Asked, fetched: FetchedPartition, hadRoom: boolean): MillraceError | undefined {
+  stall(
+    { offset }: SentFetch,
+    fetched: FetchedPartition,
+    hadRoom: boolean,
+  ): MillraceError | undefined {
     const nowMs = this.#broker.runtime.clock.monotonicMs();
     if (fetched.records.length > 0 || fetched.highWatermark <= offset) {
       this.#withheldSinceMs = undefined;
@@ -209,7 +213,7 @@ export class PartitionCopy {
   }
 
   /** Returns false if the response had no room for the batch. */
-  async #verify({ endOffset, offset }: Asked, records: Uint8Array): Promise<boolean> {
+  async #verify({ endOffset, offset }: SentFetch, records: Uint8Array): Promise<boolean> {
     const [first] = batchHeaders(records);
     // Compaction may have removed the batch from the source.
     if (first === undefined || first.header.baseOffset > offset) {

@@ -32,7 +32,7 @@ const REFRESH_MS = 600_000;
 /** Every broker has begun to hold its replicas this long after the first cut. */
 const HOLD_START_MS = 1.5 * KEEPER_INTERVAL_MS;
 /** Single cuts fail whenever a leader changes or a trim overtakes them. */
-const PATIENCE_MS = 30_000;
+const CUT_FAILURE_GRACE_MS = 30_000;
 const AWAY = /CONNECTION_FAILED|NETWORK|TIMED_OUT|BROKER_NOT_AVAILABLE|AUTH|SASL/;
 /** The source's schedule keeps its tombstones for twice this time. */
 const SCHEDULE_AGE_MS_MAX = 43_200_000;
@@ -97,7 +97,7 @@ export class CutFollower implements Worker {
     this.#hasConflict = causeOf(error) === "conflict";
     if (this.#hasConflict) {
       this.problems.report("cuts", error);
-    } else if (isAway || nowMs - this.#failingSinceMs < PATIENCE_MS) {
+    } else if (isAway || nowMs - this.#failingSinceMs < CUT_FAILURE_GRACE_MS) {
       this.problems.clear("cuts");
     } else {
       const message = `delayed records and promote --consistent get no newer cut: ${reasonOf(error)}`;
@@ -119,7 +119,7 @@ export class CutFollower implements Worker {
         throw error;
       }
       this.#drainFailingSinceMs ??= broker.runtime.clock.monotonicMs();
-      if (broker.runtime.clock.monotonicMs() - this.#drainFailingSinceMs < PATIENCE_MS) {
+      if (broker.runtime.clock.monotonicMs() - this.#drainFailingSinceMs < CUT_FAILURE_GRACE_MS) {
         throw error;
       }
       const fields = { mirror: settings.name, error };

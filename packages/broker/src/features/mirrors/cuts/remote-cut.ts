@@ -22,7 +22,7 @@ export interface CutState {
 }
 
 /** The first reading of a large coordinator's log takes a while. */
-const patient = { timeoutMs: 30_000 };
+const longTimeout = { timeoutMs: 30_000 };
 
 export class RemoteCut {
   readonly #client: ClusterClient;
@@ -36,7 +36,7 @@ export class RemoteCut {
 
   /** @throws MillraceError `UNSUPPORTED_VERSION` if the source takes no cuts of these topics */
   static async take(client: ClusterClient, pattern: string): Promise<RemoteCut> {
-    const { body } = await client.request("any", "takeMirrorCut", { pattern }, patient);
+    const { body } = await client.request("any", "takeMirrorCut", { pattern }, longTimeout);
     return new RemoteCut(client, body);
   }
 
@@ -84,7 +84,12 @@ export class RemoteCut {
     const nodeId = this.schedule?.partitions[request.partition]?.leaderId ?? -1;
     for (let { offset } = request; offset < request.end.endOffset; ) {
       const page = { ...request, offset };
-      const { body } = await this.#client.request({ nodeId }, "readMirrorSchedule", page, patient);
+      const { body } = await this.#client.request(
+        { nodeId },
+        "readMirrorSchedule",
+        page,
+        longTimeout,
+      );
       yield body;
       offset = Math.max(body.nextOffset, offset + 1);
     }
@@ -104,7 +109,7 @@ export class RemoteCut {
     const { cutId, topics } = this.#taken;
     const leaders = new Set(topics.flatMap((it) => it.partitions.map(({ leaderId }) => leaderId)));
     const ask = async (nodeId: NodeId): Promise<Reading> => {
-      const options = isRelease ? {} : patient;
+      const options = isRelease ? {} : longTimeout;
       const request = { cutId, isRelease, knowsFailures: true };
       return (await this.#client.request({ nodeId }, "readMirrorCut", request, options)).body;
     };

@@ -8,7 +8,7 @@ import type { Pass } from "./pass.js";
 import type { Drain } from "./promotion.js";
 
 /** A fault that an operator has just ended stays in the brokers' reports for a moment. */
-const PATIENCE_MS = 2_000;
+const FAULT_REPORT_GRACE_MS = 2_000;
 
 /** Needs the pass's progress. Returns whether every partition can still reach its source's end. */
 export function canFinish(pass: Pass, view: SourceView): boolean {
@@ -49,7 +49,7 @@ export class Obstacles {
     if (
       failure !== undefined &&
       stored === null &&
-      nowMs - (this.#sinceMs ?? nowMs) >= PATIENCE_MS
+      nowMs - (this.#sinceMs ?? nowMs) >= FAULT_REPORT_GRACE_MS
     ) {
       this.#sinceMs = undefined;
       // A running mirror repeats this until the source responds.

@@ -3,7 +3,7 @@
 import { batchHeaders, type Offset } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { WholeSlice } from "../../../partitions/whole-log.js";
-import { Slots } from "../../../util/slots.js";
+import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import type { PartitionFolder } from "../backups/archive.js";
 import type { PlacedBlock } from "../backups/blocks.js";
 import type { BackupContext } from "../backups/uploader.js";
@@ -22,7 +22,7 @@ export class RangeReader {
   readonly #context: BackupContext;
   readonly #cache = new SizedCache<Uint8Array>(CACHE_BYTES, ({ length }) => length);
   readonly #downloads = new Map<string, Promise<Uint8Array | undefined>>();
-  readonly #slots = new Slots<"store">(DOWNLOADS_AT_ONCE.limit);
+  readonly #slots = new KeyedSemaphore<"store">(DOWNLOADS_AT_ONCE.limit);
   /** The downloads from each block since `#countedSinceMs`. */
   readonly #counts = new Map<string, number>();
   #countedSinceMs = 0;

@@ -8,10 +8,10 @@ import { itemError } from "../../../util/wire-error.js";
 import { asWriter } from "../../scheduling/shared.js";
 import { demandOwn } from "../removal/operations.js";
 import type { QueueBroker } from "../services.js";
-import { askNode, leaderOf, scheduleTopic } from "./asking.js";
 import { adoptResult } from "./job-answer.js";
 import { type FoundJob, isUnfinished, lastOfEachPartition } from "./job-rules.js";
 import { type DelayedJob, jobsOfId } from "./jobs-of-id.js";
+import { askNode, leaderOf, scheduleTopic } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 
 /** The pause before another look for a job whose delivery has begun, and the most looks of a request. */

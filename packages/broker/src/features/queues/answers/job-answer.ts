@@ -33,15 +33,15 @@ import {
   type StoredResult,
 } from "./side-records.js";
 
-export type JobAnswer = ResponseOf<"findJob">;
+export type FindJobResponse = ResponseOf<"findJob">;
 
-interface Wishes {
+interface LookupOptions {
   readonly wantsNewest: boolean;
   readonly withResult: boolean;
 }
 
-/** A job can be watched and removed while its topic of results is away. */
-const ADOPTION_MS = 1_000;
+/** A job can be watched and removed while its topic of results is unavailable. */
+const RESULT_LOOKUP_TIMEOUT_MS = 1_000;
 
 const unknown = { record: null, job: null, delayed: null, removedAt: null, result: null };
 const noContent = { recordId: null, key: null, value: null, valueBytes: 0 };
@@ -64,8 +64,8 @@ export const demandResults = ({
 
 export async function answerForId(
   reader: QueueReader,
-  query: IdQuery & Wishes,
-): Promise<JobAnswer> {
+  query: IdQuery & LookupOptions,
+): Promise<FindJobResponse> {
   let ofId = await jobsOfId(reader, { ...query, takesAnyUnfinished: !query.wantsNewest });
   if (!query.wantsNewest) {
     const jobs = [...ofId.jobs];
@@ -96,8 +96,8 @@ export async function answerForPlace(
   reader: QueueReader,
   place: JobPlace,
   { jobId, withResult }: { readonly jobId: string | null; readonly withResult: boolean },
-): Promise<JobAnswer> {
-  const placed = await reader.placed(place);
+): Promise<FindJobResponse> {
+  const placed = await reader.jobAt(place);
   if (placed !== undefined) {
     const found = withResult ? placed : await adoptResult(reader, placed);
     return await complete(
@@ -118,7 +118,7 @@ export async function answerForPlace(
 
 /** Resolves to whether a result that has just been stored counts. */
 export async function countsAsResult(reader: QueueReader, record: RecordPlace): Promise<boolean> {
-  return (await reader.placed(record, mayAdopt(reader)))?.job.state !== FAILED;
+  return (await reader.jobAt(record, { hasResult: mayAdopt(reader) }))?.job.state !== FAILED;
 }
 
 /** Lets the leader finish a job whose result is stored, and resolves to the job as it is then. */
@@ -127,17 +127,17 @@ export async function adoptResult(reader: QueueReader, found: FoundJob): Promise
     return found;
   }
   const search = findResult(reader, storedName(reader, found), placeOf(found), false);
-  const entries = await within(reader.broker.runtime.clock, ADOPTION_MS, search).catch(
+  const entries = await within(reader.broker.runtime.clock, RESULT_LOOKUP_TIMEOUT_MS, search).catch(
     () => undefined,
   );
-  return (entries?.result && (await reader.placed(placeOf(found), true))) ?? found;
+  return (entries?.result && (await reader.jobAt(placeOf(found), { hasResult: true }))) ?? found;
 }
 
 async function answerForNewest(
   reader: QueueReader,
   ofId: JobsOfId,
-  { withResult }: Wishes,
-): Promise<JobAnswer> {
+  { withResult }: LookupOptions,
+): Promise<FindJobResponse> {
   const { delayed, name, removedAt } = ofId;
   if (removedAt !== undefined) {
     return { ...unknown, jobId: name, removedAt };
@@ -196,7 +196,7 @@ async function newestOf(
 async function lastTraceOf(
   reader: QueueReader,
   name: string,
-  { withResult }: Wishes,
+  { withResult }: LookupOptions,
 ): Promise<RecordPlace | undefined> {
   if (withResult) {
     demandResults(reader);
@@ -243,7 +243,7 @@ async function complete(
   reader: QueueReader,
   known: KnownJob,
   withResult: boolean,
-): Promise<JobAnswer> {
+): Promise<FindJobResponse> {
   const { jobId, record } = known;
   let { found } = known;
   let entries: ResultEntries = {};
@@ -253,7 +253,7 @@ async function complete(
   }
   const { error, result = null } = entries;
   if (result !== null && found !== undefined && isUnfinished(found)) {
-    found = await reader.placed(record, mayAdopt(reader));
+    found = await reader.jobAt(record, { hasResult: mayAdopt(reader) });
   }
   if (found === undefined || found.isForgotten) {
     return { ...unknown, jobId, record, result, job: await forgottenJob(reader, known, result) };
@@ -275,7 +275,7 @@ async function forgottenJob(
   reader: QueueReader,
   { record }: KnownJob,
   result: StoredResult | null,
-): Promise<JobAnswer["job"]> {
+): Promise<FindJobResponse["job"]> {
   if (result !== null) {
     return {
       ...inState("done", null),

@@ -12,7 +12,6 @@ import {
   parseScheduleId,
   type ScheduleId,
 } from "@millrace/protocol/internal";
-import { askNode, leaderOf, scheduleTopic } from "./asking.js";
 import {
   type FoundJob,
   hasFailed,
@@ -22,6 +21,7 @@ import {
   type RecordPlace,
   rightfulJobs,
 } from "./job-rules.js";
+import { askNode, leaderOf, scheduleTopic } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 
 type Scheduled = ResponseOf<"findScheduled"> & { readonly schedulePartition: number };
@@ -35,7 +35,7 @@ export interface JobsOfId {
   readonly jobs: readonly FoundJob[];
   /** The job that waits in the schedule. It is newer than all others. */
   readonly delayed?: DelayedJob | undefined;
-  /** Its whole value, if the query has asked for it. */
+  /** The delayed job's whole value, if the query has asked for it. */
   readonly delayedValue?: Uint8Array | null | undefined;
   /** When the id's newest job was removed, if it was delayed then. */
   readonly removedAt?: number | undefined;
@@ -64,7 +64,7 @@ export async function jobsOfId(reader: QueueReader, query: IdQuery): Promise<Job
   const id = isRecordId ? undefined : (parseDelayedJobId(jobId) ?? parseScheduleId(jobId));
   let generated: JobsOfId | undefined;
   if (record !== undefined) {
-    const job = await reader.placed(record);
+    const job = await reader.jobAt(record);
     const mayHaveFailed = job === undefined || job.isForgotten || hasFailed(job);
     const retries = mayHaveFailed ? await retriesOf(reader, jobId) : [];
     generated =

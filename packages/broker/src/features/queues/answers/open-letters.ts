@@ -11,7 +11,7 @@ import {
 } from "@millrace/protocol/internal";
 import { within } from "../../../util/within.js";
 import type { QueueBroker } from "../services.js";
-import { askNode, EARLIEST, LATEST, offsetAt } from "./asking.js";
+import { askNode, EARLIEST, LATEST, offsetAt } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 import type { Letter } from "./side-records.js";
 

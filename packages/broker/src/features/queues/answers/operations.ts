@@ -6,10 +6,10 @@ import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { groupText } from "../../../requests/audit-texts.js";
 import { groupResource, ofGroup, topicResource } from "../../../requests/authorization.js";
 import type { QueueBroker } from "../services.js";
-import { catchUp, demandAnswering, demandTopic } from "./asking.js";
 import { changeJobsOfId } from "./change-job.js";
 import { answerForId, answerForPlace } from "./job-answer.js";
 import { countFailed } from "./open-letters.js";
+import { catchUp, demandTopic, requireJobAnswerSupport } from "./peer-requests.js";
 import { QueueReader } from "./queue-reader.js";
 import { countDelayed, figuresOf, JobSweep } from "./sweep-jobs.js";
 
@@ -26,7 +26,7 @@ const readerRights = {
 const verbOf = (change: number): string => (change === jobChanges.remove ? "remove" : "retry");
 
 async function prepare(broker: QueueBroker): Promise<void> {
-  demandAnswering(broker);
+  requireJobAnswerSupport(broker);
   await catchUp(broker);
 }
 

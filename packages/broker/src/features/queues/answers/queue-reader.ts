@@ -6,8 +6,8 @@ import type { Offset, RequestOf, ResponseOf } from "@millrace/protocol";
 import { READ_JOBS_MAX } from "@millrace/protocol/internal";
 import type { Access } from "../../../security/access.js";
 import type { QueueBroker } from "../services.js";
-import { askNode, demandTopic, leaderOf } from "./asking.js";
 import type { FoundJob } from "./job-rules.js";
+import { askNode, demandTopic, leaderOf } from "./peer-requests.js";
 
 type Request = RequestOf<"readJobs">;
 type Response = ResponseOf<"readJobs">;
@@ -57,10 +57,10 @@ export class QueueReader {
     return ((await round.response).named[index] ?? []).map((job) => ({ ...job, partition }));
   }
 
-  /** @param hasResult lets the leader finish the job */
-  async placed(
+  /** Resolves to the job at an offset. With `hasResult`, its leader first finishes it. */
+  async jobAt(
     { offset, partition, timestamp }: JobPlace,
-    hasResult = false,
+    { hasResult = false }: { readonly hasResult?: boolean } = {},
   ): Promise<FoundJob | undefined> {
     // A recreated topic may have fewer partitions.
     if (partition >= this.topic.partitions.length) {

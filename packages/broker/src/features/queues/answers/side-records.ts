@@ -18,8 +18,8 @@ import {
 } from "@millrace/protocol/internal";
 import { jobName, mayHaveName } from "../search/named-records.js";
 import type { LedJob } from "../search/read-jobs.js";
-import { askNode, leaderOf } from "./asking.js";
 import { FAILED, type RecordPlace } from "./job-rules.js";
+import { askNode, leaderOf } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 
 type Searched = NonNullable<ResponseOf<"searchRecords">["record"]>;

@@ -12,8 +12,15 @@ import { asWriter } from "../../scheduling/shared.js";
 import type { QueueFigures } from "../figures/queue-figures.js";
 import { demandOwn } from "../removal/operations.js";
 import type { QueueBroker } from "../services.js";
-import { askNode, demandTopic, LATEST, leaderOf, offsetAt, scheduleTopic } from "./asking.js";
 import { changeDelayed, DELIVERY_MS, noError, type Tally } from "./change-job.js";
+import {
+  askNode,
+  demandTopic,
+  LATEST,
+  leaderOf,
+  offsetAt,
+  scheduleTopic,
+} from "./peer-requests.js";
 
 type Request = RequestOf<"sweepJobs">;
 type Cursor = NonNullable<Request["cursor"]>;

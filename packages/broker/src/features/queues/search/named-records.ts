@@ -57,7 +57,7 @@ export const letterName = (offset: string): RecordName => ({
 export interface NamedQuery {
   readonly partition: Partition;
   readonly isolation: Isolation;
-  /** Undefined: every record matches. */
+  /** The name to search for. If it is undefined, every record matches. */
   readonly name: RecordName | undefined;
   readonly offset: Offset;
   /** Returns the first offset from this one on that is worth a look. */

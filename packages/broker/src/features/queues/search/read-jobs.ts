@@ -86,7 +86,7 @@ async function readLed(
   }
   const placed: (LedJob | null)[] = [];
   for (const place of places) {
-    placed.push(await reading.placed(place));
+    placed.push(await reading.jobAt(place));
   }
   // A failover must not take back an end that was reported. A stored result is durable by itself.
   const reportsEnd =
@@ -151,11 +151,7 @@ class Reading {
     this.#cursor = new BatchCursor(view.partition, broker.runtime.compute, 1);
   }
 
-  async placed({
-    hasResult,
-    offset,
-    timestamp,
-  }: Request["places"][number]): Promise<LedJob | null> {
+  async jobAt({ hasResult, offset, timestamp }: Request["places"][number]): Promise<LedJob | null> {
     const { groupId, partition } = this.#view;
     const batch = await this.#batchAt(offset);
     const record = batch?.record(offset);

@@ -1,19 +1,19 @@
-// One look at a job whose result a client waits for.
+// Checks once whether a job that a client waits for has ended, and how.
 
 import { mirroredTopics, readOnlyReason } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { jobIdAt } from "@millrace/protocol/internal";
-import { catchUp, scheduleTopic } from "../answers/asking.js";
 import {
   answerForId,
   answerForPlace,
   countsAsResult,
-  type JobAnswer,
+  type FindJobResponse,
 } from "../answers/job-answer.js";
 import { DONE, type RecordPlace } from "../answers/job-rules.js";
+import { catchUp, scheduleTopic } from "../answers/peer-requests.js";
 import type { QueueReader } from "../answers/queue-reader.js";
 import { resultsTopic } from "../answers/side-records.js";
-import type { FedResult } from "./result-feed.js";
+import type { FeedResult } from "./result-feed.js";
 
 export type WaitEnd = Omit<ResponseOf<"awaitJobs">["ended"][number], "waitId">;
 
@@ -24,15 +24,17 @@ export const SWITCH_OVER_MS = 30_000;
 export interface AwaitedJob {
   jobId: string;
   record: RecordPlace | null;
+  /** While the job is delayed: the record of an earlier job with its id, or "" if there is none. */
   previous: string | null;
   /** A search has found no result, so the next one in the feed is the job's first. */
   isSearched: boolean;
-  fed: FedResult | undefined;
+  /** A result that the feed has shown since the last check. It can save the check a search. */
+  feedResult: FeedResult | undefined;
   /** Since when a mirror's copy has shown the job as ended, or not at all, without a result. */
-  doubtedSinceMs: number | undefined;
+  resultMissingSinceMs: number | undefined;
 }
 
-const endAs = (end: WaitEnd["end"], value: Uint8Array | null = null): WaitEnd => ({
+const waitEnd = (end: WaitEnd["end"], value: Uint8Array | null = null): WaitEnd => ({
   end,
   value,
   errorCode: 0,
@@ -43,7 +45,7 @@ const recordNameOf = ({ topicName: topic }: QueueReader, record: RecordPlace | n
   record === null ? "" : jobIdAt({ ...record, topic });
 
 /** Returns why no job of the queue ends here any more, if another cluster has taken it over. */
-export function takeOverOf({ broker, topicName }: QueueReader): MillraceError | undefined {
+export function switchOverError({ broker, topicName }: QueueReader): MillraceError | undefined {
   const { image } = broker.controller;
   const topicId = image.topicsByName.get(topicName)?.topicId ?? "";
   return mirroredTopics(image).get(topicId)?.phase === "blocked"
@@ -59,19 +61,20 @@ export async function checkWait(
   reader: QueueReader,
   wait: AwaitedJob,
 ): Promise<WaitEnd | undefined> {
-  const { fed, isSearched, record } = wait;
-  wait.fed = undefined;
+  const { feedResult, isSearched, record } = wait;
+  wait.feedResult = undefined;
   wait.isSearched = false;
-  const isOwn = isSearched && record !== null && fed?.recordName === recordNameOf(reader, record);
+  const isOwn =
+    isSearched && record !== null && feedResult?.recordName === recordNameOf(reader, record);
   if (isOwn && (await countsAsResult(reader, record))) {
-    return endAs("result", fed.value);
+    return waitEnd("result", feedResult.value);
   }
   const answer = await currentAnswer(reader, wait);
   const recordName = recordNameOf(reader, answer.record);
   wait.jobId = answer.jobId;
   if (answer.delayed !== null) {
     wait.previous = recordName;
-    wait.doubtedSinceMs = undefined;
+    wait.resultMissingSinceMs = undefined;
     return undefined;
   }
   // The delayed job has left no trace. An earlier job's outcome is not its own.
@@ -81,33 +84,33 @@ export async function checkWait(
     answer.removedAt === null &&
     (recordName === wait.previous || recordName === "");
   if (isGone) {
-    return unlessCopying(reader, wait, endAs("gone"));
+    return unlessCopying(reader, wait, waitEnd("gone"));
   }
   const end = endOf(answer);
   wait.record = answer.record;
   wait.isSearched = true;
   if (end === undefined) {
-    wait.doubtedSinceMs = undefined;
+    wait.resultMissingSinceMs = undefined;
   }
   return end?.end === "done" || end?.end === "unknown" ? unlessCopying(reader, wait, end) : end;
 }
 
-function endOf({ delayed, job, removedAt, result }: JobAnswer): WaitEnd | undefined {
+function endOf({ delayed, job, removedAt, result }: FindJobResponse): WaitEnd | undefined {
   if (result !== null) {
-    return endAs("result", result.value);
+    return waitEnd("result", result.value);
   }
   if (removedAt !== null || job?.isRemoved === true) {
-    return endAs("removed");
+    return waitEnd("removed");
   }
   if (job === null) {
-    return delayed === null ? endAs("unknown") : undefined;
+    return delayed === null ? waitEnd("unknown") : undefined;
   }
   if (job.state < DONE) {
     return undefined;
   }
   return job.state === DONE
-    ? endAs("done")
-    : { ...endAs("failed"), errorMessage: job.error ?? null };
+    ? waitEnd("done")
+    : { ...waitEnd("failed"), errorMessage: job.error ?? null };
 }
 
 /** A mirror copies a job, its state and its result at different moments, so a missing one may still come. */
@@ -117,12 +120,14 @@ function unlessCopying(reader: QueueReader, wait: AwaitedJob, end: WaitEnd): Wai
     return end;
   }
   const nowMs = runtime.clock.monotonicMs();
-  wait.doubtedSinceMs ??= nowMs;
-  const isOver = nowMs >= wait.doubtedSinceMs + SWITCH_OVER_MS && takeOverOf(reader) === undefined;
+  wait.resultMissingSinceMs ??= nowMs;
+  const isOver =
+    nowMs >= wait.resultMissingSinceMs + SWITCH_OVER_MS && switchOverError(reader) === undefined;
   return isOver ? end : undefined;
 }
 
-const layoutOf = (reader: QueueReader): string =>
+/** Returns a text that changes when one of the queue's topics gets another partition or leader. */
+const leaderEpochsOf = (reader: QueueReader): string =>
   [reader.topic, resultsTopic(reader), scheduleTopic(reader.broker)]
     .map((topic) =>
       topic?.partitions.reduce((text, it) => `${text} ${it.leaderEpoch}`, topic.topicId),
@@ -133,16 +138,16 @@ const layoutOf = (reader: QueueReader): string =>
 async function currentAnswer(
   reader: QueueReader,
   { jobId, record }: AwaitedJob,
-): Promise<JobAnswer> {
-  const look = (): Promise<JobAnswer> =>
+): Promise<FindJobResponse> {
+  const look = (): Promise<FindJobResponse> =>
     record === null
       ? answerForId(reader, { jobId, wantsNewest: true, withResult: true })
       : answerForPlace(reader, record, { jobId, withResult: true });
-  const before = layoutOf(reader);
+  const before = leaderEpochsOf(reader);
   const answer = await look();
   if (endOf(answer) === undefined || (record !== null && answer.result !== null)) {
     return answer;
   }
   await catchUp(reader.broker);
-  return layoutOf(reader) === before ? answer : await look();
+  return leaderEpochsOf(reader) === before ? answer : await look();
 }

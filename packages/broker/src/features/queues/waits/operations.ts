@@ -6,7 +6,7 @@ import { groupResource, topicResource } from "../../../requests/authorization.js
 import { assertOpen } from "../../../requests/caller.js";
 import type { Call } from "../../../requests/operation.js";
 import type { Resource } from "../../../security/access.js";
-import { catchUp, demandAnswering } from "../answers/asking.js";
+import { catchUp, requireJobAnswerSupport } from "../answers/peer-requests.js";
 import { QueueReader } from "../answers/queue-reader.js";
 import type { QueueBroker } from "../services.js";
 import type { WaitSession } from "./wait-session.js";
@@ -28,7 +28,7 @@ export const awaitJobs: ConnectionOperation<
   async handle(broker, request, call) {
     const { access, caller } = call;
     const { added, isFirst, maxWaitMs, queue, sessionId } = request;
-    demandAnswering(broker);
+    requireJobAnswerSupport(broker);
     if (isFirst && !broker.waits.has(caller, sessionId)) {
       if (!broker.controller.image.topicsByName.has(queue)) {
         await catchUp(broker);

@@ -11,18 +11,18 @@ const READ_BYTES = new Budget("results.read.bytes", 256 * 1024);
 
 const decoder = createTextDecoder();
 
-export interface FedResult {
+export interface FeedResult {
   readonly jobId: string;
   /** The job's record, in the form of `jobIdAt`. */
   readonly recordName: string;
   /** A view of the batch. */
   readonly value: Uint8Array | null;
-  /** It is the note of a failure, and has no value. */
+  /** Whether the record notes a failed job. Such a record has no value. */
   readonly isFailure: boolean;
 }
 
 export interface FeedListener {
-  onResult(result: FedResult): void;
+  onResult(result: FeedResult): void;
   /** The feed has passed over records that it could not read. */
   onGap(): void;
 }

@@ -15,10 +15,10 @@ import {
   type AwaitedJob,
   checkWait,
   SWITCH_OVER_MS,
-  takeOverOf,
+  switchOverError,
   type WaitEnd,
 } from "./check-wait.js";
-import type { FedResult, FeedListener } from "./result-feed.js";
+import type { FeedListener, FeedResult } from "./result-feed.js";
 
 type Response = ResponseOf<"awaitJobs">;
 
@@ -33,7 +33,7 @@ const OUTAGE_MS = 120_000;
 /** No check starts while this much waits for the client. A response ends behind it too. */
 const RESPONSE_BYTES = new Budget("results.response.bytes", 1024 * 1024);
 /** A larger result is read again by its check. */
-const FED_BYTES_MAX = new Budget("results.fed.bytes", 4_096);
+const FEED_RESULT_BYTES_MAX = new Budget("results.fed.bytes", 4_096);
 
 interface Wait extends AwaitedJob {
   readonly waitId: number;
@@ -90,8 +90,8 @@ export class WaitSession implements FeedListener {
         listedAs: jobId,
         isSearched: false,
         isChecking: false,
-        fed: undefined,
-        doubtedSinceMs: undefined,
+        feedResult: undefined,
+        resultMissingSinceMs: undefined,
         failingSinceMs: undefined,
         pausesMs: undefined,
       };
@@ -126,23 +126,23 @@ export class WaitSession implements FeedListener {
     return { ended: this.#ended.splice(0, count), updated };
   }
 
-  onResult(result: FedResult): void {
+  onResult(result: FeedResult): void {
     const { isFailure, jobId, recordName, value } = result;
     for (const name of jobId === recordName ? [jobId] : [jobId, recordName]) {
       for (const wait of this.#byJobId.get(name) ?? []) {
         if (isFailure) {
           wait.pausesMs = [...FAILURE_PAUSES_MS];
-        } else if (!this.#due.has(wait) && (value?.length ?? 0) <= FED_BYTES_MAX.limit) {
-          wait.fed = { ...result, value: value && new Uint8Array(value) };
+        } else if (!this.#due.has(wait) && (value?.length ?? 0) <= FEED_RESULT_BYTES_MAX.limit) {
+          wait.feedResult = { ...result, value: value && new Uint8Array(value) };
         }
-        this.#hurry(wait);
+        this.#checkSoon(wait);
       }
     }
   }
 
   onGap(): void {
     for (const wait of this.#waits.values()) {
-      this.#hurry(wait);
+      this.#checkSoon(wait);
     }
   }
 
@@ -199,7 +199,7 @@ export class WaitSession implements FeedListener {
     }
   }
 
-  #hurry(wait: Wait): void {
+  #checkSoon(wait: Wait): void {
     if (this.#has(wait)) {
       this.#due.add(wait);
       this.#startChecks();
@@ -255,7 +255,7 @@ export class WaitSession implements FeedListener {
     }
     const pauseMs = wait.pausesMs?.shift();
     if (pauseMs !== undefined) {
-      this.reader.broker.runtime.clock.setTimer(pauseMs, () => this.#hurry(wait));
+      this.reader.broker.runtime.clock.setTimer(pauseMs, () => this.#checkSoon(wait));
     }
   }
 
@@ -269,7 +269,7 @@ export class WaitSession implements FeedListener {
     this.#timer = undefined;
     this.#endAfterTakeOver();
     for (const wait of [...this.#unwatched].slice(0, CHECKS_PER_TICK)) {
-      this.#hurry(wait);
+      this.#checkSoon(wait);
     }
     const placed = [...this.#waits.values()].filter(({ record }) => record !== null);
     for (const [partition, waits] of groupBy(placed, ({ record }) => record?.partition ?? 0)) {
@@ -281,7 +281,7 @@ export class WaitSession implements FeedListener {
   }
 
   #endAfterTakeOver(): void {
-    const takeOver = takeOverOf(this.reader);
+    const takeOver = switchOverError(this.reader);
     const nowMs = this.reader.broker.runtime.clock.monotonicMs();
     this.#takenOverAtMs = takeOver && (this.#takenOverAtMs ?? nowMs);
     if (nowMs - (this.#takenOverAtMs ?? nowMs) >= SWITCH_OVER_MS) {
@@ -302,7 +302,7 @@ export class WaitSession implements FeedListener {
         const some = waits.slice(at, at + WATCHED_JOBS_MAX);
         const ended = new Set(await this.reader.ended(partition, some.map(offsetOf)));
         for (const wait of some.filter((it) => ended.has(offsetOf(it)))) {
-          this.#hurry(wait);
+          this.#checkSoon(wait);
         }
       }
     } catch {

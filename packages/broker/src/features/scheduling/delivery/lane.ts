@@ -84,7 +84,7 @@ interface Attempt {
   readonly isRepeated: boolean;
 }
 
-export class Lane extends Section implements PartitionName {
+export class DeliveryLane extends Section implements PartitionName {
   readonly partition: number;
   /** The newest announced batch. It is unfinished while its records are in the index. */
   last: Delivery | undefined;

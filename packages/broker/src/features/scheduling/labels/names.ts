@@ -28,7 +28,7 @@ import {
   type Loser,
   type Verdict,
 } from "./conflicts.js";
-import { NameIndex } from "./name-index.js";
+import { EnvelopeHashTable } from "./envelope-hash-table.js";
 import type { ReceiptChecks } from "./receipt-checks.js";
 
 const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
@@ -39,7 +39,7 @@ export class Names {
   readonly #checks: ReceiptChecks;
   /** The delivered records whose receipts the index has not read yet. */
   readonly #delivered = new Set<Offset>();
-  readonly #index = new NameIndex(
+  readonly #index = new EnvelopeHashTable(
     (offset) => this.#context.waiting.get(offset) !== undefined || this.#delivered.has(offset),
   );
   /** Producers' entries from this offset on have no effect yet. */

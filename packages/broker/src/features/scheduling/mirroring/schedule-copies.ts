@@ -22,7 +22,7 @@ import { inParallel } from "../../../partitions/in-parallel.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
 import type { SchedulerContext } from "../context.js";
 import { lastingHeaders, partitionAmong } from "../delivery/delivered-form.js";
-import type { Lane } from "../delivery/lane.js";
+import type { DeliveryLane } from "../delivery/lane.js";
 import type { Names } from "../labels/names.js";
 import { enableLabels } from "../log/enable-labels.js";
 import {
@@ -95,7 +95,7 @@ export class ScheduleCopies {
   }
 
   /** As the old source: returns the number of records that the promoted mirror never saw, by topic. */
-  countStranded(lanes: readonly Lane[]): Map<string, number> {
+  countStranded(lanes: readonly DeliveryLane[]): Map<string, number> {
     const counts = new Map<string, number>();
     for (const { topicId, waitingCount } of lanes.filter(({ isDormant }) => isDormant)) {
       counts.set(topicId, (counts.get(topicId) ?? 0) + waitingCount);

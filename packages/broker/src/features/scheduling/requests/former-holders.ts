@@ -2,7 +2,7 @@
 // show that. A sender asks right after its envelope is stored, so only the log's end is read.
 
 import type { DecodedRecord, Offset, TopicId } from "@millrace/protocol";
-import { Slots } from "../../../util/slots.js";
+import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import type { SchedulerContext } from "../context.js";
 import { dropIn, type Holder, idHashOf } from "../log/dropped-duplicates.js";
 import { type EntryHead, originOf } from "../log/entry.js";
@@ -14,7 +14,7 @@ const READS_MAX = 64;
 const SEARCH_MS = 5_000;
 
 /** The searches of a partition take turns read by read, so a long one holds no short one up. */
-const turns = new Slots<SchedulerContext["log"]>(1);
+const turns = new KeyedSemaphore<SchedulerContext["log"]>(1);
 
 export interface FormerHolders {
   /** For each duplicate, by the offset of its envelope. */

@@ -25,7 +25,7 @@ export interface JobOutcome {
   readonly result?: StoredResult | undefined;
 }
 
-interface Wishes {
+interface LookupOptions {
   /** Whether the queue has results, which need the right to read their topic. */
   readonly withResult: boolean;
 }
@@ -39,12 +39,12 @@ export async function statusAt(query: JobQuery, position: JobPosition): Promise<
 export async function currentOutcome(
   query: JobQuery,
   name: Exclude<JobName | JobIdentifier, { readonly offset: number }>,
-  wishes: Wishes,
+  lookupOptions: LookupOptions,
 ): Promise<JobOutcome> {
   const found = await jobsOfId(query, name);
   const status = found.jobs.find(isUnfinished);
   return status === undefined
-    ? await newestAmong(query, name.topic, found, wishes)
+    ? await newestAmong(query, name.topic, found, lookupOptions)
     : { status, jobId: status.jobId, record: status };
 }
 
@@ -67,7 +67,7 @@ async function newestAmong(
   query: JobQuery,
   topic: string,
   { delayed, forgotten, jobId, jobs: [newest], removedAt }: JobsOfId,
-  wishes: Wishes,
+  lookupOptions: LookupOptions,
 ): Promise<JobOutcome> {
   if (delayed !== undefined) {
     return { status: delayed, jobId, record: forgotten ?? newest };
@@ -76,12 +76,16 @@ async function newestAmong(
     return { status: removedBeforeTopic(topic, jobId, removedAt), jobId };
   }
   if (forgotten !== undefined) {
-    return await complete(query, { jobId, record: forgotten, job: undefined }, wishes);
+    return await complete(query, { jobId, record: forgotten, job: undefined }, lookupOptions);
   }
   if (newest !== undefined) {
-    return await complete(query, { jobId: newest.jobId, record: newest, job: newest }, wishes);
+    return await complete(
+      query,
+      { jobId: newest.jobId, record: newest, job: newest },
+      lookupOptions,
+    );
   }
-  const record = await lastRecordOf(query, { topic, jobId }, wishes);
+  const record = await lastRecordOf(query, { topic, jobId }, lookupOptions);
   if (record === undefined) {
     return { status: unknownAt(topic), jobId };
   }
@@ -89,14 +93,14 @@ async function newestAmong(
   const job = await jobAt(query, record).catch((error: unknown) =>
     Object(error).code === "UNKNOWN_TOPIC_OR_PARTITION" ? undefined : Promise.reject(error),
   );
-  return await complete(query, { jobId, record, job }, wishes);
+  return await complete(query, { jobId, record, job }, lookupOptions);
 }
 
 /** Resolves to the newest record of an id that only a result or a dead letter still names. */
 async function lastRecordOf(
   query: JobQuery,
   name: JobIdentifier,
-  { withResult }: Wishes,
+  { withResult }: LookupOptions,
 ): Promise<JobRecord | undefined> {
   const { jobId, topic } = name;
   const ofResult = withResult ? await recordOfLastResult(query, topic, jobId) : undefined;
@@ -126,7 +130,7 @@ interface Known {
 async function complete(
   query: JobQuery,
   { job, jobId, record }: Known,
-  { withResult }: Wishes,
+  { withResult }: LookupOptions,
 ): Promise<JobOutcome> {
   const { offset, partition, timestamp, topic } = record;
   const { error, result } = withResult ? await findResult(query, jobId, record) : noEntries;

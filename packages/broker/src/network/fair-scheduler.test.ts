@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { FairScheduler, type Worker } from "./turns.js";
+import { FairScheduler, type Worker } from "./fair-scheduler.js";
 
 /** An event loop by hand: time passes by work alone, and `round` runs what was deferred. */
 class Loop {

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { NameIndex } from "./name-index.js";
+import { EnvelopeHashTable } from "./envelope-hash-table.js";
 
 it("finds every live envelope of a hash through growth, removals and equal hashes", () => {
   const live = new Map<number, number>();
-  const index = new NameIndex((offset) => live.has(offset));
+  const index = new EnvelopeHashTable((offset) => live.has(offset));
   const expected = (hash: number) => [...live.keys()].filter((offset) => live.get(offset) === hash);
   expect(index.offsetsOf(0)).toEqual([]);
   for (let offset = 0; offset < 3_000; offset++) {

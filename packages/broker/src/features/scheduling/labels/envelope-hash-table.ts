@@ -8,7 +8,7 @@ const CAPACITY_MIN = 64;
 const LOAD_MAX = 0.8;
 const LOAD_AFTER_REBUILD = 0.6;
 
-export class NameIndex {
+export class EnvelopeHashTable {
   readonly #isLive: (offset: Offset) => boolean;
   /** An open-addressing table with one slot for each hash. */
   #hashes = new Int32Array(0);

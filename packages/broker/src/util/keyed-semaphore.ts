@@ -1,14 +1,14 @@
 // Bounds how much work runs at once for each of many owners, and so the memory that the work holds.
 
-interface Line {
+interface OwnerQueue {
   running: number;
   readonly waiting: Set<() => void>;
 }
 
-export class Slots<Owner> {
+export class KeyedSemaphore<Owner> {
   readonly #count: number;
   /** Only owners with running work have an entry. */
-  readonly #lines = new Map<Owner, Line>();
+  readonly #queues = new Map<Owner, OwnerQueue>();
 
   constructor(count: number) {
     this.#count = count;
@@ -16,22 +16,22 @@ export class Slots<Owner> {
 
   /** Runs the owner's work in the order of the calls. */
   async run<T>(owner: Owner, work: () => Promise<T>): Promise<T> {
-    const line = this.#lines.get(owner) ?? { running: 0, waiting: new Set() };
-    this.#lines.set(owner, line);
-    if (line.running < this.#count) {
-      line.running += 1;
+    const queue = this.#queues.get(owner) ?? { running: 0, waiting: new Set() };
+    this.#queues.set(owner, queue);
+    if (queue.running < this.#count) {
+      queue.running += 1;
     } else {
-      await new Promise<void>((resolve) => line.waiting.add(resolve));
+      await new Promise<void>((resolve) => queue.waiting.add(resolve));
     }
     try {
       return await work();
     } finally {
-      const [next] = line.waiting;
+      const [next] = queue.waiting;
       if (next !== undefined) {
-        line.waiting.delete(next);
+        queue.waiting.delete(next);
         next();
-      } else if (--line.running === 0) {
-        this.#lines.delete(owner);
+      } else if (--queue.running === 0) {
+        this.#queues.delete(owner);
       }
     }
   }

@@ -1,51 +1,51 @@
-// Brokers do only so much at a time: what goes beyond that waits here, first come, first served.
+// A semaphore that limits the number and the bytes of concurrent commits. The others wait in order.
 
 import { abortedError, CreditQueue, onAbort } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { nothingCommitted } from "./transaction-errors.js";
 
 /** More at a time are hardly faster, and on a busy broker the last of them would time out. */
-export const TURNS_MAX = 64;
-const LIMITS = { maxRequests: TURNS_MAX, maxBytes: 32 * 1024 * 1024 };
+export const CONCURRENT_COMMITS_MAX = 64;
+const LIMITS = { maxRequests: CONCURRENT_COMMITS_MAX, maxBytes: 32 * 1024 * 1024 };
 
 interface Waiting {
   readonly sizeBytes: number;
   begin(): void;
 }
 
-/** One commit's place among those that are under way. */
-export interface Turn {
+/** One commit's right to run. It can be released, and acquired again. */
+export interface Permit {
   readonly isHeld: boolean;
   /** Resolves when there is room. @throws MillraceError `ABORTED` */
-  take(): Promise<void>;
+  acquire(): Promise<void>;
   /** Makes room for others, when the commit has ended or has to wait. Calling it again is harmless. */
-  leave(): void;
+  release(): void;
 }
 
-export class Turns {
+export class CommitSemaphore {
   readonly #queue = new CreditQueue<Waiting>();
 
   constructor() {
     this.#queue.open(LIMITS);
   }
 
-  create(sizeBytes: number, signal: AbortSignalLike | undefined, onLeft?: () => void): Turn {
-    const turn = {
+  create(sizeBytes: number, signal: AbortSignalLike | undefined, onReleased?: () => void): Permit {
+    const permit = {
       isHeld: false,
-      take: async (): Promise<void> => {
+      acquire: async (): Promise<void> => {
         await this.#whenFree(sizeBytes, signal);
-        turn.isHeld = true;
+        permit.isHeld = true;
       },
-      leave: (): void => {
-        if (turn.isHeld) {
-          turn.isHeld = false;
+      release: (): void => {
+        if (permit.isHeld) {
+          permit.isHeld = false;
           this.#queue.release(sizeBytes);
           this.#beginNext();
         }
-        onLeft?.();
+        onReleased?.();
       },
     };
-    return turn;
+    return permit;
   }
 
   #whenFree(sizeBytes: number, signal: AbortSignalLike | undefined): Promise<void> {

@@ -20,7 +20,7 @@ import type { WholeSlice } from "../../../partitions/whole-log.js";
 import type { BatchFacts } from "./key-records.js";
 
 /** A request waits this long for a transaction, the replicas or the index. Its client then repeats it. */
-export const PATIENCE_MS = 4_000;
+export const KEY_WAIT_TIMEOUT_MS = 4_000;
 /** One step of a scan reads this much. */
 export const SCAN_BYTES = new Budget("keys.scan.bytes", 256 * 1024);
 
@@ -36,13 +36,13 @@ export interface ScanRange {
 /** @param batch valid only during the call; undefined if it has no records of users */
 export type BatchVisitor = (facts: BatchFacts, batch: RecordBatch | undefined) => void;
 
-export class LedLog {
+export class LeaderLog {
   readonly partition: Partition;
   readonly runtime: Pick<ServerRuntime, "clock" | "compute">;
   readonly #leaderEpoch: number;
   readonly #hasKeyIndex: boolean | undefined;
 
-  constructor(partition: Partition, runtime: LedLog["runtime"]) {
+  constructor(partition: Partition, runtime: LeaderLog["runtime"]) {
     this.partition = partition;
     this.runtime = runtime;
     this.#leaderEpoch = partition.leaderEpoch;
@@ -136,7 +136,7 @@ export class LedLog {
     const { partition } = this;
     const isSettled = (): boolean =>
       offset < partition.highWatermark || offset >= partition.log.logEndOffset;
-    return this.#until(isSettled, "the replicas of the key's last record", PATIENCE_MS);
+    return this.#until(isSettled, "the replicas of the key's last record", KEY_WAIT_TIMEOUT_MS);
   }
 
   /** Lets other requests run. */

@@ -10,7 +10,7 @@ import { isMillraceError, type LeaderEpoch, MillraceError, type Offset } from "@
 import type { MetadataStore } from "../log/metadata-store.js";
 import { readAll } from "../log/read-log.js";
 
-export class LedLog implements ReplicatedLog {
+export class LeaderMetadataLog implements ReplicatedLog {
   readonly epoch: LeaderEpoch;
   readonly #store: MetadataStore;
   readonly #listeners = new Set<ReplicatedLogEvents>();

@@ -69,7 +69,7 @@ export function scheduleTopic({ controller }: QueueBroker): TopicImage | undefin
 }
 
 /** @throws MillraceError `UNSUPPORTED_VERSION`, after which a client asks each broker itself */
-export function demandAnswering({ controller }: QueueBroker): void {
+export function requireJobAnswerSupport({ controller }: QueueBroker): void {
   const older = brokerWithout(controller.image, "jobAnswers");
   if (older !== undefined) {
     const message = `broker ${older.nodeId} runs a release that cannot answer for its jobs; upgrade all brokers first`;

@@ -8,13 +8,14 @@ import {
   type StoredObject,
 } from "@millrace/runtime";
 
-const PATIENCE_MS = 300_000;
+/** A request is retried for this long while the store is unreachable. */
+const OUTAGE_TIMEOUT_MS = 300_000;
 /** Until the first response, a fault is more likely a wrong URL than a short outage. */
-const FIRST_PATIENCE_MS = 15_000;
+const FIRST_RESPONSE_TIMEOUT_MS = 15_000;
 const FIRST_PAUSE_MS = 250;
 const PAUSE_MS_MAX = 10_000;
 
-export interface Patience {
+export interface RetryOptions {
   readonly signal: AbortSignal;
   /** Receives the first failure of an outage. */
   readonly onOutage: (error: ObjectStoreError) => void;
@@ -23,15 +24,15 @@ export interface Patience {
 const isRefused = ({ cause }: ObjectStoreError): boolean =>
   ["ECONNREFUSED", "ENOTFOUND"].includes((cause as NodeJS.ErrnoException | undefined)?.code ?? "");
 
-export class PatientStore implements ObjectStore {
+export class RetryingStore implements ObjectStore {
   readonly #store: ObjectStore;
-  readonly #patience: Patience;
+  readonly #retryOptions: RetryOptions;
   #hasResponded = false;
   #isAway = false;
 
-  constructor(store: ObjectStore, patience: Patience) {
+  constructor(store: ObjectStore, retryOptions: RetryOptions) {
     this.#store = store;
-    this.#patience = patience;
+    this.#retryOptions = retryOptions;
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
@@ -58,7 +59,7 @@ export class PatientStore implements ObjectStore {
   }
 
   async #repeat<T>(request: () => Promise<T>): Promise<T> {
-    const { onOutage, signal } = this.#patience;
+    const { onOutage, signal } = this.#retryOptions;
     const startedAtMs = performance.now();
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
       try {
@@ -84,7 +85,7 @@ export class PatientStore implements ObjectStore {
       return false;
     }
     return this.#hasResponded
-      ? waitedMs < PATIENCE_MS
-      : waitedMs < FIRST_PATIENCE_MS && !isRefused(error);
+      ? waitedMs < OUTAGE_TIMEOUT_MS
+      : waitedMs < FIRST_RESPONSE_TIMEOUT_MS && !isRefused(error);
   }
 }

@@ -3,7 +3,7 @@
 import type { Mutex } from "@millrace/runtime/internal";
 import type { StorageRuntime } from "../storage-config.js";
 import type { NameHash } from "./entries.js";
-import type { RunMeans } from "./name-run.js";
+import type { RunContext } from "./name-run.js";
 
 export interface IndexLimits {
   /** A table with this many entries becomes a run. */
@@ -12,18 +12,18 @@ export interface IndexLimits {
   tableBytes: number;
 }
 
-export interface IndexMeans extends RunMeans {
+export interface IndexContext extends RunContext {
   readonly runtime: StorageRuntime;
   readonly hash: NameHash;
   readonly limits: IndexLimits;
   /** The memory of all tables. */
   tableBytes: number;
   /** The locks that let one piece of each kind of background work run at a time. */
-  readonly turns: { readonly reading: Mutex; readonly storing: Mutex; readonly merging: Mutex };
+  readonly locks: { readonly reading: Mutex; readonly storing: Mutex; readonly merging: Mutex };
   /** Whether the disk takes records. An index must not use the space that frees a full disk. */
   hasDiskRoom(): boolean;
   /** Stores the largest tables, until the others are within their limit. */
-  relieve(): Promise<void>;
+  flushLargestTables(): Promise<void>;
 }
 
 export const randomWord = ({ random }: StorageRuntime): number =>

@@ -14,7 +14,7 @@ const LONG_MS = 50;
 const TRIVIAL_MS = 0.1;
 const UNTIMED_STEPS_MAX = 7;
 
-export class Turns {
+export class TimeSlicer {
   readonly #clock: Pick<Clock, "defer" | "monotonicMs">;
   #sliceStartMs = 0;
   #lastReadMs = 0;
