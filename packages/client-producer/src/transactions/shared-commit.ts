@@ -1,9 +1,17 @@
 // Stores the transactions of several callers, its members, as one transaction of the brokers. If that
 // is certainly rolled back, its causes leave, and the other members share the next attempt.
+//
+// Invariants, each with the fault that it guards against:
+//   1. A member is sent again only after a certain rollback, or it could be stored twice (`isFinal`).
+//   2. A rollback has a verdict for each member. One without a verdict would be reported as stored.
+//      `afterResult` asserts it.
+//   3. The members have the same compression and kind of timeout, because the first member's options
+//      apply to all. `attempt` asserts it.
 
 import { AbortSource, abortedError, linkSignals } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
+import { assertInvariant } from "@millrace/runtime/internal";
 import type { TakenRecord } from "../intake/taken-record.js";
 import type { CommitSemaphore } from "./commit-semaphore.js";
 import type { StoreOptions } from "./store-options.js";
@@ -112,6 +120,11 @@ function afterResult(
   services: CommitServices,
 ): Member[] {
   const verdicts = "verdicts" in result ? result.verdicts : [];
+  assertInvariant(
+    !("verdicts" in result) || verdicts.length === members.length,
+    "a rollback has a verdict for each member",
+    verdicts.length,
+  );
   for (const [index, member] of members.entries()) {
     settle(member, verdicts[index]);
   }
@@ -147,8 +160,11 @@ async function attempt(
   limit: TimeLimit,
   { store, semaphore }: CommitServices,
 ): Promise<StoreResult> {
-  const { signal, unlink } = linkSignals([limit.signal, ...members.map((it) => it.options.signal)]);
   const { options } = members[0] as Member;
+  const isAlike = ({ options: own }: Member): boolean =>
+    own.compression === options.compression && own.isIdleTimeout === options.isIdleTimeout;
+  assertInvariant(members.every(isAlike), "members have the same options", members.length);
+  const { signal, unlink } = linkSignals([limit.signal, ...members.map((it) => it.options.signal)]);
   const writes = members.map((member) => member.records);
   const permit = semaphore.create(bytesOf(members), signal);
   try {

@@ -1,7 +1,7 @@
 // The runs and tables of one index, in the order of their offsets. Their ranges do not overlap. A
 // part has every name of its range, and nothing is known about the gaps between parts.
 
-import { Budget } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime/internal";
 import { FIELDS, HASH, OFFSET, SECOND } from "./entries.js";
 import { type IndexContext, randomWord } from "./index-context.js";
 import type { NameRun } from "./name-run.js";
@@ -72,6 +72,7 @@ export class IndexParts {
 
   /** Extends the table up to `to`, by those entries that lie in the added range. */
   extend(table: NameTable, to: number, entries: readonly number[], logBytes: number): void {
+    assertInvariant(!table.isSealed && to >= table.to, "only an open table grows, at its end", to);
     const { sizeBytes } = table;
     for (let at = 0; at < entries.length; at += FIELDS) {
       const offset = entries[at + OFFSET] as number;
@@ -89,7 +90,10 @@ export class IndexParts {
   /** The files of the old runs are removed. */
   replace(old: readonly IndexPart[], fresh: readonly IndexPart[]): void {
     const kept = this.#all.filter((part) => !old.includes(part));
-    this.#all = [...kept, ...fresh].sort((one, other) => one.from - other.from);
+    const all = [...kept, ...fresh].sort((one, other) => one.from - other.from);
+    const overlap = all.find(({ to }, at) => to > (all[at + 1]?.from ?? to));
+    assertInvariant(overlap === undefined, "the parts of an index do not overlap", overlap?.to);
+    this.#all = all;
     for (const part of old) {
       if (part instanceof NameTable) {
         this.#context.tableBytes -= part.sizeBytes;

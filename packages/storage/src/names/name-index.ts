@@ -1,6 +1,17 @@
 // Finds the offsets of a log's records by the hashes of their names (ADR 47). An offset is a hint,
 // which the caller confirms by its record: hashes collide, and compaction removes records. But no
 // offset is ever missing, because a query is answered only for a range that the index covers.
+//
+// The index is an LSM tree. New names enter a *table* in memory. A full or idle table is sealed, and
+// written as a *run*, which is a sorted file. Neighbouring runs are merged. Both are *parts*.
+//
+// Invariants, each with the fault that it guards against:
+//   1. The ranges of the parts do not overlap, or a query would return an offset twice.
+//      `IndexParts.replace` asserts it.
+//   2. A table grows only at its end, and not after it is sealed. Its run would otherwise lack names
+//      of the range that it claims. `IndexParts.extend` asserts it.
+//   3. A read that began before a truncation adds no names, because its offsets may now belong to
+//      other records. `IndexParts.generation` shows the truncation.
 
 import { type BatchHeader, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Log } from "../log/log.js";

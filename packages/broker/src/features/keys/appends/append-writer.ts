@@ -12,7 +12,7 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import { versionOfRecord } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime/internal";
 import { appendBatches, type Services } from "../../../handlers/records/produce.js";
 import type { Observation } from "../../../partitions/names/key-heads.js";
 import type { Partition } from "../../../partitions/partition.js";
@@ -113,6 +113,7 @@ export class AppendWriter {
       return;
     }
     try {
+      assertInvariant(haveDistinctKeys(members), "a batch has one append of a key", members.length);
       const batch = this.#batchOf(members);
       const produced = await this.#produce(batch, members);
       const error = errorName(produced.errorCode);
@@ -169,6 +170,10 @@ export class AppendWriter {
 }
 
 const isUnchanged = ({ append }: Waiting): boolean => append.observation.changes === 0;
+
+const haveDistinctKeys = (members: readonly Waiting[]): boolean =>
+  members.length === 1 ||
+  new Set(members.map(({ append }) => append.keyHash)).size === members.length;
 
 function checkAgain(members: readonly Waiting[]): void {
   for (const { resolve } of members) {

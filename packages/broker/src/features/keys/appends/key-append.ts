@@ -5,6 +5,9 @@
 //   2. No two appends have the same key and id. The last record of an append has its id, so any leader
 //      recognizes a repeat, and gives it the first answer.
 //   3. A conflict comes from a confirmed leader, and only after the search for the id.
+//   4. Only an append whose version has matched is stored. `appendToKey` asserts it.
+//   5. A batch has at most one append of each key, because a second was checked without the first.
+//      `AppendWriter` asserts it.
 
 import type { RecordInput } from "@millrace/protocol";
 import {
@@ -14,6 +17,7 @@ import {
   nameKinds,
   versionOfRecord,
 } from "@millrace/protocol/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
@@ -63,6 +67,11 @@ export async function appendToKey(
       if (typeof next === "object") {
         return next;
       }
+      assertInvariant(
+        next !== "store" || verdict === "match",
+        "a stored append has matched",
+        verdict,
+      );
       const stored =
         next === "store" && (await context.writer.store({ target, records, keyHash, observation }));
       if (stored) {

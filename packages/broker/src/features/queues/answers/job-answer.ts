@@ -1,6 +1,12 @@
 // Tells what has become of a job. The leader of its partition decides that. A result counts only for a
 // job that was neither removed nor has failed. Where the leader has forgotten the job, its result or its
 // dead letter still shows how it ended.
+//
+// Invariants, each with the fault that it guards against:
+//   1. A response never has a result beside a failed, removed or delayed job. A waiting client would
+//      otherwise get a success for it. `endOf` in check-wait.ts asserts it.
+//   2. A job's state is read before its result, because a worker stores the result first. In the other
+//      order, a job that ends in between would seem to be done without a result.
 
 import { partitionsAddedAtMs, readOnlyReason } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";

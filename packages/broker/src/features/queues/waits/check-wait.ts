@@ -3,13 +3,14 @@
 import { mirroredTopics, readOnlyReason } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { jobIdAt } from "@millrace/protocol/internal";
+import { assertInvariant } from "@millrace/runtime/internal";
 import {
   answerForId,
   answerForPlace,
   countsAsResult,
   type FindJobResponse,
 } from "../answers/job-answer.js";
-import { DONE, type RecordPlace } from "../answers/job-rules.js";
+import { DONE, FAILED, type RecordPlace } from "../answers/job-rules.js";
 import { catchUp, scheduleTopic } from "../answers/peer-requests.js";
 import type { QueueReader } from "../answers/queue-reader.js";
 import { resultsTopic } from "../answers/side-records.js";
@@ -97,6 +98,8 @@ export async function checkWait(
 
 function endOf({ delayed, job, removedAt, result }: FindJobResponse): WaitEnd | undefined {
   if (result !== null) {
+    const mayHaveResult = delayed === null && removedAt === null && job?.state !== FAILED;
+    assertInvariant(mayHaveResult, "a failed, removed or delayed job has no result", job?.state);
     return waitEnd("result", result.value);
   }
   if (removedAt !== null || job?.isRemoved === true) {

@@ -3,11 +3,16 @@
 // Only a check ends a wait (check-wait.ts). A wait is checked when it is added, and when the feed shows a
 // record about its job. Ends that write no such record, such as a removal, are found by a timer: it asks
 // each leader which of the awaited offsets have ended, and checks the delayed jobs in turn.
+//
+// Invariants:
+//   1. A wait ends at most once, and has at most one check at a time.
+//   2. `#endedBytes` counts exactly the results that the client has not got. A remainder would in the
+//      end stop all checks. `takeResponse` asserts that none is left.
 
 import { isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { JOB_WAITS_MAX, WATCHED_JOBS_MAX } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { assertInvariant, Budget } from "@millrace/runtime/internal";
 import { groupBy } from "../../../util/group-by.js";
 import { itemError } from "../../../util/wire-error.js";
 import type { QueueReader } from "../answers/queue-reader.js";
@@ -114,6 +119,11 @@ export class WaitSession implements FeedListener {
       bytes += this.#ended[count++]?.value?.length ?? 0;
     }
     this.#endedBytes -= bytes;
+    assertInvariant(
+      count < this.#ended.length || this.#endedBytes === 0,
+      "no bytes are counted without an unsent result",
+      this.#endedBytes,
+    );
     const updated: Response["updated"][number][] = [];
     for (const wait of this.#updated) {
       const { jobId, previous, record, waitId } = wait;
