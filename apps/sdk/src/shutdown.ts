@@ -9,8 +9,9 @@
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import { type RunningWork, Supervisor } from "@millrace/client-consumer/internal";
 import type { ClusterClient, Duration } from "@millrace/client-core";
-import { Closing, GRACE_MS, settlesWithin, warnerOf } from "@millrace/client-core/internal";
+import { Closing, GRACE_MS, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
+import { settlesWithin } from "@millrace/runtime/internal";
 import { type Child, Children } from "./children.js";
 import type { PendingWork } from "./pending-work.js";
 import { RunningCallbacks } from "./running-callbacks.js";

@@ -16,6 +16,7 @@ import {
   usualLengths,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { firstIndexWhere } from "@millrace/runtime/internal";
 import { entryOf, inRequests } from "./groups/committer.js";
 import { CoordinatorLink } from "./groups/coordinator-link.js";
 import { withGroupLock } from "./groups/group-lock.js";
@@ -68,16 +69,8 @@ export class DeadLetterMarks {
 
   isDone(partition: number, offset: Offset): boolean {
     const spans = this.#done.get(partition) ?? [];
-    let [low, high] = [0, spans.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((spans[middle] as Span).to <= offset) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
-    }
-    return (spans[low]?.from ?? Number.POSITIVE_INFINITY) <= offset;
+    const index = firstIndexWhere(spans.length, (at) => (spans[at] as Span).to > offset);
+    return (spans[index]?.from ?? Number.POSITIVE_INFINITY) <= offset;
   }
 
   /** Takes in the stored marks, including those that other programs have added. */

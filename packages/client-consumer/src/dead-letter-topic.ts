@@ -288,3 +288,12 @@ function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void 
   lists.set(key, list);
   list.push(item);
 }
+
+/** Reads the letters of a dead-letter topic. */
+export async function readDeadLetters(
+  client: ClusterClient,
+  topic: string,
+  signal?: AbortSignalLike | undefined,
+): Promise<DeadLetterTopic> {
+  return await DeadLetterTopic.read(client, topic, signal);
+}

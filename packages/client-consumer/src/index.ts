@@ -30,6 +30,7 @@ export {
   type FailedRecord,
   kindOfFailure,
   originalOf,
+  readDeadLetters,
 } from "./dead-letter-topic.js";
 export type { DeadLetterOutlet } from "./deprecated.js";
 export type { ExpiredRecord } from "./expiry.js";
@@ -65,7 +66,6 @@ export type {
 } from "./queue/queue-options.js";
 export { QueueRecord } from "./queue/queue-record.js";
 export type { QueueHandler } from "./queue/queue-run.js";
-export { readDeadLetters } from "./read-dead-letters.js";
 export type { IterationOptions } from "./reading/delivery.js";
 export type { PollOptions } from "./reading/poller.js";
 export { type RecordPlace, recordTimes } from "./record-times.js";

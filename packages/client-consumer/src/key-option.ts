@@ -2,6 +2,7 @@
 
 import { isBytes, type Rule, refusal, rule } from "@millrace/client-core";
 import { keyLimits, utf8Of } from "@millrace/protocol/internal";
+import { totalBytes } from "@millrace/runtime/internal";
 
 /** All keys of a consumer travel in each of its requests. */
 const KEYS_BYTES_MAX = 256 * 1024;
@@ -32,7 +33,7 @@ export const keysRule: Rule<Key | readonly Key[]> = (value, name) => {
     throw refusal(`${name}: expected 1 to ${keyLimits.keysPerReader} keys, got ${value.length}`);
   }
   const keys = Array.from(value, (key, index) => keyRule(key, `${name}[${index}]`));
-  if (keys.reduce((sum, { length }) => sum + length, 0) > KEYS_BYTES_MAX) {
+  if (totalBytes(keys) > KEYS_BYTES_MAX) {
     throw refusal(`${name}: expected at most ${KEYS_BYTES_MAX} bytes in all keys together`);
   }
   return keys;

@@ -12,6 +12,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, DiagnosticsChannel } from "@millrace/runtime";
+import { settlesWithin } from "@millrace/runtime/internal";
 import { AbortSource, abortedError, linkSignals, throwIfAborted } from "./abort.js";
 import { ScramLogin } from "./auth/scram.js";
 import { TokenLogin } from "./auth/token-login.js";
@@ -31,7 +32,6 @@ import { openRequest } from "./connection/open-request.js";
 import type { PendingRequest } from "./connection/pending-request.js";
 import { IdleTimer, isIdleTimeout } from "./idle-timeout.js";
 import type { Duration } from "./internal/duration-rule.js";
-import { settlesWithin } from "./internal/settles-within.js";
 import { MetadataCache } from "./metadata/metadata-cache.js";
 import type { Answer, RequestOptions, Target } from "./request.js";
 import { isWorthRetrying, type RetryOptions } from "./retry.js";

@@ -15,7 +15,6 @@ export type { ClusterPort } from "./cluster-port.js";
 export { closeOptions } from "./deprecated.js";
 export type { Partitioner, PartitionerOption } from "./intake/partitioner.js";
 export type { SentRecords } from "./intake/sent-records.js";
-export { LateTransactions, loadResults } from "./load-transactions.js";
 export {
   Producer,
   type SendOptions,
@@ -28,6 +27,8 @@ export type {
 export type { ProducerMetrics } from "./producer-metrics.js";
 export type { ProducerRecord, RecordMetadata } from "./producer-record.js";
 export type { ProducerHealth, StalledDelivery } from "./sending/delivery-health.js";
+export { loadResults } from "./transactions/group-results.js";
+export { LateTransactions } from "./transactions/late-transactions.js";
 export type { TransactionDuplicate } from "./transactions/transaction-duplicates.js";
 export type {
   KeyedTransaction,

@@ -1,9 +1,8 @@
 // The metadata of a backup: its export from an image, and its import as a new cluster of one node.
 
 import { MillraceError, type NodeId, RecordBatchBuilder, type TopicId } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
 import { type Compute, type Random, randomUuid, type ServerRuntime } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, joined } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
 import { isRestoreRecord } from "./backups/restore-entries.js";

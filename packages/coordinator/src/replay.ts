@@ -8,6 +8,7 @@ import {
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
 import type { Clock, Compute } from "@millrace/runtime";
+import { yieldToEventLoop } from "@millrace/runtime/internal";
 import type { EncodedRecord, RecordPosition } from "./state-machine.js";
 
 /** Other work of the process waits at most this long. */
@@ -36,7 +37,7 @@ export async function replay(options: ReplayOptions): Promise<void> {
     for (const record of storedRecords(bytes, compute)) {
       onRecord(record);
       if (clock.monotonicMs() - sliceStartMs >= SLICE_MS) {
-        await new Promise<void>((resolve) => clock.defer(resolve));
+        await yieldToEventLoop(clock);
         sliceStartMs = clock.monotonicMs();
         if (isStopped()) {
           return;

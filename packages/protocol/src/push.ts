@@ -1,8 +1,8 @@
 // A push is an interim response to a fetch, which stays in flight (ADR 51). It has the form of a
 // response, with the bitwise complement of the correlation id, which is negative.
 
+import { joined } from "@millrace/runtime/internal";
 import type { ResponseOf } from "./apis.js";
-import { joined } from "./bytes/joined.js";
 import { encodeResponse } from "./frame.js";
 
 /** After a push, the next one or the response is due within this time. */

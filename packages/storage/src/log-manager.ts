@@ -4,6 +4,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { BufferPool, randomUuid } from "@millrace/runtime";
+import { SharedRun } from "@millrace/runtime/internal";
 import { CommitScheduler } from "./append/commit-scheduler.js";
 import { storageConfigOf } from "./deprecated.js";
 import { DataDirectory } from "./directory/data-directory.js";
@@ -23,7 +24,6 @@ import {
   partitionDirectoryName,
   setAsideDirectoryName,
 } from "./files/segment-name.js";
-import { SharedRun } from "./files/shared-run.js";
 import { SmallIo } from "./files/small-io.js";
 import { loadStoredOffsets } from "./files/stored-offsets.js";
 import { CommitJournal } from "./journal/commit-journal.js";
@@ -66,7 +66,7 @@ export class LogManager {
   readonly #logs = new Map<string, Log>();
   readonly #creating = new Map<string, Promise<Log>>();
   /** Makes the names of new logs durable: for all at once that are created at the same time. */
-  readonly #namesSync: SharedRun;
+  readonly #namesSync: SharedRun<void>;
   /** The new directory names of logs whose removal began; it failed for those that stay here. */
   readonly #retired = new Map<Log, string>();
   /** Appended, over all logs, and not written yet. */

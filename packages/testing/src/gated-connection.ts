@@ -3,6 +3,7 @@
 // when the gate opens.
 
 import type { AcceptedConnection, Connection, ConnectionEvents } from "@millrace/runtime";
+import { totalBytes } from "@millrace/runtime/internal";
 import type { Gate } from "./gate.js";
 
 export interface GatedConnection<Kind extends Connection> {
@@ -20,7 +21,7 @@ export function gatedConnection<Kind extends Connection>(
   let isGivenUp = false;
   let events: ConnectionEvents | undefined;
   const send: Connection["send"] = (chunks, onLeft) => {
-    const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    const bytes = totalBytes(chunks);
     heldBytes += bytes;
     gate.pass(() => {
       heldBytes -= bytes;

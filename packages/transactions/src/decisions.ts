@@ -25,7 +25,7 @@ import type {
   TransactionName,
 } from "./command.js";
 import { EPOCH_MAX, idleMsOf, overdueAt, record, refused } from "./decision-parts.js";
-import { joined, partitionsMissing } from "./partitions.js";
+import { partitionsMissing, unionOf } from "./partitions.js";
 import { isEnding, type Transaction, type TransactionState } from "./state.js";
 
 /**
@@ -77,7 +77,7 @@ export function join(
     state: "open",
     keepsEpoch: isAnnounced,
     openedAtMs: isNew ? at.nowMs : transaction.openedAtMs,
-    partitions: joined(transaction.partitions, missing),
+    partitions: unionOf(transaction.partitions, missing),
   };
   return {
     answer: undefined,

@@ -15,7 +15,7 @@ export function partitionsMissing(
 }
 
 /** Both together; they have no partition in common. */
-export function joined(
+export function unionOf(
   known: readonly TopicPartitions[],
   more: readonly TopicPartitions[],
 ): readonly TopicPartitions[] {

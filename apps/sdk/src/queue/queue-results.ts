@@ -1,9 +1,9 @@
 // The results of one definition of a queue: their topic, their type, and the ways in and out.
 
 import { refusal, underSignal } from "@millrace/client-core";
-import { settlesWithin } from "@millrace/client-core/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { resultsTopicOf } from "@millrace/protocol/internal";
+import { settlesWithin } from "@millrace/runtime/internal";
 import type { Serde } from "../typed/serde.js";
 import type { QueueDefinition } from "./queue-definition.js";
 import type { QueueParts } from "./queue-parts.js";

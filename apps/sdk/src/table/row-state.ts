@@ -1,9 +1,10 @@
 // Keeps the two sources of an update in agreement: the key's log, and the rows that the table holds.
 
 import { underSignal } from "@millrace/client-core";
-import { quoteInput, settlesWithin } from "@millrace/client-core/internal";
+import { quoteInput } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import { settlesWithin } from "@millrace/runtime/internal";
 import type { KeyLog } from "../keys/key-log.js";
 import type { KeyLatest } from "../keys/key-options.js";
 import type { TypedRecord } from "../typed/typed-record.js";

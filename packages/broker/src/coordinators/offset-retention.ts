@@ -4,9 +4,9 @@
 import { storedSettings } from "@millrace/controller/internal";
 import { groupsConfigDefaults } from "@millrace/groups";
 import { EARLIEST_TIMESTAMP, type TopicId } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
 import type { BrokerConfig } from "../config/broker-config.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
-import { groupBy } from "../util/group-by.js";
 
 const KEY = "offsets.retention.minutes";
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -34,11 +34,13 @@ export async function logStartsOf(
       currentLeaderEpoch: -1,
     })),
   );
-  const byLeader = groupBy(
-    all,
-    ({ partition, topicId }) =>
-      controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1,
-  );
+  const byLeader = [
+    ...groupBy(
+      all,
+      ({ partition, topicId }) =>
+        controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1,
+    ),
+  ];
   const starts = new Map<TopicId, Map<number, number>>();
   for (const [leader, partitions] of byLeader.filter(([leader]) => leader >= 0)) {
     const options = { channel: "control", timeoutMs: REQUEST_TIMEOUT_MS } as const;

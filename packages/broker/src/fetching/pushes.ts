@@ -4,7 +4,7 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
 import type { Partition } from "../partitions/partition.js";
 import { setNewest } from "../util/set-newest.js";
 
@@ -173,6 +173,6 @@ export class Pushes {
   }
 
   #nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#services.runtime.clock.defer(resolve));
+    return yieldToEventLoop(this.#services.runtime.clock);
   }
 }

@@ -2,8 +2,8 @@
 // a request, so readers cannot crowd out the heartbeats on the same connection.
 
 import type { LeaderEpoch, NodeId, TopicId } from "@millrace/protocol";
+import { SharedRun } from "@millrace/runtime/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
-import { SharedRound } from "../util/shared-round.js";
 
 const REQUEST_OPTIONS = { channel: "control", timeoutMs: 1_000 } as const;
 
@@ -17,7 +17,7 @@ export interface EpochReport {
 interface Peer {
   /** The topics of the next request. */
   readonly wanted: Set<TopicId>;
-  readonly round: SharedRound<EpochReport | undefined>;
+  readonly round: SharedRun<EpochReport | undefined>;
 }
 
 export class PeerEpochs {
@@ -34,12 +34,12 @@ export class PeerEpochs {
     for (const topicId of topicIds) {
       peer.wanted.add(topicId);
     }
-    return peer.round.join();
+    return peer.round.run();
   }
 
   #add(nodeId: NodeId): Peer {
     const wanted = new Set<TopicId>();
-    const round = new SharedRound(() => this.#send(nodeId, wanted).catch(() => undefined));
+    const round = new SharedRun(() => this.#send(nodeId, wanted).catch(() => undefined));
     const peer = { wanted, round };
     this.#peers.set(nodeId, peer);
     return peer;

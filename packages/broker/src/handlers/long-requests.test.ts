@@ -1,5 +1,5 @@
 import { encodeRequest } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
+import { joined } from "@millrace/runtime/internal";
 import { describe, expect, it } from "vitest";
 import { Door } from "../testing/door.js";
 import { createTopic, fetchRequest, World, wanted, withWork } from "../testing/simulated-broker.js";

@@ -4,17 +4,17 @@
 import type { ClusterMetadata } from "@millrace/controller";
 import { readBarrier } from "@millrace/controller/internal";
 import type { Clock } from "@millrace/runtime";
-import { SharedRound } from "../util/shared-round.js";
+import { SharedRun } from "@millrace/runtime/internal";
 import { within } from "../util/within.js";
 
 /** Without the controller the response is what this node knows. */
 const WAIT_MS_MAX = 1_000;
 
 export class FreshMetadata {
-  readonly #barrier: SharedRound<boolean>;
+  readonly #barrier: SharedRun<boolean>;
 
   constructor(clock: Clock, controller: ClusterMetadata) {
-    this.#barrier = new SharedRound(() =>
+    this.#barrier = new SharedRun(() =>
       within(clock, WAIT_MS_MAX, readBarrier(controller)).then(
         () => true,
         () => false,
@@ -32,6 +32,6 @@ export class FreshMetadata {
 
   /** As {@link whenCurrent}. Resolves to false if the controller has not responded. */
   confirm(): Promise<boolean> {
-    return this.#barrier.join();
+    return this.#barrier.run();
   }
 }

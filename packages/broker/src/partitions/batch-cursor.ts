@@ -13,7 +13,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { firstIndexWhere } from "../util/first-index.js";
+import { firstIndexWhere } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "./appending/compressed-contents.js";
 import type { Isolation, Partition } from "./partition.js";
 

@@ -21,6 +21,7 @@ import {
 } from "@millrace/protocol";
 import { LINK_KEY_BYTES_MAX, LINK_KEYS_MAX } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
+import { totalBytes } from "@millrace/runtime/internal";
 import { fromBase64Url, toBase64Url } from "../util/base64url.js";
 import type { User } from "./login.js";
 import { coversKey, keyReadRights, permissionsOfToken } from "./permissions.js";
@@ -107,7 +108,7 @@ export function signLink(
 }
 
 function assertKeysFit({ controller }: LinkServices, keys: readonly Uint8Array[]): void {
-  const sizeBytes = keys.reduce((sum, key) => sum + key.length, 0);
+  const sizeBytes = totalBytes(keys);
   if (keys.length === 0 || keys.length > LINK_KEYS_MAX || sizeBytes > LINK_KEY_BYTES_MAX) {
     throw new MillraceError(
       "INVALID_REQUEST",

@@ -9,8 +9,8 @@ import {
   type RequestInput,
   type ResponseOf,
 } from "@millrace/kafka-protocol";
-import { joined } from "@millrace/protocol/internal";
 import type { CloseReason, Connection, Network } from "@millrace/runtime";
+import { joined } from "@millrace/runtime/internal";
 
 interface Expected {
   /** Undefined for a bare SASL token. */

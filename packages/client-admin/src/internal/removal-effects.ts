@@ -1,7 +1,7 @@
 // The plans of the actions that remove something other than a topic's oldest records.
 
+import { counted } from "@millrace/runtime/internal";
 import {
-  counted,
   NO_LOSS,
   type Planner,
   type RemovalPlan,

@@ -2,6 +2,7 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { counted } from "@millrace/runtime/internal";
 import type { Admin } from "../admin.js";
 import type { GroupListing } from "../groups/groups.js";
 import type { PartitionDescription, TopicDescription } from "../topics/topics.js";
@@ -39,9 +40,6 @@ export interface TopicLoss {
 export const NO_LOSS: RemovalPlan = { losesRecords: false, lines: [] };
 
 const LISTED_MAX = 10;
-
-export const counted = (count: number, noun: string): string =>
-  `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
 
 export const sumOf = (counts: readonly number[]): number =>
   counts.reduce((sum, count) => sum + count, 0);

@@ -9,6 +9,7 @@ import {
 } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { counted } from "@millrace/runtime/internal";
 import { Admin } from "../admin.js";
 import type { ConfigChange, ConfigResource } from "../topics/configs.js";
 import {
@@ -21,7 +22,6 @@ import {
   REVERSAL_PLAN,
 } from "./removal-effects.js";
 import {
-  counted,
   describeLosses,
   lossOf,
   type Planner,

@@ -2,10 +2,10 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import { plainSetting } from "@millrace/client-core/internal";
+import { counted } from "@millrace/runtime/internal";
 import type { ConfigChange, ConfigResource } from "../topics/configs.js";
 import type { TopicDescription } from "../topics/topics.js";
 import {
-  counted,
   describeLosses,
   lossOf,
   NO_LOSS,

@@ -1,6 +1,7 @@
 // Describes what the checks on groups, dead letters and histories have found, with the remedies.
 
 import { pasteable } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import type { TopicStats } from "../cluster/stats.js";
 import type { DeadLetterCount } from "./dead-letter-counts.js";
 import type { OffsetExpiry } from "./expiry-warnings.js";
@@ -22,9 +23,6 @@ export interface WorkProblem {
   readonly name: string | null;
   readonly message: string;
 }
-
-const counted = (count: number, noun: string): string =>
-  `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
 
 function ageText(ms: number): string {
   const minutes = Math.floor(ms / 60_000);

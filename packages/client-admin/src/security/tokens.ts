@@ -25,6 +25,7 @@ import {
   LINK_LIFETIME_MS_DEFAULT,
   LINK_LIFETIME_MS_MAX,
 } from "@millrace/protocol/internal";
+import { totalBytes } from "@millrace/runtime/internal";
 import { callOptions, tokenRight } from "../arguments.js";
 import { type AdminContext, askAny, type CallOptions, call } from "../calls/call.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
@@ -103,7 +104,7 @@ function fitsLink(value: unknown): boolean {
     keys.length > 0 &&
     keys.length <= LINK_KEYS_MAX &&
     keys.every((key) => typeof key === "string" || isBytes(key)) &&
-    bytesOfKeys(keys).reduce((sum, key) => sum + key.length, 0) <= LINK_KEY_BYTES_MAX
+    totalBytes(bytesOfKeys(keys)) <= LINK_KEY_BYTES_MAX
   );
 }
 

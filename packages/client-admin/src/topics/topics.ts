@@ -2,7 +2,6 @@
 // read.
 
 import type { Duration } from "@millrace/client-core";
-import { settlesWithin } from "@millrace/client-core/internal";
 import type {
   NodeId,
   Offset,
@@ -15,6 +14,7 @@ import type {
 } from "@millrace/protocol";
 import { MillraceError, reasonOf, topicNameProblem } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
+import { settlesWithin } from "@millrace/runtime/internal";
 import {
   type AdminContext,
   type Attempt,

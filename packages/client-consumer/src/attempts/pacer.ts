@@ -10,6 +10,7 @@
 // shows if the handlers have begun to compute.
 
 import type { Clock } from "@millrace/runtime";
+import { yieldToEventLoop } from "@millrace/runtime/internal";
 import type { TimeSlicer } from "./time-slicer.js";
 
 /** The tasks that start handlers in one turn of the event loop. */
@@ -85,7 +86,7 @@ export class Pacer {
   /** Resolves in a task of its own with time left. Await it if a started handler had to wait first. */
   async ownTurn(): Promise<void> {
     do {
-      await new Promise<void>((resolve) => this.#clock.defer(resolve));
+      await yieldToEventLoop(this.#clock);
     } while (this.#slicer.isSpentNow());
   }
 

@@ -12,7 +12,8 @@ import {
   type RequestOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import { joined, placeholderBatches } from "@millrace/protocol/internal";
+import { placeholderBatches } from "@millrace/protocol/internal";
+import { joined } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import type { FetchedPartition } from "./fetch-answer.js";
 import type { FetchPartition } from "./fetch-session.js";

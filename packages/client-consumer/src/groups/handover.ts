@@ -1,7 +1,8 @@
 // Gives up the partitions that go to other members of the group.
 
-import { GRACE_MS, settlesWithin } from "@millrace/client-core/internal";
+import { GRACE_MS } from "@millrace/client-core/internal";
 import type { Clock } from "@millrace/runtime";
+import { settlesWithin } from "@millrace/runtime/internal";
 import { stopReasons } from "../attempts/stop-reasons.js";
 import type { Supervisor } from "../attempts/supervisor.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";

@@ -2,9 +2,9 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { readDeadLetters } from "../dead-letter-topic.js";
 import { type FirstRecordPlace, firstRecords } from "../first-records.js";
 import { deadLetterHeaders } from "../processing/dead-letters.js";
-import { readDeadLetters } from "../read-dead-letters.js";
 
 /** Returns the `RecordProbe` that the health checks of `@millrace/client-admin/internal` take. */
 export function recordProbeOf(client: ClusterClient) {

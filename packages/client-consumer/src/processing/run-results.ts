@@ -4,7 +4,7 @@
 import { linkSignals, onAbort } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Clock } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
 import type { Append, Cancel, Send } from "../attempts/record-handler.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
@@ -117,7 +117,7 @@ export class RunResults {
         throw obstacle;
       }
       // The commit without it begins meanwhile.
-      await new Promise<void>((resolve) => this.#clock.defer(resolve));
+      await yieldToEventLoop(this.#clock);
     }
     return NO_RESULT;
   }

@@ -3,9 +3,9 @@
 
 import type { Duration } from "@millrace/client-core";
 import { readOptions } from "@millrace/client-core";
-import { settlesWithin, warnerOf } from "@millrace/client-core/internal";
+import { warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
-import { contextsOf } from "@millrace/runtime/internal";
+import { contextsOf, groupBy, settlesWithin } from "@millrace/runtime/internal";
 import type { ReaderCloseOptions } from "../attempts/close-options.js";
 import { stopReasons } from "../attempts/stop-reasons.js";
 import { warnIfStreamed } from "../attempts/stream-warning.js";
@@ -28,7 +28,7 @@ import { Readiness } from "../readiness.js";
 import { type IterationOptions, signalOption } from "../reading/delivery.js";
 import { jobIdOf } from "./job-names.js";
 import { QueueFetcher } from "./queue-fetcher.js";
-import { groupBy, QueueLink } from "./queue-link.js";
+import { QueueLink } from "./queue-link.js";
 import { QueueLocks } from "./queue-locks.js";
 import { QueueLoop } from "./queue-loop.js";
 import { QueueMember } from "./queue-member.js";

@@ -3,7 +3,6 @@
 // poll without a reservation, and what it then brings in excess is returned at once.
 
 import { type Answer, errorFromItem } from "@millrace/client-core";
-import { settlesWithin } from "@millrace/client-core/internal";
 import {
   batchHeaders,
   isBatchCrcValid,
@@ -15,10 +14,11 @@ import {
 } from "@millrace/protocol";
 import { countsFor, LASTING_PRODUCER_EPOCH, queueActions } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
+import { groupBy, settlesWithin } from "@millrace/runtime/internal";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import { QueueIsolation } from "./queue-isolation.js";
-import { groupBy, type QueueLink } from "./queue-link.js";
+import { type QueueLink } from "./queue-link.js";
 import type { QueueLocks } from "./queue-locks.js";
 import { QueuePriority, SLOW_FETCH_MS } from "./queue-priority.js";
 import { Job, needsUpgrade, type QueuePartition } from "./queue-record.js";

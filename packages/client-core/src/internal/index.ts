@@ -67,7 +67,6 @@ export {
   type StoredRecord,
 } from "./record-json.js";
 export { replacedTopicText, warnOfReplacedTopic } from "./replaced-topic.js";
-export { settlesWithin } from "./settles-within.js";
 export {
   momentAssumption,
   parseMoment,

@@ -179,3 +179,12 @@ export class GroupResults {
     };
   }
 }
+
+/** Creates the store for the transactional runs of a group's member. */
+export async function loadResults(
+  client: ClusterPort,
+  reader: GroupReader,
+  aroundSend?: AroundSend,
+): Promise<GroupResults> {
+  return await Promise.resolve(new GroupResults(client, reader, aroundSend));
+}

@@ -1,8 +1,8 @@
 // A transaction's dealings with its coordinator: it takes a producer id, and ends with a commit or a
 // rollback. The ids are used again and again.
 
-import { settlesWithin } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
+import { settlesWithin } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import type { Identity } from "./renewal.js";
 import type { RetryLimit, StoreOptions } from "./store-options.js";

@@ -1,7 +1,7 @@
 // Reads a Protobuf message. Fields are matched by number, and unknown fields are skipped.
 
+import { joined } from "@millrace/runtime/internal";
 import { ByteReader } from "../encoding/byte-reader.js";
-import { ByteWriter } from "../encoding/byte-writer.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import type { Fields } from "../encoding/scalars.js";
 import type { ProtoField, ProtoMessage } from "./proto-messages.js";
@@ -92,15 +92,8 @@ function readEntry(
 }
 
 /** Several occurrences of one message are merged, which equals reading their concatenation. */
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  if (parts.length === 1 && parts[0] !== undefined) {
-    return parts[0];
-  }
-  const out = new ByteWriter();
-  for (const part of parts) {
-    out.raw(part);
-  }
-  return out.finish();
+function mergedMessage(parts: readonly Uint8Array[]): Uint8Array {
+  return parts.length === 1 ? (parts[0] as Uint8Array) : joined(parts);
 }
 
 function valueOfField(field: ProtoField, items: unknown[], depth: number): unknown {
@@ -119,7 +112,7 @@ function valueOfField(field: ProtoField, items: unknown[], depth: number): unkno
     return undefined;
   }
   return "fields" in type
-    ? readProtobuf(type, joined(parts), deeper(depth))
+    ? readProtobuf(type, mergedMessage(parts), deeper(depth))
     : (items.at(-1) ?? type.zero);
 }
 

@@ -12,7 +12,7 @@ import {
 } from "@millrace/protocol";
 import type { LogEnd, LogState, SnapshotEnd, Voter } from "@millrace/raft";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
 import type { AppendOutcome, Log, LogManager } from "@millrace/storage";
 import { imageDifference } from "../image/image-difference.js";
 import type { MetadataImage } from "../image/metadata-image.js";
@@ -426,6 +426,6 @@ export class MetadataStore {
   }
 
   #nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#runtime.clock.defer(resolve));
+    return yieldToEventLoop(this.#runtime.clock);
   }
 }

@@ -2,8 +2,9 @@
 
 import type { NodeId } from "@millrace/protocol";
 import type { BrokerFault } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
-import { brokerNames, counted, examples, type Found } from "./health-text.js";
+import { brokerNames, examples, type Found } from "./health-text.js";
 import type { Problem } from "./problem.js";
 
 type FaultCode = BrokerFault["kind"] | "disk-full" | "failing-disk";

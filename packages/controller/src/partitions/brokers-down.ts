@@ -1,10 +1,11 @@
 // Describes the brokers that are down, host by host. A remedy appears only if it can succeed. Pure.
 
 import type { NodeId } from "@millrace/protocol";
+import { counted } from "@millrace/runtime/internal";
 import { hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
 import { isFault } from "./fitness.js";
-import { brokerNames, counted, type Found } from "./health-text.js";
+import { brokerNames, type Found } from "./health-text.js";
 import { goalOf } from "./partition-state.js";
 import { placeableBrokers } from "./placement.js";
 

@@ -2,6 +2,7 @@
 
 import type { NodeId } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import { hostCount, hostOf } from "../image/hosts.js";
 import {
   type BrokerImage,
@@ -13,7 +14,7 @@ import { brokersDown, drainAdvice } from "./brokers-down.js";
 import { configurationProblems } from "./configuration-problems.js";
 import { isFault, takesRecords } from "./fitness.js";
 import { strandedOn } from "./former-disks.js";
-import { allPartitions, brokerNames, counted, examples, type Found } from "./health-text.js";
+import { allPartitions, brokerNames, examples, type Found } from "./health-text.js";
 import { goalOf, isMoving, without } from "./partition-state.js";
 import { replicasMax } from "./placement.js";
 import type { ClusterProblem, Problem } from "./problem.js";

@@ -22,10 +22,6 @@ export const allPartitions = (image: MetadataImage): Found[] =>
 /** Names that a message has room for. */
 const EXAMPLES_MAX = 3;
 
-/** `1 partition`, `2 partitions` */
-export const counted = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? "" : "s"}`;
-
 export function examples(found: readonly Found[]): string {
   const names = found.slice(0, EXAMPLES_MAX).map(({ name }) => name);
   return found.length > EXAMPLES_MAX ? `${names.join(", ")}, ...` : names.join(", ");

@@ -2,10 +2,11 @@
 // all ask this function. Its answer describes the present state, and reserves nothing. Pure.
 
 import type { NodeId } from "@millrace/protocol";
+import { counted } from "@millrace/runtime/internal";
 import { type MetadataImage, minInsyncReplicas } from "../image/metadata-image.js";
 import { hasVoters } from "../image/metadata-version.js";
 import { isActive, isFault, isSound } from "./fitness.js";
-import { allPartitions, brokerNames, counted, examples, type Found } from "./health-text.js";
+import { allPartitions, brokerNames, examples, type Found } from "./health-text.js";
 import { goalOf, without } from "./partition-state.js";
 import { possibleVoters } from "./possible-voters.js";
 

@@ -23,7 +23,6 @@
 //   3. Entries are sent only if this broker still leads the term for which they were read.
 
 import { batchHeaders, type LeaderEpoch, type NodeId, reasonOf } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
 import {
   type BatchFacts,
   type FollowerProgress,
@@ -42,7 +41,7 @@ import {
   type ServerRuntime,
   type Timer,
 } from "@millrace/runtime";
-import { Budget, RETRY_PAUSE_MS } from "@millrace/runtime/internal";
+import { Budget, joined, RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { OtherNodes, QuorumMessage } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";

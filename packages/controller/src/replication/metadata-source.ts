@@ -2,9 +2,8 @@
 // controller, their commands.
 
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, joined } from "@millrace/runtime/internal";
 import type { SnapshotId } from "@millrace/storage";
 import type {
   ControllerLink,

@@ -2,7 +2,7 @@
 
 import type { Coordinator } from "@millrace/coordinator";
 import type { Clock, Logger } from "@millrace/runtime";
-import { Budget, retry } from "@millrace/runtime/internal";
+import { Budget, retry, yieldToEventLoop } from "@millrace/runtime/internal";
 import type { Assignment, Assignor } from "../assignors/assignor.js";
 import { assignors } from "../assignors/index.js";
 import type { AnswerOf, GroupAnswer, GroupCommand } from "../command.js";
@@ -89,7 +89,7 @@ export class AssignmentRunner {
 
   async #letOthers(): Promise<void> {
     const { clock } = this.#options;
-    await new Promise<void>((resolve) => clock.defer(resolve));
+    await yieldToEventLoop(clock);
     this.#sliceStartMs = clock.monotonicMs();
   }
 }

@@ -4,7 +4,6 @@
  */
 
 export { writeInt16, writeInt32, writeInt64 } from "../bytes/big-endian.js";
-export { joined } from "../bytes/joined.js";
 export { partitionForText } from "../bytes/murmur2.js";
 export { utf8Of } from "../bytes/utf8.js";
 export { type CborX, createCborX } from "../cbor/cbor-x.js";

@@ -2,7 +2,7 @@
 // name, or every reader would take it for a second event.
 
 import { createTextEncoder } from "@millrace/runtime";
-import { joined } from "../bytes/joined.js";
+import { joined } from "@millrace/runtime/internal";
 import { type RecordBatch, readRecordHeaders } from "../record-batch/decode.js";
 import { RecordWalker } from "../record-batch/record-walker.js";
 import { VarintReader, varintSize, writeVarint } from "../record-batch/varint.js";

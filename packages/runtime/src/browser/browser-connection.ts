@@ -2,6 +2,7 @@
 // `bufferedAmount`, so drains are found by polling, only while something is buffered; and it cannot
 // stop reading.
 
+import { joined } from "../chunks.js";
 import type { Clock, Timer } from "../clock.js";
 import { closeReasonText } from "../close-reason.js";
 import { toError } from "../errors.js";
@@ -20,20 +21,6 @@ const MESSAGE_TOO_BIG = 1_009;
  */
 const sendableCode = (code: number): number =>
   code === 1_000 || (code >= 3_000 && code < 5_000) ? code : 4_000 + (code % 1_000);
-
-function joined(chunks: readonly Uint8Array[]): Uint8Array {
-  const [first] = chunks;
-  if (chunks.length === 1 && first !== undefined) {
-    return first;
-  }
-  const message = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
-  let position = 0;
-  for (const chunk of chunks) {
-    message.set(chunk, position);
-    position += chunk.length;
-  }
-  return message;
-}
 
 export interface BrowserConnectionOptions {
   readonly webSocket: WebSocketLike;
@@ -82,7 +69,7 @@ export class BrowserConnection implements Connection {
       return;
     }
     // The platform copies.
-    this.#webSocket.send(joined(chunks));
+    this.#webSocket.send(chunks.length === 1 ? (chunks[0] as Uint8Array) : joined(chunks));
     onLeft?.();
     if (this.#poll === undefined && this.#webSocket.bufferedAmount > LOW_MARK_BYTES) {
       this.#pollBuffer();

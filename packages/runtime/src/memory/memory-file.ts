@@ -1,5 +1,6 @@
 // An open file of a memory file system.
 
+import { totalBytes } from "../chunks.js";
 import { type Clock, FileError, type FileHandle } from "../index.js";
 import type { FileInode } from "../sim/disk/file-inode.js";
 import type { SpaceMeter } from "./space-meter.js";
@@ -40,7 +41,7 @@ export class MemoryFile implements FileHandle {
   writeSync(chunks: readonly Uint8Array[], position: number): number {
     this.#check("write");
     const { inode, clock } = this.#options;
-    const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    const bytes = totalBytes(chunks);
     const fitting = this.#fitting(position, bytes);
     const sizeBefore = inode.cached.size;
     let done = 0;

@@ -2,6 +2,11 @@
 
 import type { Clock } from "../clock.js";
 
+/** Resolves in a later turn of the event loop. */
+export function yieldToEventLoop(clock: Pick<Clock, "defer">): Promise<void> {
+  return new Promise((resolve) => clock.defer(resolve));
+}
+
 /**
  * Returns the function that the work calls between its steps. Once the work has run for `sliceMs`,
  * or with `mustYield`, that function returns a promise for the work's next turn.
@@ -12,7 +17,7 @@ export function timeSlices(
 ): (mustYield?: boolean) => Promise<void> | undefined {
   let sinceMs = clock.monotonicMs();
   const yieldTurn = async (): Promise<void> => {
-    await new Promise<void>((resolve) => clock.defer(resolve));
+    await yieldToEventLoop(clock);
     sinceMs = clock.monotonicMs();
   };
   return (mustYield) =>

@@ -3,6 +3,7 @@
 // points.
 
 import type { Clock } from "@millrace/runtime";
+import { yieldToEventLoop } from "@millrace/runtime/internal";
 
 /** Work between two turns of the event loop. */
 const SLICE_MS = 2;
@@ -52,7 +53,7 @@ export class CompactionPacer {
     const { clock, isBusy } = this.#options;
     this.#assertRunning();
     const worked = clock.monotonicMs() - this.#sliceStartedMs;
-    await new Promise<void>((resolve) => clock.defer(resolve));
+    await yieldToEventLoop(clock);
     if (isBusy()) {
       await clock.sleep(worked * REST_WHEN_BUSY);
     }

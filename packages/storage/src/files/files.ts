@@ -8,6 +8,7 @@ import {
   type FileHandle,
   type FileSystem,
 } from "@millrace/runtime";
+import { totalBytes } from "@millrace/runtime/internal";
 import { TEMPORARY_SUFFIX } from "./segment-name.js";
 
 /** The chunk size for reading or rewriting a whole file. */
@@ -22,7 +23,7 @@ export async function writeFully(
   chunks: readonly Uint8Array[],
   position: number,
 ): Promise<void> {
-  const expected = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+  const expected = totalBytes(chunks);
   assertWhole(file, expected, await file.write(chunks, position));
 }
 

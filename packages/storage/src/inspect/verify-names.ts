@@ -3,6 +3,7 @@
 
 import type { RecordBatch } from "@millrace/protocol";
 import { keyedRecordNames, recordNames } from "@millrace/protocol/internal";
+import { firstIndexWhere } from "@millrace/runtime/internal";
 import { BatchEntries, FIELDS, HASH, NameHash, OFFSET } from "../names/entries.js";
 import { NameRun, type RunContext } from "../names/name-run.js";
 import type { NameScheme } from "../names/name-types.js";
@@ -144,14 +145,6 @@ function compare(comparison: Comparison, batch: RecordBatch): void {
 }
 
 function includes(sorted: Float64Array, key: number): boolean {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] as number) < key) {
-      low = middle + 1;
-    } else {
-      high = middle;
-    }
-  }
-  return sorted[low] === key;
+  const index = firstIndexWhere(sorted.length, (at) => (sorted[at] as number) >= key);
+  return sorted[index] === key;
 }

@@ -29,7 +29,7 @@
 // ADR 0007 has the alternatives.
 
 import { FileError, type FileHandle } from "@millrace/runtime";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant, totalBytes } from "@millrace/runtime/internal";
 import { assertWhole, isFileError, removeIfPresent } from "../files/files.js";
 import type { SmallIo } from "../files/small-io.js";
 import { SyncFailed } from "../files/write-faults.js";
@@ -262,7 +262,7 @@ export class CommitJournal {
 
   async #write(generation: Generation, frames: readonly Uint8Array[]): Promise<void> {
     const { file, fileBytes, position } = generation;
-    const end = frames.reduce((sum, frame) => sum + frame.length, position);
+    const end = position + totalBytes(frames);
     // A write into part of an evicted page reads the page first, and blocks the event loop
     // meanwhile. So zeros replace the stale frames in the rest of the page.
     const pageEnd = Math.ceil(end / ZERO_PAGE.length) * ZERO_PAGE.length;

@@ -2,7 +2,7 @@
 // waits for older records, or for an object store that has them.
 
 import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
 import type { Log } from "../log/log.js";
 import { logName } from "../state/log-state.js";
 import { BatchEntries, FIELDS } from "./entries.js";
@@ -46,7 +46,7 @@ export class IndexBuilder {
         const left = this.gaps(range).reduce((sum, { from, to }) => sum + to - from, 0);
         if (left > 0) {
           stalls?.retrying(work, `look-ups wait until ${left} more offsets are read`);
-          await new Promise<void>((resolve) => clock.defer(resolve));
+          await yieldToEventLoop(clock);
         }
       }
       stalls?.resolved(work);
@@ -74,7 +74,7 @@ export class IndexBuilder {
         if (gap !== undefined) {
           await this.step(gap.from);
         }
-        await new Promise<void>((resolve) => runtime.clock.defer(resolve));
+        await yieldToEventLoop(runtime.clock);
       });
     }
   }

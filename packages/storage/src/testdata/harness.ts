@@ -1,7 +1,7 @@
 // The test harness of this package: batches, opening a directory, reading a log from end to end.
 
+import { joined } from "@millrace/runtime/internal";
 import { batchHeaders, decodeRecords, isBatchCrcValid, RecordBatchBuilder } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
 import { crc32c, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { type Log, LogManager, type LogManagerOptions, parseLogConfig } from "../index.js";
 import type { LogSlice } from "../log-types.js";

@@ -1,10 +1,10 @@
 // The balancer's requests.
 
 import type { Balancer } from "@millrace/controller/internal";
+import { groupBy } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
-import { groupBy } from "../../util/group-by.js";
 import { within } from "../../util/within.js";
 import type { FeatureContext } from "../feature.js";
 import { measureDisk } from "./own-disk.js";
@@ -62,7 +62,7 @@ export const describeDisk: NativeOperation<"describeDisk", Services> = {
   quota: "exempt",
   async handle(broker) {
     const used = [...broker.partitions].filter(({ log }) => log.sizeBytes > 0);
-    const topics = groupBy(used, ({ topicId }) => topicId).map(([topicId, own]) => ({
+    const topics = [...groupBy(used, ({ topicId }) => topicId)].map(([topicId, own]) => ({
       topicId,
       logs: own.map(({ log, partition }) => ({ partition, bytes: log.sizeBytes })),
     }));

@@ -3,7 +3,7 @@
 
 import type { TopicImage } from "@millrace/controller";
 import type { NodeId, Offset } from "@millrace/protocol";
-import { SharedRound } from "../../util/shared-round.js";
+import { SharedRun } from "@millrace/runtime/internal";
 import { confirmedEndsAt, type LeaderPositions } from "./leader-reads.js";
 import type { HttpApiBroker } from "./services.js";
 
@@ -12,7 +12,7 @@ export type Ends = ReadonlyMap<number, Offset>;
 
 export class ConfirmedEnds {
   readonly #broker: HttpApiBroker;
-  readonly #rounds = new WeakMap<TopicImage, Map<NodeId, SharedRound<Ends>>>();
+  readonly #rounds = new WeakMap<TopicImage, Map<NodeId, SharedRun<Ends>>>();
 
   constructor(broker: HttpApiBroker) {
     this.#broker = broker;
@@ -20,13 +20,13 @@ export class ConfirmedEnds {
 
   /** Returns ends that cover every record committed before the call. Never rejects. */
   async find(topic: TopicImage, places: readonly LeaderPositions[]): Promise<Ends> {
-    const all = await Promise.all(places.map(({ leader }) => this.#roundOf(topic, leader).join()));
+    const all = await Promise.all(places.map(({ leader }) => this.#roundOf(topic, leader).run()));
     return new Map(all.flatMap((ends) => [...ends]));
   }
 
-  #roundOf(topic: TopicImage, leader: NodeId): SharedRound<Ends> {
-    const rounds = this.#rounds.get(topic) ?? new Map<NodeId, SharedRound<Ends>>();
-    const round = rounds.get(leader) ?? new SharedRound(() => this.#ask(topic, leader));
+  #roundOf(topic: TopicImage, leader: NodeId): SharedRun<Ends> {
+    const rounds = this.#rounds.get(topic) ?? new Map<NodeId, SharedRun<Ends>>();
+    const round = rounds.get(leader) ?? new SharedRun(() => this.#ask(topic, leader));
     this.#rounds.set(topic, rounds.set(leader, round));
     return round;
   }

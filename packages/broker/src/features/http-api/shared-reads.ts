@@ -10,7 +10,7 @@ import {
   RecordWalker,
 } from "@millrace/protocol";
 import { countsFor, readers } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
 import { inChunks } from "./chunks.js";
 import { ConfirmedEnds } from "./confirmed-ends.js";
 import type { Position } from "./cursor.js";
@@ -131,7 +131,7 @@ export class SharedReads {
     const read = (async (): Promise<PartitionRead[]> => {
       await this.#lastByLeader.get(place.leader);
       const { clock } = this.#broker.runtime;
-      await (this.#isCrowded ? clock.sleep(1) : new Promise<void>((done) => clock.defer(done)));
+      await (this.#isCrowded ? clock.sleep(1) : yieldToEventLoop(clock));
       this.#queued.delete(key);
       return await this.#read(place, options);
     })();

@@ -2,7 +2,7 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
-import { groupBy } from "../../util/group-by.js";
+import { groupBy } from "@millrace/runtime/internal";
 
 /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
 export function assertPartition({ name, partitions }: TopicImage, partition: number): void {
@@ -19,7 +19,7 @@ export function byLeader<Item extends { readonly partition: number }>(
   topic: TopicImage,
   items: readonly Item[],
 ): [leader: number, items: Item[]][] {
-  return groupBy(items, ({ partition }) => topic.partitions[partition]?.leader ?? -1);
+  return [...groupBy(items, ({ partition }) => topic.partitions[partition]?.leader ?? -1)];
 }
 
 export const noLeader = (topic: string, partition: number | undefined): MillraceError =>

@@ -2,8 +2,8 @@
 
 import { AbortSource } from "@millrace/client-core";
 import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
+import { groupBy } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
-import { groupBy } from "../../util/group-by.js";
 import { hasSlept } from "../../util/has-slept.js";
 import { Copier } from "./copy/copier.js";
 import { Exporter } from "./copy/exporter.js";
@@ -151,7 +151,7 @@ export class MirrorRunner {
           : [{ cause: "diverged", subject: topic.name, message: divergence }],
     );
     const all = [...diverged, ...this.#workers.flatMap(({ problems }) => problems.list())];
-    return groupBy(all, ({ message }) => message).map(([, same]) => same[0] as Problem);
+    return [...groupBy(all, ({ message }) => message)].map(([, same]) => same[0] as Problem);
   }
 
   #publish(problems: readonly Problem[]): void {

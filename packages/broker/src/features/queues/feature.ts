@@ -1,8 +1,8 @@
 // Queues (share groups): their operations, their metrics and their shutdown.
 
+import { groupBy } from "@millrace/runtime/internal";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { inParallel } from "../../partitions/in-parallel.js";
-import { groupBy } from "../../util/group-by.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import { forgetDeletedQueues } from "./control/queue-object.js";
@@ -130,7 +130,7 @@ async function figuresOf(broker: QueueBroker): Promise<TopicFigures[]> {
 async function groupFigures(broker: QueueBroker, group: string): Promise<TopicFigures[]> {
   const described = within(broker.runtime.clock, SCRAPE_MS, describeGroupQueues(broker, group));
   const all = (await described.catch(() => [])).filter(({ errorCode }) => errorCode === 0);
-  return groupBy(all, ({ topic }) => topic).map(([topic, partitions]) => ({
+  return [...groupBy(all, ({ topic }) => topic)].map(([topic, partitions]) => ({
     labels: { group, topic },
     partitions,
   }));

@@ -1,9 +1,9 @@
 // Fits the positions of groups and queues to topics that a promotion or a reversal has truncated.
 
 import { isMillraceError } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
 import { type StoredCut, topicsAtCut } from "../../cuts/stored-cut.js";
 import { inParallel } from "../../partitions/in-parallel.js";
-import { groupBy } from "../../util/group-by.js";
 import { type PartitionName, partitionKey } from "../../util/partition-map.js";
 import type { Switch, SwitchedTopic } from "../feature-state.js";
 import { truncateProgress } from "./truncate-progress.js";
@@ -20,7 +20,7 @@ export async function restoreGroups(pass: Switch, cut: StoredCut | undefined): P
   const atCut = topicsAtCut(cut, pass.image, pass.mirror);
   const rewound = new Set(pass.topics("copying").map(({ topic }) => topic.topicId));
   const stored = cut.positions.filter(({ topicId }) => atCut.has(topicId));
-  const positions = new Map(groupBy(stored, ({ groupId }) => groupId));
+  const positions = groupBy(stored, ({ groupId }) => groupId);
   const ownGroups = new Set(cut.ownGroups);
   const here = new Map(
     (await own.groups()).map(({ groupId, type }) => [groupId, type === "share"]),

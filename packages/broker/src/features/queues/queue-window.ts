@@ -31,8 +31,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import { assertInvariant, Budget } from "@millrace/runtime/internal";
-import { firstIndexWhere } from "../../util/first-index.js";
+import { assertInvariant, Budget, firstIndexWhere } from "@millrace/runtime/internal";
 import { PARKED_ATTEMPTS_MAX } from "./parking/job-page.js";
 import { ParkedJobs } from "./parking/parked-jobs.js";
 import { QueueOutcomes } from "./queue-outcomes.js";

@@ -6,7 +6,7 @@ import type { SchemaVersion } from "@millrace/client-schemas";
 import type { PartEncoder } from "@millrace/client-schemas/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
-import { Mutex } from "@millrace/runtime/internal";
+import { Mutex, yieldToEventLoop } from "@millrace/runtime/internal";
 import { loadJsonValidation } from "@millrace/schema-registry/internal";
 import type { Needs } from "../../broker-services.js";
 import type { Caller } from "../../requests/caller.js";
@@ -85,7 +85,7 @@ export class JsonEncoders implements JsonEncoding {
     });
     const pause = (): Promise<void> => {
       const tookMs = clock.monotonicMs() - startedMs;
-      return tookMs < SLOW_MS ? new Promise((done) => clock.defer(done)) : clock.sleep(tookMs);
+      return tookMs < SLOW_MS ? yieldToEventLoop(clock) : clock.sleep(tookMs);
     };
     void this.#mutex.run(pause);
     return running;

@@ -3,6 +3,7 @@
 import { isHidden } from "@millrace/controller/internal";
 import type { GroupConnection } from "@millrace/groups";
 import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
 import type { TransactionName } from "@millrace/transactions";
 import type { Needs } from "../../broker-services.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
@@ -16,7 +17,6 @@ import {
 import type { Call } from "../../requests/operation.js";
 import { mapSliced } from "../../requests/slices.js";
 import type { Access, Resource } from "../../security/access.js";
-import { groupBy } from "../../util/group-by.js";
 import type { PartitionName } from "../../util/partition-map.js";
 import { itemError } from "../../util/wire-error.js";
 import type {

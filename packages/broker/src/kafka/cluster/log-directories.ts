@@ -1,8 +1,8 @@
 // Log directories for Kafka's tools. A broker has exactly one.
 
+import { groupBy } from "@millrace/runtime/internal";
 import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";
-import { groupBy } from "../../util/group-by.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
 
@@ -33,7 +33,7 @@ export const describeLogDirs: KafkaOperation<"describeLogDirs", Services> = {
           logDir: LOG_DIRECTORY,
           totalBytes: diskCapacityBytes,
           usableBytes: diskFreeBytes,
-          topics: groupBy(found, ({ topic }) => topic).map(([name, own]) => ({
+          topics: [...groupBy(found, ({ topic }) => topic)].map(([name, own]) => ({
             name,
             partitions: own.map(({ log, partition }) => ({
               partitionIndex: partition,

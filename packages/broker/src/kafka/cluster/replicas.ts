@@ -3,10 +3,10 @@
 import type { PartitionImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type ResponseOf as NativeResponseOf } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
 import type { Needs } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
-import { groupBy } from "../../util/group-by.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
@@ -42,7 +42,7 @@ export const electLeaders: KafkaOperation<"electLeaders", Services> = {
       errorMessage: elected.errorMessage,
     });
     return {
-      replicaElectionResults: groupBy(partitions, ({ name }) => name).map(([topic, own]) => ({
+      replicaElectionResults: [...groupBy(partitions, ({ name }) => name)].map(([topic, own]) => ({
         topic,
         partitionResult: own.map(result),
       })),
@@ -157,7 +157,7 @@ export const listPartitionReassignments: KafkaOperation<"listPartitionReassignme
     );
     return {
       ...noProblem,
-      topics: groupBy(moving, ({ name }) => name).map(([name, own]) => ({
+      topics: [...groupBy(moving, ({ name }) => name)].map(([name, own]) => ({
         name,
         partitions: own.map((one) => ({ ...one, partitionIndex: one.partition })),
       })),

@@ -4,10 +4,10 @@
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
+import { groupBy } from "@millrace/runtime/internal";
 import type { Needs } from "../../broker-services.js";
 import { connectionOf } from "../../handlers/groups/groups.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
-import { groupBy } from "../../util/group-by.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { subscriptionAfter } from "./subscriptions.js";
 
@@ -46,7 +46,7 @@ interface Partitions {
 
 /** One entry a topic, whatever epochs its partitions have. */
 const byTopic = (entries: readonly Partitions[]): Partitions[] =>
-  groupBy(entries, ({ topicId }) => topicId).map(([topicId, own]) => ({
+  [...groupBy(entries, ({ topicId }) => topicId)].map(([topicId, own]) => ({
     topicId,
     partitions: own.flatMap(({ partitions }) => partitions),
   }));

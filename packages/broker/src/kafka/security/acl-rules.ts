@@ -4,8 +4,8 @@ import { type MetadataImage, parseAcls, storedAcls } from "@millrace/controller"
 import { aclPrincipals } from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { type AclRule, aclOperations, MillraceError } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
 import type { Steps } from "../../requests/caller.js";
-import { groupBy } from "../../util/group-by.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "../translation/text-limits.js";
 
 /** "Any" in filters, in all of Kafka's enumerations. */
@@ -139,8 +139,8 @@ export class RuleIndex {
 
   constructor(rules: readonly KafkaRule[]) {
     this.#all = rules;
-    this.#byName = new Map(groupBy(rules, (rule) => rule.resourceName));
-    this.#byPrincipal = new Map(groupBy(rules, (rule) => rule.principal));
+    this.#byName = groupBy(rules, (rule) => rule.resourceName);
+    this.#byPrincipal = groupBy(rules, (rule) => rule.principal);
   }
 
   /** Returns the matching rules. A rule is the same object in the results of all searches. */

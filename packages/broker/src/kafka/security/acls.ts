@@ -3,12 +3,12 @@
 // exist here.
 
 import type { AclRule } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
 import type { Needs } from "../../broker-services.js";
 import { inParts } from "../../handlers/base/in-parts.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { ruleText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
-import { groupBy } from "../../util/group-by.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation, Problem } from "../translation/handler.js";
 import {
@@ -32,9 +32,11 @@ export const describeAcls: KafkaOperation<"describeAcls", Services> = {
   async handle({ controller }, filter, { caller }) {
     const rules = await kafkaRules(controller.image, caller.steps());
     const matching = rules.filter((rule) => matches(filter, rule));
-    const byResource = groupBy(matching, (rule) =>
-      [rule.resourceType, rule.patternType, rule.resourceName].join(" "),
-    );
+    const byResource = [
+      ...groupBy(matching, (rule) =>
+        [rule.resourceType, rule.patternType, rule.resourceName].join(" "),
+      ),
+    ];
     const resources = byResource.map(([, acls]) => {
       const { patternType, resourceName, resourceType } = acls[0] as KafkaRule;
       return { patternType, resourceName, resourceType, acls };

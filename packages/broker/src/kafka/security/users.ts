@@ -10,13 +10,13 @@ import {
 } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
 import type { Needs } from "../../broker-services.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { Verifier } from "../../security/scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM, scramHash } from "../../security/scram-hashes.js";
 import { credentialFor, storedCredentials } from "../../security/user-credentials.js";
-import { groupBy } from "../../util/group-by.js";
 import { KafkaRefusal, problemOf } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 
@@ -159,7 +159,7 @@ async function alter(
 }
 
 function byUser({ deletions, upsertions }: Request): Map<string, Alteration[]> {
-  return new Map(groupBy([...deletions, ...upsertions], ({ name }) => name));
+  return groupBy([...deletions, ...upsertions], ({ name }) => name);
 }
 
 export const alterUserScramCredentials: KafkaOperation<"alterUserScramCredentials", Services> = {

@@ -12,7 +12,13 @@ import {
   type TimestampMs,
 } from "@millrace/protocol";
 import { type Clock, type Compute, ComputeError, type PooledBuffer } from "@millrace/runtime";
-import { Budget, joinSnappyStreams, kafkaFramingProblem, Mutex } from "@millrace/runtime/internal";
+import {
+  Budget,
+  joinSnappyStreams,
+  kafkaFramingProblem,
+  Mutex,
+  yieldToEventLoop,
+} from "@millrace/runtime/internal";
 
 /** Consumers accept as much by default. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
@@ -168,6 +174,6 @@ export class CompressedContents {
 
   #turn(): Promise<void> {
     this.#sliceMs = 0;
-    return new Promise((resolve) => this.#clock.defer(resolve));
+    return yieldToEventLoop(this.#clock);
   }
 }

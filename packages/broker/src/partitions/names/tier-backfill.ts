@@ -2,6 +2,7 @@
 // background, so that no request has to wait for that download when the replica leads.
 
 import { isMillraceError } from "@millrace/protocol";
+import { yieldToEventLoop } from "@millrace/runtime/internal";
 import type { NameIndex } from "@millrace/storage/internal";
 import type { WholeLog } from "../whole-log.js";
 import type { BrokerNames } from "./broker-names.js";
@@ -75,7 +76,7 @@ export class TierBackfill {
           const endOffset = this.#log.localStartOffset;
           logger.info({ subject: work.subject, offset, endOffset }, work.operation);
         }
-        await new Promise<void>((resolve) => clock.defer(resolve));
+        await yieldToEventLoop(clock);
       }
     } catch (error) {
       this.#hasMetDamage = isMillraceError(error) && error.code === "PARTITION_QUARANTINED";

@@ -9,8 +9,9 @@ import {
   RecordWalker,
   readBatch,
 } from "@millrace/protocol";
-import { joined, turnMarkIntoCopy, withPayload } from "@millrace/protocol/internal";
+import { turnMarkIntoCopy, withPayload } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
+import { joined } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../appending/compressed-contents.js";
 import { type IdRecord, idRecordsOf } from "./id-record.js";
 

@@ -4,9 +4,9 @@
 import { partitionsAddedAtMs } from "@millrace/controller/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { type Duplicates, decodeDuplicates } from "@millrace/protocol/internal";
+import { groupBy } from "@millrace/runtime/internal";
 import type { LogId } from "@millrace/storage";
 import { noNodes } from "../../nodes/node-requests.js";
-import { groupBy } from "../../util/group-by.js";
 import type { BrokerIds } from "./broker-ids.js";
 import type { IdRecord } from "./id-record.js";
 import type { Asker } from "./id-window.js";
@@ -48,7 +48,7 @@ export async function findElsewhere(
   const recordIds = records.map(({ id }) => id);
   const contents = records.map(({ checksum, digest = "" }) => ({ checksum, digest }));
   const options = { channel: "record-ids", timeoutMs: TIMEOUT_MS } as const;
-  const byLeader = groupBy(others, ({ leader }) => leader);
+  const byLeader = [...groupBy(others, ({ leader }) => leader)];
   const responses = Array.from(byLeader, async ([leader, led]) => {
     const partitions = led.map(({ partition }) => partition);
     try {

@@ -1,9 +1,10 @@
 // `millrace backup list [URL]`: the newest backups in an object store.
 
 import { loadBackups } from "@millrace/broker/internal";
+import { counted } from "@millrace/runtime/internal";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
-import { counted, formatBytes } from "../../terminal/numbers.js";
+import { formatBytes } from "../../terminal/numbers.js";
 import { printList } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import {

@@ -1,11 +1,12 @@
 // `millrace backup verify [URL]`: downloads a backup, and checks every object.
 
 import { loadBackups } from "@millrace/broker/internal";
+import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted, formatBytes } from "../../terminal/numbers.js";
+import { formatBytes } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import {
   atOption,

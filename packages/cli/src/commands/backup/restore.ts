@@ -3,13 +3,14 @@
 import { loadBackups, type RestoreReport } from "@millrace/broker/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import { rememberOwner } from "@millrace/server/internal";
 import { InvalidArgumentError } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted, formatBytes } from "../../terminal/numbers.js";
+import { formatBytes } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import { escapeControls } from "../../terminal/text.js";
 import {

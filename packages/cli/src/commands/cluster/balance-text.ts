@@ -1,8 +1,9 @@
 // A cluster's balance as text: the brokers, the moves, and a line of progress.
 
 import type { BalanceDescription, BrokerLoad, PartitionMove } from "@millrace/client-admin";
+import { counted } from "@millrace/runtime/internal";
 import type { CommandContext } from "../../context.js";
-import { counted, formatBytes, formatCount } from "../../terminal/numbers.js";
+import { formatBytes, formatCount } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 

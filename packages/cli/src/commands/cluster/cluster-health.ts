@@ -11,13 +11,13 @@ import { nodeProblems, type WorkProblem } from "@millrace/client-admin/internal"
 import type { ClusterClient } from "@millrace/client-core";
 import { quoteInput, zoneDoubt } from "@millrace/client-core/internal";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
+import { counted } from "@millrace/runtime/internal";
 import { Option } from "commander";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
 import { workWatchOf } from "../groups/work-watch.js";
 

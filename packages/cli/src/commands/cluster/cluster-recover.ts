@@ -3,13 +3,13 @@
 
 import { type RecoveredQuorum, recoverQuorum } from "@millrace/controller";
 import { silentLogger } from "@millrace/runtime";
+import { counted } from "@millrace/runtime/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { rememberOwner } from "@millrace/server/internal";
 import type { Definition, OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 
 interface RecoverOptions extends OutputOptions {
   readonly apply?: boolean;

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterClient } from "@millrace/client-core";
 import { formatMoment } from "@millrace/client-core/internal";
+import { counted } from "@millrace/runtime/internal";
 import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
@@ -10,7 +11,7 @@ import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parseFrom, parsePartitions, parsePositiveCount, type StartPosition } from "../../parse.js";
 import { jsonLine } from "../../terminal/json.js";
-import { counted, formatCount } from "../../terminal/numbers.js";
+import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import {
   compileRecordFormat,

@@ -1,12 +1,12 @@
 // `millrace dead drop TOPIC`: those records are done with. They stay in the topic until retention
 // removes them.
 
+import { counted } from "@millrace/runtime/internal";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { addFilterOptions, type LetterFilter, noteSince, readLetters } from "./letter-filter.js";
 
 interface DropOptions extends ClientOptions, LetterFilter {

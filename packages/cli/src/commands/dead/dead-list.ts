@@ -2,11 +2,12 @@
 
 import { type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
 import { jobIdOfLetter } from "@millrace/client-consumer/internal";
+import { counted } from "@millrace/runtime/internal";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonBytes, jsonText } from "../../terminal/json.js";
-import { counted, formatCount, formatTimestamp } from "../../terminal/numbers.js";
+import { formatCount, formatTimestamp } from "../../terminal/numbers.js";
 import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";

@@ -9,13 +9,14 @@ import { replayOf } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
+import { counted } from "@millrace/runtime/internal";
 import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted, formatCount } from "../../terminal/numbers.js";
+import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import { addFilterOptions, type LetterFilter, noteSince, readLetters } from "./letter-filter.js";
 import {

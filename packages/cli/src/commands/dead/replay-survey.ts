@@ -12,9 +12,9 @@ import {
 import type { ClusterClient } from "@millrace/client-core";
 import { pasteable } from "@millrace/protocol/internal";
 import { printable } from "@millrace/runtime";
+import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
-import { counted } from "../../terminal/numbers.js";
 import type { ChosenPage } from "./letter-filter.js";
 
 export interface ReplayTargets {

@@ -3,13 +3,14 @@
 
 import type { BrokerDescription, ClusterDescription } from "@millrace/client-admin";
 import { ClusterClient } from "@millrace/client-core";
+import { counted } from "@millrace/runtime/internal";
 import { clientAccess } from "../../client-access.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext, CommandDefaults } from "../../context.js";
 import { type ExitCode, exitCodes } from "../../exit-codes.js";
 import { parseDurationMs } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted, formatMs } from "../../terminal/numbers.js";
+import { formatMs } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
 import { type Check, Examination, Unhealthy } from "./check.js";
 import { askHealth } from "./health-request.js";

@@ -1,7 +1,8 @@
 // Identifies the server behind a port from its response to `GET /health`. Pure.
 
 import { printable } from "@millrace/runtime";
-import { counted, formatBytes } from "../../terminal/numbers.js";
+import { counted } from "@millrace/runtime/internal";
+import { formatBytes } from "../../terminal/numbers.js";
 import { Unhealthy } from "./check.js";
 import type { HealthResponse } from "./health-request.js";
 

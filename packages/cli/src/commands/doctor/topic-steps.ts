@@ -20,7 +20,7 @@ interface StepOptions {
  * Runs `step` for at most `timeoutMs`; whatever it throws becomes a diagnosis.
  * @throws Unhealthy
  */
-async function within<Result>(
+async function runStep<Result>(
   { signal, timeoutMs }: StepOptions,
   what: string,
   step: (signal: AbortSignal) => Promise<Result>,
@@ -45,7 +45,7 @@ export function checkTopic(
   name: string,
   options: StepOptions,
 ): Promise<TopicDescription> {
-  return within(options, name, async (signal) => {
+  return runStep(options, name, async (signal) => {
     const topic = await new Admin({ client }).describeTopic(name, { signal });
     const offline = topic.partitions.filter(({ state }) => state !== "online");
     if (offline.length > 0) {
@@ -76,11 +76,11 @@ export async function roundTrip(
   const own = model.config.filter(({ source }) => source === "topic");
   const config = Object.fromEntries(own.map(({ key, value }) => [key, value]));
   const { replicationFactor } = model;
-  await within(options, "a topic for the trial cannot be created", (signal) =>
+  await runStep(options, "a topic for the trial cannot be created", (signal) =>
     admin.createTopic(topic, { partitions: 1, replicationFactor, config, signal }),
   );
   try {
-    return await within(options, "a produced record cannot be consumed", (signal) =>
+    return await runStep(options, "a produced record cannot be consumed", (signal) =>
       sendAndReceive(client, topic, signal),
     );
   } finally {

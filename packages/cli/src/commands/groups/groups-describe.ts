@@ -8,11 +8,12 @@ import {
   stuckPartitions,
   stuckText,
 } from "@millrace/client-admin/internal";
+import { counted } from "@millrace/runtime/internal";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { bar } from "../../terminal/bar.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted, formatCount, formatMs } from "../../terminal/numbers.js";
+import { formatCount, formatMs } from "../../terminal/numbers.js";
 import { printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import type { Colors } from "../../terminal/terminal.js";

@@ -1,11 +1,11 @@
 // `millrace groups remove-members NAME MEMBER...`: their partitions go to others at once.
 
 import type { GroupMember, GroupMemberName } from "@millrace/client-admin";
+import { counted } from "@millrace/runtime/internal";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { withAdmin } from "../../with-admin.js";
 
 interface RemoveOptions extends ClientOptions {

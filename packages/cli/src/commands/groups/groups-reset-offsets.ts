@@ -2,6 +2,7 @@
 
 import type { Admin, GroupMove, GroupTarget } from "@millrace/client-admin";
 import { formatMoment } from "@millrace/client-core/internal";
+import { counted } from "@millrace/runtime/internal";
 import { InvalidArgumentError, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -9,7 +10,6 @@ import type { CommandContext } from "../../context.js";
 import { parseCount, parsePartitions, parseStartPosition } from "../../parse.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { noteTable, printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 import { withAdmin } from "../../with-admin.js";

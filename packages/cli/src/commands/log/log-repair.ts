@@ -2,6 +2,7 @@
 // `--apply` does it.
 
 import { silentLogger } from "@millrace/runtime";
+import { counted } from "@millrace/runtime/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { rememberOwner } from "@millrace/server/internal";
 import { type RepairedRange, type RepairReport, repairLog } from "@millrace/storage";
@@ -11,7 +12,7 @@ import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted, formatBytes } from "../../terminal/numbers.js";
+import { formatBytes } from "../../terminal/numbers.js";
 import { noteTable, printTable } from "../../terminal/results.js";
 import type { Column } from "../../terminal/table.js";
 

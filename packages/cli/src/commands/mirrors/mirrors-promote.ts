@@ -1,11 +1,11 @@
 // `millrace mirrors promote NAME`: this cluster takes the topics over.
 
 import type { MirrorPromotion } from "@millrace/client-admin";
+import { counted } from "@millrace/runtime/internal";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { isRemovalAccepted } from "../../terminal/removal.js";
 import { withAdmin } from "../../with-admin.js";
 import { waiting } from "./with-mirrors.js";

@@ -3,12 +3,12 @@
 
 import type { PartitionDescription, PartitionReassignment } from "@millrace/client-admin";
 import { pasteable } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import { InvalidArgumentError } from "commander";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { showRemoval } from "../../terminal/removal.js";
 import { withAdmin } from "../../with-admin.js";
 import { throwFirstFailure } from "../topics/item-failures.js";

@@ -3,8 +3,8 @@
 
 import { quoteInput } from "@millrace/client-core/internal";
 import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
+import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
-import { counted } from "../../terminal/numbers.js";
 import { type Row, readRows } from "./csv-rows.js";
 import { fieldJson, type NumberStyle, wholeFieldJson } from "./field-conversion.js";
 import { type InputRecord, lineError, type Note } from "./input-line.js";

@@ -1,9 +1,9 @@
 // The report of a `produce` that ended early: the line, the cause, and what is stored.
 
 import { isMillraceError } from "@millrace/protocol";
+import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
 import { describeError } from "../../describe-error.js";
-import { counted } from "../../terminal/numbers.js";
 import type { FailedLine, LineSender } from "./line-sender.js";
 
 type Outcome = Pick<LineSender, "acknowledged" | "failures" | "lastLine">;

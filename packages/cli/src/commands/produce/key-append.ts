@@ -2,13 +2,13 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import { keyLimits } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import { jsonLine } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { type ByteRecord, type InputRecord, lineError } from "./input-line.js";
 
 export interface KeyOptions {

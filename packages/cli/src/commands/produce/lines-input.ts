@@ -3,8 +3,8 @@
 
 import { isUtf8 } from "node:buffer";
 import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
+import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
-import { counted } from "../../terminal/numbers.js";
 import { type InputRecord, lineError, type Note } from "./input-line.js";
 import { type LineRecordOptions, lineToRecord } from "./line-record.js";
 import { splitLines } from "./line-splitter.js";

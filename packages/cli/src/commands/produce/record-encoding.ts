@@ -13,10 +13,10 @@ import {
   type ValueShape,
 } from "@millrace/client-schemas/internal";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
+import { counted } from "@millrace/runtime/internal";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
-import { counted } from "../../terminal/numbers.js";
 import { type ByteRecord, type InputRecord, lineError, type Note } from "./input-line.js";
 import { isBlank } from "./lines-input.js";
 

@@ -2,9 +2,10 @@
 
 import { formatMoment } from "@millrace/client-core/internal";
 import { pasteable } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import type { CommandContext } from "../../context.js";
 import { jsonLine } from "../../terminal/json.js";
-import { counted, formatCount, formatMs } from "../../terminal/numbers.js";
+import { formatCount, formatMs } from "../../terminal/numbers.js";
 import type { TimeOptions } from "./record-times.js";
 
 export interface ProduceResult {

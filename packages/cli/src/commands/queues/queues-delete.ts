@@ -3,12 +3,12 @@
 
 import type { Admin } from "@millrace/client-admin";
 import { pasteable } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { isConfirmed } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";

@@ -3,13 +3,13 @@
 import type { ScheduledAdmin, ScheduledName } from "@millrace/client-admin";
 import { formatMoment, quoteInput } from "@millrace/client-core/internal";
 import { parseScheduleId } from "@millrace/protocol/internal";
+import { counted } from "@millrace/runtime/internal";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { parseDeliverAt, parseDurationMs } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted } from "../../terminal/numbers.js";
 import { withAdmin } from "../../with-admin.js";
 
 interface Options extends ClientOptions {

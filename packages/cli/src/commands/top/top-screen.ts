@@ -2,8 +2,9 @@
 
 import type { ClusterTraffic } from "@millrace/client-admin";
 import { clusterFigures, recentValue, trafficProblems } from "@millrace/client-admin/internal";
+import { counted } from "@millrace/runtime/internal";
 import { sparkline } from "../../terminal/bar.js";
-import { counted, formatBytes } from "../../terminal/numbers.js";
+import { formatBytes } from "../../terminal/numbers.js";
 import type { Colors } from "../../terminal/terminal.js";
 import { escapeControls, truncate } from "../../terminal/text.js";
 import {

@@ -1,13 +1,13 @@
 // Moves all replicas away from a broker that is to leave. A drain that cannot end is refused.
 
 import type { NodeId } from "@millrace/protocol";
+import { counted } from "@millrace/runtime/internal";
 import { hostCount } from "../../image/hosts.js";
 import { type MetadataImage, topicConfig } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { isDeletingKey } from "../../keys/catalogue.js";
 import { capabilityProblem, needsOf } from "../../partitions/capabilities.js";
 import { undecidedKeys } from "../../partitions/configuration-problems.js";
-import { counted } from "../../partitions/health-text.js";
 import { goalOf } from "../../partitions/partition-state.js";
 import { placeableBrokers } from "../../partitions/placement.js";
 import { type CommandOutcome, refusal, unknownBroker } from "../command.js";

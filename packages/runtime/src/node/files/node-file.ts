@@ -3,8 +3,8 @@
 // gives one without an error).
 
 import * as fs from "node:fs";
+import { totalBytes } from "../../chunks.js";
 import { FileError, type FileHandle } from "../../file-system.js";
-import { totalBytes } from "../../total-bytes.js";
 import { toFileError } from "../file-errors.js";
 import { InlineReads } from "./inline-reads.js";
 

@@ -11,7 +11,7 @@
 //   | Masking key, when M is set (dialer to listener) | payload ... |
 
 import type { Writable } from "node:stream";
-import { totalBytes } from "../../total-bytes.js";
+import { totalBytes } from "../../chunks.js";
 import { nextTick } from "../real-time.js";
 
 const FINAL_BINARY = 0x82;

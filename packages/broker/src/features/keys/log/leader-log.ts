@@ -12,7 +12,7 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
 import { isCompacted } from "@millrace/storage";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
@@ -141,7 +141,7 @@ export class LeaderLog {
 
   /** Lets other requests run. */
   nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.runtime.clock.defer(resolve));
+    return yieldToEventLoop(this.runtime.clock);
   }
 
   async #until(isDone: () => boolean, subject: string, timeoutMs: number): Promise<void> {

@@ -4,12 +4,10 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, groupBy, joined } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { ensureDownload } from "../../../partitions/ensure-download.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
-import { groupBy } from "../../../util/group-by.js";
 import { partitionKey } from "../../../util/partition-map.js";
 import { demandSuccess } from "../../cluster-requests.js";
 import { fault, Problems } from "../problems.js";
@@ -187,7 +185,7 @@ export class Exporter implements Worker {
         ?.partitions.find(({ partitionIndex }) => partitionIndex === partition.partition)
         ?.leaderId ?? -1;
     const sent = await Promise.all(
-      groupBy(full, leaderOf).map(([leaderId, led]) => this.#produce(leaderId, led)),
+      [...groupBy(full, leaderOf)].map(([leaderId, led]) => this.#produce(leaderId, led)),
     );
     if (sent.flat().length < full.length) {
       this.#topics = undefined;
@@ -196,7 +194,7 @@ export class Exporter implements Worker {
   }
 
   async #produce(leaderId: NodeId, parcels: readonly Parcel[]): Promise<Parcel[]> {
-    const topicData = groupBy(parcels, ({ cursor }) => cursor.partition.topic).map(
+    const topicData = [...groupBy(parcels, ({ cursor }) => cursor.partition.topic)].map(
       ([name, own]) => ({
         name,
         partitionData: own.map(({ batch, cursor }) => ({

@@ -17,8 +17,7 @@ import {
   text,
   tuple,
 } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant, joined } from "@millrace/runtime/internal";
 import { decodeChecked } from "../../../nodes/command-codec.js";
 
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;

@@ -3,7 +3,7 @@
 
 import type { AlterMirrorRequest } from "@millrace/controller/internal";
 import { errorName } from "@millrace/protocol";
-import { groupBy } from "../../../util/group-by.js";
+import { groupBy } from "@millrace/runtime/internal";
 import { demandSuccess } from "../../cluster-requests.js";
 import type { SourceView } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";

@@ -14,6 +14,7 @@ import {
   randomUuid,
   type ServerRuntime,
 } from "@millrace/runtime";
+import { yieldToEventLoop } from "@millrace/runtime/internal";
 import {
   damaged,
   decodeDocument,
@@ -244,7 +245,7 @@ export class Archive {
     const { clock, compute } = this.runtime;
     let crc = compute.crc32c(bytes.subarray(0, CHECKED_BYTES_PER_TURN), crcBefore);
     for (let at = CHECKED_BYTES_PER_TURN; at < bytes.length; at += CHECKED_BYTES_PER_TURN) {
-      await new Promise<void>((resolve) => clock.defer(resolve));
+      await yieldToEventLoop(clock);
       crc = compute.crc32c(bytes.subarray(at, at + CHECKED_BYTES_PER_TURN), crc);
     }
     return crc;

@@ -10,8 +10,8 @@ import {
   RECORD_BATCH_HEADER_BYTES,
   readBatchHeader,
 } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
+import { joined } from "@millrace/runtime/internal";
 import { type Archive, isDamage, type PartitionFolder } from "./archive.js";
 import { BLOCK_BYTES, encodeBlocks, noIndex } from "./blocks.js";
 import { readManifest } from "./chunk-list.js";

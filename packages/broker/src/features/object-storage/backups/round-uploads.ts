@@ -5,7 +5,7 @@ import { copyOf, readBarrier } from "@millrace/controller/internal";
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import { UPLOADED_PARTITIONS_MAX } from "@millrace/protocol/internal";
 import { randomUuid } from "@millrace/runtime";
-import { groupBy } from "../../../util/group-by.js";
+import { groupBy } from "@millrace/runtime/internal";
 import type { SnapshotPartition } from "./formats.js";
 import { type BackupContext, problemText } from "./uploader.js";
 
@@ -43,7 +43,9 @@ export class RoundUploads {
         await runtime.clock.sleep(RETRY_MS, signal);
       }
       this.assertController();
-      await Promise.all(groupBy(open, leaderOf).map(([id, own]) => this.#uploadOn(id, own, job)));
+      await Promise.all(
+        [...groupBy(open, leaderOf)].map(([id, own]) => this.#uploadOn(id, own, job)),
+      );
       open = open.filter(
         (it) => it.problem !== null && controller.image.topicsById.has(it.topicId),
       );

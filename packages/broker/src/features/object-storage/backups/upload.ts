@@ -3,7 +3,7 @@
 import { isTiered, type PartitionCopy, type Tier } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, BufferPool, PooledBuffer } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
 import type { Log, LogSlice } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
@@ -173,7 +173,7 @@ export class Upload {
     for (const block of blocksOf(chunk)) {
       const { position, sizeBytes } = block;
       layouts.add(block, openBlock(block, bytes.subarray(position, position + sizeBytes)));
-      await new Promise<void>((resolve) => broker.runtime.clock.defer(resolve));
+      await yieldToEventLoop(broker.runtime.clock);
     }
   }
 

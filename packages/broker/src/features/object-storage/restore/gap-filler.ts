@@ -2,8 +2,8 @@
 // disk can replace it, so ending the log there would lose the whole later history.
 
 import { type LeaderEpoch, type ProducerId, transactionMarker } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
+import { joined } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import { placeholderBatches } from "@millrace/storage/internal";
 import { blocksOf, openBlock } from "../backups/blocks.js";

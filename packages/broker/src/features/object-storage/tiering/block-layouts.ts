@@ -6,8 +6,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
-import { firstIndexWhere } from "../../../util/first-index.js";
+import { Budget, firstIndexWhere } from "@millrace/runtime/internal";
 import type { OpenBlock, PlacedBlock } from "../backups/blocks.js";
 import { SizedCache } from "./sized-cache.js";
 

@@ -1,6 +1,7 @@
 // Reads tiered records. A miss starts a download, and its end wakes the partition's readers.
 
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
+import { firstIndexWhere } from "@millrace/runtime/internal";
 import type { ReadOptions } from "@millrace/storage";
 import { visibleSlice } from "@millrace/storage/internal";
 import type {
@@ -9,7 +10,6 @@ import type {
   WholeLog,
   WholeSlice,
 } from "../../../partitions/whole-log.js";
-import { firstIndexWhere } from "../../../util/first-index.js";
 import { type PartitionFolder, withDamageEnd } from "../backups/archive.js";
 import { BLOCK_BYTES, type OpenBlock, openBlock, type PlacedBlock } from "../backups/blocks.js";
 import type { BackupContext } from "../backups/uploader.js";

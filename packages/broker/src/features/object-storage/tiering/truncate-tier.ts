@@ -1,8 +1,7 @@
 // Removes the newest records from a tiered partition's copy, for the reversal of a mirror.
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
-import { assertInvariant } from "@millrace/runtime/internal";
+import { assertInvariant, joined } from "@millrace/runtime/internal";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { Archive, PartitionFolder } from "../backups/archive.js";

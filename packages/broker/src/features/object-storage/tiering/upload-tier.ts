@@ -3,7 +3,7 @@
 
 import type { TieredCopy } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
+import { joined } from "@millrace/runtime/internal";
 import { placeholderBatches } from "@millrace/storage/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import { encodeBlocks, hasBlocks } from "../backups/blocks.js";

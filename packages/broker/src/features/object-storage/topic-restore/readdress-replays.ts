@@ -1,13 +1,9 @@
 // Keeps each replay with its one group in a topic that is restored under another name.
 
 import { batchHeaders, isMillraceError, readBatch } from "@millrace/protocol";
-import {
-  joined,
-  readdressedPayload,
-  type TopicRenaming,
-  withPayload,
-} from "@millrace/protocol/internal";
+import { readdressedPayload, type TopicRenaming, withPayload } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
+import { joined } from "@millrace/runtime/internal";
 
 /** The index of keys reads batches up to the same size. */
 const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;

@@ -3,7 +3,7 @@
 
 import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
 import { changeResults, jobChanges, LISTED_JOBS_MAX } from "@millrace/protocol/internal";
-import { groupBy } from "../../../util/group-by.js";
+import { groupBy } from "@millrace/runtime/internal";
 import { itemError } from "../../../util/wire-error.js";
 import { asWriter } from "../../scheduling/shared.js";
 import { demandOwn } from "../removal/operations.js";

@@ -2,13 +2,13 @@
 // are then counted and watched from the first `add` on, before any worker has run.
 
 import { EARLIEST_TIMESTAMP, MillraceError, type RequestOf } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { COMMITTED } from "../../../partitions/partition.js";
 import type { Caller } from "../../../requests/caller.js";
 import { mapSliced } from "../../../requests/slices.js";
-import { groupBy } from "../../../util/group-by.js";
 import { QueueHolder } from "../queue-holder.js";
 import type { QueueBroker } from "../services.js";
 import { recordSubscriptions } from "./queue-object.js";
@@ -51,7 +51,7 @@ async function createGroup(broker: QueueBroker, { groupId, topicId }: Request): 
   const all = await groups.queuePartitions(groupId);
   const started = new Set(all.filter((it) => it.topicId === topicId).map((it) => it.partition));
   const missing = [...topic.partitions.keys()].filter((partition) => !started.has(partition));
-  const byLeader = groupBy(missing, (partition) => topic.partitions[partition]?.leader ?? -1);
+  const byLeader = [...groupBy(missing, (partition) => topic.partitions[partition]?.leader ?? -1)];
   const options = { channel: "control", timeoutMs: LEADER_TIMEOUT_MS } as const;
   await Promise.all(
     byLeader.map(([leaderId, partitions]) =>

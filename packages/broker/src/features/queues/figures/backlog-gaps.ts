@@ -3,9 +3,9 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
+import { firstIndexWhere } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
-import { firstIndexWhere } from "../../../util/first-index.js";
 
 const READ_BYTES = 512 * 1024;
 /** A partition remembers this many reads, which cover about 2 GiB. A count looks no further. */

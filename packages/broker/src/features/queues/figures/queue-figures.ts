@@ -3,13 +3,12 @@
 
 import { errorCode, MillraceError, NO_TIMESTAMP, type ResponseOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import { jobClock } from "@millrace/runtime/internal";
+import { groupBy, jobClock } from "@millrace/runtime/internal";
 import { openRecords } from "../../../coordinators/group-lags.js";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Isolation, type Partition } from "../../../partitions/partition.js";
 import type { Caller } from "../../../requests/caller.js";
 import { allSliced } from "../../../requests/slices.js";
-import { groupBy } from "../../../util/group-by.js";
 import type { PartitionName } from "../../../util/partition-map.js";
 import { itemError } from "../../../util/wire-error.js";
 import { within } from "../../../util/within.js";
@@ -71,7 +70,7 @@ export async function describeGroupQueues(
 ): Promise<QueueFigures[]> {
   const started = await broker.groups.of(groupId).queuePartitions(groupId);
   const { image } = broker.controller;
-  const byTopic = new Map(groupBy(started, ({ topicId }) => topicId));
+  const byTopic = groupBy(started, ({ topicId }) => topicId);
   const partitionsOf = (topicId: string): readonly PartitionName[] => {
     const some = byTopic.get(topicId) ?? [];
     const all = image.topicsById.get(topicId)?.partitions ?? [];
@@ -80,10 +79,12 @@ export async function describeGroupQueues(
   const partitions = onlyStarted
     ? started
     : coveredTopics(image, groupId, started).flatMap(partitionsOf);
-  const byLeader = groupBy(
-    partitions.map(({ partition, topicId }) => ({ topicId, partition })),
-    (it) => broker.partitions.currentLeader(it.topicId, it.partition)?.leaderId ?? broker.nodeId,
-  );
+  const byLeader = [
+    ...groupBy(
+      partitions.map(({ partition, topicId }) => ({ topicId, partition })),
+      (it) => broker.partitions.currentLeader(it.topicId, it.partition)?.leaderId ?? broker.nodeId,
+    ),
+  ];
   const lists = byLeader.map(async ([leaderId, partitionNames]) => {
     const options = { channel: "control", timeoutMs: LEADER_TIMEOUT_MS } as const;
     return await broker.nodes

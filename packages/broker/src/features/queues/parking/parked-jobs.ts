@@ -6,8 +6,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { QueuePage } from "@millrace/protocol/internal";
-import { firstIndexWhere } from "../../../util/first-index.js";
-import { groupBy } from "../../../util/group-by.js";
+import { firstIndexWhere, groupBy } from "@millrace/runtime/internal";
 import { HeldBackKeys } from "./held-back-keys.js";
 import {
   ALWAYS_DUE_MS,

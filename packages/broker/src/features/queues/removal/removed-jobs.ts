@@ -18,7 +18,7 @@
 
 import { type DecodedRecord, murmur2, type Offset } from "@millrace/protocol";
 import type { QueuePage } from "@millrace/protocol/internal";
-import { firstIndexWhere } from "../../../util/first-index.js";
+import { firstIndexWhere } from "@millrace/runtime/internal";
 import { checksumOf } from "../parking/job-page.js";
 
 /** No page of parked jobs has this number, because offsets end at 2^53. */

@@ -12,8 +12,7 @@
 import { isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { JOB_WAITS_MAX, WATCHED_JOBS_MAX } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
-import { assertInvariant, Budget } from "@millrace/runtime/internal";
-import { groupBy } from "../../../util/group-by.js";
+import { assertInvariant, Budget, groupBy } from "@millrace/runtime/internal";
 import { itemError } from "../../../util/wire-error.js";
 import type { QueueReader } from "../answers/queue-reader.js";
 import {

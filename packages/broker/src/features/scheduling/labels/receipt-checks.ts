@@ -5,8 +5,7 @@
 import { textBytes } from "@millrace/client-core";
 import type { Offset, TopicId } from "@millrace/protocol";
 import { decodeDuplicates } from "@millrace/protocol/internal";
-import { Budget, retry, stallReport } from "@millrace/runtime/internal";
-import { groupBy } from "../../../util/group-by.js";
+import { Budget, groupBy, retry, stallReport } from "@millrace/runtime/internal";
 import type { SchedulerContext } from "../context.js";
 import type { Doubt } from "./conflicts.js";
 

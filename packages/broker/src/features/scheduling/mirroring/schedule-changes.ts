@@ -15,12 +15,11 @@ import {
   decodeEnvelope,
   dueTimeOf,
   ENVELOPE_KEY_BYTES,
-  joined,
   type scheduleEnd,
   tokenOf,
 } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, joined } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { openEnvelope } from "../log/entry.js";

@@ -4,8 +4,8 @@
 import { textBytes } from "@millrace/client-core";
 import { LATEST_TIMESTAMP, type Offset, type TopicId } from "@millrace/protocol";
 import { decodeDuplicates } from "@millrace/protocol/internal";
+import { groupBy } from "@millrace/runtime/internal";
 import { haveIdsMoved } from "../../../partitions/record-ids/other-partitions.js";
-import { groupBy } from "../../../util/group-by.js";
 import { within } from "../../../util/within.js";
 import type { SchedulerServices } from "../delivery/lane.js";
 import type { EntryHead } from "../log/entry.js";
@@ -63,7 +63,7 @@ export async function takenIds(
   const { deduplicationWindowMs: windowMs = 0 } = hosted.config(name);
   const asked = haveIdsMoved(hosted.recordIds, topicId, windowMs)
     ? partitions.map(({ partition }) => ask(partition, entries))
-    : groupBy(entries, ({ partition }) => partition).map(([partition, some]) =>
+    : [...groupBy(entries, ({ partition }) => partition)].map(([partition, some]) =>
         ask(partition, some),
       );
   const answers = await Promise.all(asked.map((answer) => answer.catch(() => false)));
@@ -77,7 +77,7 @@ export async function topicEndsOf(
 ): Promise<Offset[]> {
   const all = controller.image.topicsById.get(topicId)?.partitions ?? [];
   const ends = all.map(() => -1);
-  const asked = groupBy(all, ({ leader }) => leader).map(async ([leaderId, led]) => {
+  const asked = [...groupBy(all, ({ leader }) => leader)].map(async ([leaderId, led]) => {
     const partitions = led.map(({ partition }) => ({
       topicId,
       partition,

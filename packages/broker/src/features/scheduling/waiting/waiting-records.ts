@@ -3,8 +3,7 @@
 // yet.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
-import { assertInvariant } from "@millrace/runtime/internal";
-import { firstIndexWhere } from "../../../util/first-index.js";
+import { assertInvariant, firstIndexWhere } from "@millrace/runtime/internal";
 
 export interface WaitingRecord {
   /** The offset of its envelope. */

@@ -1,14 +1,7 @@
-// The entry points of transactions for the SDK's client.
-
 import type { Duration } from "@millrace/client-core";
-import type { ClusterPort } from "./cluster-port.js";
-import { type GroupReader, GroupResults } from "./transactions/group-results.js";
-import type { AroundSend } from "./transactions/held-records.js";
-import {
-  type KeyedTransaction,
-  type TransactionOptions,
-  Transactions,
-} from "./transactions/transactions.js";
+import type { ClusterPort } from "../cluster-port.js";
+import type { AroundSend } from "./held-records.js";
+import { type KeyedTransaction, type TransactionOptions, Transactions } from "./transactions.js";
 
 /** `Transactions` whose callbacks start only after `run` has returned. */
 export class LateTransactions {
@@ -28,13 +21,4 @@ export class LateTransactions {
   async close(options: { readonly timeoutMs?: number | undefined }): Promise<void> {
     await (await this.#loaded).close(options);
   }
-}
-
-/** For the transactional runs of a group's member. */
-export async function loadResults(
-  client: ClusterPort,
-  reader: GroupReader,
-  aroundSend?: AroundSend,
-): Promise<GroupResults> {
-  return await Promise.resolve(new GroupResults(client, reader, aroundSend));
 }
