@@ -31,7 +31,7 @@ export {
   kindOfFailure,
   originalOf,
   readDeadLetters,
-} from "./dead-letter-topic.js";
+} from "./dead-letters/dead-letter-topic.js";
 export type { DeadLetterOutlet } from "./deprecated.js";
 export type { ExpiredRecord } from "./expiry.js";
 export type { AssignmentListener, GroupOptions } from "./group-options.js";

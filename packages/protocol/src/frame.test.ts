@@ -14,7 +14,7 @@ import {
   encodeResponseWithItems,
   errorMessageOf,
 } from "./frame.js";
-import { topicMetadata } from "./messages/topics.js";
+import { topicMetadata } from "./messages/cluster/topics.js";
 import { fromHex, toHex } from "./test-support/fixtures.js";
 
 const topicId = "00112233-4455-6677-8899-aabbccddeeff";

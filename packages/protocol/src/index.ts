@@ -87,6 +87,9 @@ export {
   RECORD_BATCH_HEADER_BYTES,
   TOPIC_NAME_LENGTH_MAX,
 } from "./limits.js";
+// Partitioning and names
+export { topicStats } from "./messages/cluster/stats.js";
+export { topicDescription, topicMetadata } from "./messages/cluster/topics.js";
 // ACLs
 export {
   type AclOperation,
@@ -94,12 +97,9 @@ export {
   type AclRule,
   aclOperations,
   aclRule,
-} from "./messages/acls.js";
-export { type QuotaKey, quotaKeys } from "./messages/quotas.js";
-// Partitioning and names
-export { topicStats } from "./messages/stats.js";
-export type { TokenRight } from "./messages/tokens.js";
-export { topicDescription, topicMetadata } from "./messages/topics.js";
+} from "./messages/security/acls.js";
+export { type QuotaKey, quotaKeys } from "./messages/security/quotas.js";
+export type { TokenRight } from "./messages/security/tokens.js";
 // Record batches
 export { RecordBatchBuilder } from "./record-batch/builder.js";
 export {

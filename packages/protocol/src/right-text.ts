@@ -1,7 +1,7 @@
 // Rights as people write them for `millrace acls` and `millrace tokens`, and read them in answers.
 
-import type { AclOperation } from "./messages/acls.js";
-import type { TokenRight } from "./messages/tokens.js";
+import type { AclOperation } from "./messages/security/acls.js";
+import type { TokenRight } from "./messages/security/tokens.js";
 
 /** Returns the operation that a token's owner needs for a right, which may cover only some keys. */
 export const wholeOperation = (operation: TokenRight["operation"]): AclOperation =>

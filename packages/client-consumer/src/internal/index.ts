@@ -6,6 +6,15 @@ export type { RunningWork } from "../attempts/running-work.js";
 export { stopReasons } from "../attempts/stop-reasons.js";
 export { Supervisor } from "../attempts/supervisor.js";
 export { TimeSlicer } from "../attempts/time-slicer.js";
+export { confirmedEnds, whenReadable } from "../confirmed-ends.js";
+export {
+  describeReplay,
+  planReplay,
+  planReplayTo,
+  type ReplayVerdict,
+  replayOf,
+} from "../dead-letters/replay-plan.js";
+export { jobIdOfLetter, retryJob, retryOf } from "../dead-letters/retry-job.js";
 export { EventListeners } from "../event-listeners.js";
 export { firstRecords } from "../first-records.js";
 export { keyRule } from "../key-option.js";
@@ -24,15 +33,6 @@ export { jobIdOf } from "../queue/job-names.js";
 export type { Job as HeldJob } from "../queue/queue-record.js";
 export type { ResultKeeper } from "../queue/queue-run.js";
 export { type Claim, claimOf } from "./claims.js";
-export { confirmedEnds, whenReadable } from "./confirmed-ends.js";
 export { onMissedTombstones, onPassedOffsets } from "./passed-offsets.js";
 export { epochBefore } from "./read-epoch.js";
 export { recordProbeOf } from "./record-probe.js";
-export {
-  describeReplay,
-  planReplay,
-  planReplayTo,
-  type ReplayVerdict,
-  replayOf,
-} from "./replay-plan.js";
-export { jobIdOfLetter, retryJob, retryOf } from "./retry-job.js";

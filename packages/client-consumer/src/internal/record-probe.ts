@@ -2,7 +2,7 @@
 
 import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { readDeadLetters } from "../dead-letter-topic.js";
+import { readDeadLetters } from "../dead-letters/dead-letter-topic.js";
 import { type FirstRecordPlace, firstRecords } from "../first-records.js";
 import { deadLetterHeaders } from "../processing/dead-letters.js";
 

@@ -10,7 +10,7 @@ import { store, stored } from "./data/stored.js";
 import { Button, Empty, Notes } from "./ui/bits.js";
 import { Icon, type IconName, Logo } from "./ui/icons.js";
 import { later } from "./ui/later.js";
-import { Overview } from "./views/overview.js";
+import { Overview } from "./views/overview/overview.js";
 
 /** These views load on first use, so that the first page stays small. */
 const AccessView = later(async () => (await import("./access/access.js")).AccessView);
@@ -18,17 +18,17 @@ const ClusterView = later(async () => (await import("./cluster/cluster-tabs.js")
 const StreamsView = later(async () => (await import("./streams/streams.js")).StreamsView);
 const Account = later(async () => (await import("./login/account.js")).Account);
 const DeadLettersView = later(
-  async () => (await import("./views/dead-letters.js")).DeadLettersView,
+  async () => (await import("./views/dead-letters/dead-letters.js")).DeadLettersView,
 );
-const GroupView = later(async () => (await import("./views/group.js")).GroupView);
-const GroupsView = later(async () => (await import("./views/groups.js")).GroupsView);
+const GroupView = later(async () => (await import("./views/groups/group.js")).GroupView);
+const GroupsView = later(async () => (await import("./views/groups/groups.js")).GroupsView);
 const QueuesView = later(async () => (await import("./queues/queues.js")).QueuesView);
 const Login = later(async () => (await import("./login/login.js")).Login);
 const MirrorsView = later(async () => (await import("./views/mirrors.js")).MirrorsView);
 const SubjectsView = later(async () => (await import("./schemas/subjects.js")).SubjectsView);
 const SubjectView = later(async () => (await import("./schemas/subject.js")).SubjectView);
-const TopicsView = later(async () => (await import("./views/topics.js")).TopicsView);
-const TopicView = later(async () => (await import("./views/topic.js")).TopicView);
+const TopicsView = later(async () => (await import("./views/topics/topics.js")).TopicsView);
+const TopicView = later(async () => (await import("./views/topics/topic.js")).TopicView);
 const Help = later(async () => (await import("./views/help.js")).Help);
 const Jump = later(async () => (await import("./views/jump.js")).Jump);
 

@@ -1,6 +1,6 @@
 // The `millrace acls` command for one rule.
 
-import type { AclRule } from "../messages/acls.js";
+import type { AclRule } from "../messages/security/acls.js";
 import { resourceText } from "../right-text.js";
 import { pasteable } from "./pasteable.js";
 

@@ -110,7 +110,6 @@ export {
 } from "../marks/schedule-id.js";
 export { withoutSteering } from "../marks/steering-headers.js";
 export { conflictError } from "../marks/version-conflict.js";
-export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export {
   type BrokerCondition,
   type BrokerFault,
@@ -118,14 +117,11 @@ export {
   DISK_ERROR_BYTES_MAX,
   type DiskCondition,
   type LinkState,
-} from "../messages/fitness.js";
-export { GROUP_ID_LENGTH_MAX, type QueuePage } from "../messages/groups.js";
-export { branchKind, topicHistory } from "../messages/history.js";
-export { JOB_WAITS_MAX, READ_JOBS_MAX, WATCHED_JOBS_MAX } from "../messages/jobs.js";
+} from "../messages/cluster/fitness.js";
+export { GROUP_ID_LENGTH_MAX, type QueuePage } from "../messages/groups/groups.js";
 export { REPLACED_NOTE } from "../messages/keys.js";
-export { scheduleEnd, sourceCutPosition } from "../messages/mirror-cuts.js";
-export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
+export { JOB_WAITS_MAX, READ_JOBS_MAX, WATCHED_JOBS_MAX } from "../messages/queues/jobs.js";
 export {
   changeResults,
   JOB_PREVIEW_BYTES,
@@ -134,22 +130,26 @@ export {
   LISTED_JOBS_MAX,
   RATE_PERIOD_MS_MIN,
   RUNNING_LIMIT_MAX,
-} from "../messages/queue-control.js";
+} from "../messages/queues/queue-control.js";
 export {
   JOB_NOTE_BYTES_MAX,
   queueActions,
   queueProgress,
   queueStateSteps,
   SUSPECT_INTERRUPTIONS,
-} from "../messages/queues.js";
-export { LISTED_SCHEDULED_MAX } from "../messages/scheduling.js";
+} from "../messages/queues/queues.js";
+export { LISTED_SCHEDULED_MAX } from "../messages/queues/scheduling.js";
+export { branchKind, topicHistory } from "../messages/records/history.js";
+export { UPLOADED_PARTITIONS_MAX } from "../messages/recovery/backups.js";
+export { scheduleEnd, sourceCutPosition } from "../messages/recovery/mirror-cuts.js";
+export { abortedAtPromotion, mirrorCredentials } from "../messages/recovery/mirrors.js";
 export {
   LINK_KEY_BYTES_MAX,
   LINK_KEYS_MAX,
   LINK_LIFETIME_MS_DEFAULT,
   LINK_LIFETIME_MS_MAX,
   tokenRight,
-} from "../messages/tokens.js";
+} from "../messages/security/tokens.js";
 export { encodePushHead, encodePushTail, PUSH_SILENCE_MS } from "../push.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";

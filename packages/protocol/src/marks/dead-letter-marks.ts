@@ -1,7 +1,7 @@
 // The offsets of a group mark which letters of a dead-letter topic are finished.
 
 import type { Offset } from "../ids.js";
-import { GROUP_ID_LENGTH_MAX } from "../messages/groups.js";
+import { GROUP_ID_LENGTH_MAX } from "../messages/groups/groups.js";
 import { decodeOffsetProgress } from "../stored/offset-progress.js";
 
 export const DEAD_LETTER_MARKS_PREFIX = "millrace-dead-letters-";

@@ -24,7 +24,7 @@ import {
   topicId,
 } from "./fields.js";
 import { forwardedUser } from "./nodes.js";
-import { produceResponse } from "./produce.js";
+import { produceResponse } from "./records/produce.js";
 
 const key = bytes(keyLimits.keyBytes);
 const version = text(64);

@@ -17,10 +17,15 @@ import {
   uuid,
   withOptional,
 } from "../schema.js";
+import {
+  type BrokerCondition,
+  type BrokerFault,
+  brokerCondition,
+  brokerFault,
+} from "./cluster/fitness.js";
 import { int32, safeInteger } from "./fields.js";
-import { type BrokerCondition, type BrokerFault, brokerCondition, brokerFault } from "./fitness.js";
-import { produceRequest, produceResponse } from "./produce.js";
-import { tokenRight } from "./tokens.js";
+import { produceRequest, produceResponse } from "./records/produce.js";
+import { tokenRight } from "./security/tokens.js";
 
 /** The requests and answers of commands hold up to this. */
 const COMMAND_BYTES_MAX = NODE_FRAME_BYTES_MAX;

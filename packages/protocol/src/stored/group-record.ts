@@ -1,7 +1,7 @@
 // The records by which a coordinator remembers groups, and their bytes. The coordinator defines
 // what a record changes.
 
-import * as schemas from "../messages/group-records.js";
+import * as schemas from "../messages/groups/group-records.js";
 import type { Infer } from "../schema.js";
 import {
   decodeInternalRecord,

@@ -2,7 +2,7 @@
 // read it.
 
 import { checkedItem, encodeCbor } from "../cbor/codec.js";
-import { offsetProgress } from "../messages/groups.js";
+import { offsetProgress } from "../messages/groups/groups.js";
 import type { Infer } from "../schema.js";
 
 export type OffsetProgress = Infer<typeof offsetProgress>;

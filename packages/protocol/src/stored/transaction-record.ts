@@ -1,6 +1,6 @@
 // The records by which a coordinator remembers transactions, and their bytes.
 
-import * as schemas from "../messages/transaction-records.js";
+import * as schemas from "../messages/records/transaction-records.js";
 import type { Infer } from "../schema.js";
 import {
   decodeInternalRecord,

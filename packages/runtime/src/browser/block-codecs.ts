@@ -7,7 +7,7 @@ import { javaScriptWorkspaces } from "../codecs/javascript-engine.js";
 import { readLz4, writeLz4 } from "../codecs/lz4.js";
 import { readSnappy, writeSnappy } from "../codecs/snappy.js";
 import { atOnce } from "../codecs/steps.js";
-import { decompressZstd } from "../codecs/zstd-decompress.js";
+import { decompressZstd } from "../codecs/zstd/zstd-decompress.js";
 
 type BlockCodec = "lz4" | "snappy";
 

@@ -15,9 +15,9 @@ import { kafkaFramingProblem } from "./kafka-framing.js";
 import { joinSnappyStreams } from "./snappy.js";
 import { atOnce, type Steps } from "./steps.js";
 import { xxh32 } from "./xxh32.js";
-import { xxh64 } from "./xxh64.js";
-import { loadZstdCompressor } from "./zstd-compress.js";
-import { decompressZstd as zstdSteps } from "./zstd-decompress.js";
+import { xxh64 } from "./zstd/xxh64.js";
+import { loadZstdCompressor } from "./zstd/zstd-compress.js";
+import { decompressZstd as zstdSteps } from "./zstd/zstd-decompress.js";
 
 type Decompress = (bytes: Uint8Array, maxBytes: number) => Uint8Array;
 const whole =

@@ -5,7 +5,7 @@
 import type { CompressionCodec } from "../compute.js";
 import { type Block, type Frame, INDEPENDENT, readFrame } from "./lz4.js";
 import { atOnce } from "./steps.js";
-import { zstdFrames } from "./zstd-frames.js";
+import { zstdFrames } from "./zstd/zstd-frames.js";
 
 const LZ4_RESERVED_FLAG = 0x02;
 const LZ4_RESERVED_OF_DESCRIPTOR = 0x0f;

@@ -3,7 +3,7 @@
 
 import { gzipSync } from "node:zlib";
 import { describe, expect, it, vi } from "vitest";
-import { ZstdLibrary } from "../codecs/zstd-library.js";
+import { ZstdLibrary } from "../codecs/zstd/zstd-library.js";
 import { computeContract } from "../contract/index.js";
 import { createTextEncoder } from "../platform.js";
 import { nodeCompute, portableZstdCompute } from "./node-compute.js";

@@ -5,10 +5,10 @@ import {
   LINK_LIFETIME_MS_DEFAULT,
   LINK_LIFETIME_MS_MAX,
 } from "@millrace/protocol/internal";
-import { PARTITIONS_MAX } from "./cursor.js";
-import { encodings } from "./encode-line.js";
 import { keyEncodings } from "./key-urls.js";
-import { LIMIT_DEFAULT, LIMIT_MAX, liveModes } from "./read-request.js";
+import { encodings } from "./lines/encode-line.js";
+import { PARTITIONS_MAX } from "./reading/cursor.js";
+import { LIMIT_DEFAULT, LIMIT_MAX, liveModes } from "./reading/read-request.js";
 
 export const LINK_SECONDS_DEFAULT: number = LINK_LIFETIME_MS_DEFAULT / 1_000;
 export const LINK_SECONDS_MAX: number = LINK_LIFETIME_MS_MAX / 1_000;

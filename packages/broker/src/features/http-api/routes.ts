@@ -6,13 +6,13 @@ import { sendResponse } from "./errors.js";
 import { keyRoutes, type RouteParts } from "./keys/key-routes.js";
 import { linkRoute, loginByLink } from "./links.js";
 import { openApi } from "./openapi.js";
-import { page } from "./pages.js";
-import { decodeRead, type ReadRequest } from "./read-request.js";
-import { RecordSender } from "./record-sender.js";
+import { page } from "./reading/pages.js";
+import { decodeRead, type ReadRequest } from "./reading/read-request.js";
+import { TopicReader } from "./reading/topic-reader.js";
 import { admitted, common, maxBodyBytes, onTopic, TOPIC_PATH } from "./route-options.js";
-import { decodeSend, type SendRequest } from "./send-request.js";
+import { RecordSender } from "./sending/record-sender.js";
+import { decodeSend, type SendRequest } from "./sending/send-request.js";
 import type { HttpApiBroker } from "./services.js";
-import { TopicReader } from "./topic-reader.js";
 
 export function httpApiRoutes(
   broker: HttpApiBroker,

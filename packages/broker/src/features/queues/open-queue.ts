@@ -5,10 +5,10 @@ import type { ServerRuntime } from "@millrace/runtime";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import type { QueueGate } from "./control/queue-gate.js";
 import type { QueueNotes } from "./notes/job-notes.js";
+import type { QueueStore } from "./progress/queue-store.js";
 import type { QueueHolder } from "./queue-holder.js";
 import type { QueueSettings } from "./queue-settings.js";
-import type { QueueStore } from "./queue-store.js";
-import type { QueueWindow } from "./queue-window.js";
+import type { QueueWindow } from "./window/queue-window.js";
 
 /** The outcomes of records, as the broker's metrics count them. */
 export type QueueCounts = Record<

@@ -25,9 +25,9 @@ import { currentState } from "./figures/queue-figures.js";
 import type { JobNote, QueueNotes } from "./notes/job-notes.js";
 import type { QueueHolder } from "./queue-holder.js";
 import { QueueSettings, UNCOMMITTED } from "./queue-settings.js";
-import type { QueueRange, QueueWindow } from "./queue-window.js";
 import { jobName, visitNamed } from "./search/named-records.js";
 import type { QueueBroker } from "./services.js";
+import type { QueueRange, QueueWindow } from "./window/queue-window.js";
 
 type Page = ResponseOf<"listQueueJobs">;
 type Job = Page["jobs"][number];

@@ -28,21 +28,21 @@ import type { ReadPosition } from "../../partitions/ensure-download.js";
 import type { Partition } from "../../partitions/partition.js";
 import { ClaimPeriod, FIND_LEADER_MS } from "./claims/claim-period.js";
 import type { QueueGate } from "./control/queue-gate.js";
+import { type PartitionLimits, QueueDelivery } from "./delivery/queue-delivery.js";
+import { QueueLocks } from "./delivery/queue-locks.js";
+import type { TakenRecords } from "./delivery/taken-records.js";
 import { KeyLimit } from "./limits/key-limit.js";
 import type { QueueNotes } from "./notes/job-notes.js";
 import type { OpenQueue, QueueCounts } from "./open-queue.js";
 import { JobEndings } from "./outcomes/job-endings.js";
 import type { PagePermits } from "./parking/page-permit.js";
 import { QueueParking } from "./parking/queue-parking.js";
-import { type PartitionLimits, QueueDelivery } from "./queue-delivery.js";
+import { windowOf } from "./progress/queue-progress.js";
+import { LEASE_MS, type QueueStore } from "./progress/queue-store.js";
 import type { HeldQueue, QueueHolder } from "./queue-holder.js";
-import { QueueLocks } from "./queue-locks.js";
-import { windowOf } from "./queue-progress.js";
 import type { QueueDefaults, QueueSettings } from "./queue-settings.js";
-import { LEASE_MS, type QueueStore } from "./queue-store.js";
-import type { QueueWindow, Span } from "./queue-window.js";
 import { JobChanges } from "./removal/job-changes.js";
-import type { TakenRecords } from "./taken-records.js";
+import type { QueueWindow, Span } from "./window/queue-window.js";
 
 export interface QueuePartitionOptions {
   readonly runtime: ServerRuntime;

@@ -10,11 +10,11 @@ import { QueueGate } from "./control/queue-gate.js";
 import { JobNotes } from "./notes/job-notes.js";
 import type { QueueCounts } from "./open-queue.js";
 import { PagePermit, type PagePermits } from "./parking/page-permit.js";
+import { QueueStore, type QueueStoreServices } from "./progress/queue-store.js";
 import { QueueHolder } from "./queue-holder.js";
 import { QueuePartition } from "./queue-partition.js";
 import { QueueSettings } from "./queue-settings.js";
-import { QueueStore, type QueueStoreServices } from "./queue-store.js";
-import { UNFINISHED_MAX } from "./queue-window.js";
+import { UNFINISHED_MAX } from "./window/queue-window.js";
 
 export interface QueueServices extends QueueStoreServices {
   readonly config: BrokerConfig;

@@ -1,5 +1,5 @@
 // The part of queues that other features may import.
 
 export { createdTopicsOf, recordQueue } from "./control/queue-object.js";
+export { countFinished, truncateProgress } from "./progress/truncate-progress.js";
 export type { QueueDefaults } from "./queue-settings.js";
-export { countFinished, truncateProgress } from "./truncate-progress.js";

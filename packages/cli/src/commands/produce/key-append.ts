@@ -9,7 +9,7 @@ import type { OutputOptions } from "../../command.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import { jsonLine } from "../../terminal/json.js";
-import { type ByteRecord, type InputRecord, lineError } from "./input-line.js";
+import { type ByteRecord, type InputRecord, lineError } from "./input/input-line.js";
 
 export interface KeyOptions {
   readonly key?: string;

@@ -4,7 +4,7 @@
 import type { TopicMetadata } from "@millrace/client-core";
 import type { Producer } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
-import type { ByteRecord, InputRecord } from "./input-line.js";
+import type { ByteRecord, InputRecord } from "./input/input-line.js";
 
 const IN_FLIGHT_MAX = 16_000;
 const IN_FLIGHT_BYTES_MAX = 8 * 1024 * 1024;

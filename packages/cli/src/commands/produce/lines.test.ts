@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { lineToRecord } from "./line-record.js";
-import { splitLines } from "./line-splitter.js";
+import { lineToRecord } from "./input/line-record.js";
+import { splitLines } from "./input/line-splitter.js";
 import { createLogLine } from "./log-lines.js";
 
 async function linesOf(

@@ -6,9 +6,9 @@ import type { Producer } from "@millrace/client-producer";
 import type { CommandContext } from "../../context.js";
 import { describeError } from "../../describe-error.js";
 import { truncate } from "../../terminal/text.js";
+import type { LineRecordOptions } from "./input/line-record.js";
+import { lineToRecord } from "./input/line-record.js";
 import { placeOf } from "./interactive.js";
-import type { LineRecordOptions } from "./line-record.js";
-import { lineToRecord } from "./line-record.js";
 import { createLogLine, type LogLine } from "./log-lines.js";
 
 export interface LogStreamOptions {

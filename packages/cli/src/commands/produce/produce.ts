@@ -29,8 +29,14 @@ import { Progress } from "../../terminal/progress.js";
 import type { Waiting } from "../../terminal/waiting.js";
 import { watchDelivery } from "./delivery-lookout.js";
 import { produceError, storedText } from "./failure.js";
-import { addFormatOptions, checkInputOptions, type InputOptions, readInput } from "./input.js";
-import type { InputRecord, Note } from "./input-line.js";
+import {
+  addFormatOptions,
+  checkInputOptions,
+  type InputOptions,
+  readInput,
+} from "./input/input.js";
+import type { InputRecord, Note } from "./input/input-line.js";
+import { lineToRecord } from "./input/line-record.js";
 import { produceInteractively } from "./interactive.js";
 import {
   addKeyOptions,
@@ -40,7 +46,6 @@ import {
   type KeyOptions,
   withKey,
 } from "./key-append.js";
-import { lineToRecord } from "./line-record.js";
 import { LineSender } from "./line-sender.js";
 import { streamLogLines } from "./log-stream.js";
 import {

@@ -17,8 +17,8 @@ import { counted } from "@millrace/runtime/internal";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
-import { type ByteRecord, type InputRecord, lineError, type Note } from "./input-line.js";
-import { isBlank } from "./lines-input.js";
+import { type ByteRecord, type InputRecord, lineError, type Note } from "./input/input-line.js";
+import { isBlank } from "./input/lines-input.js";
 
 export interface EncodingOptions {
   readonly raw?: boolean;

@@ -3,7 +3,7 @@
 import { isUtf8 } from "node:buffer";
 import { recordIdProblem } from "@millrace/protocol/internal";
 import { InvalidArgumentError, Option } from "commander";
-import { type InputRecord, lineError } from "./input-line.js";
+import { type InputRecord, lineError } from "./input/input-line.js";
 
 const PLACEHOLDER = /\{([^{}]*)\}/g;
 const KNOWN = /^(line|key|value|(value|header)\..+)$/;

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { expect, it } from "vitest";
-import { readCsv } from "./csv-input.js";
-import { readLines } from "./lines-input.js";
+import { readCsv } from "./input/csv-input.js";
+import { readLines } from "./input/lines-input.js";
 
 async function read(reader: typeof readCsv | typeof readLines, text: string, options = {}) {
   const notes: string[] = [];

@@ -5,7 +5,7 @@ import type { ComponentChildren } from "preact";
 import { link } from "../data/router.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import type { Column } from "../ui/table.js";
-import { shownCause } from "../views/shown-cause.js";
+import { shownCause } from "../views/dead-letters/shown-cause.js";
 import type { Job } from "./job-pages.js";
 import { progressText, When } from "./job-texts.js";
 import { shownId } from "./shown-id.js";

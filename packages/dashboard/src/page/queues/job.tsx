@@ -12,7 +12,7 @@ import { BytesPreview } from "../records/bytes-preview.js";
 import { findRecord } from "../records/find-record.js";
 import { RecordPanel } from "../records/record-panel.js";
 import { Empty, Pending, Problem, Snippet, State } from "../ui/bits.js";
-import { LetterActions } from "../views/letter-actions.js";
+import { LetterActions } from "../views/dead-letters/letter-actions.js";
 import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
 import type { DelayedJob } from "./job-pages.js";
 import { JobReport } from "./job-report.js";

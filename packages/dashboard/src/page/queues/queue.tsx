@@ -9,7 +9,7 @@ import { type Polled, usePolling } from "../data/polling.js";
 import { type DeadCounts, type QueueFigures, readDeadCounts, readQueue } from "../data/queues.js";
 import { link, route } from "../data/router.js";
 import { Button, notify, Pending, Problem, State } from "../ui/bits.js";
-import { LetterActions } from "../views/letter-actions.js";
+import { LetterActions } from "../views/dead-letters/letter-actions.js";
 import { Bottleneck } from "./bottleneck.js";
 import { JobList, JobSearch, searchText } from "./job-list.js";
 import { type DelayedJob, hasText, type JobSource } from "./job-pages.js";

@@ -14,7 +14,7 @@ import { go, link } from "../data/router.js";
 import { useWork } from "../data/use-work.js";
 import { Empty, Problem, Snippet, State } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
-import { LagChart } from "../views/lag-chart.js";
+import { LagChart } from "../views/groups/lag-chart.js";
 import { Topology } from "./topology.js";
 
 const TIMEOUT_MS = 10_000;

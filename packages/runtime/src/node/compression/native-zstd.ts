@@ -2,9 +2,9 @@
 
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
-import { ZSTD_LEVEL_DEFAULT } from "../../codecs/zstd-compress.js";
-import { decompressZstd } from "../../codecs/zstd-decompress.js";
-import { soleZstdFrame } from "../../codecs/zstd-frames.js";
+import { ZSTD_LEVEL_DEFAULT } from "../../codecs/zstd/zstd-compress.js";
+import { decompressZstd } from "../../codecs/zstd/zstd-decompress.js";
+import { soleZstdFrame } from "../../codecs/zstd/zstd-frames.js";
 import { plain } from "../plain-bytes.js";
 import type { Codec } from "./codec.js";
 import { inTurns } from "./in-turns.js";

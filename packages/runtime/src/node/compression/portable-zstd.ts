@@ -2,10 +2,10 @@
 // shrinks, so it decompresses only frames that are certain to be small. The decompressor in
 // TypeScript takes the others, and has the last word on frames that the library refuses.
 
-import { ZSTD_LEVEL_DEFAULT } from "../../codecs/zstd-compress.js";
-import { decompressZstd } from "../../codecs/zstd-decompress.js";
-import { soleZstdFrame } from "../../codecs/zstd-frames.js";
-import { type Copy, loadZstdLibrary, type ZstdLibrary } from "../../codecs/zstd-library.js";
+import { ZSTD_LEVEL_DEFAULT } from "../../codecs/zstd/zstd-compress.js";
+import { decompressZstd } from "../../codecs/zstd/zstd-decompress.js";
+import { soleZstdFrame } from "../../codecs/zstd/zstd-frames.js";
+import { type Copy, loadZstdLibrary, type ZstdLibrary } from "../../codecs/zstd/zstd-library.js";
 import { BufferPool, type PooledBuffer } from "../../pools/buffer-pool.js";
 import { type Codec, unpooled } from "./codec.js";
 import { inTurns } from "./in-turns.js";

@@ -21,12 +21,12 @@ import type { Caller } from "../../../requests/caller.js";
 import { execute } from "../../../requests/execute.js";
 import { type Call, createCall, type Operation } from "../../../requests/operation.js";
 import type { Access } from "../../../security/access.js";
-import { encodeLine } from "../encode-line.js";
-import { noRoom } from "../large-lines.js";
-import { LIMIT_MAX } from "../read-request.js";
+import { encodeLine } from "../lines/encode-line.js";
+import { noRoom } from "../lines/large-lines.js";
+import { LIMIT_MAX } from "../reading/read-request.js";
+import { POLL_MS, type SharedReads } from "../reading/shared-reads.js";
+import { assertLoggedIn, isPassing } from "../reading/topic-reader.js";
 import type { HttpApiBroker } from "../services.js";
-import { POLL_MS, type SharedReads } from "../shared-reads.js";
-import { assertLoggedIn, isPassing } from "../topic-reader.js";
 import { leaderOfKey } from "./key-leader.js";
 import type { KeyRead } from "./key-requests.js";
 

@@ -3,12 +3,12 @@
 import { quoteInput } from "@millrace/client-core/internal";
 import { NO_VERSION, versionProblem } from "@millrace/protocol/internal";
 import type { RouteRequest } from "../../../http/route.js";
-import { type Encoding, encodings } from "../encode-line.js";
 import { keyInUrl, keyParameters } from "../key-urls.js";
+import { type Encoding, encodings } from "../lines/encode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown } from "../parameters.js";
-import { LIMIT_MAX, liveModes } from "../read-request.js";
+import { LIMIT_MAX, liveModes } from "../reading/read-request.js";
 import { topicOf } from "../route-options.js";
-import { decodeContent, type SendRequest } from "../send-request.js";
+import { decodeContent, type SendRequest } from "../sending/send-request.js";
 import { allowedVersions, versionOfTag, versionsIn } from "./preconditions.js";
 
 export interface KeyRead {

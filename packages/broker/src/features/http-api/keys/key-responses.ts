@@ -3,11 +3,11 @@
 import { MillraceError } from "@millrace/protocol";
 import type { HttpResponse } from "@millrace/runtime";
 import { text } from "../../../http/responses.js";
-import { inChunks } from "../chunks.js";
-import { outdatedEvents, SILENCE_MS } from "../event-streams.js";
-import { FAILOVER_MS, LONG_POLL_MS } from "../pages.js";
-import { LIMIT_MAX } from "../read-request.js";
-import { WAIT_MS } from "../shared-reads.js";
+import { inChunks } from "../reading/chunks.js";
+import { outdatedEvents, SILENCE_MS } from "../reading/event-streams.js";
+import { FAILOVER_MS, LONG_POLL_MS } from "../reading/pages.js";
+import { LIMIT_MAX } from "../reading/read-request.js";
+import { WAIT_MS } from "../reading/shared-reads.js";
 import type { KeyReader, KeyStep, ReaderParts } from "./key-reader.js";
 import type { KeyRead } from "./key-requests.js";
 import { matches } from "./preconditions.js";

@@ -10,7 +10,7 @@ import { queueActions } from "@millrace/protocol/internal";
 import type { Partition } from "../../../partitions/partition.js";
 import type { QueueHolder } from "../queue-holder.js";
 import type { QueuePartition } from "../queue-partition.js";
-import type { QueueWindow } from "../queue-window.js";
+import type { QueueWindow } from "../window/queue-window.js";
 
 export type AcknowledgedRecord =
   RequestOf<"queueAcknowledge">["partitions"][number]["records"][number];

@@ -7,8 +7,8 @@ import type { ResponseOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
 import { within } from "../../../util/within.js";
+import type { QueueStoreServices } from "../progress/queue-store.js";
 import type { QueueSettings } from "../queue-settings.js";
-import type { QueueStoreServices } from "../queue-store.js";
 
 export interface GatedQueue {
   /** Returns whether a fetch was woken. */

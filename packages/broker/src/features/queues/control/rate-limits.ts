@@ -10,7 +10,7 @@ import type { Clock } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
 import type { Needs } from "../../../broker-services.js";
 import { enableParking } from "../../../nodes/enable-queues-and-streams.js";
-import { monotonicOf } from "../queue-progress.js";
+import { monotonicOf } from "../progress/queue-progress.js";
 import { type Demand, TokenBucket, tokensPerMsOf } from "./token-bucket.js";
 
 type Services = Needs<"controller" | "groups" | "partitions" | "runtime">;

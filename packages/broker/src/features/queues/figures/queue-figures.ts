@@ -13,13 +13,13 @@ import type { PartitionName } from "../../../util/partition-map.js";
 import { itemError } from "../../../util/wire-error.js";
 import { within } from "../../../util/within.js";
 import { coveredTopics, definedTopicOf } from "../control/queue-object.js";
+import { windowOf } from "../progress/queue-progress.js";
+import { QueueStore } from "../progress/queue-store.js";
 import type { QueueHolder } from "../queue-holder.js";
-import { windowOf } from "../queue-progress.js";
 import { type QueueDefaults, QueueSettings } from "../queue-settings.js";
-import { QueueStore } from "../queue-store.js";
-import { lengthOf, QueueWindow } from "../queue-window.js";
 import type { QueueBroker } from "../services.js";
-import { countGapsAmong, unreadOffsets } from "../unread-gaps.js";
+import { lengthOf, QueueWindow } from "../window/queue-window.js";
+import { countGapsAmong, unreadOffsets } from "../window/unread-gaps.js";
 import { countBacklogGaps } from "./backlog-gaps.js";
 import { FigureReads } from "./figure-reads.js";
 

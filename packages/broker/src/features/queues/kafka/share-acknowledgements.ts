@@ -6,11 +6,11 @@ import { MillraceError } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
 import type { KafkaCall } from "../../../kafka/translation/handler.js";
 import type { PartitionName } from "../../../util/partition-map.js";
+import { attachQueue } from "../delivery/queue-poll.js";
 import { whenStored } from "../member-requests.js";
 import type { QueueHolder } from "../queue-holder.js";
-import { attachQueue } from "../queue-poll.js";
-import type { QueueWindow, Span } from "../queue-window.js";
 import type { QueueBroker } from "../services.js";
+import type { QueueWindow, Span } from "../window/queue-window.js";
 
 type Topics = RequestOf<"shareAcknowledge">["topics"];
 type Batch = Topics[number]["partitions"][number]["acknowledgementBatches"][number];

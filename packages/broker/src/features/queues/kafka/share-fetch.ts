@@ -8,7 +8,7 @@ import { problemOf } from "../../../kafka/translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../../../kafka/translation/handler.js";
 import { type Authorization, groupResource } from "../../../requests/authorization.js";
 import { type PartitionName, partitionKey } from "../../../util/partition-map.js";
-import { type PolledPartition, pollQueues } from "../queue-poll.js";
+import { type PolledPartition, pollQueues } from "../delivery/queue-poll.js";
 import { QueueSettings } from "../queue-settings.js";
 import type { QueueBroker } from "../services.js";
 import { acknowledgeAll, partitionsOf } from "./share-acknowledgements.js";

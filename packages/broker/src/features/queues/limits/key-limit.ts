@@ -20,7 +20,7 @@ import type { OpenBatch } from "../../../partitions/batch-cursor.js";
 import type { OpenQueue } from "../open-queue.js";
 import { PAGE_OFFSETS } from "../parking/job-page.js";
 import type { ParkedRange } from "../parking/parked-jobs.js";
-import type { Offer, Span } from "../queue-window.js";
+import type { Offer, Span } from "../window/queue-window.js";
 
 /** Null stands for a job without a key, which has no limit. */
 type KeyHash = number | null;

@@ -5,13 +5,13 @@ import { patchBatchPosition, RecordBatchBuilder } from "@millrace/protocol";
 import { changeResults, jobChanges, queueActions } from "@millrace/protocol/internal";
 import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
+import { QueueDelivery } from "../delivery/queue-delivery.js";
+import { QueueLocks } from "../delivery/queue-locks.js";
 import { JobNotes } from "../notes/job-notes.js";
 import { JobEndings } from "../outcomes/job-endings.js";
 import { QueueParking } from "../parking/queue-parking.js";
-import { QueueDelivery } from "../queue-delivery.js";
+import { windowOf } from "../progress/queue-progress.js";
 import { QueueHolder } from "../queue-holder.js";
-import { QueueLocks } from "../queue-locks.js";
-import { windowOf } from "../queue-progress.js";
 import { JobChanges } from "../removal/job-changes.js";
 import { KeyLimit } from "./key-limit.js";
 

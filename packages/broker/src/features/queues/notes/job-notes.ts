@@ -7,7 +7,7 @@
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
 import type { Partition } from "../../../partitions/partition.js";
-import type { Span } from "../queue-window.js";
+import type { Span } from "../window/queue-window.js";
 
 const NOTES_BYTES_MAX = 32 * 1024 * 1024;
 /** The memory of a note without its texts. */

@@ -1,8 +1,8 @@
 // Opens a queue without workers, so that it can adopt the result of a worker that has died.
 
 import type { Partition } from "../../../partitions/partition.js";
+import { QueueStore } from "../progress/queue-store.js";
 import { QueueHolder } from "../queue-holder.js";
-import { QueueStore } from "../queue-store.js";
 import type { QueueBroker } from "../services.js";
 
 /** Runs the work while the queue is open. One that is new or was reset stays closed, as it has delivered nothing. */

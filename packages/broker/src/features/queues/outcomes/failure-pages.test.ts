@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { withoutFailurePages } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
-import { positionOf, windowOf } from "../queue-progress.js";
-import { QueueWindow } from "../queue-window.js";
-import { truncateProgress } from "../truncate-progress.js";
+import { positionOf, windowOf } from "../progress/queue-progress.js";
+import { truncateProgress } from "../progress/truncate-progress.js";
+import { QueueWindow } from "../window/queue-window.js";
 import { FailurePages } from "./failure-pages.js";
 
 const clock = { nowMs: () => 0, monotonicMs: () => 0 };

@@ -4,7 +4,7 @@ import { allBrokersSupport, failurePagesMark, hasMark } from "@millrace/controll
 import { isFailurePage, withoutFailurePages } from "@millrace/protocol/internal";
 import type { Needs } from "../../../broker-services.js";
 import { enableParking } from "../../../nodes/enable-queues-and-streams.js";
-import type { QueuePosition } from "../queue-progress.js";
+import type { QueuePosition } from "../progress/queue-progress.js";
 
 /** Raises `metadata.version` as the pages need. Resolves to the position, without pages that a broker would misread. */
 export async function admitPages<Position extends QueuePosition>(

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { positionOf, windowOf } from "../queue-progress.js";
-import { QueueWindow, UNFINISHED_MAX } from "../queue-window.js";
-import { truncateProgress } from "../truncate-progress.js";
+import { positionOf, windowOf } from "../progress/queue-progress.js";
+import { truncateProgress } from "../progress/truncate-progress.js";
+import { QueueWindow, UNFINISHED_MAX } from "../window/queue-window.js";
 
 const clockAt = (nowMs, monotonicMs = nowMs) => ({
   nowMs: () => nowMs,

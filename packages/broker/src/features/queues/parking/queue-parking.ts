@@ -3,8 +3,8 @@
 import { jobClock } from "@millrace/runtime/internal";
 import type { OpenQueue } from "../open-queue.js";
 import { FAILURE_BYTES_MAX } from "../outcomes/failure-pages.js";
-import { positionOf } from "../queue-progress.js";
-import type { Snapshot } from "../queue-store.js";
+import { positionOf } from "../progress/queue-progress.js";
+import type { Snapshot } from "../progress/queue-store.js";
 import type { PagePermits } from "./page-permit.js";
 
 export class QueueParking {

@@ -10,8 +10,8 @@ import type { OpenQueue } from "../open-queue.js";
 import type { JobEndings } from "../outcomes/job-endings.js";
 import type { QueueHolder } from "../queue-holder.js";
 import { UNCOMMITTED } from "../queue-settings.js";
-import { lengthOf, type Span } from "../queue-window.js";
-import { countGapsAmong, unreadOffsets } from "../unread-gaps.js";
+import { lengthOf, type Span } from "../window/queue-window.js";
+import { countGapsAmong, unreadOffsets } from "../window/unread-gaps.js";
 import { PENDING_REMOVALS_MAX } from "./removed-jobs.js";
 
 export interface NamedJob {

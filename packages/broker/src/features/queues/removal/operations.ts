@@ -13,9 +13,9 @@ import { groupText } from "../../../requests/audit-texts.js";
 import { definedTopicOf } from "../control/queue-object.js";
 import { workerRights } from "../control/rights.js";
 import { whenStored } from "../member-requests.js";
+import { QueueStore } from "../progress/queue-store.js";
 import { QueueHolder } from "../queue-holder.js";
 import type { QueuePartition } from "../queue-partition.js";
-import { QueueStore } from "../queue-store.js";
 import type { QueueBroker } from "../services.js";
 
 type Target = Pick<RequestOf<"sweepQueue">, "change" | "groupId" | "partition" | "topicId">;

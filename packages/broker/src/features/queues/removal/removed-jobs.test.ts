@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { keyHashOf } from "../limits/key-limit.js";
-import { positionOf, windowOf } from "../queue-progress.js";
-import { QueueWindow } from "../queue-window.js";
-import { truncateProgress } from "../truncate-progress.js";
+import { positionOf, windowOf } from "../progress/queue-progress.js";
+import { truncateProgress } from "../progress/truncate-progress.js";
+import { QueueWindow } from "../window/queue-window.js";
 import { RemovedJobs } from "./removed-jobs.js";
 
 const clock = { nowMs: () => 1_700_000_000_000, monotonicMs: () => 0 };

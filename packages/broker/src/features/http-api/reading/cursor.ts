@@ -1,0 +1,138 @@
+// A reader's place in a topic. The cursor holds all of it, so that any node can resume.
+//
+//   cursor   := ("a" | "s") topic-id [history] *("~" position)       a: all partitions, s: a selection
+//   history  := "-" log-id *("-" branch-id)
+//   position := partition "." offset ["." leader-epoch] *("_" start)  one start for each branch
+//
+// Numbers are in base 36. The history and a position's starts make up that position's stamp.
+// The positions stand in the order in which the next read visits them.
+
+import { quoteInput } from "@millrace/client-core/internal";
+import type { TopicId } from "@millrace/protocol";
+import type { Stamp } from "../../../history/stamp.js";
+import { invalid } from "../parameters.js";
+
+/** The cursor must fit into a URL and into the header `Last-Event-ID`. */
+export const PARTITIONS_MAX = 256;
+
+export interface Position {
+  readonly partition: number;
+  /** The next offset to read. */
+  readonly offset: number;
+  /** The leader epoch of the record before `offset`; -1 if it is unknown. */
+  readonly epoch: number;
+}
+
+/** Returns the stamp of a partition's position. All stamps of a cursor have the same ids. */
+export type Stamps = (partition: number) => Stamp;
+
+const CURSOR =
+  /^([as])([0-9a-f]{32})((?:-[0-9a-z]{1,7}){0,4})((?:~[0-9a-z]{1,6}\.[0-9a-z]{1,11}(?:\.[0-9a-z]{1,6})?(?:_[0-9a-z]{1,10}){0,3})+)$/;
+const INT32_MAX = 0x7fffffff;
+
+const numberOf = (digits: string): number => Number.parseInt(digits, 36);
+
+/** Returns the part of the stamps that all partitions share; "" without stamps. */
+export function historyText(stamps: Stamps | undefined): string {
+  const stamp = stamps?.(0);
+  return stamp ? `-${[stamp.logId, ...stamp.branches.map(({ id }) => id)].join("-")}` : "";
+}
+
+function textOf({ epoch, offset, partition }: Position, stamp: Stamp | undefined): string {
+  const starts = stamp?.branches.map(({ start }) => `_${start.toString(36)}`).join("") ?? "";
+  const numbers = epoch < 0 ? [partition, offset] : [partition, offset, epoch];
+  return `~${numbers.map((number) => number.toString(36)).join(".")}${starts}`;
+}
+
+export class Cursor {
+  readonly topicId: TopicId;
+  /** The reader also follows partitions that are added later. */
+  readonly isWholeTopic: boolean;
+  /** Undefined in the form that brokers of earlier releases read and write. */
+  readonly stamps: Stamps | undefined;
+  readonly history: string;
+  readonly #positions = new Map<number, Position>();
+  /** An event stream writes the cursor after each record, and only one position changes. */
+  readonly #texts = new Map<number, string>();
+
+  constructor(
+    topicId: TopicId,
+    isWholeTopic: boolean,
+    positions: readonly Position[],
+    stamps?: Stamps,
+  ) {
+    this.stamps = stamps;
+    this.history = historyText(stamps);
+    this.topicId = topicId;
+    this.isWholeTopic = isWholeTopic;
+    for (const position of positions) {
+      this.move(position);
+    }
+  }
+
+  /** @throws MillraceError `INVALID_REQUEST` */
+  static parse(text: string): Cursor {
+    const [, scope, id = "", history = "", list = ""] = CURSOR.exec(text) ?? [];
+    const [, logId, ...branchIds] = history.split("-");
+    const starts = new Map<number, number[]>();
+    const positions = list
+      .split("~")
+      .slice(1)
+      .map((part) => {
+        const [place = "", ...rest] = part.split("_");
+        const [partition = 0, offset = 0, epoch = -1] = place.split(".").map(numberOf);
+        starts.set(partition, rest.map(numberOf));
+        return { partition, offset, epoch };
+      });
+    const isValid = ({ epoch, offset, partition }: Position): boolean =>
+      Number.isSafeInteger(offset) &&
+      epoch <= INT32_MAX &&
+      starts.get(partition)?.length === branchIds.length;
+    if (scope === undefined || positions.length > PARTITIONS_MAX || !positions.every(isValid)) {
+      throw invalid(
+        `offset must be a position, or the unchanged cursor of an earlier response, got ${quoteInput(text)}`,
+      );
+    }
+    const topicId = id.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+    const stamps: Stamps = (partition) => ({
+      logId: logId ?? "",
+      branches: branchIds.map((id, index) => ({ id, start: starts.get(partition)?.[index] ?? 0 })),
+    });
+    return new Cursor(topicId, scope === "a", positions, logId === undefined ? undefined : stamps);
+  }
+
+  get positions(): Position[] {
+    return [...this.#positions.values()];
+  }
+
+  has(partition: number): boolean {
+    return this.#positions.has(partition);
+  }
+
+  move(position: Position): void {
+    this.#positions.set(position.partition, position);
+    this.#texts.set(position.partition, textOf(position, this.stamps?.(position.partition)));
+  }
+
+  /** Puts these partitions first, in their present order, and the others behind them by number. */
+  prioritize(partitions: ReadonlySet<number>): void {
+    const others = this.positions.filter(({ partition }) => !partitions.has(partition));
+    for (const position of others.sort((one, other) => one.partition - other.partition)) {
+      const { partition } = position;
+      const text = this.#texts.get(partition) ?? "";
+      this.#positions.delete(partition);
+      this.#positions.set(partition, position);
+      this.#texts.delete(partition);
+      this.#texts.set(partition, text);
+    }
+  }
+
+  offsetOf(partition: number): number | undefined {
+    return this.#positions.get(partition)?.offset;
+  }
+
+  toString(): string {
+    const positions = [...this.#texts.values()].join("");
+    return `${this.isWholeTopic ? "a" : "s"}${this.topicId.replaceAll("-", "")}${this.history}${positions}`;
+  }
+}

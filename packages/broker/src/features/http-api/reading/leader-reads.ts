@@ -1,0 +1,151 @@
+// Reads committed records from a partition's leader, which may be this node. These reads have a
+// node's permissions, because readers share them: each reader checks its own.
+
+import {
+  errorName,
+  isMillraceError,
+  LATEST_TIMESTAMP,
+  MillraceError,
+  type NodeId,
+  type Offset,
+  type ResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
+import type { FetchedPartition } from "../../../fetching/fetch-session.js";
+import { COMMITTED } from "../../../partitions/partition.js";
+import { fetchRequest } from "../../../util/fetch-request.js";
+import type { HttpApiBroker } from "../services.js";
+import type { Position } from "./cursor.js";
+
+export interface LeaderPositions {
+  readonly leader: NodeId;
+  readonly topicId: TopicId;
+  readonly positions: readonly Position[];
+}
+
+export interface Fetched {
+  readonly answer: FetchedPartition;
+  readonly batches: Uint8Array;
+}
+
+/** The time that another node may take beyond the wait that it was asked for. */
+export const TRAVEL_MS = 3_000;
+const AT_ONCE = { channel: "clients", timeoutMs: TRAVEL_MS } as const;
+
+/**
+ * Returns one entry for each position, in order.
+ * @throws MillraceError as `NodeRequests.request`
+ */
+export async function fetchAt(
+  broker: HttpApiBroker,
+  { leader, positions, topicId }: LeaderPositions,
+  { maxBytes, maxWaitMs }: { readonly maxBytes: number; readonly maxWaitMs: number },
+): Promise<Fetched[]> {
+  const wanted = positions.map(({ epoch, offset, partition }) => ({
+    topicId,
+    partition,
+    fetchOffset: offset,
+    lastFetchedEpoch: epoch,
+  }));
+  const request = fetchRequest({ maxBytes, maxWaitMs, isolationLevel: COMMITTED }, wanted);
+  const { body, records } = await broker.nodes.request(leader, "fetch", request, {
+    channel: maxWaitMs === 0 ? "clients" : "client-waits",
+    timeoutMs: maxWaitMs + TRAVEL_MS,
+  });
+  // A starting node of an earlier release responds to every fetch with its metadata log.
+  if (body.partitions.some((answer) => answer.topicId !== topicId)) {
+    throw new MillraceError("BROKER_NOT_AVAILABLE", `node ${leader} is starting`);
+  }
+  let end = 0;
+  return body.partitions.map((answer) => {
+    end += answer.recordsLength;
+    return { answer, batches: records.subarray(end - answer.recordsLength, end) };
+  });
+}
+
+/**
+ * Returns the positions at which to continue: a lower one for each that lies behind a fork. A leader
+ * of an earlier release leaves them as they are, and checks their epochs in each fetch.
+ * @throws MillraceError as `NodeRequests.request`
+ */
+export async function checkAt(
+  broker: HttpApiBroker,
+  { leader, positions, topicId }: LeaderPositions,
+  stampOf: (partition: number) => string | null,
+): Promise<readonly Position[]> {
+  const request = {
+    topicId,
+    positions: positions.map(({ epoch: leaderEpoch, offset, partition }) => ({
+      partition,
+      offset,
+      leaderEpoch,
+      stamp: stampOf(partition),
+    })),
+  };
+  try {
+    const { body } = await broker.nodes.request(leader, "checkPositions", request, AT_ONCE);
+    return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({
+      partition,
+      offset,
+      epoch,
+    }));
+  } catch (error) {
+    if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
+      return positions;
+    }
+    throw error;
+  }
+}
+
+type LedPartitions = Omit<LeaderPositions, "positions"> & {
+  readonly partitions: readonly number[];
+};
+
+/**
+ * Returns the earliest or the latest position of each partition.
+ * @throws MillraceError the error of the first partition that has one
+ */
+export async function listAt(
+  broker: HttpApiBroker,
+  led: LedPartitions,
+  timestamp: number,
+): Promise<Position[]> {
+  const answers = await askOffsets(broker, led, timestamp);
+  return answers.map(({ errorCode, errorMessage, offset, partition }) => {
+    if (errorCode !== 0) {
+      throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
+    }
+    return { partition, offset, epoch: -1 };
+  });
+}
+
+/**
+ * Returns the ends that the leader confirms, by partition.
+ * @throws MillraceError as `NodeRequests.request`
+ */
+export async function confirmedEndsAt(
+  broker: HttpApiBroker,
+  led: LedPartitions,
+): Promise<Map<number, Offset>> {
+  const answers = await askOffsets(broker, led, LATEST_TIMESTAMP);
+  const confirmed = answers.filter((it) => it.errorCode === 0 && it.isUnconfirmed !== true);
+  return new Map(confirmed.map(({ offset, partition }) => [partition, offset]));
+}
+
+async function askOffsets(
+  broker: HttpApiBroker,
+  { leader, partitions, topicId }: LedPartitions,
+  timestamp: number,
+): Promise<ResponseOf<"listOffsets">["partitions"]> {
+  const request = {
+    isolationLevel: COMMITTED,
+    partitions: partitions.map((partition) => ({
+      topicId,
+      partition,
+      timestamp,
+      currentLeaderEpoch: -1,
+    })),
+  };
+  const { body } = await broker.nodes.request(leader, "listOffsets", request, AT_ONCE);
+  return body.partitions;
+}

@@ -1,0 +1,348 @@
+// Chooses the records of a queue's partition that a member gets next, reads them, and locks them.
+
+import type { Offset } from "@millrace/protocol";
+import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
+import { Budget, jobClock } from "@millrace/runtime/internal";
+import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
+import type { Partition } from "../../../partitions/partition.js";
+import type { KeyLimit } from "../limits/key-limit.js";
+import type { OpenQueue } from "../open-queue.js";
+import type { QueueParking } from "../parking/queue-parking.js";
+import { LEASE_MS } from "../progress/queue-store.js";
+import type { QueueHolder } from "../queue-holder.js";
+import { lengthOf, type Offer, type QueueWindow } from "../window/queue-window.js";
+import type { QueueLocks } from "./queue-locks.js";
+import { TakenRecords } from "./taken-records.js";
+
+export interface TakeLimits {
+  readonly maxRecords: number;
+  /** Only the first batch of a response may exceed it. */
+  readonly maxBytes: number;
+  /** False: `maxRecords` may be exceeded to finish a batch. */
+  readonly isExact: boolean;
+}
+
+/** The unused part of a fetch's limits. */
+export interface PartitionLimits extends TakeLimits {
+  /** The response has no records yet. */
+  readonly isFirst: boolean;
+}
+
+interface Taking {
+  readonly holder: QueueHolder;
+  readonly taken: TakenRecords;
+  /** The end of the new locks. */
+  readonly untilMs: number;
+  /** Their start, by the wall clock. */
+  readonly startedAt: number;
+  readonly limits: PartitionLimits;
+}
+
+const READ_AHEAD_BYTES = new Budget("queue.ahead.bytes", 256 * 1024);
+const READ_BEHIND_BYTES = new Budget("queue.behind.bytes", 32 * 1024);
+const UNSTORED_GAPS_MAX = 500;
+
+export class QueueDelivery {
+  /** The offset of the next job at the last look, if only the object store has it. */
+  remoteOffset: number | undefined;
+  readonly #queue: OpenQueue;
+  readonly #partition: Partition;
+  readonly #window: QueueWindow<QueueHolder>;
+  readonly #locks: QueueLocks;
+  readonly #parking: QueueParking;
+  readonly #keyLimit: KeyLimit;
+  /** Reads the records that were never delivered. */
+  readonly #ahead: BatchCursor;
+  /** Reads the records that are delivered again. */
+  readonly #behind: BatchCursor;
+  /** The offsets passed without a delivery, such as transaction markers, since that was last stored. */
+  #unstoredGaps = 0;
+
+  constructor(queue: OpenQueue, locks: QueueLocks, parking: QueueParking, keyLimit: KeyLimit) {
+    const { partition, runtime, window } = queue;
+    this.#queue = queue;
+    this.#partition = partition;
+    this.#window = window;
+    this.#locks = locks;
+    this.#parking = parking;
+    this.#keyLimit = keyLimit;
+    this.#ahead = new BatchCursor(partition, runtime.compute, READ_AHEAD_BYTES.limit);
+    this.#behind = new BatchCursor(partition, runtime.compute, READ_BEHIND_BYTES.limit);
+  }
+
+  /** Whether any member could get a record. */
+  get hasWork(): boolean {
+    return this.#offer() !== undefined;
+  }
+
+  /** Whether the holder's fetch would get a record, or pass over a gap. */
+  hasWorkFor(holder: QueueHolder): boolean {
+    const offer = this.#offer(holder);
+    return offer !== undefined && !this.#isWithheld(offer, holder);
+  }
+
+  /** Returns the most records that the holder could lock, apart from the gate. */
+  workFor(holder: QueueHolder): number {
+    if (!this.hasWorkFor(holder)) {
+      return 0;
+    }
+    const { next, ranges } = this.#window;
+    const nowMs = this.#queue.nowMs();
+    return ranges
+      .filter((range) => range.holder === undefined && range.untilMs <= nowMs)
+      .reduce(
+        (sum, range) => sum + lengthOf(range),
+        Math.max(0, this.#partition.highWatermark - next),
+      );
+  }
+
+  /** Whether the holder's next record is a suspect. */
+  hasSuspectFor(holder: QueueHolder): boolean {
+    const offer =
+      this.#window.releasedCount + this.#window.parked.count > 0 ? this.#offer(holder) : undefined;
+    return offer !== undefined && this.#isSuspect(offer, holder);
+  }
+
+  /**
+   * Locks the oldest available records for the holder.
+   * @throws MillraceError if the queue has closed, or the first record cannot be read
+   */
+  async take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
+    const { counts } = this.#queue;
+    const taken = new TakenRecords(holder.isKafkaClient);
+    let taking: Taking | undefined;
+    while (taken.recordCount < limits.maxRecords && taken.sizeBytes < limits.maxBytes) {
+      this.#queue.assertOpen();
+      this.dropDeleted();
+      const offer = this.#queue.gate.isPaused ? undefined : this.#offer(holder);
+      // A response lists its offsets in order, so one that was released meanwhile waits.
+      if (offer === undefined || offer.first <= taken.lastOffset || holder.isClosed) {
+        break;
+      }
+      try {
+        const batch = this.#batchToLock(offer.first);
+        if (batch instanceof Promise) {
+          await batch;
+          continue;
+        }
+        taking ??= { holder, limits, taken, ...this.#lockTimes() };
+        if (!this.#lock(batch, offer, taking)) {
+          break;
+        }
+      } catch (error) {
+        if (taken.recordCount > 0) {
+          break;
+        }
+        // Retention may have deleted the batch while it was being read.
+        if (offer.first >= this.#partition.logStartOffset) {
+          throw error;
+        }
+      }
+    }
+    this.#ahead.dropBefore(this.#window.next);
+    if (this.#window.releasedCount + this.#window.parked.heldBackKeys.size === 0) {
+      this.#behind.dropBefore(Number.POSITIVE_INFINITY);
+    }
+    counts.delivered += taken.recordCount;
+    return taken;
+  }
+
+  /**
+   * Gives the limit per key the keys of the locks that it has not seen taken. Returns a promise after
+   * which to call again, if a batch has to be fetched.
+   */
+  readLockedKeys(): Promise<void> | undefined {
+    const keyLimit = this.#keyLimit;
+    for (;;) {
+      const offset = keyLimit.isSet ? keyLimit.unreadLock() : undefined;
+      if (offset === undefined) {
+        return undefined;
+      }
+      const batch = offset < this.#partition.logStartOffset ? undefined : this.#batchAt(offset);
+      if (batch instanceof Promise) {
+        return batch;
+      }
+      keyLimit.learn(batch?.record(offset)?.key);
+    }
+  }
+
+  #offer(holder?: QueueHolder): Offer | undefined {
+    this.remoteOffset = undefined;
+    if (this.#queue.awaitsClaims()) {
+      return undefined;
+    }
+    const { gate, settings } = this.#queue;
+    const nowMs = this.#queue.nowMs();
+    this.#parking.moveJobs(nowMs);
+    const end = this.#partition.readableEnd(this.#queue.isolation());
+    this.#keyLimit.recall(nowMs, end);
+    const locksMax = Math.min(settings.locksMax, gate.maxRunning);
+    const offer = this.#window.offer(nowMs, end, locksMax, holder?.skipsSuspects);
+    if (offer === undefined || this.#keyLimit.isStuckAt(offer.first)) {
+      return undefined;
+    }
+    const { wholeLog } = this.#partition;
+    this.remoteOffset = wholeLog.isRemote(offer.first) ? offer.first : undefined;
+    // The end of the download wakes the queue.
+    return wholeLog.needsDownload(offer.first) ? undefined : offer;
+  }
+
+  /**
+   * A suspect comes alone, so that a crash is charged to its culprit. As in Kafka, so does the last
+   * delivery to one of its clients.
+   */
+  #isSuspect({ attempts, interruptions }: Offer, { isKafkaClient }: QueueHolder): boolean {
+    const isLast = isKafkaClient && attempts + 1 >= this.#queue.settings.deliveryLimit;
+    return isLast || interruptions >= SUSPECT_INTERRUPTIONS;
+  }
+
+  /**
+   * Kafka's clients fetch ahead, so they hold a suspect only beside no other record. The SDK keeps
+   * that rule itself, across all leaders.
+   */
+  #isWithheld(offer: Offer, holder: QueueHolder): boolean {
+    return (
+      holder.isKafkaClient &&
+      (holder.tookSuspect || this.#isSuspect(offer, holder)) &&
+      holder.hasLocks
+    );
+  }
+
+  #lockTimes(): Pick<Taking, "startedAt" | "untilMs"> {
+    const { runtime, settings } = this.#queue;
+    const startedAt = Math.floor(jobClock(runtime.clock).nowMs());
+    return { startedAt, untilMs: this.#queue.nowMs() + settings.lockMs };
+  }
+
+  /** The limit per key must know the keys of all locks before the next one is taken. */
+  #batchToLock(offset: Offset): OpenBatch | Promise<void> {
+    return this.readLockedKeys() ?? this.#batchAt(offset);
+  }
+
+  /** Returns the batch of an offset, or a promise if the lease or the batch has to be fetched. */
+  #batchAt(offset: Offset): OpenBatch | Promise<void> {
+    const { runtime, store } = this.#queue;
+    const leaseFromMs = runtime.clock.monotonicMs() - LEASE_MS;
+    if (store.confirmedAtMs <= leaseFromMs) {
+      return this.#queue.confirm(leaseFromMs);
+    }
+    const cursor = offset < this.#window.next ? this.#behind : this.#ahead;
+    return cursor.at(offset, this.#queue.isolation());
+  }
+
+  /**
+   * Locks the first records of the offer, or passes over them: a gap, a removed job, or jobs whose key
+   * is at its limit. Returns false if the response cannot take these records.
+   */
+  #lock(batch: OpenBatch, offer: Offer, taking: Taking): boolean {
+    const { holder, limits, startedAt, taken, untilMs } = taking;
+    const { attempts, first, interruptions, last, room } = offer;
+    const { header, offsets } = batch;
+    const from = batch.indexOf(first);
+    const present: Offset = offsets[from] ?? header.lastOffset + 1;
+    if (present > first) {
+      const gap = { first, last: Math.min(present - 1, last) };
+      this.#window.set(gap, undefined);
+      this.#passedGap(lengthOf(gap));
+      return true;
+    }
+    if (this.#passRemoved(batch, first)) {
+      return true;
+    }
+    const wanted = limits.isExact ? limits.maxRecords - taken.recordCount : room;
+    const isFirst = limits.isFirst && taken.recordCount === 0;
+    const isSuspect = this.#isSuspect(offer, holder);
+    if (isFirst ? this.#isWithheld(offer, holder) : isSuspect || holder.tookSuspect) {
+      return false;
+    }
+    const most = isSuspect ? 1 : Math.min(wanted, room, last - first + 1);
+    let count = this.#countNeighbours(batch, from, most);
+    const keys = this.#keyLimit.isSet
+      ? this.#keyLimit.admit(batch, { first, last: first + count - 1 })
+      : undefined;
+    count = keys?.length ?? count;
+    if (count === 0) {
+      this.#holdBack(offer, batch);
+      return true;
+    }
+    const part = { from, to: from + count };
+    if (!isFirst && taken.responseBytesWith(batch, part) > limits.maxBytes) {
+      return false;
+    }
+    const state = { attempts: attempts + 1, interruptions, holder, untilMs, startedAt };
+    this.#keyLimit.deliveredNew(first === this.#window.next ? count : 0);
+    this.#window.set({ first, last: first + count - 1 }, state);
+    taken.add(batch, part, { attempt: state.attempts, interruptions });
+    holder.tookSuspect = isSuspect;
+    if (isSuspect && holder.confirmsSuspects) {
+      this.#locks.awaitStart(first);
+    }
+    this.#queue.wakeAt(untilMs);
+    if (keys !== undefined) {
+      this.#keyLimit.locked(first, keys);
+      // The next fetch may come only when a job of this key has ended. It would find the key below its
+      // limit each time, and never get past the key's backlog.
+      this.#holdBack({ ...offer, first: first + count }, batch);
+    }
+    return true;
+  }
+
+  #holdBack(offer: Offer, batch: OpenBatch): void {
+    this.#passedGap(this.#keyLimit.holdBack(offer, (offset) => this.#loadedBatchAt(offset, batch)));
+  }
+
+  /** Counts up to `most` records from index `from` on, until a gap or a removed job. */
+  #countNeighbours({ offsets }: OpenBatch, from: number, most: number): number {
+    const { pending } = this.#window.removed;
+    const first = offsets[from] as Offset;
+    let count = 1;
+    while (count < most && offsets[from + count] === first + count && !pending.has(first + count)) {
+      count += 1;
+    }
+    return count;
+  }
+
+  /** Finishes the job, and returns true, if a user has removed it. */
+  #passRemoved(batch: OpenBatch, offset: Offset): boolean {
+    const { removed } = this.#window;
+    const record = removed.pending.has(offset) ? batch.record(offset) : undefined;
+    if (record === undefined || !removed.isPendingFor(record)) {
+      return false;
+    }
+    this.#window.set({ first: offset, last: offset }, undefined);
+    removed.complete(offset);
+    this.#passedGap(1);
+    return true;
+  }
+
+  /** Returns the batch of an offset at or behind `current`, unless it has to be fetched first. */
+  #loadedBatchAt(offset: Offset, current: OpenBatch): OpenBatch | undefined {
+    const batch = offset <= current.header.lastOffset ? current : this.#batchAt(offset);
+    if (batch instanceof Promise) {
+      // `take` asks for the batch next, and meets any failure itself.
+      batch.catch(() => undefined);
+      return undefined;
+    }
+    return batch;
+  }
+
+  /** A new leader takes claims only near the stored state, so long gaps must be stored as finished. */
+  #passedGap(length: number): void {
+    this.#unstoredGaps += length;
+    if (this.#unstoredGaps > UNSTORED_GAPS_MAX) {
+      this.#unstoredGaps = 0;
+      this.#queue.storeLater();
+    }
+  }
+
+  /** Finishes the records that the log has deleted, and counts them. */
+  dropDeleted(): void {
+    const { start } = this.#window;
+    const count = this.#window.dropBefore(this.#partition.logStartOffset);
+    if (count > 0) {
+      this.#queue.counts.deleted += count;
+      this.#queue.warn(`the topic deleted ${count} records before the queue finished them`, start);
+      this.#queue.storeLater();
+    }
+  }
+}

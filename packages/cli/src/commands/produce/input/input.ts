@@ -1,0 +1,94 @@
+// The input of `produce`: its options, and the choice of a format.
+
+import { type Command, Option } from "commander";
+import { usageError } from "../../../cli-error.js";
+import { parseSeparator } from "../../../parse.js";
+import { type CsvOptions, readCsv } from "./csv-input.js";
+import { decodeInput, parseEncoding } from "./input-encoding.js";
+import type { InputRecord, Note } from "./input-line.js";
+import { readJsonArray } from "./json-input.js";
+import { type LinesOptions, readLines } from "./lines-input.js";
+import { type RecordsOptions, readRecordLines } from "./records-input.js";
+
+const formats = ["lines", "records", "csv", "tsv", "json"] as const;
+type InputFormat = (typeof formats)[number];
+
+export interface InputOptions extends LinesOptions, RecordsOptions, CsvOptions {
+  readonly inputFormat?: InputFormat | undefined;
+}
+
+/** The options that only some formats have. */
+const formatsByOption: Partial<Record<keyof InputOptions, readonly InputFormat[]>> = {
+  keySeparator: ["lines"],
+  headerSeparator: ["lines"],
+  delimiter: ["lines"],
+  nullValue: ["lines", "csv", "tsv"],
+  repartition: ["records"],
+  separator: ["csv"],
+  headerRow: ["csv", "tsv"],
+  keyColumn: ["csv", "tsv"],
+  valueColumn: ["csv", "tsv"],
+  decimalMark: ["csv", "tsv"],
+};
+
+/** @throws CliError for an option that the format would ignore */
+export function checkInputOptions(options: InputOptions): void {
+  const { inputFormat = "lines" } = options;
+  for (const [name, fitting] of Object.entries(formatsByOption)) {
+    if (options[name as keyof InputOptions] !== undefined && !fitting.includes(inputFormat)) {
+      const flag = `--${name.replace(/[A-Z]/g, "-$&").toLowerCase()}`;
+      const isKeyOfTable = name === "keySeparator" && inputFormat.endsWith("sv");
+      throw usageError(
+        `${flag} needs --input-format ${fitting.join(" or ")}.`,
+        isKeyOfTable ? "--key-column names the key of a row." : undefined,
+      );
+    }
+  }
+}
+
+/** @throws CliError that names the first line that cannot be read */
+export function readInput(
+  bytes: AsyncIterable<Buffer>,
+  options: InputOptions,
+  note: Note,
+): AsyncGenerator<InputRecord> {
+  const { encoding, inputFormat = "lines" } = options;
+  const chunks = decodeInput(bytes, { encoding, isText: inputFormat !== "lines", note });
+  if (inputFormat === "lines") {
+    return readLines(chunks, options, note);
+  }
+  if (inputFormat === "records") {
+    return readRecordLines(chunks, options);
+  }
+  if (inputFormat === "json") {
+    return readJsonArray(chunks, options);
+  }
+  const separator = inputFormat === "tsv" ? "\t" : options.separator;
+  return readCsv(chunks, { ...options, separator }, note);
+}
+
+export function addFormatOptions(command: Command): Command {
+  return command
+    .addOption(
+      new Option(
+        "-i, --input-format <format>",
+        "records reads what `consume --json` writes, json the items of one array (default: lines)",
+      ).choices(formats),
+    )
+    .option(
+      "--encoding <name>",
+      "the input's encoding, such as windows-1252; binary keeps every byte (default: UTF-8 or UTF-16)",
+      parseEncoding,
+    )
+    .option("--repartition", "records: choose partitions by key instead of keeping them")
+    .option("--separator <text>", "csv: between fields (default: detected)", parseSeparator)
+    .option("--header-row", "csv, tsv: the first row names the columns; values are JSON objects")
+    .option("--key-column <column>", "csv, tsv: the key, by number from 1 or by header name")
+    .option("--value-column <column>", "csv, tsv: the value (default: the whole row)")
+    .addOption(
+      new Option(
+        "--decimal-mark <mark>",
+        "csv, tsv: in the fields that the topic's schema makes numbers",
+      ).choices([".", ","]),
+    );
+}

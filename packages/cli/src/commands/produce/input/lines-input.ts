@@ -1,0 +1,187 @@
+// The default input of `produce`: each line is a record. Input that looks like another format is
+// refused or noted, unless the user has asked for lines.
+
+import { isUtf8 } from "node:buffer";
+import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
+import { counted } from "@millrace/runtime/internal";
+import { CliError } from "../../../cli-error.js";
+import { type InputRecord, lineError, type Note } from "./input-line.js";
+import { type LineRecordOptions, lineToRecord } from "./line-record.js";
+import { splitLines } from "./line-splitter.js";
+
+export interface LinesOptions extends LineRecordOptions {
+  readonly delimiter?: string | undefined;
+  readonly encoding?: string | undefined;
+  readonly file?: string | undefined;
+  /** Set if the user has named the format. */
+  readonly inputFormat?: string | undefined;
+  /** The types that the topic's schemas expect. */
+  readonly shapes?: Partial<Record<RecordPart, ValueShape>> | undefined;
+}
+
+const QUOTE = 0x22;
+const CSV_SEPARATORS = [",", ";", "\t"];
+const CSV_HINT =
+  "Replace --key-separator by --input-format csv --key-column 1, or add --input-format lines to split the lines as they are.";
+const ARRAY_START = /^\s*\[\s*(\{|$)/;
+const RECORD_LINE = /^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"timestamp":/;
+
+export const isBlank = (line: Uint8Array): boolean =>
+  line.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d);
+
+/** Whether a line is text with the line ends of classic Mac OS, which Excel can still write. */
+const hasOnlyCarriageReturns = (text: string): boolean =>
+  text.trim().includes("\r") && !/\p{Cc}/u.test(text.replace(/[\t\r]/g, ""));
+
+/** @throws CliError when the first line shows that the input is not split as the user expects */
+function checkFirstLine(
+  line: Buffer,
+  hasLineFeed: boolean,
+  options: LinesOptions,
+  note: Note,
+): void {
+  const text = isUtf8(line) ? line.toString() : "";
+  if (RECORD_LINE.test(text)) {
+    note(
+      "the input looks like the output of `consume --json`, and each line becomes a value. --input-format records restores its keys, values and headers.",
+    );
+  }
+  if (ARRAY_START.test(text) || (/^\s*\[/.test(text) && /\.json$/i.test(options.file ?? ""))) {
+    note(
+      "the input looks like a JSON array, and each of its lines becomes a record. --input-format json makes a record of each item.",
+    );
+  }
+  if (options.delimiter === undefined && hasOnlyCarriageReturns(text)) {
+    const hint =
+      "Add --delimiter '\\r' if they end the lines, or --input-format lines to keep them.";
+    if (!hasLineFeed) {
+      throw lineError(1, "The line has carriage returns inside.", hint);
+    }
+    // Progress bars leave carriage returns inside the lines of a log.
+    note(`line 1 is sent with the carriage returns inside it. ${hint}`);
+  }
+  const { keySeparator = "" } = options;
+  const [key = ""] = line.toString().split(keySeparator || "\n", 1);
+  const other = [";", "\t"].find((each) => each !== keySeparator && key.includes(each));
+  if (keySeparator === "," && (other !== undefined || text === "sep=,")) {
+    const separator = JSON.stringify(other ?? ",");
+    throw lineError(1, `The input looks like CSV with the separator ${separator}.`, CSV_HINT);
+  }
+}
+
+/** Whether the record has CSV's quotes. JSON has quotes too, as in `"id",{...}` or `id,"text"`. */
+function hasCsvQuotes({ key, value }: InputRecord["record"], options: LinesOptions): boolean {
+  if (value?.[0] === QUOTE && /\.[ct]sv$/i.test(options.file ?? "")) {
+    return true;
+  }
+  if (key?.[0] !== QUOTE) {
+    return false;
+  }
+  const isJsonValue = value?.[0] === 0x7b || value?.[0] === 0x5b;
+  return key.at(-1) !== QUOTE || !isJsonValue;
+}
+
+/** Counts the lines that are stored as they are, though the user may not expect that. */
+class Oddities {
+  readonly #found = new Map<string, { count: number; readonly firstLine: number }>();
+
+  count({ line, record }: InputRecord, bytes: Buffer, options: LinesOptions): void {
+    const { delimiter, encoding, inputFormat, keySeparator } = options;
+    if (options.shapes?.value !== undefined && isBlank(bytes)) {
+      // The encoder skips and reports such a line.
+      return;
+    }
+    if (bytes.length === 0) {
+      this.#add("empty", line);
+    } else if (keySeparator !== undefined && record.key === null) {
+      this.#add("without the key separator, sent without a key", line);
+    }
+    if (keySeparator === "," && inputFormat === undefined && record.value?.[0] === QUOTE) {
+      this.#add(
+        "with a quoted value, sent with the quotes (--input-format csv removes them)",
+        line,
+      );
+    }
+    if (encoding === undefined && delimiter === undefined && !isUtf8(bytes)) {
+      this.#add("not in UTF-8, sent as bytes (--encoding converts text)", line);
+    }
+  }
+
+  report(note: Note): void {
+    for (const [what, { count, firstLine }] of this.#found) {
+      note(`${counted(count, "line")} ${what}; the first is line ${firstLine}.`);
+    }
+  }
+
+  #add(what: string, firstLine: number): void {
+    const found = this.#found.get(what) ?? { count: 0, firstLine };
+    found.count += 1;
+    this.#found.set(what, found);
+  }
+}
+
+/** Adds the line's number to an error of `read`. */
+function onLine<Value>(line: number, read: () => Value): Value {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof CliError ? lineError(line, error.message, error.hint) : error;
+  }
+}
+
+export async function* readLines(
+  chunks: AsyncIterable<Buffer>,
+  options: LinesOptions,
+  note: Note,
+): AsyncGenerator<InputRecord> {
+  const { delimiter, encoding, inputFormat, keySeparator = "", nullValue } = options;
+  const toRecord = lineToRecord(options);
+  const isGuessed = inputFormat === undefined && encoding !== "binary";
+  const mayBeCsv = isGuessed && CSV_SEPARATORS.includes(keySeparator);
+  const keepsBlank = delimiter !== undefined || encoding === "binary" || nullValue === "";
+  const oddities = new Oddities();
+  let line = 0;
+  let hasLineFeed = false;
+  async function* watchedChunks(): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      hasLineFeed ||= chunk.includes("\n");
+      yield chunk;
+    }
+  }
+  const nextInput = (bytes: Buffer): InputRecord => {
+    line += 1;
+    if (line === 1 && isGuessed) {
+      checkFirstLine(bytes, hasLineFeed, options, note);
+    }
+    const input = { line, record: onLine(line, () => toRecord(bytes)) };
+    if (mayBeCsv && hasCsvQuotes(input.record, options)) {
+      throw lineError(line, "The line has a quoted field, as in CSV.", CSV_HINT);
+    }
+    oddities.count(input, bytes, options);
+    return input;
+  };
+  // Blank lines are held back until another line follows them.
+  const held: Buffer[] = [];
+  try {
+    for await (const bytes of splitLines(watchedChunks(), { delimiter })) {
+      if (!keepsBlank && isBlank(bytes)) {
+        held.push(bytes);
+        continue;
+      }
+      if (held.length > 0) {
+        yield* held.splice(0).map(nextInput);
+      }
+      yield nextInput(bytes);
+    }
+    if (line === 0 && held.length === 1) {
+      // `echo | millrace produce` asks for one empty record.
+      yield* held.map(nextInput);
+    } else if (held.length > 0) {
+      note(
+        `skipped ${counted(held.length, "blank line")} at the end; --delimiter '\\n' keeps them.`,
+      );
+    }
+  } finally {
+    oddities.report(note);
+  }
+}

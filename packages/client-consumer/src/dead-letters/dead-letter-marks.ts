@@ -1,0 +1,215 @@
+// The marks of finished dead letters. They are the offsets and the progress of a group without
+// members, which the broker never expires.
+
+import { type ClusterClient, errorFromItem } from "@millrace/client-core";
+import {
+  encodeOffsetProgress,
+  MillraceError,
+  type Offset,
+  type ResponseOf,
+} from "@millrace/protocol";
+import {
+  deadLetterMarksGroup,
+  finishedLetters,
+  GROUP_ID_LENGTH_MAX,
+  type LetterSpan,
+  usualLengths,
+} from "@millrace/protocol/internal";
+import type { AbortSignalLike } from "@millrace/runtime";
+import { firstIndexWhere } from "@millrace/runtime/internal";
+import { entryOf, inRequests } from "../groups/committer.js";
+import { CoordinatorLink } from "../groups/coordinator-link.js";
+import { withGroupLock } from "../groups/group-lock.js";
+
+/** The protocol's limit for the progress beside one offset. */
+const PROGRESS_BYTES_MAX = usualLengths.bytes;
+const LOCK_SUFFIX = "~lock";
+
+export interface LockOptions {
+  readonly signal?: AbortSignalLike | undefined;
+  /** Tells the user, before the work begins, that a missing right leaves it without the lock. */
+  readonly warn: (text: string) => void;
+  /** Refuses to work without the lock. */
+  readonly needsLock?: boolean;
+}
+const TIMEOUT_MS = 30_000;
+
+export type Span = LetterSpan;
+
+/** Spans by partition. */
+export type Spans = ReadonlyMap<number, readonly Span[]>;
+
+type Stored = Pick<ResponseOf<"offsetFetch">["partitions"][number], "offset" | "progress">;
+
+interface Topic {
+  readonly name: string;
+  readonly topicId: string;
+}
+
+export class DeadLetterMarks {
+  readonly #client: ClusterClient;
+  readonly #topic: Topic;
+  readonly #link: CoordinatorLink;
+  /** The finished offsets of each partition: sorted, and neither overlapping nor adjacent. */
+  readonly #done = new Map<number, readonly Span[]>();
+  /** The progress that this object stored last, which need not be decoded again. */
+  readonly #written = new Map<number, Stored>();
+
+  constructor(client: ClusterClient, topic: Topic) {
+    this.#client = client;
+    this.#topic = topic;
+    this.#link = new CoordinatorLink(client, deadLetterMarksGroup(topic));
+  }
+
+  /** Returns the offset below which all letters of the partition are finished. */
+  firstOpen(partition: number): Offset {
+    const first = this.#done.get(partition)?.[0];
+    return first?.from === 0 ? first.to : 0;
+  }
+
+  isDone(partition: number, offset: Offset): boolean {
+    const spans = this.#done.get(partition) ?? [];
+    const index = firstIndexWhere(spans.length, (at) => (spans[at] as Span).to > offset);
+    return (spans[index]?.from ?? Number.POSITIVE_INFINITY) <= offset;
+  }
+
+  /** Takes in the stored marks, including those that other programs have added. */
+  async load(signal?: AbortSignalLike): Promise<void> {
+    const request = {
+      groupId: deadLetterMarksGroup(this.#topic),
+      partitions: null,
+      withProgress: true,
+    };
+    const { partitions } = await this.#retry(
+      () => this.#link.request("offsetFetch", request, { signal }).then(throwRefusal),
+      signal,
+    );
+    for (const stored of partitions) {
+      const { partition, topicId } = stored;
+      if (topicId === this.#topic.topicId && !isSame(stored, this.#written.get(partition))) {
+        this.#done.set(partition, this.#merged(partition, finishedLetters(stored)));
+      }
+    }
+  }
+
+  /** Runs the work with the newest marks, while no other program does so for this topic. */
+  exclusively<T>({ needsLock, signal, warn }: LockOptions, work: () => Promise<T>): Promise<T> {
+    const groupId =
+      deadLetterMarksGroup(this.#topic).slice(0, GROUP_ID_LENGTH_MAX - LOCK_SUFFIX.length) +
+      LOCK_SUFFIX;
+    const onLapsed = (): void =>
+      warn(
+        "This replay may have lost its lock. If a second one ran meanwhile, both can have sent the same letters.",
+      );
+    return withGroupLock(this.#client, { groupId, signal, onLapsed }, async (isLocked) => {
+      if (!isLocked && needsLock) {
+        const message = `retries take turns, for which they need the right to read the group ${groupId}`;
+        throw new MillraceError("GROUP_AUTHORIZATION_FAILED", message);
+      }
+      if (!isLocked) {
+        warn(
+          `A second replay at this time would send the same letters. To take turns, replays need the right to read the group ${groupId}.`,
+        );
+      }
+      await this.load(signal);
+      return await work();
+    });
+  }
+
+  /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` when these marks would not fit */
+  check(added: Spans): void {
+    this.#plan(added);
+  }
+
+  /** As `check`, and proves the caller's right by storing the present marks again. */
+  async demandWritable(added: Spans): Promise<void> {
+    this.check(added);
+    await this.add(new Map(Array.from(added.keys(), (partition) => [partition, []])));
+  }
+
+  /** Stores these marks beside all earlier ones. @throws MillraceError as `check`, ... */
+  async add(added: Spans): Promise<void> {
+    await this.load();
+    const groupId = deadLetterMarksGroup(this.#topic);
+    const plan = this.#plan(added);
+    for (const some of inRequests(plan)) {
+      const request = { groupId, memberId: null, partitions: some.map(entryOf) };
+      await this.#retry(() => this.#link.request("offsetCommit", request).then(throwRefusal));
+    }
+    for (const { owned, spans, ...stored } of plan) {
+      this.#done.set(owned.partition, this.#merged(owned.partition, spans));
+      this.#written.set(owned.partition, stored);
+    }
+  }
+
+  #plan(added: Spans) {
+    const { name, topicId } = this.#topic;
+    return [...added].map(([partition, spans]) => {
+      const all = this.#merged(partition, spans);
+      const stored = encode(all);
+      if ((stored.progress?.length ?? 0) > PROGRESS_BYTES_MAX) {
+        throw new MillraceError(
+          "OFFSET_METADATA_TOO_LARGE",
+          `${name}-${partition}: finished and open letters would alternate ${all.length} times, and about 21,000 such marks fit; choose the open letters between them as well, or finish those first`,
+          { details: { topic: name, partition } },
+        );
+      }
+      return { owned: { topicId, partition, epoch: -1 }, spans, ...stored };
+    });
+  }
+
+  #merged(partition: number, added: readonly Span[]): Span[] {
+    const all = [...(this.#done.get(partition) ?? []), ...added];
+    const merged: Span[] = [];
+    for (const span of all.sort((one, other) => one.from - other.from)) {
+      const last = merged.at(-1);
+      if (last !== undefined && span.from <= last.to) {
+        merged[merged.length - 1] = { from: last.from, to: Math.max(last.to, span.to) };
+      } else {
+        merged.push(span);
+      }
+    }
+    return merged;
+  }
+
+  #retry<T>(attempt: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
+    const operation = "accessing the marks of dead letters";
+    return this.#client.retry(attempt, {
+      timeoutMs: TIMEOUT_MS,
+      isIdleTimeout: true,
+      signal,
+      operation,
+    });
+  }
+}
+
+function throwRefusal<
+  Answer extends { readonly partitions: readonly Parameters<typeof errorFromItem>[0][] },
+>(answer: Answer): Answer {
+  const refused = answer.partitions.find(({ errorCode }) => errorCode !== 0);
+  if (refused !== undefined) {
+    throw errorFromItem(refused);
+  }
+  return answer;
+}
+
+function isSame({ offset, progress }: Stored, other: Stored | undefined): boolean {
+  return (
+    offset === other?.offset &&
+    progress?.length === other.progress?.length &&
+    (progress?.every((byte, at) => byte === other.progress?.[at]) ?? true)
+  );
+}
+
+function encode(spans: readonly Span[]): Stored {
+  const head = spans[0]?.from === 0 ? spans[0] : undefined;
+  const offset = head?.to ?? 0;
+  let at = offset;
+  const done = spans.slice(head === undefined ? 0 : 1).map(({ from, to }) => {
+    const range = { open: from - at, done: to - from };
+    at = to;
+    return range;
+  });
+  const progress = { done, attempts: [], isRunning: false };
+  return { offset, progress: done.length === 0 ? null : encodeOffsetProgress(progress) };
+}

@@ -1,0 +1,299 @@
+// The records of a dead-letter topic, and which of them are done with: a group of their own
+// remembers it.
+
+import type { ClusterClient } from "@millrace/client-core";
+import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
+import { type Offset, RecordBatchBuilder } from "@millrace/protocol";
+import {
+  JOB_TOKEN_HEADER,
+  RECORD_ID_HEADER,
+  replayOriginHeader,
+  replaySealHeader,
+  replayTargetHeader,
+} from "@millrace/protocol/internal";
+import type { AbortSignalLike } from "@millrace/runtime";
+import { Budget } from "@millrace/runtime/internal";
+import { type DeadLetter, originalHeaders } from "../processing/dead-letters.js";
+import type { LockOptions, Span, Spans } from "./dead-letter-marks.js";
+import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
+import { findRepeats, type LetterPlace, type Repeats } from "./dead-letter-repeats.js";
+import {
+  checksumOf,
+  type Entry,
+  type FailedRecord,
+  LetterSource,
+  storyOf,
+  subjectOf,
+} from "./dead-letter-source.js";
+import { createHistoryCheck, type HistoryCheck } from "./replay-history.js";
+
+export type { FailedRecord };
+
+/** `originalOf` has no client, so it asks the one that has read the letter. */
+const historyChecks = new WeakMap<FailedRecord["record"], HistoryCheck>();
+
+/**
+ * Returns the original record, addressed to `topic`, for a replay. It has a new time: with the old
+ * one, the retention of a quiet topic would take it at once. Send it with a producer that has
+ * `compressToFit`. A job keeps its id, even if you correct its value.
+ *
+ * With `options.group`, all other readers pass over the record, and it replaces no value in a
+ * compacted topic. Kafka's clients still get it, and so do consumers without a group up to 0.6.0.
+ * Name the group on a topic with `key.index`, or the record becomes a second event of its key.
+ */
+export function originalOf(
+  letter: FailedRecord,
+  topic: string,
+  options?: { readonly group?: string | undefined },
+): Omit<DeadLetter, "timestamp"> {
+  warnOfUnknown(options ?? {}, ["group"], warnerOf());
+  const { origin, record } = letter;
+  // A letter without a group has null there, which plain JavaScript passes on.
+  const group = options?.group ?? undefined;
+  if (group === undefined) {
+    void historyChecks.get(record)?.(letter, topic);
+  }
+  const target =
+    group === undefined
+      ? []
+      : [replaySealHeader(record.key, record.value), replayTargetHeader(topic, group)];
+  const hasJobId = record.headers.some(
+    ({ key }) => key === RECORD_ID_HEADER || key === JOB_TOKEN_HEADER,
+  );
+  const mark = hasJobId && origin?.topic === topic ? [replayOriginHeader(origin)] : [];
+  const headers = [...originalHeaders(record), ...mark, ...target];
+  return { topic, key: record.key, value: record.value, headers };
+}
+
+/** Numbers that say what went wrong: `HTTP 404`, `status code 503`, `exit code 1`. */
+const codes = /\b(?:http(?:\/[\d.]+)?|status(?:code)?|smtp|code|errno|exit)\W{1,3}\d{1,3}\b/;
+/**
+ * All else is about the one record: places (`orders-5@17`), mail addresses, UUIDs, hexadecimal
+ * ids, and numbers, also as parts of a date, an address or an amount.
+ */
+const particulars =
+  /[\w.+-]{1,64}@[\w.-]{1,255}\.[a-z]{2,}|[\w.-]+-\d+@\d+|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\b(?=[a-f]*\d)[\da-f]{4,}\b|\b\d+(?:[-.,:T]\d+)*/;
+const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
+
+/**
+ * A failure's cause without what is about the one record, so that failures of one kind have one.
+ */
+export const kindOfFailure = (cause: string): string =>
+  cause.replace(numbers, (_, code?: string) => code ?? "#");
+
+interface ReplayStep extends LockOptions {
+  /** Whether every group gets the letter's record. One such record finishes the letters of all groups. */
+  readonly isForAll: (letter: FailedRecord) => boolean;
+  readonly send: (letter: FailedRecord) => Promise<unknown>;
+}
+
+interface ReplayOutcome {
+  readonly sentCount: number;
+  /** The errors of the letters that stay open. */
+  readonly errors: readonly unknown[];
+}
+
+/** A page of `readPages` ends with this many letters, or with this many bytes of them. */
+const PAGE_LETTERS = new Budget("dead.page.letters", 10_000);
+const PAGE_BYTES = new Budget("dead.page.bytes", 32 * 1024 * 1024);
+
+/**
+ * The content of a dead-letter topic at the time of reading, and the marks of its finished letters.
+ */
+export class DeadLetterTopic {
+  readonly #source: LetterSource;
+  /** The letters of each failure. */
+  readonly #byStory = new Map<string, Entry[]>();
+  readonly #bySubject = new Map<string, LetterPlace[]>();
+  /** Of a page: the letters of the records that have several, on whichever page they are. */
+  readonly #repeats: Repeats;
+
+  private constructor(source: LetterSource, repeats: Repeats = new Map()) {
+    this.#source = source;
+    this.#repeats = repeats;
+  }
+
+  /** Reads the open letters. @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
+  static async read(
+    client: ClusterClient,
+    topic: string,
+    signal?: AbortSignalLike | undefined,
+  ): Promise<DeadLetterTopic> {
+    const source = await LetterSource.open({ client, topic, signal });
+    const letters = new DeadLetterTopic(source);
+    for await (const entry of source.read()) {
+      letters.#take(entry);
+    }
+    const check = createHistoryCheck(client);
+    for (const { letter } of [...letters.#byStory.values()].flat()) {
+      historyChecks.set(letter.record, check);
+    }
+    return letters;
+  }
+
+  /**
+   * @internal As `read`, with one page in memory at a time. The oldest page comes first, and each
+   * failure is on one page. Each iteration reads the letters again, unless they fit into one page.
+   */
+  static async readPages(
+    client: ClusterClient,
+    topic: string,
+    {
+      pageLetters = PAGE_LETTERS.limit,
+      signal,
+    }: { pageLetters?: number; signal?: AbortSignalLike },
+  ): Promise<AsyncIterable<DeadLetterTopic> & { readonly isForeign: boolean }> {
+    const source = await LetterSource.open({ client, topic, signal });
+    const plan = new PagePlan();
+    const repeats = await findRepeats(
+      () => source.read(),
+      ({ letter: { failedAtMs, record } }) =>
+        plan.add(
+          record.partition,
+          record.offset,
+          failedAtMs,
+          RecordBatchBuilder.estimateBytes(record),
+        ),
+    );
+    const earlier = new Set(
+      [...repeats.values()].flatMap((places) =>
+        supersededIn(places).map(({ partition, span }) => `${partition}@${span.to - 1}`),
+      ),
+    );
+    const isLast = (partition: number, offset: Offset): boolean =>
+      !earlier.has(`${partition}@${offset}`);
+    const planned = plan.pages({ letters: pageLetters, bytes: PAGE_BYTES.limit }, isLast);
+    const readPage = async (ranges: PageRanges): Promise<DeadLetterTopic> => {
+      const page = new DeadLetterTopic(source, repeats);
+      for await (const entry of source.read(ranges)) {
+        if (isLast(entry.partition, entry.letter.record.offset)) {
+          page.#take(entry);
+        }
+      }
+      return page;
+    };
+    const only = planned.length === 1 ? await readPage(planned[0] as PageRanges) : undefined;
+    async function* pages(): AsyncGenerator<DeadLetterTopic> {
+      for (const ranges of planned) {
+        yield only ?? (await readPage(ranges));
+      }
+    }
+    return { isForeign: source.isForeign, [Symbol.asyncIterator]: pages };
+  }
+
+  /** True if the topic has open records, and none of them names a source. They are probably no dead letters. */
+  get isForeign(): boolean {
+    return this.#source.isForeign;
+  }
+
+  /**
+   * The letters that were neither replayed nor dropped, oldest first. A record that has two dead
+   * letters, since its process was killed in between, is there once.
+   */
+  get open(): readonly FailedRecord[] {
+    const isOpen = ({ letter: { record } }: Entry): boolean =>
+      !this.#source.marks.isDone(record.partition, record.offset);
+    return [...this.#byStory.values()]
+      .flatMap((entries) => entries.findLast(isOpen)?.letter ?? [])
+      .sort((one, other) => one.failedAtMs - other.failedAtMs);
+  }
+
+  /**
+   * Checks that `finish` can store the marks of these letters. Call it before they are sent again.
+   * @throws MillraceError `OFFSET_METADATA_TOO_LARGE` when finished and open letters of a partition
+   *   would alternate more than about 21,000 times
+   */
+  checkFinish(letters: readonly FailedRecord[]): void {
+    this.#source.marks.check(this.#spansOf(letters));
+  }
+
+  /**
+   * Marks these letters as done, permanently and for every reader of this topic.
+   * @throws MillraceError as `checkFinish`; no letter is marked then
+   */
+  async finish(letters: readonly FailedRecord[]): Promise<void> {
+    await this.#source.marks.add(this.#spansOf(letters));
+  }
+
+  /**
+   * @internal Returns a name that the letter shares with those of other groups which have failed on
+   * the same record; undefined if there are none.
+   */
+  sharedNameOf(letter: FailedRecord): string | undefined {
+    const isShared = this.#placesOf(letter, true).length > this.#placesOf(letter, false).length;
+    return isShared ? `${subjectOf(letter)}${checksumOf(letter)}` : undefined;
+  }
+
+  /**
+   * @internal Sends those of the letters that are still open, and marks those that are stored, even
+   * when others fail. Programs that do so at the same time take turns.
+   */
+  replay(
+    letters: readonly FailedRecord[],
+    { isForAll, send, ...lock }: ReplayStep,
+  ): Promise<ReplayOutcome> {
+    const { marks } = this.#source;
+    const isOpen = ({ record }: FailedRecord): boolean =>
+      !marks.isDone(record.partition, record.offset);
+    return marks.exclusively(lock, async () => {
+      const due = new Map<FailedRecord | string, FailedRecord>();
+      for (const letter of letters.filter(isOpen)) {
+        due.set((isForAll(letter) && this.sharedNameOf(letter)) || letter, letter);
+      }
+      const chosen = [...due.values()];
+      marks.check(this.#spansOf(chosen, isForAll));
+      const outcomes = await Promise.allSettled(chosen.map(send));
+      const sent = chosen.filter((_, at) => outcomes[at]?.status === "fulfilled");
+      await marks.add(this.#spansOf(sent, isForAll));
+      const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
+      return { sentCount: sent.length, errors };
+    });
+  }
+
+  #take(entry: Entry): void {
+    const letter = { ...entry.letter, record: entry.letter.record.copy() };
+    const own = { ...entry, letter };
+    append(this.#byStory, entry.story, own);
+    append(this.#bySubject, entry.subject, own);
+  }
+
+  #placesOf(letter: FailedRecord, ofAllGroups: boolean): LetterPlace[] {
+    const subject = subjectOf(letter);
+    const story = storyOf(letter);
+    const places = this.#repeats.get(subject) ?? this.#bySubject.get(subject) ?? [];
+    return places.filter(
+      (place) => place.story === story || (ofAllGroups && place.checksum === checksumOf(letter)),
+    );
+  }
+
+  #spansOf(letters: readonly FailedRecord[], isForAll?: ReplayStep["isForAll"]): Spans {
+    const spans = new Map<number, Span[]>();
+    for (const letter of letters) {
+      for (const { partition, span } of this.#placesOf(letter, isForAll?.(letter) ?? false)) {
+        append(spans, partition, span);
+      }
+    }
+    return spans;
+  }
+}
+
+/** Returns the letters for which a later one of the same failure stands. */
+function supersededIn(places: readonly LetterPlace[]): LetterPlace[] {
+  const last = new Map(places.map((place) => [place.story, place]));
+  return places.filter((place) => last.get(place.story) !== place);
+}
+
+function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
+  const list = lists.get(key) ?? [];
+  lists.set(key, list);
+  list.push(item);
+}
+
+/** Reads the letters of a dead-letter topic. */
+export async function readDeadLetters(
+  client: ClusterClient,
+  topic: string,
+  signal?: AbortSignalLike | undefined,
+): Promise<DeadLetterTopic> {
+  return await DeadLetterTopic.read(client, topic, signal);
+}

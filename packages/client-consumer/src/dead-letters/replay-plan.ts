@@ -1,0 +1,221 @@
+// Decides for whom each dead letter returns to its source topic. The command line and the dashboard
+// both follow this plan.
+
+import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
+import type { NodeId } from "@millrace/protocol";
+import { REPLAY_ORIGIN_HEADER, REPLAY_SEAL_HEADER } from "@millrace/protocol/internal";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { FailedRecord } from "./dead-letter-source.js";
+import { originalOf } from "./dead-letter-topic.js";
+import { findGenuine, findOutdated, mayWritersRepeat, type Source } from "./replay-evidence.js";
+import { hasKeyIndex, undefinedIfRefused } from "./replay-history.js";
+import { replayPartition } from "./replay-partition.js";
+import { unprovenSource } from "./replay-sources.js";
+
+export interface ReplayRequest {
+  /** Whether the letters are meant for all readers, or each for the group that failed. */
+  readonly isForAll: boolean;
+  readonly isLoggedIn: boolean;
+  /** The sources that the operator has confirmed. */
+  readonly allowed: readonly string[];
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+export interface ReplayVerdict {
+  /** Who gets the record. With `"none"`, the letter stays open. */
+  readonly recipients: "all" | "group" | "none";
+  /**
+   * `"unproven"`: only the letter names its source. `"outdated"`: its key has a newer value in a
+   * compacted topic. `"unchecked"`: that may be so, but the caller may not read the topic.
+   * `"history"`: the topic has `key.index`, where a record for all would be a second event of its key.
+   */
+  readonly doubt?: "unproven" | "outdated" | "unchecked" | "history";
+  /** Absent if the producer chooses it. */
+  readonly partition?: number | undefined;
+  /** An older broker's compaction may leave only the replay, so tables must go on seeing it. */
+  readonly staysVisible?: boolean;
+}
+
+const RELEASE_CHECK_MS = 5_000;
+
+type Verdicts = Map<FailedRecord, ReplayVerdict>;
+
+/**
+ * The compaction of brokers up to 0.6.0 takes a replay for one group as its key's newest value. Those
+ * brokers also lack `renewTxn`, which needs no right to find out. A silent broker may be one of them.
+ */
+async function hasOlderBrokers(
+  { client, signal }: Source,
+  replicas: readonly NodeId[],
+): Promise<boolean> {
+  const options = { followedBy: "renewTxn", signal, timeoutMs: RELEASE_CHECK_MS } as const;
+  const asked = Array.from(new Set(replicas), (nodeId) =>
+    client.request({ nodeId }, "metadata", { topics: [], topicIds: [] }, options),
+  );
+  return (await Promise.allSettled(asked)).some(({ status }) => status === "rejected");
+}
+
+/** Returns the letters that may go to their own group, although no name vouches for their source. */
+async function prove(source: Source, letters: readonly FailedRecord[]): Promise<FailedRecord[]> {
+  const isHarmless = new Map<string | null, boolean>();
+  const genuine = await findGenuine(
+    source,
+    letters.filter(({ group }) => group !== null),
+  );
+  for (const { group, record } of genuine) {
+    if (group !== null && !isHarmless.has(group)) {
+      isHarmless.set(group, await mayWritersRepeat(source, record.topic, group));
+    }
+  }
+  return genuine.filter(({ group }) => isHarmless.get(group));
+}
+
+function protectHistories(verdicts: Verdicts): void {
+  for (const [letter, { recipients }] of verdicts) {
+    if (recipients === "all") {
+      verdicts.set(letter, {
+        recipients: letter.group === null ? "none" : "group",
+        doubt: "history",
+      });
+    }
+  }
+}
+
+async function protectNewerValues(
+  source: Source,
+  metadata: TopicMetadata,
+  verdicts: Verdicts,
+): Promise<void> {
+  const replicas = metadata.partitions.flatMap((partition) => partition.replicas);
+  const isGroupSafe = !(await hasOlderBrokers(source, replicas));
+  const risky = [...verdicts].filter(
+    ([, { recipients }]) => recipients === "all" || (recipients === "group" && !isGroupSafe),
+  );
+  if (risky.length === 0) {
+    return;
+  }
+  const outdated = await findOutdated(
+    source,
+    risky.map(([letter]) => letter),
+  ).catch(undefinedIfRefused);
+  for (const [letter, verdict] of risky) {
+    const doubt = outdated === undefined && ({ doubt: "unchecked" } as const);
+    verdicts.set(letter, { ...verdict, ...doubt, staysVisible: !isGroupSafe });
+  }
+  for (const letter of outdated ?? []) {
+    const recipients = isGroupSafe && letter.group !== null ? "group" : "none";
+    verdicts.set(letter, { recipients, doubt: "outdated" });
+  }
+}
+
+async function planSource(
+  source: Source,
+  letters: readonly FailedRecord[],
+  request: ReplayRequest,
+): Promise<Verdicts> {
+  const isClaim =
+    !request.allowed.includes(source.topic) &&
+    letters.some((letter) => unprovenSource(letter, request.isLoggedIn) !== undefined);
+  const proven = new Set(isClaim ? await prove(source, letters).catch(undefinedIfRefused) : []);
+  const verdictOf = (letter: FailedRecord): ReplayVerdict =>
+    isClaim
+      ? { recipients: proven.has(letter) ? "group" : "none", doubt: "unproven" }
+      : { recipients: request.isForAll || letter.group === null ? "all" : "group" };
+  const verdicts = new Map(letters.map((letter) => [letter, verdictOf(letter)]));
+  const { client, signal, topic } = source;
+  // A page that has been open for long must see added partitions and a new index.
+  await client.metadata.refresh([topic], { signal }).catch(undefinedIfRefused);
+  const metadata = await client.metadata.topic(topic, { signal }).catch(undefinedIfRefused);
+  if (metadata === undefined) {
+    return verdicts;
+  }
+  if (await hasKeyIndex(source, letters)) {
+    // Every broker of a cluster with that setting knows the seal, so compaction needs no check.
+    protectHistories(verdicts);
+  } else if (metadata.deleteRetentionMs !== undefined) {
+    await protectNewerValues(source, metadata, verdicts);
+  }
+  for (const [letter, verdict] of verdicts) {
+    verdicts.set(letter, { ...verdict, partition: replayPartition(letter, metadata) });
+  }
+  return verdicts;
+}
+
+/** Returns a verdict for each letter that names a source. */
+export async function planReplay(
+  client: ClusterClient,
+  letters: readonly FailedRecord[],
+  request: ReplayRequest,
+): Promise<ReadonlyMap<FailedRecord, ReplayVerdict>> {
+  const plans: Verdicts[] = [];
+  for (const topic of new Set(letters.flatMap(({ origin }) => origin?.topic ?? []))) {
+    const own = letters.filter(({ origin }) => origin?.topic === topic);
+    plans.push(await planSource({ client, topic, signal: request.signal }, own, request));
+  }
+  return new Map(plans.flatMap((plan) => [...plan]));
+}
+
+/** Returns the verdicts for a topic that the operator has chosen. All of its readers get the records. */
+export async function planReplayTo(
+  target: Source,
+  letters: readonly FailedRecord[],
+): Promise<ReadonlyMap<FailedRecord, ReplayVerdict>> {
+  const isIndexed = await hasKeyIndex(target, letters);
+  const verdict: ReplayVerdict = { recipients: "all", ...(isIndexed && { doubt: "history" }) };
+  return new Map(letters.map((letter) => [letter, verdict]));
+}
+
+/** Returns the record to send for a letter. Without a verdict, it goes to all readers. */
+export function replayOf(
+  letter: FailedRecord,
+  topic: string,
+  verdict: ReplayVerdict | undefined,
+): ReturnType<typeof originalOf> & Pick<ReplayVerdict, "partition"> {
+  const group = verdict?.recipients === "group" ? (letter.group ?? undefined) : undefined;
+  const record = originalOf(letter, topic, { group });
+  // An unchanged job keeps its id without the mark of its origin.
+  const needless = [REPLAY_ORIGIN_HEADER, verdict?.staysVisible === true && REPLAY_SEAL_HEADER];
+  const headers = record.headers.filter(({ key }) => !needless.includes(key));
+  return { ...record, headers, partition: verdict?.partition };
+}
+
+/** Returns what the operator should know about letters with this verdict. */
+export function describeReplay({ recipients, doubt, staysVisible }: ReplayVerdict): string[] {
+  const sentences: string[] = [];
+  if (doubt === "outdated") {
+    const fate = recipients === "group" ? "go only to the group that failed" : "stay open";
+    sentences.push(
+      `Letters whose key has a newer value in a compacted topic ${fate}, so that this value stays.`,
+    );
+  } else if (doubt === "history" && recipients === "all") {
+    sentences.push(
+      "The target has key.index, so each record becomes a new event of its key, even if the key has that event already.",
+    );
+  } else if (doubt === "history") {
+    const fate =
+      recipients === "group"
+        ? "go only to the group that failed"
+        : "stay open if they name no group";
+    sentences.push(
+      `Letters of a topic with key.index ${fate}, so that no key gets an event twice.`,
+    );
+  } else if (doubt === "unchecked") {
+    sentences.push(
+      "A source topic is compacted, and you may not read it. The records replace any newer values of their keys.",
+    );
+  } else if (doubt === "unproven" && recipients === "group") {
+    sentences.push(
+      "Letters whose dead-letter topic is not named after their source go only to the group that failed.",
+    );
+  }
+  if (recipients === "group" && staysVisible === true) {
+    sentences.push(
+      "A replica of the compacted source is silent or runs an older release, so only the SDK's other groups skip the replay.",
+    );
+  } else if (recipients === "group") {
+    sentences.push(
+      "Other readers skip a replay for one group. Kafka's clients still see it, and so do older SDKs (up to 0.6.0) outside a group.",
+    );
+  }
+  return sentences;
+}

@@ -1,0 +1,146 @@
+// The table of a topic's partitions.
+
+import type { PartitionDescription, TopicDescription } from "millrace";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { admin, cluster } from "../../data/cluster.js";
+import { bytes, count, plural } from "../../data/format.js";
+import { usePolling } from "../../data/polling.js";
+import { link } from "../../data/router.js";
+import { Button, notify, State } from "../../ui/bits.js";
+import { Dialog, Form, TextField } from "../../ui/dialog.js";
+import { type Column, Table } from "../../ui/table.js";
+
+/** The leader alone knows these. */
+const known = (value: number): string => (value < 0 ? "–" : count(value));
+
+const stateOf = (partition: PartitionDescription): JSX.Element => {
+  const { highWatermark, isr, leaderId, replicas, state } = partition;
+  if (leaderId < 0) {
+    return <State tone="bad">no leader</State>;
+  }
+  if (state !== "online") {
+    return <State tone="bad">{state === "quarantined" ? "damaged" : state}</State>;
+  }
+  if (highWatermark < 0) {
+    return <State tone="bad">node {leaderId} does not answer</State>;
+  }
+  const missing = replicas.filter((nodeId) => !isr.includes(nodeId));
+  return missing.length > 0 ? (
+    <State tone="warn">without node {missing.join(", ")}</State>
+  ) : (
+    <State tone="good">ok</State>
+  );
+};
+
+const columnsOf = (topic: string): readonly Column<PartitionDescription>[] => [
+  {
+    title: "Partition",
+    isNumber: true,
+    cell: ({ partition }) => <a href={link(["topics", topic], { p: partition })}>{partition}</a>,
+  },
+  {
+    title: "Leader",
+    isNumber: true,
+    cell: ({ leaderId }) =>
+      leaderId < 0 ? "none" : <a href={link(["cluster", leaderId])}>{leaderId}</a>,
+  },
+  {
+    title: "Replicas",
+    cell: ({ isr, replicas }) => (
+      <span title={`Nodes ${replicas.join(", ")}; in sync: ${isr.join(", ")}`}>
+        {isr.length} of {replicas.length} in sync
+      </span>
+    ),
+  },
+  { title: "Start", isNumber: true, cell: ({ logStartOffset }) => known(logStartOffset) },
+  { title: "End", isNumber: true, cell: ({ highWatermark }) => known(highWatermark) },
+  { title: "Size", isNumber: true, cell: ({ sizeBytes }) => bytes(sizeBytes) },
+  {
+    title: "Segments",
+    isNumber: true,
+    class: "extra",
+    cell: ({ segmentCount }) => known(segmentCount),
+  },
+  { title: "State", cell: stateOf },
+];
+
+async function readKeyIndex(topic: string): Promise<boolean | undefined> {
+  const { metadata } = cluster();
+  await metadata.refresh([topic]);
+  return (await metadata.topic(topic)).hasKeyIndex;
+}
+
+export function PartitionsTable({
+  topic,
+  onChange,
+}: {
+  readonly topic: TopicDescription;
+  readonly onChange: () => void;
+}): JSX.Element {
+  const [isAdding, setAdding] = useState(false);
+  const { name } = topic;
+  const hasKeyIndex = usePolling(() => readKeyIndex(name), 0, name).data === true;
+  return (
+    <>
+      <Table
+        label={`Partitions of ${topic.name}`}
+        columns={columnsOf(topic.name)}
+        rows={topic.partitions}
+        keyOf={({ partition }) => String(partition)}
+      />
+      {hasKeyIndex && (
+        <p class="below quiet">
+          A topic with key.index keeps its partitions, so that no key moves.
+        </p>
+      )}
+      {topic.isInternal || hasKeyIndex ? null : (
+        <p class="below">
+          <Button icon="plus" onClick={() => setAdding(true)}>
+            Add partitions…
+          </Button>
+        </p>
+      )}
+      {isAdding ? (
+        <AddPartitions topic={topic} onClose={() => setAdding(false)} onChange={onChange} />
+      ) : null}
+    </>
+  );
+}
+
+function AddPartitions({
+  topic,
+  onClose,
+  onChange,
+}: {
+  readonly topic: TopicDescription;
+  readonly onClose: () => void;
+  readonly onChange: () => void;
+}): JSX.Element {
+  const now = topic.partitions.length;
+  const [total, setTotal] = useState(String(now * 2));
+  const add = async (): Promise<void> => {
+    await admin.createPartitions(topic.name, Number(total));
+    onClose();
+    onChange();
+    notify(`${topic.name} has ${plural(Number(total), "partition")}.`);
+  };
+  return (
+    <Dialog title={`Add partitions to ${topic.name}`} onClose={onClose}>
+      <Form action="Add" disabled={!(Number(total) > now)} onSubmit={add}>
+        <p>
+          It has {now}. New records of a key may go to another partition from then on, so for a
+          while their order with older ones is not kept. Partitions cannot be taken away again.
+        </p>
+        <TextField
+          label="Partitions in all"
+          class="short"
+          inputMode="numeric"
+          pattern="\d+"
+          value={total}
+          onChange={setTotal}
+        />
+      </Form>
+    </Dialog>
+  );
+}

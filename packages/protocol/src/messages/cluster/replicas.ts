@@ -1,0 +1,104 @@
+// Where replicas are, and who leads: what operators change.
+
+import { NAMES_MAX } from "../../limits.js";
+import { boolean, oneOf, text } from "../../schema.js";
+import {
+  array,
+  count,
+  errorMessage,
+  errorNumber,
+  int32,
+  map,
+  milliseconds,
+  nullable,
+  optional,
+  topicName,
+  tuple,
+} from "../fields.js";
+
+/** The maximum number of partitions of one topic that a request may list. */
+const TOPIC_PARTITIONS_MAX = 10_000;
+
+export const electLeadersRequest = map({
+  /**
+   * "preferred": the first replica of each partition leads, if it is in sync. "unclean": partitions without a leader get any
+   * live replica, and lose the records that it lacks.
+   */
+  electionType: oneOf("preferred", "unclean"),
+  /** null: all partitions that need it. `partitions` null: all of the topic. */
+  topics: nullable(
+    array(
+      map({ name: topicName, partitions: nullable(array(int32, TOPIC_PARTITIONS_MAX)) }),
+      NAMES_MAX,
+    ),
+  ),
+  timeoutMs: milliseconds,
+});
+
+export const electLeadersResponse = map({
+  /** `leaderId` is -1 where there is none. */
+  partitions: array(
+    tuple({
+      name: topicName,
+      partition: int32,
+      errorCode: errorNumber,
+      errorMessage,
+      leaderId: optional(int32, -1),
+    }),
+  ),
+});
+
+export const alterPartitionReassignmentsRequest = map({
+  topics: array(
+    map({
+      name: topicName,
+      /** All partitions get this many replicas, where the controller finds best. -1: see `partitions`. */
+      replicationFactor: optional(int32, -1),
+      /** `replicas`: the preferred leader first; null cancels what is under way. */
+      partitions: optional(
+        array(
+          tuple({ partition: count, replicas: nullable(array(int32, 1000)) }),
+          TOPIC_PARTITIONS_MAX,
+        ),
+        [],
+      ),
+    }),
+    NAMES_MAX,
+  ),
+  timeoutMs: milliseconds,
+});
+
+export const alterPartitionReassignmentsResponse = map({
+  /** `partition` is -1 where the response is about the whole topic. */
+  partitions: array(
+    tuple({ name: topicName, partition: int32, errorCode: errorNumber, errorMessage }),
+  ),
+});
+
+export const drainBrokerRequest = map({
+  nodeId: int32,
+  /** false: it may get replicas again. */
+  isDraining: optional(boolean, true),
+  timeoutMs: milliseconds,
+});
+
+export const drainBrokerResponse = map({
+  /** Partitions whose replicas are moving away from now on. */
+  partitionCount: count,
+});
+
+export const checkBrokersRequest = map({
+  nodeIds: array(int32, NAMES_MAX),
+  /** "stop": the brokers will return with their disks. "remove": they will not. */
+  goal: oneOf("stop", "remove"),
+  timeoutMs: milliseconds,
+});
+
+export const checkBrokersResponse = map({
+  /** The reasons against the goal, each with its remedy. Empty: it is safe. */
+  obstacles: array(map({ code: text(64), message: text() })),
+});
+
+export const unregisterBrokerRequest = map({ nodeId: int32, timeoutMs: milliseconds });
+
+export const unregisterBrokerResponse = map({});

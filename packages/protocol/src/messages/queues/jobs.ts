@@ -1,0 +1,285 @@
+// Questions about a queue's jobs that any broker answers whole, by asking the others (ADR 49).
+
+import { RECORD_ID_BYTES_MAX } from "../../marks/record-id.js";
+import {
+  array,
+  boolean,
+  bytes,
+  integer,
+  map,
+  nullable,
+  oneOf,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../../schema.js";
+import {
+  count,
+  errorMessage,
+  errorNumber,
+  milliseconds,
+  safeInteger,
+  topicId,
+  topicName,
+} from "../fields.js";
+import { groupId } from "../groups/groups.js";
+import { listedJob } from "./queue-control.js";
+
+/** The most waits that one request adds or drops, and that one response ends. */
+export const JOB_WAITS_MAX = 1_000;
+/** The most offsets in `watched`. */
+export const WATCHED_JOBS_MAX = 10_000;
+/** The most `names`, and the most `places`, of one `readJobs`. */
+export const READ_JOBS_MAX = 64;
+
+const jobId = text(RECORD_ID_BYTES_MAX);
+const offset = integer(0);
+const resultValue = nullable(bytes(0x7fffffff));
+
+export const findJobRequest = withOptional(
+  map({
+    groupId,
+    topic: topicName,
+    /** Any id of the job; null if `place` names it. */
+    jobId: nullable(jobId),
+    /** `[partition, offset, timestamp]`: exactly this record. A timestamp of null fits any. */
+    place: nullable(tuple({ partition: count, offset, timestamp: nullable(safeInteger) })),
+    /** `jobId` is the sender's own id, even if it looks like a generated one. */
+    isRecordId: boolean,
+    /** Asks for the id's newest job, even if an earlier one is unfinished. */
+    wantsNewest: boolean,
+    /** Asks for `result`, which needs the right to read the topic of results. */
+    withResult: boolean,
+    /** Asks for `delayedValue`. */
+    withValue: sparse<boolean | undefined>(boolean, undefined),
+  }),
+  "withValue",
+);
+
+export const findJobResponse = withOptional(
+  map({
+    /** The job's own id. */
+    jobId,
+    /** `[partition, offset, timestamp]`: the job's record, also if its state is unknown. For a delayed job, the id's previous record. */
+    record: nullable(tuple({ partition: count, offset, timestamp: safeInteger })),
+    /** The state of a job that has reached its topic. */
+    job: nullable(listedJob),
+    /** A job that waits in the schedule. */
+    delayed: nullable(
+      map({ partition: count, deliverAt: safeInteger, recordId: jobId, scheduledId: text() }),
+    ),
+    /** When the job was removed, if it was delayed then. */
+    removedAt: nullable(safeInteger),
+    /** `[value, timestamp]`. */
+    result: nullable(tuple({ value: resultValue, timestamp: safeInteger })),
+    /** The whole value of a delayed job. */
+    delayedValue: sparse<Uint8Array | null | undefined>(resultValue, undefined),
+  }),
+  "delayedValue",
+);
+
+/** A wait for a result, with all that another broker needs to take it over. */
+export const jobWait = tuple({
+  waitId: integer(0),
+  jobId,
+  /** The job's record, once it is known. A later job with the id does not replace it. */
+  record: nullable(tuple({ partition: count, offset, timestamp: safeInteger })),
+  /** Set once the job was seen delayed: the generated id of its id's previous record, or empty for none. */
+  previous: nullable(jobId),
+});
+
+export const awaitJobsRequest = map({
+  /** The name of the queue's group and topic. */
+  queue: topicName,
+  /** Tells the sessions of one connection apart. */
+  sessionId: integer(0),
+  /** The client has no other waits, so the broker begins the session if it lacks it. */
+  isFirst: boolean,
+  added: array(jobWait, JOB_WAITS_MAX),
+  /** The waits that the client has given up. */
+  dropped: array(integer(0), JOB_WAITS_MAX),
+  /** How long the response may wait for the end of a job. The session's next request ends that time. */
+  maxWaitMs: milliseconds,
+});
+
+export const awaitJobsResponse = map({
+  /** `[waitId, end, value, errorCode, errorMessage]`. `done` has no result, `gone` was delayed and has left no job, and `error` is the look-up's own failure. `errorMessage` also has the error of a `failed` job. */
+  ended: array(
+    tuple({
+      waitId: integer(0),
+      end: oneOf("result", "done", "failed", "removed", "unknown", "gone", "error"),
+      value: resultValue,
+      errorCode: errorNumber,
+      errorMessage,
+    }),
+    JOB_WAITS_MAX,
+  ),
+  /** The waits about whose jobs the broker has learnt more. A new session adds them in this form. */
+  updated: array(jobWait, JOB_WAITS_MAX),
+});
+
+export const changeJobRequest = withOptional(
+  map({
+    groupId,
+    topic: topicName,
+    /** Stands for all unfinished jobs with this id. */
+    jobId,
+    /** 0 makes them due. 1 removes them. */
+    change: integer(0, 1),
+    /** A random text that all attempts of one call share. Together they make at most one delayed job due. */
+    callId: sparse<string | undefined>(text(16), undefined),
+    /** A random text, which stays the same until the client gets a response. */
+    requestId: sparse<string | undefined>(text(16), undefined),
+    /** The client has sent this `requestId` before. If a broker remembers the response, nothing changes again. */
+    isRepeat: sparse(boolean, false),
+    /** The time of an earlier attempt of this removal. A newer job gives `REMOVAL_OUTCOME_UNKNOWN`. */
+    attemptedAt: sparse<number | undefined>(integer(0), undefined),
+    /** The time since `attemptedAt`, in case the client's clock is ahead. */
+    attemptAgeMs: sparse<number | undefined>(integer(0), undefined),
+  }),
+  "callId",
+  "requestId",
+  "isRepeat",
+  "attemptedAt",
+  "attemptAgeMs",
+);
+
+export const changeJobResponse = withOptional(
+  map({
+    /** The jobs that have changed, also if an error has ended the work. */
+    count: integer(0),
+    /** The id's newest job was removed before this request. */
+    wasRemoved: boolean,
+    /** The error came during a change, which may have taken effect. */
+    isInDoubt: boolean,
+    errorCode: errorNumber,
+    errorMessage,
+    /** This is the response to an earlier request with the same `requestId`. */
+    isRecalled: sparse(boolean, false),
+  }),
+  "isRecalled",
+);
+
+/** The place at which a sweep goes on. Only the broker reads it. */
+export const sweepCursor = tuple({
+  topic: topicName,
+  isDelayed: boolean,
+  partition: count,
+  rest: nullable(tuple({ from: safeInteger, end: safeInteger })),
+});
+
+export const sweepJobsRequest = withOptional(
+  map({
+    groupId,
+    /** null: all topics of the queue. */
+    topic: nullable(topicName),
+    /** 0 makes jobs due. 1 removes them. */
+    change: integer(0, 1),
+    delayed: boolean,
+    waiting: boolean,
+    retrying: boolean,
+    /** The cursor of the last response; null in the first request. */
+    cursor: nullable(sweepCursor),
+    /** A random text, which stays the same until the client gets a response. */
+    requestId: sparse<string | undefined>(text(16), undefined),
+    /** The client has sent this `requestId` before. If a broker remembers the response, nothing changes again. */
+    isRepeat: sparse(boolean, false),
+    /** The time of an earlier attempt of this removal. A newer job gives `REMOVAL_OUTCOME_UNKNOWN`. */
+    attemptedAt: sparse<number | undefined>(integer(0), undefined),
+    /** The time since `attemptedAt`, in case the client's clock is ahead. */
+    attemptAgeMs: sparse<number | undefined>(integer(0), undefined),
+  }),
+  "requestId",
+  "isRepeat",
+  "attemptedAt",
+  "attemptAgeMs",
+);
+
+export const sweepJobsResponse = withOptional(
+  map({
+    /** The jobs that have changed, also if an error has ended the work. */
+    count: integer(0),
+    /** null at the end. */
+    cursor: nullable(sweepCursor),
+    errorCode: errorNumber,
+    errorMessage,
+    /** This is the response to an earlier request with the same `requestId`. */
+    isRecalled: sparse(boolean, false),
+  }),
+  "isRecalled",
+);
+
+export const recallChangeRequest = map({ groupId, requestId: text(16) });
+
+export const recallChangeResponse = map({
+  /** The node's response to such a request; null if it has had none. */
+  changeJob: nullable(changeJobResponse),
+  sweepJobs: nullable(sweepJobsResponse),
+});
+
+export const countJobsRequest = withOptional(
+  map({
+    groupId,
+    topic: topicName,
+    /** Asks for `failed`. */
+    withFailed: sparse<boolean | undefined>(boolean, undefined),
+  }),
+  "withFailed",
+);
+
+export const countJobsResponse = withOptional(
+  map({
+    delayed: integer(0),
+    waiting: integer(0),
+    running: integer(0),
+    retrying: integer(0),
+    /** The open letters in `TOPIC-dead`. Absent if the group has another name than the topic, or they cannot be counted now. */
+    failed: sparse<number | undefined>(integer(0), undefined),
+  }),
+  "failed",
+);
+
+/** A job as the leader of its partition sees it. */
+export const ledJob = withOptional(
+  map({
+    job: listedJob,
+    /** The job has ended, and the leader no longer knows how. Its `state` means nothing. */
+    isForgotten: boolean,
+    /** The record's id or token was copied from another record. */
+    isCopy: boolean,
+    /** The schedule has written the record. */
+    isDelivery: boolean,
+    /** The record is a replay that addresses this group. */
+    isReplay: boolean,
+    /** With `isThorough`: the checksum of the key and the value. */
+    checksum: integer(0),
+    /** The place of the failed record that this one says it replays, as `PARTITION@OFFSET`. */
+    replayOf: sparse<string | undefined>(text(32), undefined),
+  }),
+  "replayOf",
+);
+
+export const readJobsRequest = map({
+  groupId,
+  topicId,
+  /** A partition that this node leads. */
+  partition: count,
+  /** `[name, isThorough]`: asks for the unfinished jobs with this id or token, and for the newest that has ended lately. `isThorough` adds earlier ones of any age. */
+  names: array(tuple({ name: jobId, isThorough: boolean }), READ_JOBS_MAX),
+  /** `[offset, timestamp, hasResult]`. With `hasResult`, the leader finishes a delivered job that was not removed. */
+  places: array(
+    tuple({ offset, timestamp: nullable(safeInteger), hasResult: boolean }),
+    READ_JOBS_MAX,
+  ),
+  watched: array(offset, WATCHED_JOBS_MAX),
+});
+
+export const readJobsResponse = map({
+  /** For each of `names`, newest first. */
+  named: array(array(ledJob), READ_JOBS_MAX),
+  /** For each of `places`; null if the partition has no such record. */
+  placed: array(nullable(ledJob), READ_JOBS_MAX),
+  /** Those of `watched` that have no unfinished job. */
+  ended: array(offset, WATCHED_JOBS_MAX),
+});

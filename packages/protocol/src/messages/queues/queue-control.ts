@@ -1,0 +1,242 @@
+// The control of queues: their pause and their limits, and the states of their jobs.
+
+import { RECORD_ID_BYTES_MAX } from "../../marks/record-id.js";
+import {
+  array,
+  boolean,
+  bytes,
+  integer,
+  map,
+  nullable,
+  type Schema,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../../schema.js";
+import { count, int32, milliseconds, safeInteger, topicId, topicName } from "../fields.js";
+import { groupId } from "../groups/groups.js";
+import { JOB_NOTE_BYTES_MAX } from "./queues.js";
+
+export const RATE_PERIOD_MS_MIN = 100;
+export const LISTED_JOBS_MAX = 1_000;
+/** A listed job has this much of its key and of its value. */
+export const JOB_PREVIEW_BYTES = 256;
+
+/** The highest limit of running jobs. A partition holds no more locks than these. */
+export const RUNNING_LIMIT_MAX = 3_500;
+
+/** A field that is sent only if it has a value. */
+const ifAny = <T>(schema: Schema<T>): Schema<T | undefined> =>
+  sparse<T | undefined>(schema, undefined);
+
+/** The states of a job. Their indexes are their numbers on the wire. */
+export const jobStates = ["waiting", "running", "retrying", "done", "failed"] as const;
+
+const queueRateLimit = map({
+  /** The most deliveries in any period. */
+  max: integer(1, 0x7fffffff),
+  /** The length of the period. */
+  perMs: integer(RATE_PERIOD_MS_MIN, 0x7fffffff),
+});
+
+export const alterQueueSettingsRequest = map({
+  groupId,
+  /** null: no change. */
+  paused: nullable(boolean),
+  /** The new limit, or null. */
+  rateLimit: nullable(queueRateLimit),
+  /** Whether a `rateLimit` of null removes the limit. */
+  removesRateLimit: boolean,
+});
+
+export const alterQueueSettingsResponse = map({});
+
+export const describeQueueSettingsRequest = map({
+  groupId,
+  /** The node first catches up with the controller. */
+  catchesUp: boolean,
+});
+
+export const describeQueueSettingsResponse = withOptional(
+  map({
+    paused: boolean,
+    rateLimit: nullable(queueRateLimit),
+    /** The most jobs that run at once. */
+    maxRunning: ifAny(count),
+    /** The most jobs with one key that run at once. */
+    maxRunningPerKey: ifAny(count),
+    /** The existing topics that the queue has created. */
+    createdTopics: ifAny(array(topicName)),
+  }),
+  "createdTopics",
+  "maxRunning",
+  "maxRunningPerKey",
+);
+
+export const claimQueueTopicRequest = map({
+  queue: topicName,
+  /** The queue's own topic, or that of its results or dead letters. */
+  topicId,
+});
+
+export const claimQueueTopicResponse = map({});
+
+export const limitQueueRequest = map({
+  groupId,
+  /** The most jobs that run at once. 0 removes the limit, and null changes nothing. */
+  maxRunning: nullable(integer(0, RUNNING_LIMIT_MAX)),
+  /** The same for the jobs of each key. */
+  maxRunningPerKey: nullable(integer(0, RUNNING_LIMIT_MAX)),
+});
+
+export const limitQueueResponse = map({});
+
+export const queuePermitsRequest = map({
+  groupId,
+  /** The node that asks. */
+  nodeId: int32,
+  /** The group's limit, as that node knows it. */
+  rateLimit: queueRateLimit,
+  /** The number of records that it could deliver now. */
+  wanted: count,
+  /** The number of earlier permits that started no job. */
+  returned: count,
+});
+
+export const queuePermitsResponse = map({
+  /** The number of records that the node may deliver now. */
+  granted: count,
+  /** The time until it should ask again. */
+  waitMs: milliseconds,
+});
+
+export const listQueueJobsRequest = withOptional(
+  map({
+    groupId,
+    topicId,
+    partition: count,
+    /** 0 waiting, 1 running, 2 retrying. null: only the job at `offset`, in any state. */
+    state: nullable(integer(0, 2)),
+    /** The first offset to look at. */
+    offset: integer(0),
+    limit: integer(1, LISTED_JOBS_MAX),
+    /** With the state null: the unfinished jobs from `offset` on that have this id, copies included. With a time, also the finished ones since then within the topic's window, and with 0 also those that ended in the last hour. The id may be a delayed job's token. */
+    search: sparse(
+      nullable(
+        tuple({ recordId: text(RECORD_ID_BYTES_MAX), finishedSince: nullable(safeInteger) }),
+      ),
+      null,
+    ),
+  }),
+  "search",
+);
+
+/** A job whose record is in its topic. */
+export const listedJob = withOptional(
+  map({
+    offset: integer(0),
+    /** 0 waiting, 1 running, 2 retrying, 3 done, 4 failed. */
+    state: integer(0, 4),
+    /** The deliveries so far; null for a job that is done. */
+    attempts: nullable(count),
+    /** The holder of a running job. */
+    memberId: nullable(text()),
+    /** When a retrying job is due. */
+    retryAt: nullable(safeInteger),
+    recordId: nullable(text()),
+    timestamp: safeInteger,
+    /** Its first 256 bytes. */
+    key: nullable(bytes(JOB_PREVIEW_BYTES)),
+    /** Its first 256 bytes. */
+    value: nullable(bytes(JOB_PREVIEW_BYTES)),
+    valueBytes: count,
+    /** A user has removed the job. Its `state` is 4. */
+    isRemoved: ifAny(boolean),
+    /** The job waits because its key was at the limit. */
+    isHeldBack: ifAny(boolean),
+    /** When this leader handed out the running job. */
+    startedAt: ifAny(safeInteger),
+    /** The client id and the address of the running job's worker. */
+    worker: ifAny(text()),
+    /** The progress that the running job's worker has reported, as JSON. */
+    progress: ifAny(text(JOB_NOTE_BYTES_MAX)),
+    /** The error of the unfinished job's last failed attempt. */
+    error: ifAny(text(JOB_NOTE_BYTES_MAX)),
+    /** When that attempt failed. */
+    failedAt: ifAny(safeInteger),
+    /** The header `__job.token` of a job that was delayed. */
+    token: ifAny(text(RECORD_ID_BYTES_MAX)),
+  }),
+  "token",
+  "isRemoved",
+  "isHeldBack",
+  "startedAt",
+  "worker",
+  "progress",
+  "error",
+  "failedAt",
+);
+
+export const listQueueJobsResponse = map({
+  /** In the order of their offsets. A job whose state is unknown is left out. */
+  jobs: array(listedJob, LISTED_JOBS_MAX),
+  /** The `offset` for the next request; null if no job follows. */
+  nextOffset: nullable(integer(0)),
+});
+
+/** The changes that a user can make to jobs. */
+export const jobChanges = { retry: 0, remove: 1 } as const;
+/** The outcome of such a change for one job. */
+export const changeResults = { unchanged: 0, changed: 1, removedBefore: 2 } as const;
+
+export const changeQueueJobsRequest = map({
+  groupId,
+  topicId,
+  partition: count,
+  /** 0 makes retrying jobs due. 1 removes unfinished jobs. */
+  change: integer(0, 1),
+  /** `[offset, timestamp]`. A record with another timestamp is left alone; null fits any. */
+  jobs: array(tuple({ offset: integer(0), timestamp: nullable(safeInteger) }), LISTED_JOBS_MAX),
+});
+
+export const changeQueueJobsResponse = map({
+  /** For each of `jobs`: 0 unchanged, 1 changed, 2 removed before this request. */
+  results: array(integer(0, 2), LISTED_JOBS_MAX),
+});
+
+export const sweepQueueRequest = map({
+  groupId,
+  topicId,
+  partition: count,
+  /** 0 makes jobs due. 1 removes them. */
+  change: integer(0, 1),
+  /** Whether waiting jobs are removed. */
+  waiting: boolean,
+  /** Whether retrying jobs are changed. */
+  retrying: boolean,
+  /** `[from, end]`: the offsets to look at. null begins with all offsets that are readable now. */
+  rest: nullable(tuple({ from: integer(0), end: integer(0) })),
+});
+
+export const sweepQueueResponse = map({
+  /** The changed jobs. In a long backlog, offsets without a record count too. */
+  count: integer(0),
+  /** The `rest` for the next request; null at the end. */
+  rest: nullable(tuple({ from: integer(0), end: integer(0) })),
+});
+
+export const listLimitedKeysRequest = map({ groupId, topicId, partition: count });
+
+export const listLimitedKeysResponse = map({
+  /** Up to 100 keys that are at their limit, the one with the most waiting jobs first. */
+  keys: array(
+    map({
+      /** Its first 256 bytes. */
+      key: bytes(JOB_PREVIEW_BYTES),
+      running: count,
+      /** The jobs that the leader has held back so far. */
+      waiting: integer(0),
+    }),
+  ),
+});
