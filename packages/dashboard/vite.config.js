@@ -25,7 +25,7 @@ const compressedCopies = {
 
 /** The imports of the admin client's parts that the first page does not need. */
 const LATER_IMPORTS =
-  /import \{ ((?:Acl|Mirror|Queue|Quota|Schedule|Scheduled|Token|Transaction|User)Admin) \} from (".+?");/g;
+  /import \{ ((?:Acl|Backup|Mirror|Queue|Quota|Schedule|Scheduled|Token|Transaction|User)Admin) \} from (".+?");/g;
 
 /** All methods of these classes return promises, so each call can wait for its code. */
 const LATER_CLASS = `
@@ -37,14 +37,12 @@ function $1(context) {
   return new Proxy({}, { get: (_, name) => (...args) => call(name, args) });
 }`;
 
-/** Loads such a part, for example `admin.queues`, at its first call. */
-const laterAdmins = {
-  name: "later-admins",
-  transform: (code, id) =>
-    /client-admin.dist.admin\.js$/.test(id) ? code.replace(LATER_IMPORTS, LATER_CLASS) : undefined,
-};
-
-const CODEC_IMPORT = /import \{ (.+) \} from ("\.\/block-codecs\.js");/;
+/** The admin client's rare calls, which it imports by name or as a module. All return promises. */
+const RARE_FUNCTIONS = /import \{ (checkBrokers|findRecord) \} from (".+?");/g;
+const RARE_MODULES = /import \* as (balance|replicas) from (".+?");/g;
+const LATER_MODULE = `const $1 = new Proxy({}, {
+  get: (_, name) => async (...args) => (await import($2))[name](...args),
+});`;
 
 /** @param {string} _ @param {string} names @param {string} path */
 const laterFunctions = (_, names, path) =>
@@ -52,6 +50,20 @@ const laterFunctions = (_, names, path) =>
     .split(", ")
     .map((name) => `const ${name} = async (...args) => (await import(${path})).${name}(...args);`)
     .join("\n");
+
+/** Loads such a part, for example `admin.queues`, at its first call. */
+const laterAdmins = {
+  name: "later-admins",
+  transform: (code, id) =>
+    /client-admin.dist.admin\.js$/.test(id)
+      ? code
+          .replace(LATER_IMPORTS, LATER_CLASS)
+          .replace(RARE_FUNCTIONS, laterFunctions)
+          .replace(RARE_MODULES, LATER_MODULE)
+      : undefined,
+};
+
+const CODEC_IMPORT = /import \{ (.+) \} from ("\.\/block-codecs\.js");/;
 
 /** Loads the codecs with the first compressed batch. Their callers return promises anyway. */
 const laterCodecs = {
