@@ -3,7 +3,7 @@
 import type { ClusterClient } from "@millrace/client-core";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
 
-const CLAIM_MS = 5_000;
+const CLAIM_TIMEOUT_MS = 5_000;
 
 /** Never rejects, because the queue works without the claim. Brokers up to 0.6.0 take none. */
 export async function claimQueueTopic(
@@ -17,7 +17,7 @@ export async function claimQueueTopic(
         "controller",
         "claimQueueTopic",
         { queue, topicId },
-        { timeoutMs: CLAIM_MS },
+        { timeoutMs: CLAIM_TIMEOUT_MS },
       );
     }
   } catch (error) {

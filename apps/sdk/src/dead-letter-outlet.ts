@@ -42,12 +42,12 @@ interface Clients {
 
 export function createOutlet(client: Clients): DeadLetterProducer {
   let quick: Producer | undefined;
-  let fallbackProducer: Producer | undefined;
+  let largeLetterProducer: Producer | undefined;
   const write = (letter: DeadLetter): Promise<unknown> => {
     if (RecordBatchBuilder.estimateBytes(letter) > MAX_MESSAGE_BYTES_DEFAULT) {
       // Compressing a large letter may take longer than `ATTEMPT_MS`, every time.
-      fallbackProducer ??= client.producer({ compressToFit: true });
-      return fallbackProducer.send(letter);
+      largeLetterProducer ??= client.producer({ compressToFit: true });
+      return largeLetterProducer.send(letter);
     }
     quick ??= client.producer(
       withIdleTimeouts({

@@ -17,7 +17,7 @@ import type { PendingWork } from "./pending-work.js";
 import { RunningCallbacks } from "./running-callbacks.js";
 
 /** After its timeout, a shutdown still waits for the handlers' reaction, and for the last requests. */
-const OVERTIME_MS = 3 * GRACE_MS;
+const SHUTDOWN_GRACE_MS = 3 * GRACE_MS;
 
 const closedError = (): MillraceError =>
   new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
@@ -129,7 +129,7 @@ export class Shutdown {
   async #whenOver(): Promise<void> {
     const closed = Promise.allSettled([this.#closed]);
     if (!(await this.#closing.wait(closed))) {
-      await settlesWithin(closed, this.#cluster.runtime.clock, OVERTIME_MS);
+      await settlesWithin(closed, this.#cluster.runtime.clock, SHUTDOWN_GRACE_MS);
     }
   }
 

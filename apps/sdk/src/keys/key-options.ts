@@ -111,7 +111,7 @@ export interface KeyAppended {
   readonly duplicate?: boolean;
 }
 
-const TIMEOUT_MS = 120_000;
+const CALL_TIMEOUT_MS_DEFAULT = 120_000;
 /** The fields of a producer's record that an append cannot honour, each with the reason. */
 const refusedFields = {
   recordId: "name the whole append with the option appendId",
@@ -128,7 +128,7 @@ const onInvalid = later((value: unknown, name: string) => onInvalidOption(value,
 
 const callOptions = {
   signal,
-  timeoutMs: withDefault(duration(integerFrom(1, 0x7fffffff)), TIMEOUT_MS),
+  timeoutMs: withDefault(duration(integerFrom(1, 0x7fffffff)), CALL_TIMEOUT_MS_DEFAULT),
 };
 export const latestOptions = { ...callOptions, onInvalid };
 export const watchOptions = { signal, onInvalid, after: checkedLater };

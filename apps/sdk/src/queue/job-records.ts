@@ -11,7 +11,7 @@ import type { QueueDefinition } from "./queue-definition.js";
 
 export type JobKey = string | Uint8Array | null;
 
-interface Surroundings {
+interface RecordServices {
   readonly cluster: { readonly runtime: Pick<ClientRuntime, "clock"> };
   warnOnce(message: string): void;
 }
@@ -20,20 +20,20 @@ const encoder = createTextEncoder();
 
 export class JobRecords<In, Out> {
   readonly #topic: Topic<JobKey, Uint8Array | null, In, Out>;
-  readonly #surroundings: Surroundings;
+  readonly #services: RecordServices;
   /** Undefined if the data has no schema that could invent a value. */
   readonly #serde: Serde<In, Out> | undefined;
 
   constructor(
     topic: Topic<JobKey, Uint8Array | null, In, Out>,
     { data }: QueueDefinition<In, Out>,
-    surroundings: Surroundings,
+    services: RecordServices,
   ) {
     const inner = innerOfNullable(data) ?? data;
     const mayHaveSchema =
       "~standard" in inner || ("encoding" in inner && inner.encoding === "cbor");
     this.#topic = topic;
-    this.#surroundings = surroundings;
+    this.#services = services;
     this.#serde = mayHaveSchema ? toSerde(data) : undefined;
   }
 
@@ -66,7 +66,7 @@ export class JobRecords<In, Out> {
   }
 
   #inventionsOf(data: In, record: ProducerRecord<Duration>): Inventions | undefined {
-    const { clock } = this.#surroundings.cluster.runtime;
+    const { clock } = this.#services.cluster.runtime;
     return this.#serde && findInventions(data, () => this.#parse(record), clock.nowMs());
   }
 
@@ -79,7 +79,7 @@ export class JobRecords<In, Out> {
     // Indexes are left out, so that the number of different warnings has a bound.
     const name = inventions?.names[0]?.replace(/\b\d+\b/g, "*");
     if (name !== undefined) {
-      this.#surroundings.warnOnce(
+      this.#services.warnOnce(
         `the schema makes up a new value for ${name} at each parse, and it cannot be stored with the job, so each attempt sees another one; ${remedy} instead`,
       );
     }

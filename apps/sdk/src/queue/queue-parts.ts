@@ -12,7 +12,7 @@ import { LocalWorkers } from "./local-workers.js";
 import { ResultWaits } from "./result-waits.js";
 
 /** The time for one step of a look-up, as for an admin client. */
-const STEP_MS = 30_000;
+const LOOKUP_IDLE_TIMEOUT_MS = 30_000;
 /** The silence that ends an attempt to write a result. The worker tries again, and logs why it has to. */
 const RESULT_ATTEMPT_MS = 10_000;
 
@@ -73,7 +73,7 @@ export class QueueParts {
 
   queryOf(options: CallOptions<Duration>): JobQuery {
     return {
-      context: { client: this.cluster, timeoutMs: STEP_MS, isIdleTimeout: true },
+      context: { client: this.cluster, timeoutMs: LOOKUP_IDLE_TIMEOUT_MS, isIdleTimeout: true },
       groupId: this.#name,
       options,
     };

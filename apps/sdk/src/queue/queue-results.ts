@@ -1,4 +1,4 @@
-// The results of one definition of a queue: their topic, their type, and the ways in and out.
+// The results of one definition of a queue: their topic, their type, and how they are written and read.
 
 import { refusal, underSignal } from "@millrace/client-core";
 import { MillraceError, reasonOf } from "@millrace/protocol";
@@ -12,7 +12,7 @@ import { resultSerde } from "./result-serde.js";
 import type { WaitOptions } from "./result-waits.js";
 import { ResultWriter } from "./result-writer.js";
 
-const KEEP_MS = 86_400_000;
+const RESULT_RETENTION_MS_DEFAULT = 86_400_000;
 /** Retention deletes whole segments. A result outlasts `keepMs` by at most one of these periods. */
 const SEGMENTS_PER_KEEP = 4;
 const SEGMENT_MS = { min: 60_000, max: 86_400_000 };
@@ -126,7 +126,7 @@ export class QueueResults<In, Out> {
   }
 
   #createTopic(): Promise<void> {
-    const { keepMs = KEEP_MS } = this.#definition;
+    const { keepMs = RESULT_RETENTION_MS_DEFAULT } = this.#definition;
     const { max, min } = SEGMENT_MS;
     const segmentMs = keepMs < 0 ? max : Math.ceil(keepMs / SEGMENTS_PER_KEEP);
     const config = {

@@ -9,9 +9,9 @@ import { isMissing } from "./queue-setup.js";
 
 /** Each queue has its own long poll, and those of many queues must not hold up sends. */
 const CHANNEL = "results";
-const POLL_MS = 2_000;
+const LONG_POLL_MS = 2_000;
 /** A broker that is silent, or ends no wait, for this long may have been replaced. */
-const SILENCE_MS = 10_000;
+const BROKER_IDLE_TIMEOUT_MS = 10_000;
 
 /** The number of sessions that each client has begun. */
 const sessionCounts = new WeakMap<ClusterClient, number>();
@@ -83,7 +83,7 @@ export class ResultSession implements WaitTransport {
 
   async #send({ added, dropped, hasMore, wasIdle: isFirst }: PollChanges<JobWait>): Promise<void> {
     const nodeId = await this.#nodeId;
-    const maxWaitMs = hasMore ? 0 : POLL_MS;
+    const maxWaitMs = hasMore ? 0 : LONG_POLL_MS;
     const request = {
       queue: this.#queue,
       sessionId: this.#sessionId,
@@ -92,7 +92,7 @@ export class ResultSession implements WaitTransport {
       dropped,
       maxWaitMs,
     };
-    const options = { channel: CHANNEL, timeoutMs: SILENCE_MS, isIdleTimeout: true };
+    const options = { channel: CHANNEL, timeoutMs: BROKER_IDLE_TIMEOUT_MS, isIdleTimeout: true };
     const { body } = await this.#cluster.request({ nodeId }, "awaitJobs", request, options);
     for (const { waitId } of body.ended) {
       this.#poll.ended(waitId);
@@ -100,7 +100,7 @@ export class ResultSession implements WaitTransport {
     const nowMs = this.#cluster.runtime.clock.monotonicMs();
     if (isFirst || body.ended.length > 0) {
       this.#trustedAtMs = nowMs;
-    } else if (nowMs - this.#trustedAtMs >= SILENCE_MS) {
+    } else if (nowMs - this.#trustedAtMs >= BROKER_IDLE_TIMEOUT_MS) {
       this.#trustedAtMs = nowMs;
       void this.#checkBroker(nodeId);
     }

@@ -24,7 +24,7 @@ import { hasCode } from "./queue-setup.js";
 import { ResultSession } from "./result-session.js";
 
 /** The waits fail when no broker has responded for this long. */
-const OUTAGE_MS = 120_000;
+const OUTAGE_TIMEOUT_MS = 120_000;
 const PAUSE_MS = { min: 10, max: 500 };
 /** After this time with older brokers, the client tries whether they have been upgraded. */
 const OLDER_BROKERS_MS = 30_000;
@@ -185,7 +185,7 @@ export class ResultWaits implements WaitListener {
     this.#use(undefined);
     this.#failingSinceMs ??= clock.monotonicMs();
     const forMs = clock.monotonicMs() - this.#failingSinceMs;
-    if (!mayPass(error) || forMs >= OUTAGE_MS) {
+    if (!mayPass(error) || forMs >= OUTAGE_TIMEOUT_MS) {
       this.endAllBut(new Set(), error);
       return;
     }

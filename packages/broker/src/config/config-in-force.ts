@@ -1,5 +1,5 @@
 // The configuration that a running broker goes by: its own for the keys with the scope `node`, and
-// the cluster's values in force for the others.
+// the cluster's effective values for the others.
 
 import type { ClusterMetadata, MetadataImage } from "@millrace/controller";
 import {
@@ -78,7 +78,7 @@ const fieldNames = <T extends object>(value: T): (keyof T)[] => Object.keys(valu
 
 /**
  * Returns a view that is never behind the metadata. Its `entries` and `topicDefaults` have the
- * start-up values in force, without the settings of `config set`.
+ * effective start-up values, without the settings of `config set`.
  */
 export function configInForce(
   own: BrokerConfig,

@@ -8,7 +8,7 @@ import { RunningTime } from "./running-time.js";
 /** An operation that takes this long is slow. A disk that works well needs a hundredth of that. */
 const SLOW_MS = 500;
 /** The figures of ended operations count for this long. */
-const MEMORY_MS = 10_000;
+const STATS_WINDOW_MS = 10_000;
 
 export const IDLE_DISK: DiskCondition = { pendingMs: 0, longestMs: 0, syncMs: 0, slowForMs: 0 };
 
@@ -144,7 +144,8 @@ export class DiskWatch {
       kind.summarize(nowMs);
       worst = kind.slowForMs > worst.slowForMs ? kind : worst;
     }
-    const isRecent = ({ atMs }: { readonly atMs: number }): boolean => nowMs - atMs < MEMORY_MS;
+    const isRecent = ({ atMs }: { readonly atMs: number }): boolean =>
+      nowMs - atMs < STATS_WINDOW_MS;
     const endedMs = isRecent(this.#longest) ? this.#longest.durationMs : 0;
     return {
       pendingMs: Math.ceil(pendingMs),
@@ -257,12 +258,12 @@ export class DiskWatch {
   #ended(kind: Durations | undefined, startMs: number): void {
     const atMs = this.#time.nowMs();
     const durationMs = atMs - startMs;
-    if (durationMs >= this.#longest.durationMs || atMs - this.#longest.atMs >= MEMORY_MS) {
+    if (durationMs >= this.#longest.durationMs || atMs - this.#longest.atMs >= STATS_WINDOW_MS) {
       this.#longest = { durationMs, atMs };
     }
     kind?.add(durationMs);
     if (durationMs >= SLOW_MS) {
-      this.#time.watchFor(MEMORY_MS);
+      this.#time.watchFor(STATS_WINDOW_MS);
       this.#listener.onSlow();
     }
   }

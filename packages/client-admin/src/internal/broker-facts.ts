@@ -1,4 +1,4 @@
-// The questions of the checks that brokers answer, and that `Admin` has no method for.
+// The requests that health checks send to brokers, and for which `Admin` has no method.
 
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -8,10 +8,10 @@ import { listOffsets } from "../topics/partition-offsets.js";
 import { type BrokerFacts, mapBounded, nameOf, type OffsetRange } from "./work-sources.js";
 
 /** The signals of the checks usually end a question earlier. */
-const TIMEOUT_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 
 export function brokerFactsOf(client: AdminContext["client"]): BrokerFacts {
-  const context = { client, timeoutMs: TIMEOUT_MS };
+  const context = { client, timeoutMs: REQUEST_TIMEOUT_MS };
   return {
     commits: (groupId, signal) =>
       listCommits(context, { groupId, withStandstills: true }, { signal }),

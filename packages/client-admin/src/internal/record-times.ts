@@ -6,7 +6,7 @@ import type { ClientRuntime } from "@millrace/runtime";
 import { nameOf, type OffsetRange, type RecordTimes, type WorkSources } from "./work-sources.js";
 
 /** The cache is emptied this often, which bounds its size and covers recreated topics. */
-const CACHE_MS = 300_000;
+const CACHE_TTL_MS = 300_000;
 
 const placeOf = (range: OffsetRange): string => `${nameOf(range)}@${range.offset}`;
 
@@ -19,7 +19,7 @@ export function recordTimesOf(
   return async (ranges, signal) => {
     if (clock.nowMs() >= expiresAtMs) {
       known = new Map();
-      expiresAtMs = clock.nowMs() + CACHE_MS;
+      expiresAtMs = clock.nowMs() + CACHE_TTL_MS;
     }
     const cache = known;
     const missing = ranges.filter((range) => !cache.has(placeOf(range)));

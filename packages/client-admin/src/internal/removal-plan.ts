@@ -60,7 +60,7 @@ export type Removal =
 
 /** A cluster in trouble must not hold up the command that may mend it. */
 const LOOK_UP_MS = 3_000;
-const PLAN_MS = 10_000;
+const PLAN_TIMEOUT_MS = 10_000;
 
 async function planDeletion(planner: Planner, names: readonly string[]): Promise<RemovalPlan> {
   const { admin, options } = planner;
@@ -142,7 +142,9 @@ export async function planRemoval(
   signal?: AbortSignalLike,
 ): Promise<RemovalPlan> {
   const deadline = new AbortSource();
-  const timer = client.runtime.clock.setTimer(PLAN_MS, () => deadline.abort("it takes too long"));
+  const timer = client.runtime.clock.setTimer(PLAN_TIMEOUT_MS, () =>
+    deadline.abort("it takes too long"),
+  );
   const linked = linkSignals([signal, deadline.signal]);
   const options = { signal: linked.signal, timeoutMs: LOOK_UP_MS };
   const plan = await planOf({ admin: new Admin({ client }), client, options }, removal).catch(

@@ -1,7 +1,7 @@
 // How much to ask one leader for at once. A large answer costs both sides hardly more work around
 // its records than a small one; but it lies in the broker's memory until it has left, and what
 // comes behind it waits. So a response may be as large as what comes within a moment, as the last
-// full one showed: a reader that is fast gets much; one behind a slow line, or busy with what it
+// full one showed: a reader that is fast gets much; one behind a slow network, or busy with what it
 // has, little. Pure.
 
 import { Budget } from "@millrace/runtime/internal";

@@ -108,7 +108,7 @@ export class Leader {
   #lastPlan: Plan | undefined;
   /** Positions or pauses have changed since that request left. */
   #mayBeOutdated = false;
-  /** Its response, or one in front of it, is arriving on a slow line. */
+  /** Its response, or one in front of it, is arriving on a slow network. */
   #isArriving = false;
   /** 0 unless the last request has failed. */
   #restsUntilMs = 0;

@@ -8,7 +8,7 @@ import { CoordinatorLink } from "./coordinator-link.js";
 
 const HEARTBEAT_MS = 2_000;
 /** A session can end after this time without a heartbeat. */
-const LAPSE_MS = 3 * HEARTBEAT_MS;
+const LOCK_EXPIRY_MS = 3 * HEARTBEAT_MS;
 /** Longer than the session of a silent holder, and than the delivery of a living one's records. */
 const ACQUIRE_TIMEOUT_MS = 180_000;
 
@@ -58,7 +58,7 @@ export async function withGroupLock<T>(
   let renewedMs = clock.monotonicMs();
   let hasLapsed = false;
   const noteRenewal = (isRenewed: boolean): void => {
-    hasLapsed ||= !isRenewed || clock.monotonicMs() - renewedMs >= LAPSE_MS;
+    hasLapsed ||= !isRenewed || clock.monotonicMs() - renewedMs >= LOCK_EXPIRY_MS;
     renewedMs = clock.monotonicMs();
   };
   const keepAlive = async (): Promise<void> => {
@@ -78,7 +78,7 @@ export async function withGroupLock<T>(
   } finally {
     done.abort("the work has ended");
     await keeping;
-    if (hasLapsed || clock.monotonicMs() - renewedMs >= LAPSE_MS) {
+    if (hasLapsed || clock.monotonicMs() - renewedMs >= LOCK_EXPIRY_MS) {
       onLapsed();
     }
     // If this fails, the lock ends with its connection or its session.

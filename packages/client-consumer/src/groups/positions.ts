@@ -95,7 +95,7 @@ export class Positions implements GroupJournal {
     return isLasting && (this.#isLate || !this.#isUploading) ? trouble : undefined;
   }
 
-  /** Whether the results of a commit are advancing on a slow line. */
+  /** Whether the results of a commit are advancing on a slow network. */
   get #isUploading(): boolean {
     const progressAtMs = this.#committer.results?.progressAtMs ?? Number.NEGATIVE_INFINITY;
     return this.#options.runtime.clock.monotonicMs() - progressAtMs < LASTING_MS;

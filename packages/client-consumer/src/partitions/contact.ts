@@ -14,7 +14,7 @@ interface RetryOptions {
 }
 
 /**
- * A response may be this late before its lateness counts: busy machines and slow lines are no
+ * A response may be this late before its lateness counts: busy machines and slow networks are no
  * trouble.
  */
 const GRACE_MS = 1_000;

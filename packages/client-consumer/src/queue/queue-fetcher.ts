@@ -18,7 +18,7 @@ import { groupBy, settlesWithin } from "@millrace/runtime/internal";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import { QueueIsolation } from "./queue-isolation.js";
-import { type QueueLink } from "./queue-link.js";
+import type { QueueLink } from "./queue-link.js";
 import type { QueueLocks } from "./queue-locks.js";
 import { QueuePriority, SLOW_FETCH_MS } from "./queue-priority.js";
 import { Job, needsUpgrade, type QueuePartition } from "./queue-record.js";

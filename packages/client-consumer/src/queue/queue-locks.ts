@@ -14,7 +14,7 @@ import { queueActions } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { groupBy } from "@millrace/runtime/internal";
 import { asMillraceError } from "../partitions/partition-failure.js";
-import { type QueueLink } from "./queue-link.js";
+import type { QueueLink } from "./queue-link.js";
 import type { Job, QueuePartition, Settle } from "./queue-record.js";
 
 interface Outcome {

@@ -3,7 +3,7 @@
 
 import type { NodeId } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime/internal";
-import { type QueueLink } from "./queue-link.js";
+import type { QueueLink } from "./queue-link.js";
 import type { QueuePartition } from "./queue-record.js";
 
 /** The worker's knowledge of one leader. */

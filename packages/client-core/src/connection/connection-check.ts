@@ -15,7 +15,7 @@ const PING_TIMEOUT_MS = 1_000;
 /** A ping waits behind the requests before it, and an older broker sends no receipts for them. */
 const UPLOAD_BYTES_PER_MS = 32;
 /**
- * On a very slow line, even one piece of a response takes seconds. Each replacement therefore
+ * On a very slow network, even one piece of a response takes seconds. Each replacement therefore
  * doubles the ping's timeout, until this much time has passed without one.
  */
 const MEMORY_MS = 300_000;

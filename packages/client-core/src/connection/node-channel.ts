@@ -21,7 +21,7 @@ import { openWithRedials } from "./redial.js";
  * memory.
  */
 export const WAITING_REQUESTS_MAX = 10_000;
-/** With more unanswered bytes than this, a further request may wait for seconds on a slow line. */
+/** With more unanswered bytes than this, a further request may wait for seconds on a slow network. */
 const LOADED_FROM_BYTES = 32 * 1024;
 
 export interface NodeChannelOptions {

@@ -127,7 +127,7 @@ export class PendingRequest implements Costed {
     return !isIdleTimeout && clock.monotonicMs() - this.startedAtMs > timeoutMs + FROZEN_FROM_MS;
   }
 
-  /** The request, its response, or a message in front of them has advanced on a slow line. */
+  /** The request, its response, or a message in front of them has advanced on a slow network. */
   noteProgress(): void {
     if (!this.isSettled) {
       if (this.#timer instanceof IdleTimer) {

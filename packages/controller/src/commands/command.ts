@@ -27,7 +27,7 @@ export interface TopicPolicy {
    * topic keys.
    */
   readonly topicDefaults: Readonly<Record<string, string>>;
-  /** The node's report of its configuration. With it, the values in force replace the node's own. */
+  /** The node's report of its configuration. With it, the effective values replace the node's own. */
   readonly configuration?: StartUpValues | undefined;
   /** The node has `remote.storage.url`, so topics may be tiered. Default false. */
   readonly hasRemoteStorage?: boolean | undefined;

@@ -1,5 +1,5 @@
 // The settings that were changed while the cluster ran. A value for one broker overrides the
-// cluster's, which overrides the start-up value in force.
+// cluster's, which overrides the effective start-up value.
 
 import type { NodeId } from "@millrace/protocol";
 import { type ClusterSettingName, clusterSettingKeys } from "../keys/catalogue.js";
@@ -22,7 +22,7 @@ export const givenSetting = (
   nodeId?: NodeId,
 ): string | undefined => storedSettings(image, nodeId).get(name) ?? storedSettings(image).get(name);
 
-/** Returns the value in force of a setting that no start-up configuration has. */
+/** Returns the effective value of a setting that no start-up configuration has. */
 export const clusterSetting = (
   image: MetadataImage,
   name: ClusterSettingName,
@@ -40,7 +40,7 @@ export function topicDefaultsOf(settings: Iterable<readonly [string, string]>): 
   return defaults;
 }
 
-/** Returns a node's topic defaults with the start-up values in force in the place of its own. */
+/** Returns a node's topic defaults with the effective start-up values in the place of its own. */
 export function withDepartures(
   own: TopicDefaults,
   departures: ReadonlyMap<string, string | undefined>,

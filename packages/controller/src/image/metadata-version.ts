@@ -62,7 +62,7 @@ export const versionOf = {
   balancer: 12,
   /** Mirrors' logins are stored encrypted. */
   sealedSecrets: 12,
-  /** Brokers report their configuration and follow the values in force, which `config set` overrides. */
+  /** Brokers report their configuration and follow the effective values, which `config set` overrides. */
   sharedConfiguration: 13,
   /** A delayed record may replace the waiting one with its id, and is placed again at its delivery. */
   replacements: 13,

@@ -1,5 +1,5 @@
 // The start-up values of the keys and flags with the scope `cluster`. Each broker reports its own.
-// The value in force changes only when all brokers agree on a new one, so a broker that joins or
+// The effective value changes only when all brokers agree on a new one, so a broker that joins or
 // restarts with other flags changes nothing by itself. The exception is a value that keeps more
 // records: it is in force as soon as one broker has it, because a deletion cannot be undone. Pure.
 
@@ -93,7 +93,7 @@ function withFormerValues(
 export const keysOf = (inForce: InForce | undefined, reports: readonly StartUpValues[]): string[] =>
   [...new Set([inForce?.values ?? {}, ...reports].flatMap(Object.keys))].sort();
 
-/** Returns the value in force while the reports differ from it. */
+/** Returns the effective value while the reports differ from it. */
 function valueMeanwhile(
   key: string,
   inForce: StartUpValues,
@@ -108,7 +108,7 @@ function valueMeanwhile(
   return reports.reduce((safest, each) => safestValue(key, safest, each[key] ?? unsaid), former);
 }
 
-/** Returns the values in force among brokers with these reports. */
+/** Returns the effective values among brokers with these reports. */
 function settled(image: MetadataImage, reports: readonly StartUpValues[]): InForce {
   const former = inForceOf(image);
   const inForce: Record<string, string> = {};
@@ -200,7 +200,7 @@ export function departuresOf(
   return departures;
 }
 
-/** Returns the given values that would delete what the values in force keep. */
+/** Returns the given values that would delete what the effective values keep. */
 export function stricterValues(
   image: MetadataImage,
   given: StartUpValues,

@@ -1,5 +1,5 @@
 // The broker keys with the scope `cluster`: a difference between brokers would change what is stored,
-// deleted, accepted or promised. All brokers follow the value in force, so read them at each use.
+// deleted, accepted or promised. All brokers follow the effective value, so read them at each use.
 
 import { type BrokerConfigKey, number, yesOrNo } from "./broker-key.js";
 

@@ -58,7 +58,7 @@ interface Attempt {
 }
 
 /** The attempts that will share a request. */
-interface Shipment {
+interface AppendBatch {
   readonly attempts: Attempt[];
   /** A request that no caller waits for must not leave later, when its connection comes back. */
   readonly unwanted: AbortSource;
@@ -71,7 +71,7 @@ export class KeyAppends {
   readonly #aroundSend: SendTracer | undefined;
   readonly #warn: Warn;
   readonly #warnings = new BrokerWarnings();
-  readonly #open = new Map<NodeId, Shipment>();
+  readonly #open = new Map<NodeId, AppendBatch>();
   readonly #idPrefix: string;
   #idCount = 0;
 
@@ -162,7 +162,7 @@ export class KeyAppends {
     }
   }
 
-  #enqueue(nodeId: NodeId, attempt: Attempt, isAlone: boolean): Shipment {
+  #enqueue(nodeId: NodeId, attempt: Attempt, isAlone: boolean): AppendBatch {
     const { key, recordCount } = attempt.entry;
     const bytes = attempt.records.reduce(
       (sum, record) => sum + RecordBatchBuilder.estimateBytes(record),
@@ -181,32 +181,32 @@ export class KeyAppends {
       open.recordCount += recordCount;
       return open;
     }
-    const shipment = { attempts: [attempt], unwanted: new AbortSource(), bytes, recordCount };
+    const batch = { attempts: [attempt], unwanted: new AbortSource(), bytes, recordCount };
     if (isAlone) {
-      void this.#send(nodeId, shipment, WAITS_CHANNEL);
-      return shipment;
+      void this.#send(nodeId, batch, WAITS_CHANNEL);
+      return batch;
     }
-    this.#open.set(nodeId, shipment);
+    this.#open.set(nodeId, batch);
     this.#cluster.runtime.clock.defer(() => {
-      if (this.#open.get(nodeId) === shipment) {
+      if (this.#open.get(nodeId) === batch) {
         this.#open.delete(nodeId);
       }
-      void this.#send(nodeId, shipment, KEYS_CHANNEL);
+      void this.#send(nodeId, batch, KEYS_CHANNEL);
     });
-    return shipment;
+    return batch;
   }
 
   /** Settles each attempt that is still wanted, and never rejects. */
-  async #send(nodeId: NodeId, shipment: Shipment, channel: string): Promise<void> {
+  async #send(nodeId: NodeId, batch: AppendBatch, channel: string): Promise<void> {
     const cluster = this.#cluster;
     const { compute, logger } = cluster.runtime;
-    const attempts = shipment.attempts.filter(({ signal }) => !signal.aborted);
+    const attempts = batch.attempts.filter(({ signal }) => !signal.aborted);
     if (attempts.length === 0) {
       return;
     }
     try {
       const builder = new RecordBatchBuilder({
-        initialBytes: RECORD_BATCH_HEADER_BYTES + shipment.bytes,
+        initialBytes: RECORD_BATCH_HEADER_BYTES + batch.bytes,
       });
       for (const { records } of attempts) {
         for (const record of records) {
@@ -220,7 +220,7 @@ export class KeyAppends {
       const options = {
         channel,
         records: [builder.build({ compute })],
-        signal: shipment.unwanted.signal,
+        signal: batch.unwanted.signal,
       };
       const { results } = (await cluster.request({ nodeId }, "appendKeys", request, options)).body;
       this.#warnings.log(logger, results);

@@ -1,4 +1,4 @@
-// Repeats a request at the leader of a key's partition until it has a lasting answer.
+// Repeats a request at the leader of a key's partition until it succeeds or fails for good.
 
 import {
   AbortSource,

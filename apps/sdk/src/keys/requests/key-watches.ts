@@ -21,7 +21,7 @@ import type { KeyReads, RecordPage } from "./key-reads.js";
 import { KeyRecord } from "./key-record.js";
 
 /** The broker reports the position of a quiet key this often. */
-const WAIT_MS = 30_000;
+const LONG_POLL_MS = 30_000;
 const RESPONSE_BYTES = new Budget("watch.response.bytes", 1024 * 1024);
 
 type Signal = AbortSignalLike | undefined;
@@ -127,10 +127,10 @@ export class KeyWatches {
     const cluster = this.#cluster;
     let poll = this.#polls.get(nodeId);
     if (poll === undefined) {
-      const options = { timeoutMs: WAIT_MS + cluster.requestTimeoutMs, isIdleTimeout: true };
+      const options = { timeoutMs: LONG_POLL_MS + cluster.requestTimeoutMs, isIdleTimeout: true };
       poll = new KeyPoll({
         clock: cluster.runtime.clock,
-        maxWaitMs: WAIT_MS,
+        maxWaitMs: LONG_POLL_MS,
         maxBytes: RESPONSE_BYTES.limit,
         send: (request) => cluster.request({ nodeId }, "fetchKeys", request, options),
       });

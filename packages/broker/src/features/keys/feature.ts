@@ -8,7 +8,7 @@ import { TransactionWaits } from "./log/key-waits.js";
 import * as operations from "./operations.js";
 import { PlacementChecks } from "./placement-check.js";
 
-const MAINTAIN_MS = 1_000;
+const MAINTENANCE_INTERVAL_MS = 1_000;
 
 export function keys(broker: FeatureContext): RunningFeature<keyof typeof operations> {
   const keyFigures = new KeyFigures();
@@ -26,7 +26,7 @@ export function keys(broker: FeatureContext): RunningFeature<keyof typeof operat
     operations: bound,
     kafkaOperations: {},
     extensions: { keyCheckProblem: (topic) => checks.problemOf(topic) },
-    timers: [{ name: "keys", intervalMs: MAINTAIN_MS, run: maintain }],
+    timers: [{ name: "keys", intervalMs: MAINTENANCE_INTERVAL_MS, run: maintain }],
     metrics(text) {
       text.add("millrace_key_reads_total", keyFigures.reads);
       for (const [outcome, count] of Object.entries(keyFigures.appends)) {

@@ -7,19 +7,19 @@ import type { Needs } from "../../broker-services.js";
 const REMEMBERED_MIN = 10_000;
 const RECALL = { channel: "clients", timeoutMs: 8_000 } as const;
 
-type Recalled = ResponseOf<"recallChange">;
-type Change = keyof Recalled;
+type RecallResponse = ResponseOf<"recallChange">;
+type Change = keyof RecallResponse;
 type Services = Needs<"controller" | "nodes">;
 
-const NOTHING: Recalled = { changeJob: null, sweepJobs: null };
+const NOTHING: RecallResponse = { changeJob: null, sweepJobs: null };
 
 const nameOf = ({ groupId, requestId }: RequestOf<"recallChange">): string =>
   `${requestId} ${groupId}`;
 
 export class RecentChanges {
   readonly #broker: Services;
-  #newer = new Map<string, Promise<Recalled>>();
-  #older = new Map<string, Promise<Recalled>>();
+  #newer = new Map<string, Promise<RecallResponse>>();
+  #older = new Map<string, Promise<RecallResponse>>();
 
   constructor(broker: Services) {
     this.#broker = broker;
@@ -29,8 +29,8 @@ export class RecentChanges {
   async once<Api extends Change>(
     api: Api,
     { groupId, isRepeat, requestId }: RequestOf<Change>,
-    work: () => Promise<NonNullable<Recalled[Api]>>,
-  ): Promise<NonNullable<Recalled[Api]>> {
+    work: () => Promise<NonNullable<RecallResponse[Api]>>,
+  ): Promise<NonNullable<RecallResponse[Api]>> {
     if (requestId === undefined) {
       return await work();
     }
@@ -55,14 +55,14 @@ export class RecentChanges {
   }
 
   /** Waits for a request that is under way. One that has not arrived yet will be refused. */
-  recall(request: RequestOf<"recallChange">): Promise<Recalled> {
+  recall(request: RequestOf<"recallChange">): Promise<RecallResponse> {
     const known = this.#find(nameOf(request)) ?? Promise.resolve(NOTHING);
     this.#remember(nameOf(request), known);
     return known;
   }
 
   /** A node that is away, or runs an older release, counts as one that has not had the request. */
-  #askAll(request: RequestOf<"recallChange">): Promise<Recalled[]> {
+  #askAll(request: RequestOf<"recallChange">): Promise<RecallResponse[]> {
     const { controller, nodes } = this.#broker;
     const running = [...controller.image.brokers.values()].filter(({ isFenced }) => !isFenced);
     return Promise.all(
@@ -75,11 +75,11 @@ export class RecentChanges {
     );
   }
 
-  #find(name: string): Promise<Recalled> | undefined {
+  #find(name: string): Promise<RecallResponse> | undefined {
     return this.#newer.get(name) ?? this.#older.get(name);
   }
 
-  #remember(name: string, response: Promise<Recalled>): void {
+  #remember(name: string, response: Promise<RecallResponse>): void {
     if (this.#newer.set(name, response).size >= REMEMBERED_MIN) {
       this.#older = this.#newer;
       this.#newer = new Map();

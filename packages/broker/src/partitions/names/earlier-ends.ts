@@ -4,7 +4,7 @@
 import type { Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 
-const SAMPLE_MS = 60_000;
+const SAMPLE_INTERVAL_MS = 60_000;
 const SAMPLES_MAX = 15;
 
 export class EarlierEnds {
@@ -19,7 +19,7 @@ export class EarlierEnds {
     const last = this.#samples.at(-1);
     if (last !== undefined && (highWatermark < last.offset || timeMs < last.timeMs)) {
       this.#samples.length = 0;
-    } else if (last === undefined || timeMs - last.timeMs >= SAMPLE_MS) {
+    } else if (last === undefined || timeMs - last.timeMs >= SAMPLE_INTERVAL_MS) {
       this.#samples.push({ timeMs, offset: highWatermark });
       this.#samples.splice(0, this.#samples.length - SAMPLES_MAX);
     }

@@ -57,7 +57,7 @@ export class ProduceLoad {
     const fitting = Math.floor(CHUNK_BYTES / Math.max(1, recordBytes));
     this.#chunkRecords = Math.max(1, Math.min(CHUNK_RECORDS_MAX, fitting, perMillisecond));
     const chunks = this.#makeChunks();
-    this.#senders = Array.from({ length: options.producers }, () => this.#openLane(chunks));
+    this.#senders = Array.from({ length: options.producers }, () => this.#openSender(chunks));
   }
 
   get acknowledged(): number {
@@ -72,7 +72,9 @@ export class ProduceLoad {
     const share = Math.floor(records / this.#senders.length);
     const extra = records - share * this.#senders.length;
     await Promise.all(
-      this.#senders.map((sender, index) => this.#runLane(sender, share + (index < extra ? 1 : 0))),
+      this.#senders.map((sender, index) =>
+        this.#runSender(sender, share + (index < extra ? 1 : 0)),
+      ),
     );
     const end = performance.now();
     samples.pause();
@@ -102,7 +104,7 @@ export class ProduceLoad {
     );
   }
 
-  #openLane(chunks: Sender["chunks"]): Sender {
+  #openSender(chunks: Sender["chunks"]): Sender {
     const { auth, runtime, bootstrap, acks, batchBytes, lingerMs, compression } = this.#options;
     const client = new ClusterClient({ auth, runtime, bootstrap, clientId: "millrace-bench" });
     const maxRequestBytes = Math.max(1024 * 1024, batchBytes);
@@ -117,7 +119,7 @@ export class ProduceLoad {
     return { client, producer, chunks, nextChunk: 0 };
   }
 
-  async #runLane(sender: Sender, records: number): Promise<void> {
+  async #runSender(sender: Sender, records: number): Promise<void> {
     const { producers, rate, recordBytes, windowBytes, signal } = this.#options;
     const inFlight = new Set<Promise<void>>();
     const chunkBytes = Math.max(1, this.#chunkRecords * recordBytes);

@@ -31,7 +31,7 @@ const weakening: Readonly<Record<string, string>> = {
 /** Released scripts change these keys without `--yes`. */
 const UNASKED_KEYS = /^log\.cleaner\./;
 
-/** The values in force. A key is missing if the user may not read the settings. */
+/** The effective values. A key is missing if the user may not read the settings. */
 type InForce = ReadonlyMap<string, ConfigEntry>;
 
 /** @param value undefined if the key is unset */

@@ -1,4 +1,4 @@
-// The defaults and limits of topics: the cluster's settings over the start-up values in force.
+// The defaults and limits of topics: the cluster's settings over the effective start-up values.
 
 import type { NodeId } from "@millrace/protocol";
 import { topicDefaultsOf, withDepartures } from "../../image/cluster-settings.js";

@@ -241,7 +241,7 @@ export const countJobsResponse = withOptional(
 );
 
 /** A job as the leader of its partition sees it. */
-export const ledJob = withOptional(
+export const leaderJob = withOptional(
   map({
     job: listedJob,
     /** The job has ended, and the leader no longer knows how. Its `state` means nothing. */
@@ -277,9 +277,9 @@ export const readJobsRequest = map({
 
 export const readJobsResponse = map({
   /** For each of `names`, newest first. */
-  named: array(array(ledJob), READ_JOBS_MAX),
+  named: array(array(leaderJob), READ_JOBS_MAX),
   /** For each of `places`; null if the partition has no such record. */
-  placed: array(nullable(ledJob), READ_JOBS_MAX),
+  placed: array(nullable(leaderJob), READ_JOBS_MAX),
   /** Those of `watched` that have no unfinished job. */
   ended: array(offset, WATCHED_JOBS_MAX),
 });

@@ -7,7 +7,7 @@ const BYTES_MAX = 128 * 1024;
 const READS_PER_TURN = 128;
 const BLOCKED_MS = 0.2;
 /** Blocked reads may take this long in each period. A garbage collection looks like one too. */
-const FORGIVEN_MS = 10;
+const BLOCKED_MS_PER_PERIOD_MAX = 10;
 const PERIOD_MS = 500;
 /** The pool takes over for this multiple of the blocked time. */
 const POOL_TIMES = 50;
@@ -49,7 +49,7 @@ export class InlineReads {
       this.#period = { blockedMs: 0, endMs: startMs + PERIOD_MS };
     }
     this.#period.blockedMs += endMs - startMs;
-    if (this.#period.blockedMs >= FORGIVEN_MS) {
+    if (this.#period.blockedMs >= BLOCKED_MS_PER_PERIOD_MAX) {
       this.#poolUntilMs = endMs + Math.min(this.#period.blockedMs * POOL_TIMES, POOL_MS_MAX);
     }
   }

@@ -1,4 +1,4 @@
-// One HTTP reader's way through a key: first its history from the index, and then its new records.
+// Reads a key for one HTTP client: first its history from the index, and then its new records.
 // The leader is asked with a node's permissions, so each step checks the reader's own.
 
 import type { Answer } from "@millrace/client-core";

@@ -4,7 +4,7 @@ import { MillraceError } from "@millrace/protocol";
 import type { HttpResponse } from "@millrace/runtime";
 import { text } from "../../../http/responses.js";
 import { inChunks } from "../reading/chunks.js";
-import { outdatedEvents, SILENCE_MS } from "../reading/event-streams.js";
+import { KEEP_ALIVE_INTERVAL_MS, outdatedEvents } from "../reading/event-streams.js";
 import { FAILOVER_MS, LONG_POLL_MS } from "../reading/pages.js";
 import { LIMIT_MAX } from "../reading/read-request.js";
 import { WAIT_MS } from "../reading/shared-reads.js";
@@ -92,7 +92,7 @@ export async function* keyEvents(
     if (step.lines.length > 0 || step.mayBeIncomplete) {
       yield* whileHeld(parts, step, eventPieces(step));
       writtenAtMs = clock.monotonicMs();
-    } else if (clock.monotonicMs() - writtenAtMs >= SILENCE_MS) {
+    } else if (clock.monotonicMs() - writtenAtMs >= KEEP_ALIVE_INTERVAL_MS) {
       yield `: ${step.problem?.code ?? "waiting"}\n\n`;
       writtenAtMs = clock.monotonicMs();
     }

@@ -9,7 +9,7 @@ import { type SharedReads, WAIT_MS } from "./shared-reads.js";
 import { type Step, type TopicReader, take } from "./topic-reader.js";
 
 /** A silent stream gets a comment within 15 seconds, so that proxies keep it open. */
-export const SILENCE_MS: number = 15_000 - WAIT_MS;
+export const KEEP_ALIVE_INTERVAL_MS: number = 15_000 - WAIT_MS;
 
 type Events = (isWanted: () => boolean) => AsyncGenerator<string>;
 
@@ -84,7 +84,7 @@ export class EventStreams {
       yield* this.#write(step);
       if (step.sizeBytes > 0) {
         writtenAtMs = this.#clock.monotonicMs();
-      } else if (this.#clock.monotonicMs() - writtenAtMs >= SILENCE_MS) {
+      } else if (this.#clock.monotonicMs() - writtenAtMs >= KEEP_ALIVE_INTERVAL_MS) {
         yield `: ${step.problem?.code ?? "waiting"}\n${idOf(step)}`;
         writtenAtMs = this.#clock.monotonicMs();
       }

@@ -47,12 +47,12 @@ export async function appendAll(
 ): Promise<HandlerResponse<"appendKeys">> {
   const sent = recordsOf(broker, appends, call.records);
   const isAlone = appends.length === 1;
-  const waitPolicy = {
+  const checkOptions = {
     producerId: -1,
     indexTimeoutMs: isAlone ? KEY_WAIT_TIMEOUT_MS : SHARED_INDEX_TIMEOUT_MS,
     transactionWaitMs: () => (isAlone ? KEY_WAIT_TIMEOUT_MS : 0),
   };
-  const context = { broker, waitPolicy, writer: new AppendWriter(broker, call, timeoutMs) };
+  const context = { broker, checkOptions, writer: new AppendWriter(broker, call, timeoutMs) };
   const counts = broker.keyFigures.appends;
   const warned = new Set<TopicId>();
   const serve = async (entry: Entry, given: readonly DecodedRecord[]): Promise<Result> => {

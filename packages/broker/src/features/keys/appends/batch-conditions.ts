@@ -12,11 +12,11 @@ import { KEY_WAIT_TIMEOUT_MS } from "../log/leader-log.js";
 import type { AppendServices } from "./append-request.js";
 import { demandNeverStored, findCommitted } from "./earlier-append.js";
 import {
+  type CheckOptions,
   checkVersion,
   type Expectation,
   mismatchError,
   type Verdict,
-  type WaitPolicy,
 } from "./version-check.js";
 
 /** Even the higher id waits this long, because the holder is often about to commit. */
@@ -78,12 +78,12 @@ async function outcomesOf(
   const { producerId } = batch.header;
   const transactionWaitMs = (holder: BatchHeader): number =>
     producerId < holder.producerId ? KEY_WAIT_TIMEOUT_MS : YIELD_AFTER_MS;
-  const waitPolicy = { producerId, indexTimeoutMs: KEY_WAIT_TIMEOUT_MS, transactionWaitMs };
+  const checkOptions = { producerId, indexTimeoutMs: KEY_WAIT_TIMEOUT_MS, transactionWaitMs };
   const outcomes: Outcome[] = [];
   const steps = [
-    (condition: Condition) => checkVersion(batch.target, condition, waitPolicy),
+    (condition: Condition) => checkVersion(batch.target, condition, checkOptions),
     (condition: Condition, index: number) =>
-      checkId(batch, condition, outcomes[index] as Verdict, waitPolicy),
+      checkId(batch, condition, outcomes[index] as Verdict, checkOptions),
   ];
   for (const step of steps) {
     for (const [index, condition] of conditions.entries()) {
@@ -105,13 +105,13 @@ async function checkId(
   { header, target }: CheckedBatch,
   { appendId, expect, key }: Condition,
   verdict: Verdict,
-  waitPolicy: WaitPolicy,
+  checkOptions: CheckOptions,
 ): Promise<Outcome> {
   if (appendId === undefined) {
     return verdict;
   }
-  const search = new KeySearch(target.log, new KeySet([key]), waitPolicy.indexTimeoutMs);
-  const first = await findCommitted(target, search, { appendId, key }, waitPolicy);
+  const search = new KeySearch(target.log, new KeySet([key]), checkOptions.indexTimeoutMs);
+  const first = await findCommitted(target, search, { appendId, key }, checkOptions);
   if (first !== undefined) {
     return first === "changed" ? first : "repeated";
   }

@@ -7,7 +7,7 @@ import type { PlacedRecord } from "../log/key-records.js";
 import type { KeySearch } from "../log/key-search.js";
 import type { KeyTarget } from "../log/key-target.js";
 import type { LeaderLog } from "../log/leader-log.js";
-import type { Verdict, WaitPolicy } from "./version-check.js";
+import type { CheckOptions, Verdict } from "./version-check.js";
 
 /** A client repeats an append for two minutes, and its clock may differ. */
 const REPEAT_WINDOW_MS = 300_000;
@@ -27,7 +27,7 @@ export async function findCommitted(
   { log, waits }: KeyTarget,
   search: KeySearch,
   { appendId, key }: { readonly appendId: Uint8Array; readonly key: Uint8Array },
-  waitPolicy: WaitPolicy,
+  checkOptions: CheckOptions,
 ): Promise<PlacedRecord | "changed" | undefined> {
   const { highWatermark } = log.partition;
   const found = await search.appended(key, appendId);
@@ -36,11 +36,11 @@ export async function findCommitted(
   }
   const { batch, record } = found;
   const isOpen = log.isOpen(batch.header);
-  if (isOpen && batch.header.producerId === waitPolicy.producerId) {
+  if (isOpen && batch.header.producerId === checkOptions.producerId) {
     return undefined;
   }
   if (isOpen || log.isAborted(batch)) {
-    await waits.whenEnded(log, batch.header, waitPolicy.transactionWaitMs(batch.header));
+    await waits.whenEnded(log, batch.header, checkOptions.transactionWaitMs(batch.header));
     return "changed";
   }
   if (record.offset >= highWatermark) {

@@ -23,7 +23,7 @@ import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
 import type { AppendWriter, StoredAppend } from "./append-writer.js";
 import { demandNeverStored, findCommitted } from "./earlier-append.js";
-import { checkVersion, mismatchError, type Verdict, type WaitPolicy } from "./version-check.js";
+import { type CheckOptions, checkVersion, mismatchError, type Verdict } from "./version-check.js";
 
 export interface SentAppend {
   readonly key: Uint8Array;
@@ -38,7 +38,7 @@ export interface SentAppend {
 export interface AppendContext {
   readonly broker: TargetServices;
   readonly writer: AppendWriter;
-  readonly waitPolicy: WaitPolicy;
+  readonly checkOptions: CheckOptions;
 }
 
 export interface AppendResult extends StoredAppend {
@@ -60,7 +60,7 @@ export async function appendToKey(
     target.log.assertCurrent();
     const observation = names.heads.observe(observedHash);
     try {
-      const checked = checkVersion(target, { key, hash: keyHash, expect }, context.waitPolicy);
+      const checked = checkVersion(target, { key, hash: keyHash, expect }, context.checkOptions);
       const verdict = checked instanceof Promise ? await checked : checked;
       const isNew = verdict === "match" && !isAny && !isNamed && !mayMatchAgain(append);
       const next = isNew ? "store" : await decide(context, target, append, verdict);
@@ -92,7 +92,7 @@ const mayMatchAgain = ({ expect, isRepeat }: SentAppend): boolean =>
   isRepeat && (expect === ANY_VERSION || expect === NO_VERSION);
 
 async function decide(
-  { waitPolicy, broker }: AppendContext,
+  { checkOptions, broker }: AppendContext,
   target: KeyTarget,
   append: SentAppend,
   verdict: Verdict,
@@ -102,8 +102,8 @@ async function decide(
   if (verdict === "changed") {
     return "check again";
   }
-  const search = new KeySearch(log, new KeySet([key]), waitPolicy.indexTimeoutMs);
-  const first = await findCommitted(target, search, append, waitPolicy);
+  const search = new KeySearch(log, new KeySet([key]), checkOptions.indexTimeoutMs);
+  const first = await findCommitted(target, search, append, checkOptions);
   if (first === "changed") {
     return "check again";
   }

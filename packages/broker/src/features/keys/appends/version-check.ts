@@ -23,7 +23,7 @@ export interface Expectation {
   readonly expect: string;
 }
 
-export interface WaitPolicy {
+export interface CheckOptions {
   /** The records of this producer's open transaction do not count. -1: none. */
   readonly producerId: number;
   /** How long to wait for the index. */
@@ -39,7 +39,7 @@ export type Verdict = "match" | "mismatch" | "changed";
 export function checkVersion(
   target: KeyTarget,
   expectation: Expectation,
-  waitPolicy: WaitPolicy,
+  checkOptions: CheckOptions,
 ): Verdict | Promise<Verdict> {
   const { log } = target;
   const { expect, hash } = expectation;
@@ -51,25 +51,25 @@ export function checkVersion(
         (logStartOffset === 0 || (parseVersion(expect)?.offset ?? -1) >= logStartOffset);
   return isKnown
     ? "match"
-    : compare(target, expectation, waitPolicy, log.partition.log.logEndOffset);
+    : compare(target, expectation, checkOptions, log.partition.log.logEndOffset);
 }
 
 async function compare(
   target: KeyTarget,
   expectation: Expectation,
-  waitPolicy: WaitPolicy,
+  checkOptions: CheckOptions,
   before: Offset,
 ): Promise<Verdict> {
   const { log, origin, waits } = target;
   const { expect, key } = expectation;
   const { highWatermark } = log.partition;
   const isOwn = ({ header }: BatchFacts): boolean =>
-    header.producerId === waitPolicy.producerId && log.isOpen(header);
-  const search = new KeySearch(log, new KeySet([key]), waitPolicy.indexTimeoutMs);
+    header.producerId === checkOptions.producerId && log.isOpen(header);
+  const search = new KeySearch(log, new KeySet([key]), checkOptions.indexTimeoutMs);
   const head = await search.last(before, { isSkipped: isOwn });
-  const holder = head && (await holderOf(log, search, head.batch, waitPolicy));
+  const holder = head && (await holderOf(log, search, head.batch, checkOptions));
   if (holder !== undefined) {
-    await waits.whenEnded(log, holder.header, waitPolicy.transactionWaitMs(holder.header));
+    await waits.whenEnded(log, holder.header, checkOptions.transactionWaitMs(holder.header));
     return "changed";
   }
   const version = head === undefined ? NO_VERSION : versionOfRecord(head.record, origin);
@@ -85,7 +85,7 @@ async function compare(
   // The second look leaves out later records, so a busy key cannot put the verdict off for ever.
   const { offset } = head.record;
   await log.whenSettled(offset);
-  const verdict = await compare(target, expectation, waitPolicy, offset + 1);
+  const verdict = await compare(target, expectation, checkOptions, offset + 1);
   return verdict === "mismatch" ? verdict : "changed";
 }
 
@@ -94,7 +94,7 @@ async function holderOf(
   log: LeaderLog,
   search: KeySearch,
   head: BatchFacts,
-  { producerId }: WaitPolicy,
+  { producerId }: CheckOptions,
 ): Promise<BatchFacts | undefined> {
   if (log.isOpen(head.header) || log.isAborted(head)) {
     return head;

@@ -7,7 +7,7 @@ import type { Clock } from "@millrace/runtime";
 import type { WholeSlice } from "../../../partitions/whole-log.js";
 import { within } from "../../../util/within.js";
 
-const TIMEOUT_MS = 1_000;
+const LOOKUP_TIMEOUT_MS = 1_000;
 /** A slow store gets more time, because a read that always starts again might never end. */
 const SLOW_TIMEOUT_MS_MAX = 8_000;
 const SLOW_PERIOD_MS = 60_000;
@@ -25,7 +25,7 @@ export class LookUpWaits {
   readonly #running = new Map<string, Promise<WholeSlice>>();
   #failure: { readonly error: MillraceError; readonly atMs: number } | undefined;
   /** Twice the duration of the slowest recent look-up. */
-  #slow = { timeoutMs: TIMEOUT_MS, untilMs: 0 };
+  #slow = { timeoutMs: LOOKUP_TIMEOUT_MS, untilMs: 0 };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -40,7 +40,7 @@ export class LookUpWaits {
    * @throws MillraceError `KEY_PENDING`, and the look-up's errors
    */
   async run(key: string, lookUp: () => Promise<WholeSlice>): Promise<WholeSlice> {
-    const isRecent = this.#clock.monotonicMs() - (this.#failure?.atMs ?? 0) < TIMEOUT_MS;
+    const isRecent = this.#clock.monotonicMs() - (this.#failure?.atMs ?? 0) < LOOKUP_TIMEOUT_MS;
     if (!isRecent && this.#running.size === 0) {
       this.#failure = undefined;
     }
@@ -56,7 +56,9 @@ export class LookUpWaits {
   }
 
   get #timeoutMs(): number {
-    return this.#clock.monotonicMs() < this.#slow.untilMs ? this.#slow.timeoutMs : TIMEOUT_MS;
+    return this.#clock.monotonicMs() < this.#slow.untilMs
+      ? this.#slow.timeoutMs
+      : LOOKUP_TIMEOUT_MS;
   }
 
   #start(key: string, lookUp: () => Promise<WholeSlice>): Promise<WholeSlice> {

@@ -15,7 +15,7 @@ import { askNode, leaderOf, scheduleTopic } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
 
 /** The pause before another look for a job whose delivery has begun, and the most looks of a request. */
-export const DELIVERY_MS = 20;
+export const DELIVERY_POLL_INTERVAL_MS = 20;
 const LOOKS_MAX = 100;
 
 /** The number of jobs that a request has changed so far. */
@@ -66,7 +66,7 @@ export async function changeJobsOfId(
           removedAt !== undefined || lastOfEachPartition(jobs).some(({ job }) => job.isRemoved);
         return { ...tally, wasRemoved, isInDoubt: false, ...noError };
       }
-      await broker.runtime.clock.sleep(DELIVERY_MS);
+      await broker.runtime.clock.sleep(DELIVERY_POLL_INTERVAL_MS);
     }
     const message = `job ${JSON.stringify(jobId)} is being delivered to topic ${topic.name}, and has not arrived; try again`;
     throw new MillraceError("REQUEST_TIMED_OUT", message);

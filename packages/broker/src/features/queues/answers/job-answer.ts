@@ -189,13 +189,13 @@ async function newestOf(
   if (placed !== undefined) {
     return placed;
   }
-  const rivals = last.map(async (found) => {
+  const candidates = last.map(async (found) => {
     const { endOffset } = reader.isDefined
       ? await findResult(reader, storedName(reader, found), placeOf(found), false)
       : {};
     return { found, endOffset };
   });
-  return lastToEnd(await Promise.all(rivals));
+  return lastToEnd(await Promise.all(candidates));
 }
 
 /** Resolves to a record of the name that only a result or a dead letter still tells of. */

@@ -3,9 +3,9 @@
 import { textBytes } from "@millrace/client-core";
 import { type Offset, partitionForKey, type ResponseOf } from "@millrace/protocol";
 import { JOB_PREVIEW_BYTES, jobStates } from "@millrace/protocol/internal";
-import type { LedJob } from "../search/read-jobs.js";
+import type { LeaderJob } from "../search/read-jobs.js";
 
-export interface FoundJob extends LedJob {
+export interface FoundJob extends LeaderJob {
   readonly partition: number;
 }
 
@@ -14,9 +14,9 @@ export type RecordPlace = NonNullable<ResponseOf<"findJob">["record"]>;
 export const DONE = jobStates.indexOf("done");
 export const FAILED = jobStates.indexOf("failed");
 
-export const isUnfinished = ({ job }: LedJob): boolean => job.state < DONE;
+export const isUnfinished = ({ job }: LeaderJob): boolean => job.state < DONE;
 
-export const hasFailed = ({ job }: LedJob): boolean =>
+export const hasFailed = ({ job }: LeaderJob): boolean =>
   job.state === FAILED && job.isRemoved !== true;
 
 export const placeOf = ({ job: { offset, timestamp }, partition }: FoundJob): RecordPlace => ({
@@ -26,10 +26,10 @@ export const placeOf = ({ job: { offset, timestamp }, partition }: FoundJob): Re
 });
 
 /** Returns the name in the record's headers, under which its result and its dead letter are stored. */
-export const carriedName = ({ job }: LedJob): string | undefined => job.recordId ?? job.token;
+export const carriedName = ({ job }: LeaderJob): string | undefined => job.recordId ?? job.token;
 
 /** Whether a broker has vouched for the name: the topic for a record id, or the schedule for a token. */
-export const ownsName = ({ isCopy, isDelivery, job }: LedJob, name: string): boolean =>
+export const ownsName = ({ isCopy, isDelivery, job }: LeaderJob, name: string): boolean =>
   !isCopy && (job.recordId === null ? isDelivery : job.recordId === name);
 
 /**
@@ -97,7 +97,7 @@ export function placedLast(
     : undefined;
 }
 
-export interface Rival {
+export interface CandidateJob {
   readonly found: FoundJob;
   /** The offset of its result, or of the note of its failure, in the topic of results. */
   readonly endOffset: Offset | undefined;
@@ -107,14 +107,14 @@ export interface Rival {
  * Chooses among jobs of one id in different partitions, whose offsets cannot be compared. The job that
  * ends last counts. Timestamps decide only where no log shows that.
  */
-export function lastToEnd(rivals: readonly Rival[]): FoundJob | undefined {
-  const unfinished = rivals.filter(({ found }) => isUnfinished(found));
-  const isReplayed = ({ found }: Rival): boolean =>
+export function lastToEnd(jobs: readonly CandidateJob[]): FoundJob | undefined {
+  const unfinished = jobs.filter(({ found }) => isUnfinished(found));
+  const isReplayed = ({ found }: CandidateJob): boolean =>
     hasFailed(found) &&
     !found.isCopy &&
-    rivals.some((it) => it.found.isCopy && it.found.checksum === found.checksum);
-  const latestEnd = Math.max(...rivals.map(({ endOffset = -1 }) => endOffset));
-  const last = rivals.filter(({ endOffset = latestEnd }) => endOffset === latestEnd);
+    jobs.some((it) => it.found.isCopy && it.found.checksum === found.checksum);
+  const latestEnd = Math.max(...jobs.map(({ endOffset = -1 }) => endOffset));
+  const last = jobs.filter(({ endOffset = latestEnd }) => endOffset === latestEnd);
   const candidates = [unfinished, last.filter((it) => !isReplayed(it)), last].find(
     ({ length }) => length > 0,
   );

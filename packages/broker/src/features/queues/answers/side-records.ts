@@ -17,7 +17,7 @@ import {
   resultsTopicOf,
 } from "@millrace/protocol/internal";
 import { jobName, mayHaveName } from "../search/named-records.js";
-import type { LedJob } from "../search/read-jobs.js";
+import type { LeaderJob } from "../search/read-jobs.js";
 import { FAILED, type RecordPlace } from "./job-rules.js";
 import { askNode, leaderOf } from "./peer-requests.js";
 import type { QueueReader } from "./queue-reader.js";
@@ -113,7 +113,7 @@ export async function recordOfLastResult(
 
 export interface Letter {
   /** The job that has failed, and its record. */
-  readonly job: LedJob["job"];
+  readonly job: LeaderJob["job"];
   readonly record: RecordPlace;
   /** The letter's own place. */
   readonly topic: TopicImage;

@@ -12,7 +12,7 @@ import { asWriter } from "../../scheduling/shared.js";
 import type { QueueFigures } from "../figures/queue-figures.js";
 import { demandOwn } from "../removal/operations.js";
 import type { QueueBroker } from "../services.js";
-import { changeDelayed, DELIVERY_MS, noError, type Tally } from "./change-job.js";
+import { changeDelayed, DELIVERY_POLL_INTERVAL_MS, noError, type Tally } from "./change-job.js";
 import {
   askNode,
   demandTopic,
@@ -26,7 +26,7 @@ type Request = RequestOf<"sweepJobs">;
 type Cursor = NonNullable<Request["cursor"]>;
 
 /** A request begins no step after this time. */
-const PAGE_MS = 2_000;
+const PAGE_TIME_LIMIT_MS = 2_000;
 const DELAYED_AT_ONCE = new Budget("queue.sweep.jobs", 200);
 
 /** Resolves to the figures of the queue's partitions, in one topic or in all. */
@@ -85,7 +85,7 @@ export class JobSweep {
     );
     const later = steps.slice(at + 1).values();
     let cursor = at < 0 ? (later.next().value ?? null) : given;
-    this.#endMs = this.#broker.runtime.clock.monotonicMs() + PAGE_MS;
+    this.#endMs = this.#broker.runtime.clock.monotonicMs() + PAGE_TIME_LIMIT_MS;
     try {
       while (cursor !== null && this.#hasTime) {
         const rest = await (cursor.isDelayed
@@ -213,7 +213,7 @@ export class JobSweep {
             `a delayed job is being delivered to topic ${topic}, and has not arrived`,
           );
         }
-        await broker.runtime.clock.sleep(DELIVERY_MS);
+        await broker.runtime.clock.sleep(DELIVERY_POLL_INTERVAL_MS);
       }
     }
     const last = records[DELAYED_AT_ONCE.limit - 1];

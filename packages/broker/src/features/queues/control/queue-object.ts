@@ -16,7 +16,7 @@ import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { within } from "../../../util/within.js";
 import type { QueueBroker } from "../services.js";
 
-const CONTROLLER_MS = 1_000;
+const CONTROLLER_TIMEOUT_MS = 1_000;
 
 /** Stores a change, unless the object has it already, or a broker runs an older release. Never rejects. */
 export async function recordQueue(
@@ -31,7 +31,7 @@ export async function recordQueue(
         "a queue's topics could not be recorded in the metadata",
       );
     });
-    await within(runtime.clock, CONTROLLER_MS, stored).catch(() => undefined);
+    await within(runtime.clock, CONTROLLER_TIMEOUT_MS, stored).catch(() => undefined);
   }
 }
 

@@ -27,11 +27,11 @@ export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
 
 const LEADER_TIMEOUT_MS = 2_000;
 /** The longest wait for a tiered record's timestamp; less than any caller waits for the figures. */
-const DOWNLOAD_MS = 500;
+const DOWNLOAD_TIMEOUT_MS = 500;
 /** The most batches without records that the search for the oldest record passes. */
 const GAPS_MAX = 16;
 /** The time for which one request reads a backlog. */
-const COUNT_MS = 200;
+const COUNT_TIME_LIMIT_MS = 200;
 /** The longest wait for a read that only makes a count exact. */
 const COUNT_WAIT_MS = 250;
 
@@ -188,7 +188,7 @@ async function countUndelivered(
   }
   const key = `${partition.topicId}/${partition.partition}/${from}/${end}/${isolation}`;
   const gaps = figureReads.counts.get(key, () =>
-    countBacklogGaps(runtime, { partition, isolation, from, end }, COUNT_MS),
+    countBacklogGaps(runtime, { partition, isolation, from, end }, COUNT_TIME_LIMIT_MS),
   );
   // The workers' own reads report a log that cannot be read.
   return count - (await gaps.catch(() => 0));
@@ -261,7 +261,7 @@ function oldestTimestamp(
   const read = (): Promise<number> => timestampFrom(broker, partition, offset);
   if (wholeLog.isRemote(offset)) {
     // A download takes no place among the reads, where it would hold up local queues.
-    return within(broker.runtime.clock, DOWNLOAD_MS, read()).catch(
+    return within(broker.runtime.clock, DOWNLOAD_TIMEOUT_MS, read()).catch(
       () => wholeLog.copy?.tier.maxTimestamp ?? NO_TIMESTAMP,
     );
   }

@@ -26,7 +26,7 @@ export interface JobNote extends Partial<JobFailure> {
 type Replica = Pick<Partition, "isLeading" | "isRemoved" | "leaderEpoch" | "partition" | "topicId">;
 
 /** The notes of one queue in one partition. */
-interface Shelf {
+interface PartitionNotes {
   /** The note that changed last comes last. */
   readonly notes: Map<Offset, JobNote>;
   bytes: number;
@@ -52,7 +52,7 @@ const sizeOf = (note: JobNote | undefined): number =>
 
 export class JobNotes {
   /** None is empty. */
-  readonly #shelves = new Map<string, Shelf>();
+  readonly #byPartition = new Map<string, PartitionNotes>();
   readonly #bytesMax: number;
   #bytes = 0;
 
@@ -70,10 +70,15 @@ export class JobNotes {
     const key = `${topicId}/${partition}/${leaderEpoch}/${groupId}`;
     const isCurrent = (): boolean =>
       !replica.isRemoved && replica.isLeading && replica.leaderEpoch === leaderEpoch;
-    const get = (offset: Offset): JobNote | undefined => this.#shelves.get(key)?.notes.get(offset);
+    const get = (offset: Offset): JobNote | undefined =>
+      this.#byPartition.get(key)?.notes.get(offset);
     const put = (offset: Offset, note: JobNote | undefined): void => {
-      const shelf = this.#shelves.get(key) ?? { notes: new Map(), bytes: 0, isCurrent };
-      this.#shelves.set(key, shelf);
+      const partitionNotes = this.#byPartition.get(key) ?? {
+        notes: new Map(),
+        bytes: 0,
+        isCurrent,
+      };
+      this.#byPartition.set(key, partitionNotes);
       this.#put(key, offset, note);
       this.#keepBound();
     };
@@ -82,7 +87,7 @@ export class JobNotes {
       setProgress: (offset, progress) => put(offset, { ...get(offset), progress }),
       setFailure: put,
       endAttempt: ({ first, last }, isFinished) => {
-        for (let offset = first; offset <= last && this.#shelves.has(key); offset++) {
+        for (let offset = first; offset <= last && this.#byPartition.has(key); offset++) {
           const note = get(offset);
           const isKept = !isFinished && note?.error !== undefined;
           if (note !== undefined) {
@@ -96,35 +101,35 @@ export class JobNotes {
 
   /** Frees the notes of the partitions that this node has stopped leading. */
   dropOutdated(): void {
-    for (const [key, shelf] of this.#shelves) {
-      if (!shelf.isCurrent()) {
+    for (const [key, partitionNotes] of this.#byPartition) {
+      if (!partitionNotes.isCurrent()) {
         this.#drop(key);
       }
     }
   }
 
   #drop(key: string): void {
-    this.#bytes -= this.#shelves.get(key)?.bytes ?? 0;
-    this.#shelves.delete(key);
+    this.#bytes -= this.#byPartition.get(key)?.bytes ?? 0;
+    this.#byPartition.delete(key);
   }
 
   #put(key: string, offset: Offset, note: JobNote | undefined): void {
-    const shelf = this.#shelves.get(key) as Shelf;
-    const growth = sizeOf(note) - sizeOf(shelf.notes.get(offset));
-    shelf.bytes += growth;
+    const partitionNotes = this.#byPartition.get(key) as PartitionNotes;
+    const growth = sizeOf(note) - sizeOf(partitionNotes.notes.get(offset));
+    partitionNotes.bytes += growth;
     this.#bytes += growth;
-    shelf.notes.delete(offset);
+    partitionNotes.notes.delete(offset);
     if (note !== undefined) {
-      shelf.notes.set(offset, note);
-    } else if (shelf.notes.size === 0) {
-      this.#shelves.delete(key);
+      partitionNotes.notes.set(offset, note);
+    } else if (partitionNotes.notes.size === 0) {
+      this.#byPartition.delete(key);
     }
   }
 
-  /** Drops an eighth of the largest shelf at a time, so that the search for it is rare. */
+  /** Drops an eighth of the fullest partition at a time, so that the search for it is rare. */
   #keepBound(): void {
     while (this.#bytes > this.#bytesMax) {
-      const [key, { notes }] = [...this.#shelves].reduce((largest, each) =>
+      const [key, { notes }] = [...this.#byPartition].reduce((largest, each) =>
         each[1].bytes > largest[1].bytes ? each : largest,
       );
       for (const offset of [...notes.keys()].slice(0, Math.ceil(notes.size / 8))) {

@@ -10,7 +10,7 @@ import type { OpenQueue } from "../open-queue.js";
 import type { QueueHolder } from "../queue-holder.js";
 
 /** A job whose dead letter takes longer can be removed again, because that topic may be broken. */
-const LETTER_MS = 3_000;
+const DEAD_LETTER_TIMEOUT_MS = 3_000;
 
 interface Ending {
   readonly holder: QueueHolder;
@@ -75,7 +75,7 @@ export class JobEndings {
     const { announcedAtMs, holder } = this.#endings.get(offset) ?? {};
     return (
       announcedAtMs !== undefined &&
-      this.#nowMs() < announcedAtMs + LETTER_MS &&
+      this.#nowMs() < announcedAtMs + DEAD_LETTER_TIMEOUT_MS &&
       this.#queue.window.find(offset)?.holder === holder
     );
   }

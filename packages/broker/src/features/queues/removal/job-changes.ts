@@ -21,7 +21,7 @@ export interface NamedJob {
 }
 
 /** The offsets from `from` up to, and without, `end`. */
-export interface Stretch {
+export interface OffsetRange {
   readonly from: Offset;
   readonly end: Offset;
 }
@@ -35,7 +35,7 @@ export interface Sweep {
 
 const READ_BYTES = new Budget("queue.change.read.bytes", 32 * 1024);
 /** The time for which a sweep reads a backlog to count its jobs. */
-const COUNT_MS = 1_000;
+const COUNT_TIME_LIMIT_MS = 1_000;
 /** One step of a sweep changes this many pages, so that one write holds it. */
 const SWEPT_PAGES_MAX = new Budget("queue.sweep.pages", 16);
 
@@ -81,7 +81,7 @@ export class JobChanges {
   }
 
   /** Changes the jobs at the start of the stretch. Returns their number, and where to go on. */
-  async sweep(sweep: Sweep, { end, from }: Stretch): Promise<{ count: number; from: Offset }> {
+  async sweep(sweep: Sweep, { end, from }: OffsetRange): Promise<{ count: number; from: Offset }> {
     await this.#makeRoom();
     const { counts, window } = this.#queue;
     const removes = sweep.change === jobChanges.remove;
@@ -178,7 +178,7 @@ export class JobChanges {
   }
 
   /** Changes the released and the parked jobs of the stretch, and returns them. */
-  #sweepDelivered({ change, retrying, waiting }: Sweep, stretch: Stretch): Span[] {
+  #sweepDelivered({ change, retrying, waiting }: Sweep, stretch: OffsetRange): Span[] {
     const { window } = this.#queue;
     const nowMs = this.#queue.nowMs();
     const removes = change === jobChanges.remove;
@@ -227,7 +227,7 @@ export class JobChanges {
   #countGaps({ first, last }: Span): Promise<number> {
     const { partition, runtime } = this.#queue;
     const backlog = { partition, isolation: this.#queue.isolation(), from: first, end: last + 1 };
-    return countBacklogGaps(runtime, backlog, COUNT_MS).catch(() => 0);
+    return countBacklogGaps(runtime, backlog, COUNT_TIME_LIMIT_MS).catch(() => 0);
   }
 
   #countGapsAmong(offsets: readonly Offset[]): Promise<number> {

@@ -21,7 +21,7 @@ import type { QueueBroker } from "../services.js";
 type Target = Pick<RequestOf<"sweepQueue">, "change" | "groupId" | "partition" | "topicId">;
 
 /** A sweep begins no step after this time, and leaves the rest to the next request. */
-const SWEEP_MS = 2_000;
+const SWEEP_TIME_LIMIT_MS = 2_000;
 
 const auditText = ({ change, groupId, partition }: Target, jobs: string): string[] => [
   `${groupText(groupId)} ${change === jobChanges.remove ? "remove" : "retry"} ${jobs} of partition ${partition}`,
@@ -115,7 +115,7 @@ export const sweepQueue: NativeOperation<"sweepQueue", QueueBroker> = {
         const message = "the new leader does not know yet which jobs are running";
         throw new MillraceError("OFFSET_NOT_AVAILABLE", message);
       }
-      const deadlineMs = clock.monotonicMs() + SWEEP_MS;
+      const deadlineMs = clock.monotonicMs() + SWEEP_TIME_LIMIT_MS;
       const end = Math.min(
         request.rest?.end ?? Number.POSITIVE_INFINITY,
         queue.changes.readableEnd,

@@ -32,7 +32,7 @@ import { hasHeader, jobName, offsetsOfName } from "./named-records.js";
 
 type Request = RequestOf<"readJobs">;
 type Response = ResponseOf<"readJobs">;
-export type LedJob = Response["named"][number][number];
+export type LeaderJob = Response["named"][number][number];
 
 /** A search reads at most this many finished jobs of a name, besides its first one. */
 const FINISHED_MAX = 256;
@@ -80,11 +80,11 @@ async function readLed(
     notes: broker.queues.notes.of(groupId, partition),
     clock: jobClock(broker.runtime.clock),
   });
-  const named: LedJob[][] = [];
+  const named: LeaderJob[][] = [];
   for (const wanted of names) {
     named.push(await reading.named(wanted));
   }
-  const placed: (LedJob | null)[] = [];
+  const placed: (LeaderJob | null)[] = [];
   for (const place of places) {
     placed.push(await reading.jobAt(place));
   }
@@ -132,7 +132,7 @@ async function offsetOfRecordId(
   return (await nodes.request(nodeId, "findRecord", request, { channel: "clients" })).body.offset;
 }
 
-interface LedView extends QueueView {
+interface LeaderView extends QueueView {
   readonly groupId: string;
   readonly partition: Partition;
   readonly isolation: Isolation;
@@ -141,17 +141,21 @@ interface LedView extends QueueView {
 /** The reads of one request. Neighbouring jobs share their batch. */
 class Reading {
   readonly #broker: QueueBroker;
-  readonly #view: LedView;
+  readonly #view: LeaderView;
   readonly #cursor: BatchCursor;
   #recentFrom: Offset | undefined;
 
-  constructor(broker: QueueBroker, view: LedView) {
+  constructor(broker: QueueBroker, view: LeaderView) {
     this.#broker = broker;
     this.#view = view;
     this.#cursor = new BatchCursor(view.partition, broker.runtime.compute, 1);
   }
 
-  async jobAt({ hasResult, offset, timestamp }: Request["places"][number]): Promise<LedJob | null> {
+  async jobAt({
+    hasResult,
+    offset,
+    timestamp,
+  }: Request["places"][number]): Promise<LeaderJob | null> {
     const { groupId, partition } = this.#view;
     const batch = await this.#batchAt(offset);
     const record = batch?.record(offset);
@@ -164,14 +168,14 @@ class Reading {
     return this.#jobOf(batch, record, false);
   }
 
-  async named({ isThorough, name }: Request["names"][number]): Promise<LedJob[]> {
+  async named({ isThorough, name }: Request["names"][number]): Promise<LeaderJob[]> {
     const { partition, window } = this.#view;
     this.#recentFrom ??= await this.#findRecentStart();
     const from = isThorough
       ? Math.min(this.#recentFrom, partition.log.logStartOffset)
       : this.#recentFrom;
     const offsets = await offsetsOfName(this.#broker, partition, jobName(name), from);
-    const jobs: LedJob[] = [];
+    const jobs: LeaderJob[] = [];
     let finishedLeft = FINISHED_MAX;
     for (let at = offsets.length - 1; at >= 0 && jobs.length < LISTED_JOBS_MAX; at--) {
       const offset = offsets[at] as Offset;
@@ -187,7 +191,11 @@ class Reading {
     return jobs;
   }
 
-  async #namedAt(offset: Offset, name: string, withChecksum: boolean): Promise<LedJob | undefined> {
+  async #namedAt(
+    offset: Offset,
+    name: string,
+    withChecksum: boolean,
+  ): Promise<LeaderJob | undefined> {
     const { groupId, isolation, partition } = this.#view;
     const isStable = offset < partition.readableEnd(isolation);
     const batch = await this.#batchAt(offset);
@@ -225,7 +233,7 @@ class Reading {
         );
   }
 
-  #jobOf({ header }: OpenBatch, record: DecodedRecord, withChecksum: boolean): LedJob {
+  #jobOf({ header }: OpenBatch, record: DecodedRecord, withChecksum: boolean): LeaderJob {
     const { groupId, partition } = this.#view;
     const status = statusOf(record, this.#view);
     return {

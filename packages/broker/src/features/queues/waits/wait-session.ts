@@ -33,7 +33,7 @@ const CHECKS_PER_TICK = 200;
 /** The pauses between the checks after the note of a failure, which precedes the job's rejection. */
 const FAILURE_PAUSES_MS = [5, 10, 20, 40, 80];
 /** A wait fails when no check of it has succeeded for this long. */
-const OUTAGE_MS = 120_000;
+const OUTAGE_TIMEOUT_MS = 120_000;
 /** No check starts while this much waits for the client. A response ends behind it too. */
 const RESPONSE_BYTES = new Budget("results.response.bytes", 1024 * 1024);
 /** A larger result is read again by its check. */
@@ -201,7 +201,11 @@ export class WaitSession implements FeedListener {
   #fail(wait: Wait, error: unknown): void {
     const nowMs = this.reader.broker.runtime.clock.monotonicMs();
     wait.failingSinceMs ??= nowMs;
-    if (!isMillraceError(error) || !error.retriable || nowMs - wait.failingSinceMs >= OUTAGE_MS) {
+    if (
+      !isMillraceError(error) ||
+      !error.retriable ||
+      nowMs - wait.failingSinceMs >= OUTAGE_TIMEOUT_MS
+    ) {
       this.#end(wait, { end: "error", value: null, ...itemError(error) });
     } else if (this.#has(wait)) {
       this.#unwatched.add(wait);

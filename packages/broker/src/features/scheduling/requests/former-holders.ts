@@ -11,7 +11,7 @@ import { visitAtCut } from "../mirroring/schedule-changes.js";
 
 /** Each read takes up to 1 MiB. */
 const READS_MAX = 64;
-const SEARCH_MS = 5_000;
+const SEARCH_TIMEOUT_MS = 5_000;
 
 /** The searches of a partition take turns read by read, so a long one holds no short one up. */
 const turns = new KeyedSemaphore<SchedulerContext["log"]>(1);
@@ -58,7 +58,7 @@ export async function findFormerHolders(
       holders.set(drop.sentOffset, drop.holder);
     }
   };
-  const giveUpAtMs = clock.monotonicMs() + SEARCH_MS;
+  const giveUpAtMs = clock.monotonicMs() + SEARCH_TIMEOUT_MS;
   const hasTime = (): boolean => clock.monotonicMs() < giveUpAtMs;
   const readOn = async (): Promise<Offset> =>
     hasTime() ? await visitAtCut(log.partition, { compute, end, from }, visit) : from;

@@ -29,7 +29,7 @@ import { type Authorize, demandWritable } from "./change-checks.js";
 import { type FormerHolders, findFormerHolders } from "./former-holders.js";
 import { hurriedJob } from "./hurried-jobs.js";
 import { RecentCalls } from "./recent-calls.js";
-import { ANSWER_MS, takenIds, topicEndsOf } from "./topic-questions.js";
+import { RESPONSE_TIMEOUT_MS, takenIds, topicEndsOf } from "./topic-questions.js";
 
 /** The pause before another look at a record whose delivery or check has begun. */
 const DELIVERY_MS = 10;
@@ -120,7 +120,7 @@ export class RecordRequests {
     const { clock } = services.runtime;
     const names = recordIds.map((recordId) => ({ topicId, recordId }));
     let holders = await this.#holdersOf(names);
-    const giveUpAtMs = clock.monotonicMs() + 2 * ANSWER_MS;
+    const giveUpAtMs = clock.monotonicMs() + 2 * RESPONSE_TIMEOUT_MS;
     do {
       const waiting = [...new Set(holders)].filter(mayBeDuplicate);
       if (waiting.length === 0) {
@@ -279,7 +279,7 @@ export class RecordRequests {
   ): Promise<boolean> {
     const { checks, rounds } = this.#labelled;
     const { controller, runtime } = this.#context.services;
-    const giveUpAtMs = runtime.clock.monotonicMs() + ANSWER_MS;
+    const giveUpAtMs = runtime.clock.monotonicMs() + RESPONSE_TIMEOUT_MS;
     const carryOut = (entry: Entry | undefined): Promise<boolean> | false | "wait" => {
       // Another cluster may have the record by now, and deliver it whatever happens here.
       if ("recordId" in id) {

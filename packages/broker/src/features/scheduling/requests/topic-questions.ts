@@ -10,9 +10,9 @@ import { within } from "../../../util/within.js";
 import type { SchedulerServices } from "../delivery/lane.js";
 import type { EntryHead } from "../log/entry.js";
 
-export const ANSWER_MS = 1_000;
+export const RESPONSE_TIMEOUT_MS = 1_000;
 
-const options = { channel: "record-ids", timeoutMs: ANSWER_MS } as const;
+const options = { channel: "record-ids", timeoutMs: RESPONSE_TIMEOUT_MS } as const;
 
 export interface TakenIds {
   /** The records whose ids the topic will still have when they are due, and whether their contents differ. */
@@ -49,7 +49,9 @@ export async function takenIds(
       request,
       options,
     );
-    const { duplicates, restsMs = [] } = (await within(runtime.clock, ANSWER_MS, response)).body;
+    const { duplicates, restsMs = [] } = (
+      await within(runtime.clock, RESPONSE_TIMEOUT_MS, response)
+    ).body;
     const found = [...decodeDuplicates(duplicates)];
     for (const [index, [place, first]] of found.slice(0, restsMs.length).entries()) {
       const entry = some[place] as EntryHead;
@@ -90,7 +92,7 @@ export async function topicEndsOf(
       { isolationLevel: 0, partitions },
       options,
     );
-    const { body } = await within(runtime.clock, ANSWER_MS, response);
+    const { body } = await within(runtime.clock, RESPONSE_TIMEOUT_MS, response);
     for (const { errorCode, isUnconfirmed, offset, partition } of body.partitions) {
       ends[partition] = errorCode === 0 && isUnconfirmed !== true ? offset : -1;
     }

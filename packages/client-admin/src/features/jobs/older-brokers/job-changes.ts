@@ -18,7 +18,7 @@ import {
 import { isUnfinished, jobsOfId } from "./find-job.js";
 
 /** The pause before another look for a job whose delivery has begun. */
-const DELIVERY_MS = 20;
+const DELIVERY_POLL_INTERVAL_MS = 20;
 
 /** Changes every unfinished job of an id, delayed or not. */
 export async function changeFoundJobs(
@@ -52,7 +52,7 @@ export async function changeFoundJobs(
       throw new MillraceError("REQUEST_TIMED_OUT", message);
     }
     // The job is on its way to the topic, where the next round finds it.
-    await underSignal(clock.sleep(DELIVERY_MS), options.signal);
+    await underSignal(clock.sleep(DELIVERY_POLL_INTERVAL_MS), options.signal);
   }
 }
 

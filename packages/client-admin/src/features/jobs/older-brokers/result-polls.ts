@@ -12,7 +12,7 @@ const LOOKS_AT_ONCE = 16;
 const PAUSE_MS = 5;
 const PAUSE_MS_MAX = 500;
 /** At most 16 looks in this time find their jobs unfinished. */
-const REST_MS = 50;
+const POLL_COOLDOWN_MS = 50;
 
 interface Poll {
   wait: JobWait;
@@ -86,7 +86,7 @@ export class ResultPolls implements WaitTransport {
       freePlace();
       return;
     }
-    clock.setTimer(REST_MS, freePlace, { keepsAlive: true });
+    clock.setTimer(POLL_COOLDOWN_MS, freePlace, { keepsAlive: true });
     const lookAgain = (): void => {
       this.#due.add(poll);
       this.#startLooks();
