@@ -10,8 +10,8 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
+import { Millrace } from "millrace";
 import { startServer } from "../apps/broker/dist/index.js";
-import { Millrace } from "../apps/sdk/dist/index.js";
 import { Streams, tumbling } from "../packages/streams/dist/index.js";
 import { launchChromium } from "../tests/dist/harnesses/browser/chromium.js";
 
