@@ -156,6 +156,11 @@ async function keysByFetch(scene: Scene): Promise<void> {
     const stored = await fetch(`${direct}/v1/topics/wallets/keys/${path}`);
     const { records } = (await stored.json()) as { records: unknown[] };
     check(`the key ${key} takes ten appends by its ETag`, records.length === 10, statuses);
+    if (key.includes("/")) {
+      const byPath = await fetch(`${base}/v1/topics/wallets/keys/${encodeURIComponent(key)}`);
+      const isSame = byPath.headers.get("etag") === stored.headers.get("etag");
+      check(`the key ${key} stays the same in a path`, isSame, await byPath.text());
+    }
   }
   const { headers } = await fetch(`${base}/v1/topics/wallets`);
   check("the proxy compresses", headers.get("content-encoding") === "gzip", [...headers]);

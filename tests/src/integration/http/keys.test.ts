@@ -1,4 +1,5 @@
 import { setMaxListeners } from "node:events";
+import { silentLogger } from "@millrace/runtime";
 import { createTestCluster } from "@millrace/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { alice, clientOf, start, startWithAlice, useScene } from "../security/scene.js";
@@ -55,6 +56,18 @@ describe("a key over HTTP", () => {
     }
   });
 
+  it("warns once of a path that a proxy may have decoded", async () => {
+    const warnings = [];
+    const logger = { ...silentLogger, child: () => logger, warn: (_, text) => warnings.push(text) };
+    const server = await start({ topics, logger });
+    const counts = [];
+    for (const path of ["a%2Fb", "?key=a/b", "a/b", "a/c"]) {
+      expect((await call(server, `t/keys/${path}`)).status).toBe(200);
+      counts.push(warnings.filter((text) => text.includes("/keys/?key=KEY")).length);
+    }
+    expect(counts).toEqual([0, 0, 1, 1]);
+  });
+
   it("takes the wildcard and lists of tags, and sends a shortened history again", async () => {
     const server = await start({ topics });
     const post = (tags: string, headers = {}) =>
@@ -72,7 +85,7 @@ describe("a key over HTTP", () => {
     const old = (await post('"none"')).headers.get("etag");
     expect(await get("*")).toBe(304);
     expect(await race("*")).toEqual([200, 200]);
-    expect(await race(`"none", ${old}`)).toEqual([412, 412]);
+    expect(await race(`"none", , ${old},`)).toEqual([412, 412]);
     expect(await race(`${old}, ${await present()}`)).toEqual([200, 412]);
     const named = [`${old}, ${await present()}`, { "idempotency-key": "once" }] as const;
     const { version } = (await post(...named)).body;

@@ -5,6 +5,7 @@
 import { textBytes } from "@millrace/client-core";
 import { quoteInput } from "@millrace/client-core/internal";
 import { keyLimits } from "@millrace/protocol/internal";
+import type { Logger } from "@millrace/runtime";
 import { queryPairs, splitAt } from "../../http/query.js";
 import type { RouteRequest } from "../../http/route.js";
 import { fromBase64Url, toBase64Url } from "../../util/base64url.js";
@@ -36,6 +37,24 @@ function percentDecode(text: string): Uint8Array {
 /** Returns the text that follows `/v1/topics/TOPIC/keys/`, with all of its slashes. */
 const restOfPath = ({ http }: RouteRequest): string =>
   /^(?:\/+[^/?]+){4}\/([^?]*)/.exec(http.path)?.[1] ?? "";
+
+/**
+ * Returns a function that passes requests on, and warns once of a key with an unencoded slash. That is
+ * the only sign of a proxy that decodes paths. Clients may send such paths too, so they are served.
+ */
+export function slashWarner(logger: Logger): (request: RouteRequest) => RouteRequest {
+  let hasWarned = false;
+  return (request) => {
+    if (!hasWarned && restOfPath(request).includes("/")) {
+      hasWarned = true;
+      logger.warn(
+        {},
+        "a key's HTTP path has an unencoded slash. If a proxy has decoded it, that proxy may also merge slashes, and so name another key: pass such keys as /keys/?key=KEY",
+      );
+    }
+    return request;
+  };
+}
 
 /** Returns the names of the parameters that can describe this request's key. */
 export const keyParameters = (request: RouteRequest): string[] =>

@@ -5,6 +5,7 @@ import type { NodeId } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import { operationRoute, type Route } from "../../../http/route.js";
 import type { JsonEncoding } from "../../registry/shared.js";
+import { slashWarner } from "../key-urls.js";
 import { loginByLink } from "../links.js";
 import type { EventStreams } from "../reading/event-streams.js";
 import { TRAVEL_MS } from "../reading/leader-reads.js";
@@ -54,13 +55,14 @@ export function keyRoutes(
     return poll;
   };
   const parts = { broker, shared, pollAt, pending: new PendingKeys() };
+  const checked = slashWarner(broker.runtime.logger);
   return [
     operationRoute({
       ...ofKey,
       method: "POST",
       name: "http.appendKey",
       maxBodyBytes: (request) => maxBodyBytes(broker, request),
-      decode: decodeKeyAppend,
+      decode: (request, body) => decodeKeyAppend(checked(request), body),
       operation: {
         authorize: onTopic("write"),
         audit: "none",
@@ -75,7 +77,7 @@ export function keyRoutes(
       name: "http.readKey",
       refusesPublicHosts: true,
       loginFromUrl: (request) => loginByLink(broker, request),
-      decode: (request) => admitted(request, decodeKeyRead(request)),
+      decode: (request) => admitted(request, decodeKeyRead(checked(request))),
       operation: {
         // Each step of the reader checks the key, and counts against the quota for fetches.
         authorize: { topic: "read" },

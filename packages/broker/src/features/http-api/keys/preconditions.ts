@@ -24,8 +24,12 @@ export const versionOfTag = (tag: string): string =>
     .replace(/^(?:W\/)?"(.*)"$/, "$1")
     .replace(/-(?:br|deflate|gzip|zstd)$/, "");
 
-export const versionsIn = (header: string | undefined): string[] =>
-  header?.split(",").map(versionOfTag) ?? [];
+/** Ignores the empty members of a list. A header without any other member stays malformed. */
+export function versionsIn(header: string | undefined): string[] {
+  const members = header?.split(",") ?? [];
+  const tags = members.filter((member) => member.trim() !== "");
+  return (tags.length > 0 ? tags : members).map(versionOfTag);
+}
 
 export const matches = (versions: readonly string[], version: string): boolean =>
   versions.includes(version) || (versions.includes(WILDCARD) && version !== NO_VERSION);
