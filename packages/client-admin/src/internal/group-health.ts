@@ -38,6 +38,8 @@ export interface GroupHealth extends GroupSummary {
   readonly stall: "no-members" | "no-progress" | "missing-topic" | null;
   /** The partitions that a group with members is stuck in, the longest first. Absent if there is none. */
   readonly stuck?: readonly PartitionLag[];
+  /** For a group without members, the partition with the oldest waiting record. */
+  readonly oldestWaiting?: PartitionLag;
   /** The topics that members subscribe to, and that do not exist. Absent if there is none. */
   readonly missingTopics?: readonly string[];
   /** A queue's topics with an unfinished job past half of `retention.ms`. Absent if there is none. */
@@ -65,6 +67,9 @@ export const stuckPartitions = (rows: readonly PartitionLag[]): PartitionLag[] =
         memberId !== null && !queue && (waitedMs ?? 0) >= STALLED_AFTER_MS,
     )
     .sort((one, other) => (other.waitedMs ?? 0) - (one.waitedMs ?? 0));
+
+const olderOf = <Row extends PartitionLag>(one: Row, other: Row): Row =>
+  (other.lagMs ?? 0) > (one.lagMs ?? 0) ? other : one;
 
 /** Running and delayed records of a queue wait for no worker. */
 const isWaiting = ({ lag, queue }: GroupLag): boolean =>
@@ -279,6 +284,7 @@ export class GroupCheck {
       stall,
       ...(missingTopics.length > 0 && { stall: stall ?? "missing-topic", missingTopics }),
       ...(stuck.length > 0 && { stuck }),
+      ...(stall === "no-members" && { oldestWaiting: waiting.reduce(olderOf) }),
       ...expiries,
       ...offsetExpiry,
       isQueue,

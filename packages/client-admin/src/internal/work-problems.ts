@@ -57,7 +57,12 @@ function stallMessage(group: GroupHealth): string {
   if (stall === "no-members") {
     // A group that was not checked may be a queue.
     const otherwise = isQueue === false ? ", or delete the group if it is no longer needed" : "";
-    return `Group ${groupId} has no members and is ${behind} behind. Start its consumers${otherwise}.`;
+    // A consumer that crashes on a record is outside its group for most of the time.
+    const row = group.oldestWaiting;
+    const suspect = row
+      ? ` If they keep crashing, look at offset ${row.endOffset - row.lag} of ${nameOf(row)}, the oldest waiting record.`
+      : "";
+    return `Group ${groupId} has no members and is ${behind} behind. Start its consumers${otherwise}.${suspect}`;
   }
   if (isQueue) {
     return `Queue ${groupId} makes no progress and is ${behind} behind. Check its workers.`;
