@@ -265,6 +265,7 @@ export const apis = {
   sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
   countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
   recallChange: forNodes(1177, jobs.recallChangeRequest, jobs.recallChangeResponse),
+  readFailures: forNodes(1178, jobs.readFailuresRequest, jobs.readFailuresResponse),
   readJobs: forNodes(1175, jobs.readJobsRequest, jobs.readJobsResponse),
   claimQueueTopic: forClients(
     1176,

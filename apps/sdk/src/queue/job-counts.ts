@@ -6,26 +6,33 @@ export type JobCounts = Readonly<Record<"delayed" | "retrying" | "running" | "wa
 /** The result of `counts`. */
 export type QueueCounts = JobCounts & {
   /**
-   * The open dead letters. It is not enumerable, so `Object.values` gives only the unfinished jobs.
+   * The jobs with an open dead letter. It is not enumerable, so `Object.values` gives only the unfinished jobs.
    * It is absent while the dead-letter topic has no leader, and with a broker up to 0.7.0.
    */
   readonly failed?: number;
+  /** Set if `waiting` may be too high, by up to this many offsets that the broker has not read. Not enumerable. */
+  readonly unreadWaiting?: number;
+  /** The same for `failed`. */
+  readonly unreadFailed?: number;
 };
 
 /** Programs add up the values to wait for an empty queue, and a failed job must not keep them waiting. */
 export function queueCountsOf(
-  counts: JobCounts & { readonly failed?: number | undefined },
+  counts: JobCounts & { readonly [Name in keyof QueueCounts]?: number | undefined },
 ): QueueCounts {
-  const { failed, ...unfinished } = counts;
+  const { failed, unreadFailed, unreadWaiting, ...unfinished } = counts;
+  const hidden = Object.entries({ failed, unreadFailed, unreadWaiting }).filter(
+    ([, value]) => value !== undefined,
+  );
   const shownForm = {
-    value(this: QueueCounts): object {
-      return { ...this, failed: this.failed };
+    value(this: Record<string, number>): object {
+      return { ...this, ...Object.fromEntries(hidden.map(([name]) => [name, this[name]])) };
     },
   };
-  return failed === undefined
+  return hidden.length === 0
     ? unfinished
     : Object.defineProperties(unfinished, {
-        failed: { value: failed, writable: true },
+        ...Object.fromEntries(hidden.map(([name, value]) => [name, { value, writable: true }])),
         toJSON: shownForm,
         [Symbol.for("nodejs.util.inspect.custom")]: shownForm,
       });

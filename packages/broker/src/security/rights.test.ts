@@ -92,6 +92,7 @@ type NodeApi =
   | "probeBroker"
   | "leaderEpochs"
   | "checkKeys"
+  | "readFailures"
   | "recallChange"
   | "describeDisk"
   | "mirrorProgress"
@@ -782,7 +783,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(26);
+      expect(forNodes).toHaveLength(27);
     }));
 });
 

@@ -12,11 +12,10 @@ export interface QueuePartition {
   readonly partition: number;
   /** All records before it are finished. */
   readonly startOffset: Offset;
-  /**
-   * Records that a worker could take. Gaps and transaction markers count until a worker passes
-   * them.
-   */
+  /** Records that a worker could take. */
   readonly waiting: number;
+  /** Set if `waiting` may be too high, by up to this many offsets that the leader has not read. */
+  readonly unreadWaiting?: number;
   /** Records that workers hold. */
   readonly running: number;
   /** Records that were released with a delay that is not over. */
@@ -42,10 +41,19 @@ export function describeQueue(
     }
     return body.partitions
       .filter(({ errorCode }) => errorCode === 0)
-      .map(({ errorCode: _code, errorMessage: _message, topicId: _id, ...figures }) => ({
-        ...figures,
-        oldestTimestamp: figures.oldestTimestamp < 0 ? null : figures.oldestTimestamp,
-      }))
+      .map(
+        ({
+          errorCode: _code,
+          errorMessage: _message,
+          topicId: _id,
+          unreadWaiting,
+          ...figures
+        }) => ({
+          ...figures,
+          ...(unreadWaiting !== undefined && { unreadWaiting }),
+          oldestTimestamp: figures.oldestTimestamp < 0 ? null : figures.oldestTimestamp,
+        }),
+      )
       .sort((a, b) =>
         a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
       );

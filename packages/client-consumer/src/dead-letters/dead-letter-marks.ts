@@ -12,6 +12,7 @@ import {
   deadLetterMarksGroup,
   finishedLetters,
   GROUP_ID_LENGTH_MAX,
+  HAS_RETRIES,
   type LetterSpan,
   usualLengths,
 } from "@millrace/protocol/internal";
@@ -47,6 +48,8 @@ interface Topic {
 }
 
 export class DeadLetterMarks {
+  /** Whether a job has run again under a generated id. It is stored with the next marks. */
+  hasRetries = false;
   readonly #client: ClusterClient;
   readonly #topic: Topic;
   readonly #link: CoordinatorLink;
@@ -85,7 +88,8 @@ export class DeadLetterMarks {
       signal,
     );
     for (const stored of partitions) {
-      const { partition, topicId } = stored;
+      const { metadata, partition, topicId } = stored;
+      this.hasRetries ||= topicId === this.#topic.topicId && metadata === HAS_RETRIES;
       if (topicId === this.#topic.topicId && !isSame(stored, this.#written.get(partition))) {
         this.#done.set(partition, this.#merged(partition, finishedLetters(stored)));
       }
@@ -133,7 +137,10 @@ export class DeadLetterMarks {
     const groupId = deadLetterMarksGroup(this.#topic);
     const plan = this.#plan(added);
     for (const some of inRequests(plan)) {
-      const request = { groupId, memberId: null, partitions: some.map(entryOf) };
+      const partitions = some
+        .map(entryOf)
+        .map((entry) => (this.hasRetries ? { ...entry, metadata: HAS_RETRIES } : entry));
+      const request = { groupId, memberId: null, partitions };
       await this.#retry(() => this.#link.request("offsetCommit", request).then(throwRefusal));
     }
     for (const { owned, spans, ...stored } of plan) {

@@ -85,6 +85,8 @@ interface ReplayStep extends LockOptions {
   /** Whether every group gets the letter's record. One such record finishes the letters of all groups. */
   readonly isForAll: (letter: FailedRecord) => boolean;
   readonly send: (letter: FailedRecord) => Promise<unknown>;
+  /** Whether `send` runs jobs again under their generated ids. */
+  readonly hasRetries?: boolean;
 }
 
 interface ReplayOutcome {
@@ -230,7 +232,7 @@ export class DeadLetterTopic {
    */
   replay(
     letters: readonly FailedRecord[],
-    { isForAll, send, ...lock }: ReplayStep,
+    { hasRetries = false, isForAll, send, ...lock }: ReplayStep,
   ): Promise<ReplayOutcome> {
     const { marks } = this.#source;
     const isOpen = ({ record }: FailedRecord): boolean =>
@@ -244,6 +246,7 @@ export class DeadLetterTopic {
       marks.check(this.#spansOf(chosen, isForAll));
       const outcomes = await Promise.allSettled(chosen.map(send));
       const sent = chosen.filter((_, at) => outcomes[at]?.status === "fulfilled");
+      marks.hasRetries ||= hasRetries;
       await marks.add(this.#spansOf(sent, isForAll));
       const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
       return { sentCount: sent.length, errors };

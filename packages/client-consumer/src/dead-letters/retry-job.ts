@@ -60,6 +60,10 @@ function turnsOf(client: ClusterClient, topic: string): Mutex {
   return mutex;
 }
 
+/** Returns whether the letter's job had neither an id nor a delay, and was not retried before. */
+export const hasGeneratedId = ({ record }: FailedRecord): boolean =>
+  carriedJobId(record) === undefined;
+
 const isFailed = (job: JobState): job is FailedJob => job.state === "failed";
 
 /** Returns the generated id of the failed record; undefined if the letter does not name one. */
@@ -162,6 +166,7 @@ async function replayFailure(
     return "no letter";
   }
   throwIfAborted(signal);
+  source.marks.hasRetries ||= jobId === jobIdAt(job);
   await send(retryOf(last, verdict, jobId));
   try {
     await source.marks.add(spans);

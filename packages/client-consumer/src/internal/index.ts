@@ -14,7 +14,7 @@ export {
   type ReplayVerdict,
   replayOf,
 } from "../dead-letters/replay-plan.js";
-export { jobIdOfLetter, retryJob, retryOf } from "../dead-letters/retry-job.js";
+export { hasGeneratedId, jobIdOfLetter, retryJob, retryOf } from "../dead-letters/retry-job.js";
 export { EventListeners } from "../event-listeners.js";
 export { firstRecords } from "../first-records.js";
 export { keyRule } from "../key-option.js";

@@ -56,6 +56,7 @@ export {
   DEAD_LETTER_MARKS_PREFIX,
   deadLetterMarksGroup,
   finishedLetters,
+  HAS_RETRIES,
   type LetterSpan,
 } from "../marks/dead-letter-marks.js";
 export { formatIdMark, type IdMark, parseIdMark } from "../marks/id-mark.js";

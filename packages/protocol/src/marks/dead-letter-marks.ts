@@ -6,6 +6,9 @@ import { decodeOffsetProgress } from "../stored/offset-progress.js";
 
 export const DEAD_LETTER_MARKS_PREFIX = "millrace-dead-letters-";
 
+/** The marks have this as their metadata once a job has run again under a generated id. */
+export const HAS_RETRIES = "has-retries";
+
 /** A name that is too long is cut, and the topic's id keeps it unique. No topic name has a "~". */
 export function deadLetterMarksGroup(topic: {
   readonly name: string;

@@ -1,5 +1,6 @@
 // A failed job is counted, and runs again under its id.
 
+import { deadLetterHeaders } from "@millrace/protocol/internal";
 import { defineQueue, json, Millrace, MillraceError } from "millrace";
 import { Client } from "millrace/internal";
 import { expect, it } from "vitest";
@@ -157,3 +158,53 @@ it("counts neither dropped duplicates nor markers in a long backlog", () =>
     }
     expect([await queue.remove("same"), await queue.clear()]).toEqual([true, 30]);
   }));
+
+it("counts a failed job once, whatever else its dead-letter topic holds", () =>
+  simulated(
+    async (scene) => {
+      const { client, sleep } = scene;
+      await client.admin().createTopic(DEAD, { partitions: 3 });
+      const { jobId, queue } = await failedJob(scene);
+      const { headers, value } = (await client.deadLetters(DEAD)).open[0].record;
+      const foreign = headers.map((it) =>
+        it.key === deadLetterHeaders.group ? { ...it, value: "other" } : it,
+      );
+      for (const partition of [0, 1, 2]) {
+        await client.transaction((it) => it.send({ topic: DEAD, partition, headers, value }));
+        await client.producer().send({ topic: DEAD, partition, headers: foreign, value });
+        await sleep(1_000);
+        const { failed, unreadFailed } = await queue.counts();
+        expect([failed, unreadFailed]).toEqual([1, undefined]);
+      }
+      expect([await queue.retry(jobId), (await queue.counts()).failed]).toEqual([true, 0]);
+
+      await client
+        .producer()
+        .send(Array.from({ length: 10_001 }, () => ({ topic: DEAD, partition: 0, value })));
+      const counts = await queue.counts();
+      expect([counts.failed, counts.unreadFailed, Object.values(counts).length]).toEqual([
+        counts.unreadFailed,
+        expect.any(Number),
+        4,
+      ]);
+    },
+    { nodes: 3 },
+  ));
+
+it.each([
+  ["dropped", "failed"],
+  ["retried", "unknown"],
+])("reports a deleted job whose letter was %s as %s", (action, state) =>
+  simulated(async ({ client, sleep }) => {
+    const queue = client.queue(defineQueue(TOPIC, { retry: { attempts: 1 } }));
+    void queue.work(({ offset }) => offset < 2 && Promise.reject(new Error("no paper")));
+    const [{ jobId }] = [await queue.add(1), await queue.add(2)];
+    await sleep(5_000);
+    const isRetried = action === "retried" && (await queue.retry(jobId));
+    await sleep(2_000);
+    const letters = await client.deadLetters(DEAD);
+    await letters.finish(letters.open);
+    await client.admin().deleteRecords(TOPIC, [{ partition: 0, beforeOffset: isRetried ? 3 : 2 }]);
+    expect((await queue.job(jobId)).state).toBe(state);
+  }),
+);

@@ -26,7 +26,7 @@ it.each([{ outage: "UNAVAILABLE" }, hanging] as const)("shows a queue's backlog 
     await stateOf(world);
 
     const [during] = await prod.admin.describeQueue("workers");
-    expect(during.waiting).toBe(59);
+    expect(during).toMatchObject({ waiting: 59, unreadWaiting: expect.any(Number) });
     expect(during.oldestTimestamp).toBeGreaterThanOrEqual(before.oldestTimestamp);
     expect(await world.metrics()).toMatch(/millrace_queue_oldest_seconds{.*} [6-9]\d/);
   }, quick()),

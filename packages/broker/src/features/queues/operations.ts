@@ -33,6 +33,7 @@ export { changeJob, countJobs, findJob, recallChange, sweepJobs } from "./answer
 export { createQueue } from "./control/create-queue.js";
 export { alterQueueSettings, describeQueueSettings, queuePermits } from "./control/operations.js";
 export { claimQueueTopic } from "./control/queue-object.js";
+export { readFailures } from "./figures/read-failures.js";
 export { limitQueue, listLimitedKeys } from "./limits/operations.js";
 export { changeQueueJobs, sweepQueue } from "./removal/operations.js";
 export { readJobs } from "./search/read-jobs.js";

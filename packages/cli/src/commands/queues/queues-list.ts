@@ -23,8 +23,10 @@ interface Row extends QueueSettings {
   readonly topics: readonly string[];
   /** The delayed records of those topics; null if they could not be counted. */
   readonly delayed: number | null;
-  /** The open letters in `QUEUE-dead`; null if they could not be counted. */
+  /** The jobs with an open letter in `QUEUE-dead`; null if they could not be counted. */
   readonly failed: number | null;
+  /** The names of the counts that may be too high. */
+  readonly upperBounds?: readonly string[];
 }
 
 type DelayedCounts = ReadonlyMap<string, number> | null;
@@ -36,12 +38,19 @@ function limitsOf(row: Row): string {
   return [...rate, ...runningLimitTexts(row)].join(", ") || "-";
 }
 
+function countText(row: Row, name: "failed" | "waiting"): string {
+  const count = row[name];
+  return count === null
+    ? "-"
+    : `${row.upperBounds?.includes(name) ? "≤" : ""}${formatCount(count)}`;
+}
+
 const columns: readonly Column<Row>[] = [
   { title: "Queue", value: (row) => escapeControls(row.queue) },
   { title: "State", value: (row) => (row.paused ? "paused" : "active") },
   { title: "Limit", value: limitsOf },
   { title: "Workers", value: (row) => formatCount(row.workers), align: "right" },
-  { title: "Waiting", value: (row) => formatCount(row.waiting), align: "right" },
+  { title: "Waiting", value: (row) => countText(row, "waiting"), align: "right" },
   { title: "Running", value: (row) => formatCount(row.running), align: "right" },
   { title: "Retrying", value: (row) => formatCount(row.retrying), align: "right" },
   { title: "Topics", value: (row) => row.topics.join(", "), isFlexible: true },
@@ -50,11 +59,7 @@ const columns: readonly Column<Row>[] = [
     value: (row) => (row.delayed === null ? "-" : formatCount(row.delayed)),
     align: "right",
   },
-  {
-    title: "Failed",
-    value: (row) => (row.failed === null ? "-" : formatCount(row.failed)),
-    align: "right",
-  },
+  { title: "Failed", value: (row) => countText(row, "failed"), align: "right" },
 ];
 
 /** Resolves to the count of each topic. The other figures are still of use without them. */
@@ -75,22 +80,24 @@ async function countDelayed(
 async function countFailed(
   { signal, terminal }: CommandContext,
   client: ClusterClient,
-  { queue, topics }: Omit<Row, "failed">,
-): Promise<number | null> {
+  { queue, topics, upperBounds = [] }: Omit<Row, "failed">,
+): Promise<Pick<Row, "failed" | "upperBounds">> {
   if (!topics.includes(queue)) {
-    return null;
+    return { failed: null };
   }
   const context = { client, timeoutMs: COUNT_TIMEOUT_MS, isIdleTimeout: true };
   try {
-    return (
-      (await countJobs({ context, groupId: queue, options: { signal } }, queue)).failed ?? null
-    );
+    const counts = await countJobs({ context, groupId: queue, options: { signal } }, queue);
+    return {
+      failed: counts.failed ?? null,
+      ...(counts.unreadFailed !== undefined && { upperBounds: [...upperBounds, "failed"] }),
+    };
   } catch (error) {
     signal.throwIfAborted();
     terminal.note(
       `The failed jobs of ${queue} could not be counted: ${escapeControls(reasonOf(error))}`,
     );
-    return null;
+    return { failed: null };
   }
 }
 
@@ -113,6 +120,7 @@ async function rowOf(
     ...settings,
     workers,
     waiting: total("waiting"),
+    ...(partitions.some(({ unreadWaiting }) => unreadWaiting) && { upperBounds: ["waiting"] }),
     running: total("running"),
     retrying: total("delayed"),
     topics,
@@ -127,7 +135,7 @@ async function listQueues(context: CommandContext, options: ClientOptions): Prom
     const delayed = await countDelayed(context, admin);
     return await mapBounded(queues, async (group) => {
       const row = await rowOf(context, admin, group, delayed);
-      return { ...row, failed: await countFailed(context, client, row) };
+      return { ...row, ...(await countFailed(context, client, row)) };
     });
   });
   printList(terminal, options, rows, columns, "There is no queue. Its first worker creates one.");

@@ -8,6 +8,8 @@ import { readWork } from "./work.js";
 export interface QueueFigures extends QueueSettings {
   readonly topics: readonly string[];
   readonly waiting: number;
+  /** Whether `waiting` may be too high. */
+  readonly isUpperBound: boolean;
   readonly running: number;
   readonly retrying: number;
   /** The delayed records that are on their way to its topics. */
@@ -75,6 +77,7 @@ async function readFigures(groupId: string, { counts }: ScheduledRecords): Promi
     ...settings,
     topics,
     waiting: sumOf("waiting"),
+    isUpperBound: partitions.some(({ unreadWaiting }) => unreadWaiting),
     running: sumOf("running"),
     retrying: sumOf("delayed"),
     delayed: topics.reduce((sum, topic) => sum + (counts.get(topic) ?? 0), 0),

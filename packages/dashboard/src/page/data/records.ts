@@ -8,6 +8,7 @@ import { cluster } from "./cluster.js";
 
 export {
   describeReplay,
+  hasGeneratedId,
   jobIdOfLetter,
   planReplay,
   type ReplayVerdict,

@@ -32,6 +32,11 @@ export function deadCountOf(groupId: string, dead: DeadCounts | undefined): stri
     : `${count(dead.byGroup.get(groupId) ?? 0)}${dead.isComplete ? "" : "+"}`;
 }
 
+export const jobCountOf = (
+  queue: Partial<QueueFigures>,
+  state: Exclude<keyof typeof tabs, "dead">,
+): string => `${state === "waiting" && queue.isUpperBound ? "≤ " : ""}${count(queue[state] ?? 0)}`;
+
 export function QueueView({ groupId }: { readonly groupId: string }): JSX.Element {
   const { data: queue, error, reload } = usePolling(() => readQueue(groupId), 2_000);
   const dead = usePolling(readDeadCounts, 10_000);
@@ -84,7 +89,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
             aria-current={each === state ? "page" : undefined}
           >
             {tabs[each]}{" "}
-            <b>{each === "dead" ? deadCountOf(groupId, dead.data) : count(queue[each])}</b>
+            <b>{each === "dead" ? deadCountOf(groupId, dead.data) : jobCountOf(queue, each)}</b>
           </a>
         ))}
       </nav>

@@ -20,7 +20,7 @@ import { JobView } from "./job.js";
 import { JobList, JobSearch } from "./job-list.js";
 import { delayedJobs } from "./job-sources.js";
 import { When } from "./job-texts.js";
-import { deadCountOf, QueueView } from "./queue.js";
+import { deadCountOf, jobCountOf, QueueView } from "./queue.js";
 import "./jobs.css";
 
 const code = `const queue = client.queue(defineQueue("emails"));
@@ -35,7 +35,7 @@ const figure = (
   isNumber: true,
   class: state === "delayed" ? "minor" : "",
   cell: (row) =>
-    row[state] === undefined ? <em title={row.failure}>unknown</em> : count(row[state]),
+    row[state] === undefined ? <em title={row.failure}>unknown</em> : jobCountOf(row, state),
 });
 
 const queueColumns = (dead: DeadCounts | undefined): readonly Column<QueueRow>[] => [

@@ -234,11 +234,35 @@ export const countJobsResponse = withOptional(
     waiting: integer(0),
     running: integer(0),
     retrying: integer(0),
-    /** The open letters in `TOPIC-dead`. Absent if the group has another name than the topic, or they cannot be counted now. */
+    /** The failed jobs with an open letter in `TOPIC-dead`. Absent if the group has another name than the topic, or they cannot be counted now. */
     failed: sparse<number | undefined>(integer(0), undefined),
+    /** The offsets in `waiting` that were not read, and may have no job. */
+    unreadWaiting: sparse<number | undefined>(integer(0), undefined),
+    /** The same for `failed`. */
+    unreadFailed: sparse<number | undefined>(integer(0), undefined),
   }),
   "failed",
+  "unreadWaiting",
+  "unreadFailed",
 );
+
+export const readFailuresRequest = map({
+  /** The name of the queue's topic and group. */
+  queue: topicName,
+  /** Its dead-letter topic. */
+  topicId,
+  /** A partition that this node leads. */
+  partition: count,
+  /** `[from, to]`: the offsets of finished letters, in order, each without `to`. */
+  finished: array(tuple({ from: offset, to: offset })),
+});
+
+export const readFailuresResponse = map({
+  /** For each open letter of the queue, a hash of its job's place. */
+  fingerprints: array(integer(0)),
+  /** The open offsets that the leader has not read. */
+  unreadCount: integer(0),
+});
 
 /** A job as the leader of its partition sees it. */
 export const leaderJob = withOptional(

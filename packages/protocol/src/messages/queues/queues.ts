@@ -255,28 +255,30 @@ export const describeQueueRequest = map({
 
 export const describeQueueResponse = map({
   partitions: array(
-    map({
-      topic: topicName,
-      topicId,
-      partition: count,
-      errorCode: errorNumber,
-      errorMessage,
-      /** All records before it are finished; -1 if the group has not started here. */
-      startOffset: safeInteger,
-      /**
-       * Records that a worker could take. Gaps and transaction markers count until a worker passes
-       * them.
-       */
-      waiting: offset,
-      /** Records that workers have locked. */
-      running: count,
-      /** Released records whose delay is not over. */
-      delayed: count,
-      /** The timestamp of the oldest unfinished record; -1 for none. */
-      oldestTimestamp: safeInteger,
-      /** Whether the partition is at its limit of unfinished records, and hands out no new one. */
-      isFull: boolean,
-    }),
+    withOptional(
+      map({
+        topic: topicName,
+        topicId,
+        partition: count,
+        errorCode: errorNumber,
+        errorMessage,
+        /** All records before it are finished; -1 if the group has not started here. */
+        startOffset: safeInteger,
+        /** Records that a worker could take. */
+        waiting: offset,
+        /** Records that workers have locked. */
+        running: count,
+        /** Released records whose delay is not over. */
+        delayed: count,
+        /** The timestamp of the oldest unfinished record; -1 for none. */
+        oldestTimestamp: safeInteger,
+        /** Whether the partition is at its limit of unfinished records, and hands out no new one. */
+        isFull: boolean,
+        /** The offsets in `waiting` that were not read, and may have no job. */
+        unreadWaiting: sparse<number | undefined>(integer(0), undefined),
+      }),
+      "unreadWaiting",
+    ),
   ),
 });
 

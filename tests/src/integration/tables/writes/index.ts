@@ -1,7 +1,7 @@
 // The table of writes: every public way to store a record, against the producer's rules.
 
 import type { Cell, Check, Row, Table } from "../table.js";
-import { letterCells, resultCells } from "./own-cells.js";
+import { letterCells, resultCells, retryCells } from "./own-cells.js";
 import { type Column, LIMIT, type Open, ruleOf, rules, type Traits } from "./rules.js";
 import { inScene, OUT } from "./scene.js";
 import { ways } from "./ways.js";
@@ -162,15 +162,9 @@ export const table: Table = {
       undefined,
       isSend,
       noOptions,
-      because(
-        "It sends a stored letter through a producer, whose row is that of send.",
-        "compresses",
-        "claims no forwarded append id",
-        "names the limit",
-        "fails only the cause of a refusal",
-        "keeps the bytes of its call",
-        ROOM,
-      ),
+      retryCells,
+      because("Its bytes are those of a fetched record.", "keeps the bytes of its call"),
+      because("The retries of a queue take turns under one lock.", ROOM),
       because("It returns to the partition of the failed job.", ...placing),
     ),
     NestJS: row([], { open: ways.nest, ...untimed }, isSend, noCodec, noOptions),

@@ -1,4 +1,4 @@
-// Results and dead letters go to topics of their own, and no program calls their writers.
+// Results, dead letters and retries go to topics of their own, and no program hands them a record.
 
 import { randomBytes } from "node:crypto";
 import type { ConsumerRecord } from "millrace";
@@ -82,5 +82,59 @@ export const letterCells = {
       letter?.text(),
       (await scene.client.key("dead", "a").append({ value: "b" }, options)).duplicate,
     ];
+  }),
+};
+
+const LOWERED_LIMIT = 20_000;
+
+/** Lets a job fail for each text, lowers the topic's limit, and resolves to the outcomes of their retries. */
+async function retriesOf({ client, sdk }: Scene, texts: string[]): Promise<unknown[]> {
+  const options = { result: sdk.json(), partitions: 1, retry: { attempts: 1 } };
+  const queue = client.queue(sdk.defineQueue("jobs", options));
+  const added = await Promise.all(texts.map((text) => queue.add(text)));
+  void queue.work(({ data, offset }) =>
+    offset < texts.length ? Promise.reject(new Error("no paper")) : String(data).length,
+  );
+  await Promise.allSettled(added.map(({ jobId }) => queue.result(jobId)));
+  await client
+    .admin()
+    .alterConfig({ topic: "jobs" }, { set: { "max.message.bytes": LOWERED_LIMIT } });
+  const outcomes = added.map(({ jobId }) =>
+    queue.retry(jobId).then(
+      () => queue.result(jobId),
+      (error) => (String(error).includes(String(LOWERED_LIMIT)) ? "refused" : String(error)),
+    ),
+  );
+  return [await Promise.all(outcomes), { failed: (await queue.counts()).failed }];
+}
+
+const noise = (): string => randomBytes(2 * LOWERED_LIMIT).toString("base64");
+
+export const retryCells = {
+  "names the limit": check([["refused"], { failed: 1 }], (scene) => retriesOf(scene, [noise()])),
+  compresses: check([[3 * LOWERED_LIMIT], { failed: 0 }], (scene) =>
+    retriesOf(scene, ["x".repeat(3 * LOWERED_LIMIT)]),
+  ),
+  "fails only the cause of a refusal": check([[1, "refused", 2], { failed: 1 }], (scene) =>
+    retriesOf(scene, ["a", noise(), "bb"]),
+  ),
+  "claims no forwarded append id": check([2, true], async (scene) => {
+    const { client, sdk } = scene;
+    await client
+      .admin()
+      .createTopic("jobs", { config: { "key.index": "true", "retention.ms": "-1" } });
+    const append = () =>
+      client.key("jobs", "a").append({ value: "1" }, { expect: "any", appendId: "request-7" });
+    const { version } = await append();
+    const queue = client.queue(sdk.defineQueue("jobs", { retry: { attempts: 1 } }));
+    const runs: string[] = [];
+    void queue.work((job) => {
+      runs.push(job.jobId);
+      throw new Error("no paper");
+    });
+    await scene.world?.simulation.sleep(5_000);
+    await queue.retry(runs[0] ?? "");
+    await scene.settle();
+    return [runs.length, (await append()).version === version];
   }),
 };

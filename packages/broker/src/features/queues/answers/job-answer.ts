@@ -28,7 +28,7 @@ import {
   type RecordPlace,
 } from "./job-rules.js";
 import { hasAny, type IdQuery, type JobsOfId, jobsOfId } from "./jobs-of-id.js";
-import { isOpen } from "./open-letters.js";
+import { isLastOutcome } from "./open-letters.js";
 import type { JobPlace, QueueReader } from "./queue-reader.js";
 import {
   findLetter,
@@ -279,7 +279,7 @@ async function withError(
 
 async function forgottenJob(
   reader: QueueReader,
-  { record }: KnownJob,
+  { found, jobId, record }: KnownJob,
   result: StoredResult | null,
 ): Promise<FindJobResponse["job"]> {
   if (result !== null) {
@@ -291,6 +291,9 @@ async function forgottenJob(
     };
   }
   const letter = await findLetter(reader, record);
-  // The job of a finished letter may have been retried with success.
-  return letter && (await isOpen(reader, letter)) ? letter.job : null;
+  const job = {
+    hasRecord: found !== undefined,
+    isGeneratedId: jobId === generatedId(reader, record),
+  };
+  return letter && (await isLastOutcome(reader, letter, job)) ? letter.job : null;
 }

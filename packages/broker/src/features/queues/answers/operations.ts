@@ -115,8 +115,8 @@ export const countJobs: NativeOperation<"countJobs", QueueBroker> = {
     // A job moves from the schedule to its topic, so this order cannot miss it.
     const delayed = await countDelayed(broker, demandTopic(broker, request.topic));
     const partitions = await figuresOf(broker, request);
-    const sum = (field: "delayed" | "running" | "waiting"): number =>
-      partitions.reduce((total, partition) => total + partition[field], 0);
+    const sum = (field: "delayed" | "running" | "unreadWaiting" | "waiting"): number =>
+      partitions.reduce((total, partition) => total + (partition[field] ?? 0), 0);
     const { groupId, topic, withFailed } = request;
     const failed = withFailed && groupId === topic ? await countFailed(broker, topic) : undefined;
     // A leader's "delayed" records have been delivered, and wait for their next attempt.
@@ -126,7 +126,9 @@ export const countJobs: NativeOperation<"countJobs", QueueBroker> = {
         waiting: sum("waiting"),
         running: sum("running"),
         retrying: sum("delayed"),
-        failed,
+        failed: failed?.count,
+        unreadWaiting: sum("unreadWaiting") || undefined,
+        unreadFailed: failed?.unread || undefined,
       },
     };
   },

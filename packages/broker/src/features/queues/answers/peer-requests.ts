@@ -84,8 +84,7 @@ export async function catchUp({ controller, freshMetadata }: QueueBroker): Promi
   }
 }
 
-/** The times that give the start and the end of a log. */
-export const EARLIEST = -2;
+/** The time that gives the end of a log. */
 export const LATEST = -1;
 
 /** Resolves to the first offset at or after the time, or to -1. */

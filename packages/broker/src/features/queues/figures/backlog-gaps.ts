@@ -19,7 +19,6 @@ interface Span {
 }
 
 interface Counted {
-  /** Changes when counted batches may have changed: by a truncation, or by compaction. */
   readonly version: string;
   /** In the order of their offsets, without overlaps. */
   readonly spans: Span[];
@@ -32,11 +31,21 @@ interface Backlog {
   readonly end: Offset;
 }
 
+export interface GapCount {
+  readonly gaps: number;
+  /** The offsets that were not read, and may be gaps too. */
+  readonly unread: number;
+}
+
+/** Changes when stored batches may have changed: by a truncation, or by compaction. */
+export const contentVersion = ({ leaderEpoch, log }: Partition): string =>
+  `${leaderEpoch} ${log.cleanedTo}`;
+
 /** By partition, and then by isolation. */
 const counted = new WeakMap<Partition, Counted[]>();
 
 function spansOf({ isolation, partition }: Backlog): Span[] {
-  const version = `${partition.leaderEpoch} ${partition.log.cleanedTo}`;
+  const version = contentVersion(partition);
   const all = counted.get(partition) ?? [];
   const own = all[isolation]?.version === version ? all[isolation] : { version, spans: [] };
   all[isolation] = own;
@@ -67,13 +76,14 @@ export async function countBacklogGaps(
   { clock, compute }: Pick<ServerRuntime, "clock" | "compute">,
   backlog: Backlog,
   timeMs: number,
-): Promise<number> {
+): Promise<GapCount> {
   const { isolation, partition } = backlog;
   const end = Math.min(backlog.end, partition.readableEnd(isolation));
   const spans = spansOf(backlog);
   const deadlineMs = clock.monotonicMs() + timeMs;
   let gaps = 0;
   let from = Math.max(backlog.from, partition.wholeLog.localStartOffset);
+  let unread = Math.min(from, backlog.end) - backlog.from;
   for (let steps = 0; from < end && steps < SPANS_MAX; steps++) {
     const next = spans[indexOf(spans, from)] ?? { from: end, to: end, gaps: 0 };
     const isInside = next.from <= from;
@@ -92,8 +102,10 @@ export async function countBacklogGaps(
       if (to < end) {
         remember(spans, { from, ...read });
       }
+    } else {
+      unread += to - from;
     }
     from = to;
   }
-  return gaps;
+  return { gaps, unread: unread + Math.max(0, end - from) };
 }

@@ -10,7 +10,7 @@ export class FigureReads {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #waitMs: number;
   /** The reads that wait or run, by key. */
-  readonly #reads = new Map<string, Promise<number>>();
+  readonly #reads = new Map<string, Promise<unknown>>();
   /** Wakes the waiting reads, oldest first. */
   readonly #line = new Set<() => void>();
   #running = 0;
@@ -25,8 +25,8 @@ export class FigureReads {
    * Returns the result of `read`, or of an unfinished read with the same key.
    * @throws MillraceError `REQUEST_TIMED_OUT`, or what `read` rejects with
    */
-  get(key: string, read: () => Promise<number>): Promise<number> {
-    let result = this.#reads.get(key);
+  get<T>(key: string, read: () => Promise<T>): Promise<T> {
+    let result = this.#reads.get(key) as Promise<T> | undefined;
     if (result === undefined) {
       result = this.#inTurn(read).finally(() => this.#reads.delete(key));
       this.#reads.set(key, result);
@@ -34,7 +34,7 @@ export class FigureReads {
     return result;
   }
 
-  async #inTurn(read: () => Promise<number>): Promise<number> {
+  async #inTurn<T>(read: () => Promise<T>): Promise<T> {
     const deadlineMs = this.#clock.monotonicMs() + this.#waitMs;
     if (this.#running < READS_AT_ONCE) {
       this.#running++;

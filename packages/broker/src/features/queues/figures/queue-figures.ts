@@ -20,7 +20,7 @@ import { type QueueDefaults, QueueSettings } from "../queue-settings.js";
 import type { QueueBroker } from "../services.js";
 import { lengthOf, QueueWindow } from "../window/queue-window.js";
 import { countGapsAmong, unreadOffsets } from "../window/unread-gaps.js";
-import { countBacklogGaps } from "./backlog-gaps.js";
+import { countBacklogGaps, type GapCount } from "./backlog-gaps.js";
 import { FigureReads } from "./figure-reads.js";
 
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
@@ -39,6 +39,8 @@ export const newFigureReads = (clock: Clock): QueueBroker["figureReads"] => ({
   counts: new FigureReads(clock, COUNT_WAIT_MS),
   timestamps: new FigureReads(clock, LEADER_TIMEOUT_MS),
 });
+
+const noGaps: GapCount = { gaps: 0, unread: 0 };
 
 const nothing = {
   errorCode: 0,
@@ -139,13 +141,17 @@ async function describe(
   const oldest = firstNotRemoved(window);
   const unread = unreadOffsets(window, nowMs);
   const undelivered = await countUndelivered(broker, partition, next, isolation);
-  const gaps =
-    unread.length === 0 ? 0 : await countUnreadGaps(broker, partition, unread, isolation);
+  const inWindow =
+    unread.length === 0 ? noGaps : await countUnreadGaps(broker, partition, unread, isolation);
   return {
     ...nameOf(broker, partitionName),
     ...nothing,
     startOffset: Math.max(start, partition.logStartOffset),
-    waiting: Math.max(0, undelivered + releasedCount - gaps - delayed - removed.waiting),
+    waiting: Math.max(
+      0,
+      undelivered.count + releasedCount - inWindow.gaps - delayed - removed.waiting,
+    ),
+    unreadWaiting: inWindow.unread + undelivered.unread || undefined,
     running: lockedCount - removed.running,
     delayed: delayed - removed.delayed,
     isFull: isFull || (arePagesFull && parked.heldBackKeys.size > 0),
@@ -181,17 +187,19 @@ async function countUndelivered(
   partition: Partition,
   next: number,
   isolation: Isolation,
-): Promise<number> {
+): Promise<{ count: number; unread: number }> {
   const { count, end, from } = openRecords(partition, next);
   if (count === 0) {
-    return count;
+    return { count, unread: 0 };
   }
   const key = `${partition.topicId}/${partition.partition}/${from}/${end}/${isolation}`;
-  const gaps = figureReads.counts.get(key, () =>
-    countBacklogGaps(runtime, { partition, isolation, from, end }, COUNT_TIME_LIMIT_MS),
-  );
   // The workers' own reads report a log that cannot be read.
-  return count - (await gaps.catch(() => 0));
+  const { gaps, unread } = await figureReads.counts
+    .get(key, () =>
+      countBacklogGaps(runtime, { partition, isolation, from, end }, COUNT_TIME_LIMIT_MS),
+    )
+    .catch(() => ({ gaps: 0, unread: count }));
+  return { count: count - gaps, unread };
 }
 
 function countUnreadGaps(
@@ -199,11 +207,11 @@ function countUnreadGaps(
   partition: Partition,
   offsets: readonly number[],
   isolation: Isolation,
-): Promise<number> {
+): Promise<GapCount> {
   const key = `${partition.topicId}/${partition.partition}/${isolation}/among ${offsets.join()}`;
   return figureReads.counts
     .get(key, () => countGapsAmong(partition, offsets, { compute, isolation }))
-    .catch(() => 0);
+    .catch(() => ({ gaps: 0, unread: offsets.length }));
 }
 
 interface QueueState {

@@ -227,13 +227,19 @@ export class JobChanges {
   #countGaps({ first, last }: Span): Promise<number> {
     const { partition, runtime } = this.#queue;
     const backlog = { partition, isolation: this.#queue.isolation(), from: first, end: last + 1 };
-    return countBacklogGaps(runtime, backlog, COUNT_TIME_LIMIT_MS).catch(() => 0);
+    return countBacklogGaps(runtime, backlog, COUNT_TIME_LIMIT_MS).then(
+      ({ gaps }) => gaps,
+      () => 0,
+    );
   }
 
   #countGapsAmong(offsets: readonly Offset[]): Promise<number> {
     const { partition, runtime } = this.#queue;
     const options = { compute: runtime.compute, isolation: this.#queue.isolation() };
-    return countGapsAmong(partition, offsets, options).catch(() => 0);
+    return countGapsAmong(partition, offsets, options).then(
+      ({ gaps }) => gaps,
+      () => 0,
+    );
   }
 
   #newCursor(): BatchCursor {

@@ -6,6 +6,7 @@ import type { Compute } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
+import type { GapCount } from "../figures/backlog-gaps.js";
 import type { QueueWindow } from "./queue-window.js";
 
 const READ_BYTES = new Budget("queue.gaps.read.bytes", 32 * 1024);
@@ -25,16 +26,19 @@ export async function countGapsAmong(
   partition: Partition,
   offsets: readonly Offset[],
   { compute, isolation }: { readonly compute: Compute; readonly isolation: Isolation },
-): Promise<number> {
+): Promise<GapCount> {
   const cursor = new BatchCursor(partition, compute, READ_BYTES.limit);
   let gaps = 0;
   let reads = 0;
-  for (const offset of offsets.filter((it) => it >= partition.wholeLog.localStartOffset)) {
+  let unread = offsets.length;
+  const local = offsets.filter((it) => it >= partition.wholeLog.localStartOffset);
+  for (const offset of local) {
     if (!cursor.has(offset) && ++reads > READS_MAX) {
       break;
     }
     const batch = await cursor.get(offset, isolation);
     gaps += batch.offsets[batch.indexOf(offset)] === offset ? 0 : 1;
+    unread--;
   }
-  return gaps;
+  return { gaps, unread };
 }

@@ -8,6 +8,8 @@ import { count, plural } from "../../data/format.js";
 import { usePolling } from "../../data/polling.js";
 import {
   describeReplay,
+  hasGeneratedId,
+  jobIdOfLetter,
   planReplay,
   type ReplayVerdict,
   replayOf,
@@ -20,10 +22,29 @@ import { Dialog, Form } from "../../ui/dialog.js";
 
 /** At most this many are sent twice when the page closes in the middle. */
 const STEP = 200;
+const LOOK_UP_TIMEOUT_MS = 5_000;
 
 interface Choice {
   readonly letters: DeadLetterTopic;
   readonly chosen: readonly FailedRecord[];
+}
+
+/** Warns if the brokers still report this letter's failure for a job that was just retried. */
+async function warnOfOlderBroker(letter: FailedRecord): Promise<void> {
+  const { group, origin } = letter;
+  const jobId = jobIdOfLetter(letter);
+  if (group === null || origin === undefined || jobId === undefined) {
+    return;
+  }
+  // The retry has succeeded, even if this look-up fails.
+  const job = await admin.queues
+    .job(group, { topic: origin.topic, jobId }, { timeoutMs: LOOK_UP_TIMEOUT_MS })
+    .catch(() => undefined);
+  if (job?.state === "failed" && job.offset === origin.offset) {
+    notify(
+      "The job runs again, but brokers up to 0.7.0 still show it as failed. Upgrade all brokers.",
+    );
+  }
 }
 
 /** Removes each letter from `open` once it is sent, so that a second try sends only the others. */
@@ -52,6 +73,9 @@ async function replay(
     open.delete(letter);
   };
   const isForAll = (letter: FailedRecord): boolean => verdicts.get(letter)?.recipients === "all";
+  const retried = all.find(
+    (letter) => queues.has(letter.group) && !isForAll(letter) && hasGeneratedId(letter),
+  );
   letters.checkFinish(all);
   let total = 0;
   const warn = (text: string): void => {
@@ -61,6 +85,7 @@ async function replay(
   };
   for (let from = 0; from < all.length; from += STEP) {
     const { errors, sentCount } = await letters.replay(all.slice(from, from + STEP), {
+      hasRetries: retried !== undefined,
       isForAll,
       send,
       warn,
@@ -69,6 +94,9 @@ async function replay(
       throw errors[0];
     }
     total += sentCount;
+  }
+  if (retried !== undefined && !open.has(retried)) {
+    await warnOfOlderBroker(retried);
   }
   return total;
 }
