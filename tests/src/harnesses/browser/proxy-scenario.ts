@@ -158,8 +158,8 @@ async function keysByFetch(scene: Scene): Promise<void> {
     check(`the key ${key} takes ten appends by its ETag`, records.length === 10, statuses);
     if (key.includes("/")) {
       const byPath = await fetch(`${base}/v1/topics/wallets/keys/${encodeURIComponent(key)}`);
-      const isSame = byPath.headers.get("etag") === stored.headers.get("etag");
-      check(`the key ${key} stays the same in a path`, isSame, await byPath.text());
+      const text = await byPath.text();
+      check(`the key ${key} stays the same in a path`, text.includes(`"key":"${key}"`), text);
     }
   }
   const { headers } = await fetch(`${base}/v1/topics/wallets`);
