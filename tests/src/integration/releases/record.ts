@@ -18,6 +18,9 @@ import { covers, type Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
 
 function scopeOf(): Scope {
+  if (Object.hasOwn(code.sdk, "checkedText")) {
+    return "repeats";
+  }
   if ("key" in code.sdk.Millrace.prototype) {
     return "keys";
   }

@@ -19,6 +19,7 @@ import {
 } from "./sample-facts.js";
 import { writeKeyCredentials, writeKeys } from "./sample-keys.js";
 import { writeOutcomes } from "./sample-outcomes.js";
+import { writeRepeats } from "./sample-repeats.js";
 
 const NEW_PRODUCER = {
   transactionalId: null,
@@ -369,6 +370,9 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   if (covers(scope, "keys")) {
     await writeOutcomes(cluster, client, DEAD_LETTERS);
     await writeKeys(cluster, client);
+  }
+  if (covers(scope, "repeats")) {
+    await writeRepeats(cluster, client);
   }
   if (hasUsers(scope)) {
     await writeTransactions(cluster, client);

@@ -6,6 +6,7 @@ import type { Admin, Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
 import { keyFacts } from "./sample-keys.js";
 import { outcomeFacts, REWOUND_GROUP } from "./sample-outcomes.js";
+import { repeatFacts } from "./sample-repeats.js";
 
 const SCOPES = [
   "topics",
@@ -16,6 +17,7 @@ const SCOPES = [
   "parking",
   "control",
   "keys",
+  "repeats",
 ] as const;
 
 /**
@@ -24,6 +26,7 @@ const SCOPES = [
  * cluster settings and pins. `parking` adds the data of `metadata.version` 13: parked jobs, a
  * replacement and a setting of groups. `control` adds that of version 14: removed jobs, limits of
  * running jobs, and results. `keys` adds that of versions 15 and 16: see sample-outcomes.ts and sample-keys.ts.
+ * `repeats` adds that of version 17: see sample-repeats.ts.
  */
 export type Scope = (typeof SCOPES)[number];
 
@@ -250,6 +253,9 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
   if (covers(scope, "keys")) {
     facts["outcomes"] = await outcomeFacts(cluster, client);
     facts["keys"] = await keyFacts(cluster, client);
+  }
+  if (covers(scope, "repeats")) {
+    facts["repeats"] = await repeatFacts(cluster, client);
   }
   await client.close();
   return facts;
