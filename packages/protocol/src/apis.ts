@@ -260,7 +260,7 @@ export const apis = {
   ),
   sweepQueue: forClients(1126, queueControl.sweepQueueRequest, queueControl.sweepQueueResponse),
   findJob: forClients(1170, jobs.findJobRequest, jobs.findJobResponse),
-  awaitJobs: forClients(1171, jobs.awaitJobsRequest, jobs.awaitJobsResponse),
+  awaitJobs: forClients(1171, direct(jobs.awaitJobsRequest), direct(jobs.awaitJobsResponse)),
   changeJob: forClients(1172, jobs.changeJobRequest, jobs.changeJobResponse),
   sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
   countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),

@@ -137,7 +137,7 @@ export class JobWorker<Data, Result = unknown> {
       const jobId = typeof checked === "string" ? checked : await checked;
       const job = Object.assign(typed, { data: typed.value, id, jobId });
       if (results !== undefined) {
-        job.accept = (value?: Result) => results.accept(QueueRecord.jobOf(record), value as Result);
+        job.accept = results.accept.bind(results, QueueRecord.jobOf(record)) as typeof job.accept;
       }
       return await handler(job as unknown as JobOf<Data, Result>, context);
     };

@@ -20,6 +20,7 @@ import {
 import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, type ResponseOf } from "@millrace/protocol";
 import type { AbortSignalLike, Timer } from "@millrace/runtime";
+import { YoungMap } from "@millrace/runtime/internal";
 import { hasCode } from "./queue-setup.js";
 import { ResultSession } from "./result-session.js";
 
@@ -91,7 +92,7 @@ export class ResultWaits implements WaitListener {
   readonly #cluster: ClusterClient;
   readonly #query: JobQuery;
   readonly #closed = new AbortSource();
-  readonly #waits = new Map<number, Wait>();
+  readonly #waits = new YoungMap<number, Wait>();
   #waitCount = 0;
   /** Undefined before the first wait, and during the pause after a failure. */
   #transport: WaitTransport | undefined;

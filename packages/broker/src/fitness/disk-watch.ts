@@ -3,6 +3,7 @@
 
 import type { DiskCondition } from "@millrace/protocol/internal";
 import { type Clock, FileError, type FileHandle, type FileSystem } from "@millrace/runtime";
+import { YoungSet } from "@millrace/runtime/internal";
 import { RunningTime } from "./running-time.js";
 
 /** An operation that takes this long is slow. A disk that works well needs a hundredth of that. */
@@ -75,7 +76,7 @@ export class DiskWatch {
   };
   readonly #time: RunningTime;
   /** In the order in which they began. */
-  readonly #pending = new Set<Operation>();
+  readonly #pending = new YoungSet<Operation>();
   /** The operations that a sound disk can need seconds for, until they have been reported as slow. */
   readonly #lengthy = new Set<Operation>();
   /** The slowest step of each trial. */

@@ -74,7 +74,10 @@ export class AllNodes implements NodeRequests {
     const caller = this.#caller;
     const operation: ConnectionOperation<Name, BrokerServices> = operations[api];
     // The sender may reuse the records' buffer afterwards, as a connection does.
-    const call = { ...createCall(broker, caller, records), caller, releaseRecords: ignore };
+    const call = Object.assign(createCall(broker, caller, records), {
+      caller,
+      releaseRecords: ignore,
+    });
     try {
       return await execute(broker, operation, {
         name: api,

@@ -14,7 +14,7 @@ import {
 } from "@millrace/protocol";
 import { countsFor, LASTING_PRODUCER_EPOCH, queueActions } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
-import { groupBy, settlesWithin } from "@millrace/runtime/internal";
+import { groupBy, settlesWithin, YoungSet } from "@millrace/runtime/internal";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import { QueueIsolation } from "./queue-isolation.js";
@@ -72,7 +72,7 @@ export class QueueFetcher {
   readonly #isolation: QueueIsolation;
   readonly #priority: QueuePriority | undefined;
   readonly #leaders = new Map<NodeId, Leader>();
-  readonly #fetches = new Set<Promise<void>>();
+  readonly #fetches = new YoungSet<Promise<void>>();
   #sink: JobSink | undefined;
   #reserved = 0;
   #turn = 0;

@@ -12,7 +12,7 @@ import { errorFromItem } from "@millrace/client-core";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
-import { groupBy } from "@millrace/runtime/internal";
+import { groupBy, YoungMap, YoungSet } from "@millrace/runtime/internal";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import type { QueueLink } from "./queue-link.js";
 import type { Job, QueuePartition, Settle } from "./queue-record.js";
@@ -48,10 +48,10 @@ export class QueueLocks {
   /** The jobs that have no outcome yet. */
   readonly #held = new Set<Job>();
   /** The number of jobs in each partition that are held, or whose outcome is not stored yet. */
-  readonly #openCounts = new Map<QueuePartition, number>();
+  readonly #openCounts = new YoungMap<QueuePartition, number>();
   readonly #nodeIds = new Set<NodeId>();
   /** The leaders with a request of outcomes in flight, for which the next one waits. */
-  readonly #busy = new Set<NodeId>();
+  readonly #busy = new YoungSet<NodeId>();
   #sendingCount = 0;
   readonly #whenIdle: (() => void)[] = [];
   #unsent: Outcome[] = [];

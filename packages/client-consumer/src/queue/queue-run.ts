@@ -239,7 +239,7 @@ export class QueueRun implements JobSink {
         await this.#reject(job, fate.cause, record.attempt - 1);
       } else {
         job.runEnd = this.#stop.signal;
-        job.judge = (failure) => this.#judge(job, failure);
+        job.judge = this.#judge.bind(this, job);
         job.turns = supervisor.slicer;
         job.attempt = this.#calls.prepare({ record, number: record.attempt, lease: job.signal });
         const value = await this.#calls.call(job.attempt);

@@ -3,6 +3,7 @@
 // wait of the one before it.
 
 import type { Clock } from "@millrace/runtime";
+import { YoungMap, YoungSet } from "@millrace/runtime/internal";
 
 /** One request waits, and the next one ends it. Further changes gather meanwhile. */
 const OPEN_REQUESTS = 2;
@@ -33,10 +34,10 @@ export interface LongPollOptions<Wait> {
 export class LongPoll<Wait> {
   readonly #options: LongPollOptions<Wait>;
   /** The changes that are not sent yet. */
-  readonly #added = new Map<number, Wait>();
+  readonly #added = new YoungMap<number, Wait>();
   readonly #dropped: number[] = [];
   /** The waits that the broker has. */
-  readonly #sent = new Set<number>();
+  readonly #sent = new YoungSet<number>();
   #sequence = 0;
   #openRequests = 0;
   #isScheduled = false;

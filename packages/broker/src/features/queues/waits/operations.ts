@@ -68,13 +68,14 @@ async function park(
         minBytes: 1,
         maxWaitMs: Math.min(maxWaitMs, SESSION_IDLE_MS / 2),
         onCancel(end) {
-          session.wake = () => {
+          const wake = (): void => {
             end();
             // A parked request goes on a turn later, which gathers more ends. The last wait need not wait for that.
             if (session.isEmpty) {
               respond();
             }
           };
+          session.wake = wake;
           call.caller.waits.add(end);
           return () => {
             session.wake = undefined;

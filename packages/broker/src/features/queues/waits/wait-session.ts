@@ -12,7 +12,7 @@
 import { isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { JOB_WAITS_MAX, WATCHED_JOBS_MAX } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
-import { assertInvariant, Budget, groupBy } from "@millrace/runtime/internal";
+import { assertInvariant, Budget, groupBy, YoungMap, YoungSet } from "@millrace/runtime/internal";
 import { itemError } from "../../../util/wire-error.js";
 import type { QueueReader } from "../answers/queue-reader.js";
 import {
@@ -52,12 +52,12 @@ export class WaitSession implements FeedListener {
   readonly reader: QueueReader;
   /** Ends the parked request. */
   wake: (() => void) | undefined;
-  readonly #waits = new Map<number, Wait>();
-  readonly #byJobId = new Map<string, Set<Wait>>();
-  readonly #due = new Set<Wait>();
+  readonly #waits = new YoungMap<number, Wait>();
+  readonly #byJobId = new YoungMap<string, Set<Wait>>();
+  readonly #due = new YoungSet<Wait>();
   /** The waits whose record is unknown or whose check has failed, in the order of their turns. */
   readonly #unwatched = new Set<Wait>();
-  readonly #updated = new Set<Wait>();
+  readonly #updated = new YoungSet<Wait>();
   /** The partitions whose leaders have not answered the last tick's question. */
   readonly #asked = new Set<number>();
   readonly #ended: Response["ended"][number][] = [];
