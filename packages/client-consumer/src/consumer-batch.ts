@@ -156,12 +156,9 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
         if (!walker.next() || walker.offset > batch.lastOffset) {
           break;
         }
-        if (walker.offset >= batch.firstOffset && this.#counts(walker)) {
-          const record = new ConsumerRecord(batch, walker);
-          if (this.#expiry?.hasExpired(record) !== true) {
-            return { done: false, value: record };
-          }
-          this.#expiry.reportOnce(record);
+        const record = walker.offset >= batch.firstOffset ? this.#recordAt(walker) : undefined;
+        if (record !== undefined) {
+          return { done: false, value: record };
         }
       } catch (error) {
         this.#isSkipped = true;
@@ -169,6 +166,21 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
       }
     }
     return { done: true, value: undefined };
+  }
+
+  /** Returns undefined for a replay that this reader skips, and for an expired record. */
+  #recordAt(walker: RecordWalker): ConsumerRecord | undefined {
+    // Both are marked by headers. A record without any has only their count behind its value.
+    const hasHeaders = walker.end > walker.valueStart + Math.max(0, walker.valueLength) + 1;
+    if (hasHeaders && !this.#counts(walker)) {
+      return undefined;
+    }
+    const record = new ConsumerRecord(this.#batch, walker);
+    if (hasHeaders && this.#expiry?.hasExpired(record) === true) {
+      this.#expiry.reportOnce(record);
+      return undefined;
+    }
+    return record;
   }
 
   #counts(record: RecordWalker): boolean {

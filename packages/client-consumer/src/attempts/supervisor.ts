@@ -23,7 +23,7 @@ const LAST_REQUESTS_MS = 2_000;
 const STILL_WAITING =
   "close() waits for handlers that have not returned; a handler must not await it, and close({ timeoutMs }) waits no longer than that";
 const BODY_UNFINISHED =
-  "close() waits no longer for the body of a loop, so its record stays unprocessed; leave the loop before you await close(), or raise close({ loopTimeoutMs })";
+  "close() waits no longer for the body of a loop, so its record stays unprocessed; leave the loop before you await close(), or raise close({ loopTimeoutMs }); after a poll, call commit() if its records are done, or close({ loopTimeoutMs: 0 }) if not";
 const STILL_OVERDUE = "close() does not wait for handlers that still run after their timeoutMs";
 const NOT_ANSWERED =
   "close() timed out before the broker confirmed the consumer's last requests; processed records may be delivered again";

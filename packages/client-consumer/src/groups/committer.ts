@@ -91,8 +91,8 @@ export class Committer {
   }
 
   /** Returns how far the group has ever read; undefined if that is not known. */
-  firstPassOf(owned: OwnedPartition): FirstPass | undefined {
-    return this.#known(owned)?.firstPass;
+  firstPassOf(owned: OwnedPartition, key?: string): FirstPass | undefined {
+    return this.#known(owned, key)?.firstPass;
   }
 
   /** Whether the group does not have this yet. */
@@ -135,8 +135,9 @@ export class Committer {
     return withFirstPass(commit, this.firstPassOf(commit.owned));
   }
 
-  #known({ topicId, partition, epoch }: OwnedPartition): KnownCommit | undefined {
-    const known = this.#committed.get(partitionKey(topicId, partition));
+  /** @param key the partition's key, from a caller that has it and asks for each batch */
+  #known({ topicId, partition, epoch }: OwnedPartition, key?: string): KnownCommit | undefined {
+    const known = this.#committed.get(key ?? partitionKey(topicId, partition));
     return known?.owned.epoch === epoch ? known : undefined;
   }
 

@@ -85,7 +85,7 @@ export class Positions implements GroupJournal {
 
   firstPassOf(state: PartitionState): FirstPass | undefined {
     const owned = this.#options.taken.of(state)?.owned;
-    return owned && this.#committer.firstPassOf(owned);
+    return owned && this.#committer.firstPassOf(owned, state.key);
   }
 
   /** Returns why commits have been failing for some seconds; undefined when they have not. */
