@@ -10,7 +10,7 @@ import { checksFor, owners, testsOfPackage } from "./test-owners.js";
 const root = join(import.meta.dirname, "..");
 const find = (pattern: string) => globSync(pattern, { cwd: root, ignore: "**/node_modules" });
 const read = (path: string) => readFileSync(join(root, path), "utf8");
-const tests = find("{packages/*,apps/*,tests}/src/**/*.test.ts");
+const tests = find("{packages/*/src,apps/*/src,tests/src,scripts}/**/*.test.ts");
 
 const hasTests = (prefix: string) => tests.some((test) => test.startsWith(prefix));
 

@@ -110,6 +110,8 @@ it("only the requests on the path of a record bypass cbor-x", () => {
     "queueFetch response",
     "queueAcknowledge request",
     "queueAcknowledge response",
+    "awaitJobs request",
+    "awaitJobs response",
     "readKey request",
     "readKey response",
     "appendKeys request",
