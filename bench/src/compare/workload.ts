@@ -1,4 +1,4 @@
-// What the workloads of compare.ts have in common.
+// The parts that the workloads of compare.ts share.
 
 import { join } from "node:path";
 import type * as Sdk from "millrace";

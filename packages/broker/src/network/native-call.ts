@@ -37,7 +37,7 @@ import { type Reply, sizeOf } from "./reply.js";
 const LONG_BODY_BYTES = 32 * 1024;
 const noBytes = new Uint8Array(0);
 
-/** What all requests of one connection share. */
+/** The parts of a connection that all its requests share. */
 export interface CallHost {
   readonly broker: BrokerServices;
   readonly operations: NativeOperations;

@@ -22,7 +22,7 @@ export interface ReplayRequest {
 }
 
 export interface ReplayVerdict {
-  /** Who gets the record. With `"none"`, the letter stays open. */
+  /** The readers that get the record. With `"none"`, the letter stays open. */
   readonly recipients: "all" | "group" | "none";
   /**
    * `"unproven"`: only the letter names its source. `"outdated"`: its key has a newer value in a

@@ -35,7 +35,7 @@ const LARGE_ANSWER_BYTES = 64 * 1024;
 const CROWDED_POLL_MS = 25;
 /** A shorter poll must end on time, and a broker that pushes would hold it for longer. */
 const PUSHES_FROM_WAIT_MS = 500;
-/** Some changes announce themselves to no one, such as a pause, so a plan is made anew this often. */
+/** Some changes do not wake the fetcher, such as a pause, so a plan expires after this time. */
 const PLAN_AGE_MS_MAX = 100;
 
 const NO_RECORDS = {

@@ -4,7 +4,7 @@ import type { RequestOf } from "@millrace/protocol";
 import type { Result } from "../partitions/held-results.js";
 import { type OutputRefusal, ResultsChanged, type ResultsOutlet } from "./results-outlet.js";
 
-/** What the handler of one record has sent. Its partition buffers it until the next commit. */
+/** The output of one record's handler. Its partition buffers it until the next commit. */
 export interface HeldOutput extends Result {
   readonly output: Result;
   /** Rises with the time at which its handler returned. */

@@ -1,4 +1,4 @@
-// Repeats a request at the leader of a key's partition until it succeeds or fails for good.
+// Repeats a request at the leader of a key's partition until it succeeds or fails permanently.
 
 import {
   AbortSource,

@@ -1,4 +1,4 @@
-// A topic with `key.index` loses the histories of its keys to a retention that nobody has chosen for it.
+// A topic with `key.index` loses the histories of its keys to a retention that it has only inherited.
 // The brokers say so when the topic gets the setting, and again before the first deletion.
 
 import { topicConfig } from "@millrace/controller";
