@@ -64,6 +64,8 @@ export class Registration {
   #unanswered = new Set<Promise<void>>();
   /** Monotonic: when the controller last answered. */
   #answeredMs: number;
+  /** When the controller last refused a heartbeat for want of space, which shows that it is reachable. */
+  #refusedMs = Number.NEGATIVE_INFINITY;
   /** The heartbeats in a row whose report of the space differs from the metadata. */
   #ignoredCount = 0;
   #isStopped = false;
@@ -211,7 +213,8 @@ export class Registration {
     const { clock, fitness, sessionTimeoutMs } = this.#options;
     if (!this.#isStopped) {
       this.#timer = clock.setTimer(sessionTimeoutMs / HEARTBEATS_PER_SESSION, () => this.#beat());
-      fitness.check(this.isControllerSilent);
+      const isControllerFull = clock.monotonicMs() - this.#refusedMs <= sessionTimeoutMs;
+      fitness.check(this.isControllerSilent && !isControllerFull);
       this.#speak();
     }
   }
@@ -236,8 +239,17 @@ export class Registration {
         .then(() => {
           this.#answeredMs = clock.monotonicMs();
         })
-        .catch((error: unknown) => this.#tell(error, "heartbeats do not reach the controller"))
+        .catch((error: unknown) => this.#heartbeatFailed(error))
         .finally(() => unanswered.delete(heartbeat));
+    }
+  }
+
+  #heartbeatFailed(error: unknown): void {
+    if (isMillraceError(error) && error.code === "STORAGE_FULL") {
+      this.#refusedMs = this.#options.clock.monotonicMs();
+      this.#tell(error, "the controller has no room to record a heartbeat");
+    } else {
+      this.#tell(error, "heartbeats do not reach the controller");
     }
   }
 
