@@ -248,6 +248,7 @@ export class DiskWatch {
     const end = (): void => {
       this.#pending.delete(operation);
       this.#ended(kind, startMs);
+      this.#time.watchWhileBusy();
     };
     work.then(end, (error: unknown) => {
       end();

@@ -42,10 +42,13 @@ export class RunningTime {
     }
   }
 
-  /** Leaves out long pauses, for as long as `isBusy` holds. */
+  /** Leaves out long pauses, for as long as `isBusy` holds. Call it whenever that may have changed. */
   watchWhileBusy(): void {
     if (this.#timer === undefined) {
       this.#tick();
+    } else if (this.#tickMs === COARSE_TICK_MS && !this.#isBusy()) {
+      this.#timer.cancel();
+      this.#timer = undefined;
     }
   }
 
