@@ -1,7 +1,9 @@
 // What a broker did before it died, seen from outside: cleanings and verified bytes by `GET /health`, commits of the
 // journal by the files it left. And a clock under which the background verification does not wait for a minute.
 
+import { createRequire } from "node:module";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import type { Health } from "@millrace/broker";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { dumpCommitJournal } from "@millrace/storage";
@@ -56,12 +58,13 @@ const SCRUB_REST_MS = 3_000_000;
 
 /** Preloaded by a broker, makes it verify sealed segments all the time. */
 export function hurriedScrubbing(): Record<string, string> {
+  const runtime = pathToFileURL(createRequire(import.meta.url).resolve("@millrace/runtime/node"));
   const script = `
-    import timers from "node:timers";
-    const start = timers.setTimeout;
-    timers.setTimeout = (callback, delayMs, ...rest) => {
+    import { nodeClock } from ${JSON.stringify(runtime.href)};
+    const start = nodeClock.setTimer;
+    nodeClock.setTimer = (delayMs, ...rest) => {
       const isScrub = delayMs === ${SCRUB_START_MS} || delayMs > ${SCRUB_REST_MS};
-      return start(callback, isScrub ? 10 : delayMs, ...rest);
+      return start(isScrub ? 10 : delayMs, ...rest);
     };`;
   return { NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(script)}` };
 }
