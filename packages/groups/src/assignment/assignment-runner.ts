@@ -65,12 +65,18 @@ export class AssignmentRunner {
     for (const { groupId, change } of due) {
       const group = groups.state.groups.get(groupId);
       const pieces = group === undefined ? [] : piecesOf(await this.#compute(group));
+      const writtenOfGroup: Promise<unknown>[] = [];
       for (const [index, targets] of pieces.entries()) {
         const isLast = index === pieces.length - 1;
+        if (isLast && index > 0) {
+          // The last piece marks the group as assigned, so no earlier one may have been refused.
+          await Promise.all(writtenOfGroup);
+        }
         const assigned = groups.submit({ kind: "assign", groupId, change, targets, isLast });
         assigned.catch(() => undefined);
-        written.push(assigned);
+        writtenOfGroup.push(assigned);
       }
+      written.push(...writtenOfGroup);
     }
     await Promise.all(written);
   }

@@ -57,6 +57,19 @@ describe("assignments", () => {
     expect(await converge(x, y)).toEqual({ x: "a0", y: "a1" });
   });
 
+  it("are made again when the log refused a piece, and the last one changed nothing", async () => {
+    const broker = await brokerWith({ a: 2, b: 20_000 });
+    const x = new TestMember(broker, "x");
+    await converge(x);
+    const y = new TestMember(broker, "y", { topics: ["b"] });
+    await broker.settle(broker.groups.heartbeat(y.request(), y.connection));
+    broker.log.refusal = new MillraceError("STORAGE_FULL");
+    await broker.changeTopic("a", 3);
+    broker.log.refusal = undefined;
+    await broker.advance(2_000);
+    expect(await converge(x)).toEqual({ x: "a0 a1 a2" });
+  });
+
   it("of many partitions take several records, and reach each member", async () => {
     const broker = await brokerWith({ a: 30_000, b: 30_000 });
     const members = ["x", "y", "z"].map((id) => new TestMember(broker, id, { topics: ["a", "b"] }));
