@@ -49,7 +49,9 @@ it("calls for the tests of keys after a change to keys", () => {
 });
 
 it("compiles every test that asserts types", () => {
-  const asserting = tests.filter((test) => /expectTypeOf|@ts-expect-error/.test(read(test)));
+  const asserting = tests
+    .filter((test) => join(root, test) !== import.meta.filename)
+    .filter((test) => /expectTypeOf|@ts-expect-error/.test(read(test)));
   const compiled = read("tsconfig.type-tests.json");
   expect(asserting.filter((test) => !compiled.includes(`"${test}"`))).toEqual([]);
 });

@@ -141,7 +141,11 @@ async function run(code: string, bootstrap: string, auth?: object): Promise<numb
       modules[name] ?? import(name.replace("millrace/streams", "@millrace/streams")),
     console: { log: code.includes("SIGTERM") ? handle : log, error },
     process: { once() {} },
-    store: handle,
+    store(values: unknown) {
+      // A bulk insert stores a list of records.
+      const records = Array.isArray(values) ? values : [values];
+      return records.map(() => handle());
+    },
     invoiceFor: handle,
   });
   expect(error).not.toHaveBeenCalled();
