@@ -5,7 +5,7 @@ import { createTestBroker } from "./test-broker.js";
 
 const mails = defineQueue("mails", { retry: { attempts: 3, backoffMs: "1m" } });
 
-it("drains a queue through all attempts, and names the jobs that nobody takes", async () => {
+it("drains a queue through all attempts, and names the jobs without a worker", async () => {
   await using broker = await createTestBroker();
   const lines = [];
   const logger = { ...silentLogger, warn: (fields) => lines.push(fields) };

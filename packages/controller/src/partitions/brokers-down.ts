@@ -112,5 +112,5 @@ export function drainAdvice(
     .map(({ nodeId }) => `millrace brokers drain ${nodeId}`);
   return commands.length === 0
     ? ""
-    : ` If a broker is lost for good, move its replicas to the others: ${commands.join("; ")}`;
+    : ` If a broker is permanently lost, move its replicas to the others: ${commands.join("; ")}`;
 }

@@ -156,7 +156,7 @@ function* leaderless(
     );
     const otherwise =
       takesCommands && hasSurvivor && verb === "start"
-        ? " Only if it is lost for good, let another replica lead and lose what it lacks: millrace partitions elect --unclean"
+        ? " Only if it is permanently lost, let another replica lead and lose what it lacks: millrace partitions elect --unclean"
         : "";
     const message = `${what(waiting)}: ${verb} ${brokerNames(nodes, "or")}, which has all that was committed.${otherwise}`;
     yield { code: "offline", severity: "error", message };

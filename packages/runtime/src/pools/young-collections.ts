@@ -98,7 +98,7 @@ abstract class YoungCollection<Member, Others extends Table<Member>> {
   }
 }
 
-/** What an iteration yields for each member: its key, its value, or both. */
+/** Selects the key, the value or both of each member in an iteration. */
 interface View<Collection, Item> {
   ofFirst(collection: Collection): Item;
   ofOthers(collection: Collection): Iterator<Item> | undefined;

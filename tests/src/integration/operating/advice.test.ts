@@ -1,4 +1,4 @@
-// What users are told about stuck groups, and about settings and steps that would cost them data. In virtual time.
+// Warnings about stuck groups, and about settings and steps that would lose data. In virtual time.
 
 import { recoverQuorum } from "@millrace/controller";
 import { Simulation } from "@millrace/simulation";
