@@ -2,9 +2,11 @@
 
 import { QueueConsumer } from "@millrace/client-consumer";
 import { expect, it } from "vitest";
+import { Shell } from "../../harnesses/sim/operator/shell.js";
 import { World } from "../backups/world.js";
 import { quick, stateOf, TOPIC, withHistory } from "./fixtures.js";
 
+const shell = await Shell.open();
 const hanging = { delayMaxMs: 30_000_000 };
 
 it.each([{ outage: "UNAVAILABLE" }, hanging] as const)("shows a queue's backlog (%o)", (faults) =>
@@ -29,5 +31,9 @@ it.each([{ outage: "UNAVAILABLE" }, hanging] as const)("shows a queue's backlog 
     expect(during).toMatchObject({ waiting: 59, unreadWaiting: expect.any(Number) });
     expect(during.oldestTimestamp).toBeGreaterThanOrEqual(before.oldestTimestamp);
     expect(await world.metrics()).toMatch(/millrace_queue_oldest_seconds{.*} [6-9]\d/);
+    const terminal = { runtime: prod.client.runtime, bootstrap: prod.host.urls.join(",") };
+    expect((await shell.run("queues list", terminal)).text).toContain("≤59");
+    await shell.run("groups describe workers", terminal);
+    expect(shell.stderr).toContain("upper bound");
   }, quick()),
 );

@@ -84,6 +84,8 @@ const queueColumns: readonly Column<PartitionLag>[] = [
 
 const FULL =
   "Some partitions hand out no new records, because too many are running or wait for a retry.";
+const UPPER_BOUND =
+  "Waiting is an upper bound, because the brokers have not read the whole backlog.";
 
 const partitionCount = ({ partitions }: GroupMember): number =>
   partitions.reduce((sum, list) => sum + list.partitions.length, 0);
@@ -126,6 +128,9 @@ function print(
   }
   if (rows.some(({ queue }) => queue?.isFull)) {
     terminal.note(FULL);
+  }
+  if (rows.some(({ queue }) => queue?.unreadWaiting)) {
+    terminal.note(UPPER_BOUND);
   }
   for (const row of stuckPartitions(rows)) {
     terminal.note(escapeControls(stuckText(group.groupId, row)));

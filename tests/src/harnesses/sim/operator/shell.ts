@@ -57,6 +57,11 @@ export class Shell {
     }
   }
 
+  /** The standard error of the last command. */
+  get stderr(): string {
+    return this.#written.stderr;
+  }
+
   /** Presses Ctrl-C. */
   interrupt(): void {
     this.#interrupt.abort();
