@@ -153,6 +153,14 @@ describe("a failed produce", () => {
     });
   });
 
+  it("names the items of a JSON array, which can share a line", async () => {
+    const large = Buffer.from(crypto.getRandomValues(new Uint8Array(5_000))).toString("base64");
+    const refused = await produce(`[1,2,"${large}",4]`, "-i json", { "max.message.bytes": "1000" });
+    expect(refused.error?.hint).toContain("Stored: 2 records. Not stored: item 3.");
+    const malformed = await produce("[1,2,x,4]", "-i json");
+    expect(malformed.error?.hint).toContain("No record after that of item 2 was sent.");
+  });
+
   it("lists the lines that the broker refused", async () => {
     const { error, pairs } = await produce("a\nb\n", "", { "cleanup.policy": "compact" });
     expect(pairs).toEqual([]);

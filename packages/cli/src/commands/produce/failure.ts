@@ -4,27 +4,27 @@ import { isMillraceError } from "@millrace/protocol";
 import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
 import { describeError } from "../../describe-error.js";
-import type { FailedLine, LineSender } from "./line-sender.js";
+import type { FailedLine, InputUnit, LineSender } from "./line-sender.js";
 
-type Outcome = Pick<LineSender, "acknowledged" | "failures" | "lastLine">;
+type Outcome = Pick<LineSender, "acknowledged" | "failures" | "lastPosition" | "unit">;
 
-/** `line 2`, or `lines 2-5, 9`. */
-function lineList(failures: readonly FailedLine[]): string {
+/** `line 2`, or `items 2-5, 9`. */
+function positionList(failures: readonly FailedLine[], unit: InputUnit): string {
   const ranges: { readonly first: number; last: number }[] = [];
-  for (const line of failures.map((failure) => failure.line).sort((a, b) => a - b)) {
+  for (const position of failures.map((failure) => failure.position).sort((a, b) => a - b)) {
     const range = ranges.at(-1);
-    if (range?.last === line - 1) {
-      range.last = line;
+    if (range?.last === position - 1) {
+      range.last = position;
     } else {
-      ranges.push({ first: line, last: line });
+      ranges.push({ first: position, last: position });
     }
   }
   const texts = ranges.map(({ first, last }) => (first === last ? first : `${first}-${last}`));
-  return `${failures.length === 1 ? "line" : "lines"} ${texts.join(", ")}`;
+  return `${failures.length === 1 ? unit : `${unit}s`} ${texts.join(", ")}`;
 }
 
-/** Says which lines are stored, so that the user can send exactly the others. */
-export function storedText({ acknowledged, failures, lastLine }: Outcome): string {
+/** Says which lines or items are stored, so that the user can send exactly the others. */
+export function storedText({ acknowledged, failures, lastPosition, unit }: Outcome): string {
   const refused = failures.filter(({ isDefinite }) => isDefinite);
   const unanswered = failures.filter(({ isDefinite }) => !isDefinite);
   if (acknowledged === 0 && unanswered.length === 0) {
@@ -32,15 +32,15 @@ export function storedText({ acknowledged, failures, lastLine }: Outcome): strin
   }
   return [
     `Stored: ${counted(acknowledged, "record")}.`,
-    ...(refused.length === 0 ? [] : [`Not stored: ${lineList(refused)}.`]),
-    ...(unanswered.length === 0 ? [] : [`Stored or not: ${lineList(unanswered)}.`]),
-    `No record after that of line ${lastLine} was sent.`,
+    ...(refused.length === 0 ? [] : [`Not stored: ${positionList(refused, unit)}.`]),
+    ...(unanswered.length === 0 ? [] : [`Stored or not: ${positionList(unanswered, unit)}.`]),
+    `No record after that of ${unit} ${lastPosition} was sent.`,
   ].join(" ");
 }
 
 /** Returns the error for the first record that failed, else for `inputError`. */
 export function produceError(outcome: Outcome, inputError: unknown): CliError {
-  const [first] = outcome.failures.toSorted((a, b) => a.line - b.line);
+  const [first] = outcome.failures.toSorted((a, b) => a.position - b.position);
   const cause = first === undefined ? inputError : first.error;
   const { code, exitCode, hint, message, cause: reason } = describeError(cause);
   const isPartitionMissing =

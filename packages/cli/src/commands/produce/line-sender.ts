@@ -12,8 +12,13 @@ const IN_FLIGHT_BYTES_MAX = 8 * 1024 * 1024;
 const BATCH_FRAMING_BYTES = 128;
 const HEADER_FRAMING_BYTES = 10;
 
+/** The items of a JSON array can share a line, so a report counts them instead. */
+export type InputUnit = "line" | "item";
+
 export interface FailedLine {
   readonly line: number;
+  /** The number of its line or item, from 1. */
+  readonly position: number;
   readonly error: unknown;
   /** False: the record may be stored all the same. */
   readonly isDefinite: boolean;
@@ -31,6 +36,7 @@ function sizeOf({ headers, key, recordId, value }: ByteRecord): number {
 export class LineSender {
   readonly #producer: Producer;
   readonly #topic: TopicMetadata;
+  readonly unit: InputUnit;
   readonly perPartition = new Map<number, number>();
   readonly failures: FailedLine[] = [];
   #inFlightBytes = 0;
@@ -40,10 +46,11 @@ export class LineSender {
   /** The acknowledged records whose ids the topic had. */
   duplicates = 0;
   unchecked = 0;
-  /** The line of the last record that was handed to the producer. */
-  lastLine = 0;
+  /** The line or item of the last record that was handed to the producer. */
+  lastPosition = 0;
 
-  constructor(producer: Producer, topic: TopicMetadata) {
+  constructor(producer: Producer, topic: TopicMetadata, unit: InputUnit) {
+    this.unit = unit;
     this.#producer = producer;
     this.#topic = topic;
   }
@@ -92,7 +99,8 @@ export class LineSender {
 
   #send({ line, record }: InputRecord, bytes: number): void {
     this.handedIn += 1;
-    this.lastLine = line;
+    const position = this.unit === "line" ? line : this.handedIn;
+    this.lastPosition = position;
     this.#inFlightBytes += bytes;
     this.#producer.send(record).then(
       ({ duplicate, partition, unchecked }) => {
@@ -104,7 +112,7 @@ export class LineSender {
       },
       (error: unknown) => {
         const isDefinite = isMillraceError(error) && error.details["definite"] === true;
-        this.failures.push({ line, error, isDefinite });
+        this.failures.push({ line, position, error, isDefinite });
         this.#decided(bytes);
       },
     );

@@ -194,7 +194,11 @@ function chooseSource(
       await appendAll(context, target, records, { ...options, expect });
       return undefined;
     }
-    const sender = new LineSender(producer, metadata);
+    const sender = new LineSender(
+      producer,
+      metadata,
+      options.inputFormat === "json" ? "item" : "line",
+    );
     await sendAll(context, sender, { records, max: options.max, note });
     return sender;
   };
