@@ -1,7 +1,7 @@
 // The conditional headers of a request to a key, whose version is its entity tag (RFC 9110, section 13).
 
-import { quoteInput } from "@millrace/client-core/internal";
-import { murmur2 } from "@millrace/protocol";
+import { droppedGuarantee, quoteInput } from "@millrace/client-core/internal";
+import { murmur2, type RecordHeader } from "@millrace/protocol";
 import {
   ANY_VERSION,
   expectationProblem,
@@ -33,6 +33,23 @@ export function versionsIn(header: string | undefined): string[] {
 
 export const matches = (versions: readonly string[], version: string): boolean =>
   versions.includes(version) || (versions.includes(WILDCARD) && version !== NO_VERSION);
+
+/**
+ * Refuses a key's version on a plain send, which would be stored whatever the key has. Other entity
+ * tags may be meant for another server, and a header that the sender stores is data.
+ */
+export function refuseVersions({ http }: RouteRequest, stored: readonly RecordHeader[]): void {
+  const sent = (name: string): string | undefined =>
+    stored.some(({ key }) => key === name) ? undefined : http.headers[name];
+  const hasVersion =
+    sent("if-none-match") === WILDCARD ||
+    versionsIn(sent("if-match")).some((expect) => droppedGuarantee({ expect }) !== undefined);
+  if (hasVersion) {
+    throw invalid(
+      "this route cannot check a key's version, so nothing is stored: send If-Match or If-None-Match to /v1/topics/TOPIC/keys/KEY",
+    );
+  }
+}
 
 /** Returns the versions at which an append is allowed; none if the request has no precondition. */
 export function allowedVersions({ http }: RouteRequest, key: Uint8Array): string[] {

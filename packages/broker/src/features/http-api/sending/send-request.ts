@@ -7,6 +7,7 @@ import { recordIdProblem } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import { isGzip } from "../../../http/request-bodies.js";
 import type { RouteRequest } from "../../../http/route.js";
+import { refuseVersions } from "../keys/preconditions.js";
 import { type DecodedLine, decodeLine, type JsonParts } from "../lines/decode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown } from "../parameters.js";
 
@@ -39,7 +40,9 @@ const decoder = createTextDecoder({ fatal: true });
 
 export function decodeSend(request: RouteRequest, body: Uint8Array): SendRequest {
   refuseUnknown(request.query, ["key", "partition", "headers", "encoding", "message", "recordId"]);
-  return decodeContent(request, body);
+  const send = decodeContent(request, body);
+  refuseVersions(request, send.content.headers);
+  return send;
 }
 
 /** As `decodeSend`, for a route that has checked the names of its parameters. */
