@@ -83,12 +83,26 @@ export function checkedText<In extends string, Out>(
   const plain = text();
   return {
     encoding: "text",
-    serialize(data) {
-      validate(schema, data);
-      return plain.serialize(data);
-    },
+    serialize: (data) => plain.serialize(normalized(schema, data)),
     deserialize: (bytes) => validate(schema, plain.deserialize(bytes)),
   };
+}
+
+/**
+ * Returns the validator's output if that reads back as itself, as after `toLowerCase`. "Ada" and "ada"
+ * would otherwise be two keys that look like one. Other transformations apply only on reading.
+ */
+function normalized(schema: StandardSchema<string, unknown>, data: string): string {
+  const output = validate(schema, data);
+  if (typeof output !== "string" || output === data) {
+    return data;
+  }
+  try {
+    return validate(schema, output) === output ? output : data;
+  } catch {
+    // The output is no valid input.
+    return data;
+  }
 }
 
 const validatorRule = rule<StandardSchema>(

@@ -283,6 +283,23 @@ describe("tx.append in a run", () => {
     }));
 });
 
+it("stores a text key in the form that its validator normalizes it to", () =>
+  inBank(async ({ client, history }) => {
+    const open = (schema, given) =>
+      client
+        .key(client.topic("accounts", { key: checkedText(schema), value: text() }), given)
+        .append({ value: given }, { expect: "none" });
+    const lower = z.string().toLowerCase();
+    await open(lower, "Ada");
+    await expect(open(lower, "ada")).rejects.toMatchObject({ code: "VERSION_CONFLICT" });
+    expect(await history("ada")).toEqual(["Ada"]);
+
+    const prefixed = (key) => `user-${key}`;
+    await open(z.string().transform(prefixed), "bob");
+    await open(z.string().length(3).transform(prefixed), "eve");
+    expect([await history("bob"), await history("eve")]).toEqual([["bob"], ["eve"]]);
+  }));
+
 it("validates a text key, and warns once of keys that are JSON", () =>
   inBank(async ({ client, history, warnings }) => {
     const keyOf = (key, given) =>
