@@ -1,5 +1,5 @@
 // Decides whether a committed record counts for a kind of reader. Brokers and clients both ask here, so
-// that they see the same history. docs/internals/readers.md has the reasons for this table:
+// that they see the same history. ADR 55 has the reasons for this table:
 //
 //   a replay for one group    log   history   its group   other groups   compaction
 //   with a seal               yes   no        once        no             no
