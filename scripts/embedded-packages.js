@@ -111,26 +111,30 @@ export function importByPath(packages, reached, folderOf) {
 }
 
 /**
- * Removes a module's comments, which the declarations repeat. The CommonJS copy, which is there for
- * Jest, also gets short names for its variables. Lines and the names in stack traces stay readable.
+ * Removes a module's comments, which the declarations repeat, but keeps its licences. The CommonJS
+ * copy, which is there for Jest, also gets short names for its variables. Lines and the names in stack
+ * traces stay readable.
  * @param {string} file
  */
 export function shrinkModule(file) {
   const text = readFileSync(file, "utf8");
   const isCommonJs = file.endsWith(".cjs");
-  // Licences and notes for bundlers must stay. Bundlers drop unused code only from ES modules.
-  const hasNotes = /\/\*!|webpackIgnore|@vite-ignore/.test(text);
+  // Notes for bundlers must stay. Bundlers drop unused code only from ES modules.
+  const hasNotes = /webpackIgnore|@vite-ignore/.test(text);
   if (!hasNotes && (isCommonJs || !text.includes("__PURE__"))) {
     const mangle = isCommonJs && { toplevel: true, keepNames: true };
-    const options = { compress: false, mangle, codegen: { removeWhitespace: false } };
-    const { code, errors } = minifySync(file, text, options);
+    const codegen = { removeWhitespace: false, legalComments: "inline" };
+    const { code, errors } = minifySync(file, text, { compress: false, mangle, codegen });
     writeFileSync(file, errors.length === 0 ? code : text);
   }
 }
 
-/** @param {string} file with declarations, which the compiler indents by four spaces */
-function indentWithTabs(file) {
-  const text = readFileSync(file, "utf8");
+/**
+ * Indents with tabs, and removes the link to the source map, which is not packed.
+ * @param {string} file
+ */
+function shrinkDeclarations(file) {
+  const text = readFileSync(file, "utf8").replace(/^\/\/# sourceMappingURL=.*/m, "");
   writeFileSync(
     file,
     text.replace(/^( {4})+/gm, (spaces) => "\t".repeat(spaces.length / 4)),
@@ -151,7 +155,7 @@ export function copyReached({ files, folder, manifest }, reached, destination) {
     if (reached.has(path) && /\.[cm]?js$/.test(path)) {
       shrinkModule(join(destination, path));
     } else if (reached.has(path)) {
-      indentWithTabs(join(destination, path));
+      shrinkDeclarations(join(destination, path));
     }
   }
   writeFileSync(join(destination, "package.json"), JSON.stringify(manifest, null, 2));
