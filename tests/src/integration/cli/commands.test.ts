@@ -37,9 +37,9 @@ afterAll(async () => {
 describe("millrace acls", () => {
   it("add, check, list and remove rules, and say that they do not count yet", async () => {
     const right = ["read,write", "topic:orders-*"];
-    expect((await run(["acls", "add", "billing", ...right])).stdout).toMatch(
-      /billing +allow +write +topic:orders-\*/,
-    );
+    const added = await run(["acls", "add", "billing", ...right]);
+    expect(added.stderr).toContain("not enforced");
+    expect(added.stdout).toMatch(/billing +allow +write +topic:orders-\*/);
     expect((await run(["acls", "check", "billing", "read", "topic:other"])).stdout).toContain(
       "not enforced",
     );

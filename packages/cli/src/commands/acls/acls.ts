@@ -19,6 +19,8 @@ type RuleOptions = ClientOptions & { readonly deny?: boolean; readonly literal?:
 const user = "the user; * for all, ANONYMOUS for clients that have not logged in";
 const literal = "a * at the end of the name is part of the name, and no wildcard";
 const right = "the operations and their resource: read,write topic:orders";
+const NOT_ENFORCED =
+  "ACLs are not enforced: every client has all permissions. `millrace acls enforce` enforces them.";
 
 const rulesOf = (
   principal: string,
@@ -53,9 +55,7 @@ async function listAcls(
     return;
   }
   if (!isEnforced) {
-    terminal.note(
-      "ACLs are not enforced: every client has all permissions. `millrace acls enforce` enforces them.",
-    );
+    terminal.note(NOT_ENFORCED);
   }
   if (shown.length === 0) {
     terminal.note("There are no ACLs. `millrace acls add USER read topic:NAME` creates one.");
@@ -72,15 +72,25 @@ async function addAcls(
 ): Promise<void> {
   const { signal, terminal } = context;
   const rules = rulesOf(principal, words, options);
-  const isKnown = await withAdmin(context, options, async (admin) => {
+  const { isEnforced, isKnown } = await withAdmin(context, options, async (admin) => {
     await admin.acls.add(rules, { signal });
     const users = isForAll(principal) ? [] : await admin.users.list({ signal });
-    return isForAll(principal) || users.some(({ name }) => name === principal);
+    // The rules are stored, and may have taken the caller's right to list them.
+    const listing = options.json
+      ? undefined
+      : await admin.acls.list({ signal }).catch(() => undefined);
+    return {
+      isEnforced: listing?.isEnforced,
+      isKnown: isForAll(principal) || users.some(({ name }) => name === principal),
+    };
   });
   if (options.json) {
     terminal.out(jsonText(rules));
   } else {
     printTable(terminal, rules, columns);
+  }
+  if (isEnforced === false) {
+    terminal.note(NOT_ENFORCED);
   }
   if (!isKnown) {
     const name = escapeControls(principal);
