@@ -95,6 +95,7 @@ export const streamsSuite: Suite = {
   unit: "results",
   bugs: Object.keys(bugs),
   plantedSeedsMax: 60,
+  rareBugs: { "commits-are-not-fenced": 30 },
   requiredFaults: [],
   faultsSeenWithin: 200,
   run: runSeed,
