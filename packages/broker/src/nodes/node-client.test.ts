@@ -1,5 +1,5 @@
 import { encodeCbor } from "@millrace/protocol";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { ClusterSecret } from "../security/cluster-secret.js";
 import { BROKER_URL, World } from "../testing/simulated-broker.js";
 import { decodePlain } from "./command-codec.js";
@@ -9,14 +9,18 @@ const SECRET = "a-secret-of-many-characters";
 const channel = "control" as const;
 
 /** A node that knows where the simulated broker is, under the id 0. */
-function nodeOf(world: World, clusterId: string): NodeClient {
+function nodeOf(
+  world: World,
+  clusterId: string,
+  urlOf = (nodeId: number) => (nodeId === 0 ? BROKER_URL : undefined),
+): NodeClient {
   const runtime = world.clientRuntime;
   return new NodeClient({
     runtime,
     nodeId: 1,
     clusterId,
     secret: new ClusterSecret(SECRET, runtime),
-    urlOf: (nodeId) => (nodeId === 0 ? BROKER_URL : undefined),
+    urlOf,
   });
 }
 
@@ -44,6 +48,20 @@ describe("a node's connections to others", () => {
       expect(decodePlain(body.response)).toMatchObject([{ error: "UNKNOWN_TOPIC_OR_PARTITION" }]);
       const newer = node.request(0, "envelope", { command: "toString", request }, { channel });
       await expect(newer).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION" });
+    }));
+
+  it("cause no warning of a leak when many are dialled at once", () =>
+    inWorld(async ({ world }) => {
+      using warnings = vi.spyOn(process, "emitWarning");
+      const node = nodeOf(world, "any", (nodeId) => `ws://absent-${nodeId}:9092`);
+      const body = { command: "none", request: encodeCbor({}) };
+      await Promise.allSettled(
+        Array.from({ length: 12 }, (_, nodeId) =>
+          node.request(nodeId, "envelope", body, { channel }),
+        ),
+      );
+      await node.close();
+      expect(warnings).not.toHaveBeenCalled();
     }));
 
   it("carry a change of many partitions, however small the frames of clients are", () =>

@@ -2,6 +2,7 @@
 // break, and each proved by the cluster's secret before its first request.
 
 import {
+  AbortSource,
   type Answer,
   Backoff,
   BrokerConnection,
@@ -20,12 +21,7 @@ import {
   type NodeId,
   type RequestOf,
 } from "@millrace/protocol";
-import {
-  type AbortSignalLike,
-  createAbortController,
-  DialError,
-  type ServerRuntime,
-} from "@millrace/runtime";
+import { type AbortSignalLike, DialError, type ServerRuntime } from "@millrace/runtime";
 import {
   BOUND_SECRET_MECHANISM,
   type ClusterSecret,
@@ -67,7 +63,8 @@ export class NodeClient implements NodeRequests {
   readonly #options: NodeClientOptions;
   readonly #pool: ConnectionPool;
   readonly #correlationIds = new CorrelationIds();
-  readonly #closing = createAbortController();
+  /** Every dial listens to it, and Node would report a leak at the eleventh listener of its own signal. */
+  readonly #closing = new AbortSource();
   readonly #lostListeners = new Set<(nodeId: NodeId) => void>();
 
   constructor(options: NodeClientOptions) {
