@@ -1,5 +1,6 @@
 // This node's role in a partition, according to the metadata: it leads the others, follows one of
 // them, or has the only replica. The committed offset is handed from one role to the next.
+// No role begins while the log is being truncated, because its end is not known until then.
 
 import type { PartitionImage } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
@@ -60,13 +61,12 @@ export class PartitionRole {
     return this.#current instanceof ReplicaLeader ? this.#current : undefined;
   }
 
-  get isSuspended(): boolean {
-    return this.#isSuspended;
-  }
-
-  /** A follower's truncation in progress. It goes on when the role changes, and never rejects. */
+  /** A follower's truncation in progress. The next role must wait for it. It never rejects. */
   get truncation(): Promise<unknown> | undefined {
-    return this.#current instanceof ReplicaFollower ? this.#current.truncation : undefined;
+    const current = this.#current;
+    return current instanceof ReplicaFollower && !current.isAskingForStart
+      ? current.truncation
+      : undefined;
   }
 
   /** The partition's entry in the metadata changed, or the topic's configuration. */
@@ -108,8 +108,11 @@ export class PartitionRole {
     this.#isSuspended = true;
   }
 
-  /** Takes the role again, after the log was truncated. */
+  /** Takes the role again, after the log was truncated, unless the broker has stopped meanwhile. */
   resume(image: PartitionImage): void {
+    if (this.#options.replication?.isClosed === true) {
+      return;
+    }
     const { flushedOffset, logStartOffset } = this.#log;
     const highWatermark = Math.min(Math.max(this.highWatermark, logStartOffset), flushedOffset);
     this.#current &&= { highWatermark };

@@ -197,7 +197,7 @@ export class Partition {
     }
   }
 
-  async #whileSuspended(truncate: () => Promise<void>): Promise<void> {
+  async #whileSuspended(truncate: () => Promise<unknown>): Promise<void> {
     this.#role.suspend();
     this.appender.reset();
     this.#onSuspension?.(this);
@@ -219,26 +219,20 @@ export class Partition {
   }
 
   update(image: PartitionImage): void {
-    if (image.leaderEpoch !== this.leaderEpoch) {
+    const isNewEpoch = image.leaderEpoch !== this.leaderEpoch;
+    if (isNewEpoch) {
       this.appender.reset();
     }
     this.#image = image;
     this.wholeLog.refresh();
-    const { highWatermark, truncation } = this.#role;
+    const { truncation } = this.#role;
+    if (isNewEpoch && truncation !== undefined) {
+      // A role that began now would commit or confirm records that the log is about to lose.
+      void this.#whileSuspended(() => truncation);
+    }
     this.#role.update(this.#image);
-    void truncation?.then(() => this.#lowerHighWatermark(highWatermark));
     this.#align();
     this.#notify();
-  }
-
-  /**
-   * After a reversal or an unclean election a follower truncates committed records. A role that
-   * began meanwhile has taken over a high watermark beyond the log's end, so it begins again.
-   */
-  #lowerHighWatermark(takenOver: number): void {
-    if (takenOver > this.log.logEndOffset && !this.#wasRemoved && !this.#role.isSuspended) {
-      void this.#whileSuspended(() => Promise.resolve());
-    }
   }
 
   updateConfig(config: LogConfig): void {

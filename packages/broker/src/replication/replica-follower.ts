@@ -58,6 +58,8 @@ export class ReplicaFollower {
   readonly gate: MoveGate | undefined;
   /** Fetches beside those that are in sync, and not behind those that catch up. */
   isKeepingUp: boolean;
+  /** Its truncation still waits for the leader, so `end` cancels it before the log changes. */
+  isAskingForStart = false;
   readonly #askLocalStart: ReplicaFollowerOptions["askLocalStart"];
   readonly #delaysJoin: ReplicaFollowerOptions["delaysJoin"];
   /** False once the leader may count on this log, because a delay would then hold up producers. */
@@ -200,14 +202,19 @@ export class ReplicaFollower {
 
   /** A tiered log goes on before its local start, so its producers may still retry. */
   async #startAgain(leaderStart: Offset): Promise<void> {
-    const { offset, producers } =
-      this.log.uploadedOffset === undefined
-        ? { offset: leaderStart, producers: [] }
-        : await this.#askLocalStart();
+    let start: LocalStart = { offset: leaderStart, producers: [] };
+    if (this.log.uploadedOffset !== undefined) {
+      this.isAskingForStart = true;
+      try {
+        start = await this.#askLocalStart();
+      } finally {
+        this.isAskingForStart = false;
+      }
+    }
     // This node may lead by now.
     if (!this.#isOver) {
       this.#mayDelayJoin = true;
-      await this.log.truncateFullyAndStartAt(offset, producers);
+      await this.log.truncateFullyAndStartAt(start.offset, start.producers);
     }
   }
 

@@ -33,6 +33,7 @@ export class Replication {
   readonly #fetchers = new Map<string, ReplicaFetcher>();
   readonly #followers = new Set<ReplicaFollower>();
   #timer: Timer | undefined;
+  #isClosed = false;
 
   constructor(options: ReplicationOptions) {
     const { runtime, controller, lagMaxMs } = options;
@@ -133,7 +134,12 @@ export class Replication {
     }
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   close(): void {
+    this.#isClosed = true;
     this.#timer?.cancel();
     this.#isrChanges.close();
     this.#watermarks.close();

@@ -1,4 +1,6 @@
-import { expect, it } from "vitest";
+import { errorCode } from "@millrace/protocol";
+import { Log } from "@millrace/storage";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { batchOf, produce } from "../testing/simulated-broker.js";
 import { SimulatedCluster } from "../testing/simulated-cluster.js";
 
@@ -55,4 +57,48 @@ it("setting the key elects a leader, and the former leader truncates its log to 
     await cluster.simulation.sleep(2000);
     expect(partitionOf(cluster)?.isr.toSorted()).toEqual([1, 2]);
     expect(logs.getLog("t", 0)).toMatchObject({ logEndOffset: 2 });
+  }));
+
+/** Makes broker 2 the leader. Broker 1 then needs five seconds to truncate its second record. */
+async function startSlowTruncation(cluster: SimulatedCluster) {
+  const send = await leaveFollowerBehind(cluster, { [KEY]: "true" });
+  await cluster.kill(1);
+  await cluster.start(2);
+  const { truncateTo } = Log.prototype;
+  const truncations = vi.spyOn(Log.prototype, "truncateTo");
+  onTestFinished(() => truncations.mockRestore());
+  truncations.mockImplementation(async function (this: Log, offset) {
+    await cluster.simulation.sleep(5_000);
+    await truncateTo.call(this, offset);
+  });
+  await cluster.start(1);
+  await cluster.simulation.sleep(1_000);
+  expect(truncations.mock.calls).toEqual([[1]]);
+  return { send, truncations };
+}
+
+it("a replica that is elected during its truncation acknowledges nothing until that has ended", () =>
+  SimulatedCluster.run(async (cluster) => {
+    const { send } = await startSlowTruncation(cluster);
+    await cluster.kill(2);
+    expect(partitionOf(cluster)?.leader).toBe(1);
+    expect(await send(1, "early")).toMatchObject({ errorCode: errorCode("LEADER_NOT_AVAILABLE") });
+    await cluster.simulation.sleep(5_000);
+    expect(await send(1, "late")).toMatchObject({ errorCode: 0, baseOffset: 1 });
+  }));
+
+it("a replica follows a new leader only after its truncation for the former one", () =>
+  SimulatedCluster.run(async (cluster) => {
+    const { truncations } = await startSlowTruncation(cluster);
+    const operations = [{ operation: "set", key: KEY, value: "false" }] as const;
+    await cluster.controller.submit("alterConfigs", {
+      resources: [{ type: "topic", name: "t", operations }],
+      validateOnly: false,
+    });
+    await cluster.kill(2);
+    await cluster.start(2);
+    await cluster.simulation.sleep(7_000);
+    // A fetch with the old log end would have started a second truncation.
+    expect(truncations).toHaveBeenCalledOnce();
+    expect(partitionOf(cluster)?.isr.toSorted()).toEqual([1, 2]);
   }));
