@@ -11,11 +11,22 @@ const SMALL_BYTES = [1, 300, 2_000];
 const SMALL_COUNTS = [1, 2, 3];
 
 /** The draw depends only on the seed and the name, so a new budget does not change the others. */
-export function drawLimit(seed: number, { defaultLimit, name }: Budget): number {
+function drawSmallLimit(seed: number, name: string): number | undefined {
   const [chance = 0, choice = 0] = createHash("sha256").update(`${seed} ${name}`).digest();
   const limits = name.endsWith(".bytes") ? SMALL_BYTES : SMALL_COUNTS;
   const isShrunk = chance / 256 < (SHRUNK_SHARES[seed % SHRUNK_SHARES.length] ?? 0);
-  return isShrunk ? (limits[choice % limits.length] ?? 1) : defaultLimit;
+  return isShrunk ? limits[choice % limits.length] : undefined;
+}
+
+/**
+ * A small tier cache holds one block. If that block is a single batch, all readers together get one
+ * batch for each round trip, which is less than the applications write. No mirror could catch up.
+ */
+const starvesReaders = (seed: number, name: string): boolean =>
+  name === "tier.cache.bytes" && drawSmallLimit(seed, "backup.block.bytes") === 1;
+
+export function drawLimit(seed: number, { defaultLimit, name }: Budget): number {
+  return starvesReaders(seed, name) ? defaultLimit : (drawSmallLimit(seed, name) ?? defaultLimit);
 }
 
 /** Returns the suite with drawn budgets. A run reports each small limit that it has used as a fault. */
