@@ -268,7 +268,7 @@ export class ReplicaSession implements FollowerSession {
   #take(wanted: Wanted): void {
     const leader = this.#leaderFor(wanted);
     const followed = this.#follow(wanted, leader);
-    if (leader === undefined || problemOf(leader, wanted) !== undefined) {
+    if (leader === undefined || problemOf(leader, this.nodeId, wanted) !== undefined) {
       this.#due.add(followed);
       return;
     }
@@ -316,7 +316,7 @@ export class ReplicaSession implements FollowerSession {
       return { answer: this.#notLed(wanted) };
     }
     const marks = marksOf(leader);
-    const problem = problemOf(leader, wanted);
+    const problem = problemOf(leader, this.nodeId, wanted);
     if (problem !== undefined) {
       return this.#refuse(marks, problem);
     }
@@ -405,12 +405,22 @@ const epochProblem = (partition: Partition, { currentLeaderEpoch }: Wanted): Wir
  * Why the follower gets no records: its log is not the beginning of the leader's, or ends where the
  * leader's has no more.
  */
-function problemOf(leader: ReplicaLeader, wanted: Wanted): Partial<PartitionResponse> | undefined {
+function problemOf(
+  leader: ReplicaLeader,
+  nodeId: NodeId,
+  wanted: Wanted,
+): Partial<PartitionResponse> | undefined {
   const { logStartOffset, logEndOffset } = leader.log;
   const { fetchOffset } = wanted;
   const leaderEnd = leader.divergence(wanted);
   if (leaderEnd !== undefined) {
     return { divergingEpoch: leaderEnd.epoch, divergingEndOffset: leaderEnd.endOffset };
+  }
+  if (leader.mustStartAgain(nodeId, wanted)) {
+    return refusal(
+      "OFFSET_OUT_OF_RANGE",
+      `the records before ${logStartOffset} cannot be compared`,
+    );
   }
   return fetchOffset < logStartOffset || fetchOffset > logEndOffset
     ? refusal(

@@ -2,7 +2,7 @@
 // leader. Leader epochs decide what is cut, never a high watermark (KIP-101, KIP-595). Pure.
 
 import { errorCode, type LeaderEpoch, type Offset } from "@millrace/protocol";
-import type { EpochEnd } from "@millrace/storage";
+import type { EpochEnd, Log } from "@millrace/storage";
 
 const outOfRange = errorCode("OFFSET_OUT_OF_RANGE");
 
@@ -37,6 +37,23 @@ export function divergence(leader: ComparedLog, follower: FollowerEnd): EpochEnd
       ? { epoch: latestEpoch, endOffset: logEndOffset }
       : leader.endOffsetForEpoch(lastFetchedEpoch);
   return end.epoch < lastFetchedEpoch || end.endOffset < fetchOffset ? end : undefined;
+}
+
+/**
+ * Whether the follower's records end exactly at the leader's log start, in an epoch that the leader
+ * no longer knows. `divergence` cannot tell whether they were ever committed.
+ */
+export function endsInForgottenEpoch(
+  leader: Pick<Log, "leaderEpochs" | "logStartOffset">,
+  follower: FollowerEnd & { readonly logStartOffset: Offset },
+): boolean {
+  const { fetchOffset, lastFetchedEpoch, logStartOffset } = follower;
+  const hasRecords = logStartOffset < fetchOffset && lastFetchedEpoch >= 0;
+  return (
+    hasRecords &&
+    fetchOffset === leader.logStartOffset &&
+    leader.leaderEpochs.every(({ epoch }) => epoch > lastFetchedEpoch)
+  );
 }
 
 /** A leader's response for one partition. */

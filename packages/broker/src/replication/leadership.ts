@@ -279,11 +279,18 @@ export class Leadership {
    * will.
    */
   mayStartAnew(nodeId: NodeId): boolean {
+    return this.#isDamagedReplica(nodeId) && !this.#isCounted(nodeId);
+  }
+
+  /** Whether the replica is known to have no other records than this log below the high watermark. */
+  isVerified(nodeId: NodeId): boolean {
+    return this.#isCounted(nodeId) || this.#countedOffset(nodeId) >= 0;
+  }
+
+  /** Whether the replica may lead next, or has been proposed for that. */
+  #isCounted(nodeId: NodeId): boolean {
     const { isr, eligibleLeaderReplicas: eligible } = this.#partition;
-    return (
-      this.#isDamagedReplica(nodeId) &&
-      ![...isr, ...eligible, ...this.#proposed].some((member) => member === nodeId)
-    );
+    return isr.includes(nodeId) || eligible.includes(nodeId) || this.#proposed.has(nodeId);
   }
 
   #advance(): void {

@@ -13,7 +13,7 @@ import { type LeaderEpoch, MillraceError, type NodeId, type Offset } from "@mill
 import { assertInvariant } from "@millrace/runtime/internal";
 import { type EpochEnd, type FlushWaiter, FlushWaiters, type Log } from "@millrace/storage";
 import { FollowerStarts } from "./follower-starts.js";
-import { divergence, type FollowerEnd } from "./follower-step.js";
+import { divergence, endsInForgottenEpoch, type FollowerEnd } from "./follower-step.js";
 import {
   type FollowerSession,
   type IsrProposal,
@@ -165,6 +165,14 @@ export class ReplicaLeader {
   /** Where the follower's log leaves this one; undefined: it does not. */
   divergence(follower: FollowerEnd): EpochEnd | undefined {
     return divergence(this.log, follower);
+  }
+
+  /** Whether the follower may have other records than those that this log has deleted. */
+  mustStartAgain(
+    nodeId: NodeId,
+    follower: FollowerEnd & { readonly logStartOffset: Offset },
+  ): boolean {
+    return !this.#leadership.isVerified(nodeId) && endsInForgottenEpoch(this.log, follower);
   }
 
   /**

@@ -59,6 +59,25 @@ it("setting the key elects a leader, and the former leader truncates its log to 
     expect(logs.getLog("t", 0)).toMatchObject({ logEndOffset: 2 });
   }));
 
+it("a returning replica drops records that it cannot compare, because the leader has deleted its own", () =>
+  SimulatedCluster.run(async (cluster) => {
+    const send = await leaveFollowerBehind(cluster, { [KEY]: "true" });
+    await cluster.kill(1);
+    await cluster.start(2);
+    const { topicId } = await send(2, "in the place of the former leader's");
+    const partitions = [{ topicId, partition: 0, beforeOffset: 2 }];
+    await (await cluster.client(2)).request("deleteRecords", { partitions, timeoutMs: 1000 });
+
+    const { logs } = await cluster.start(1);
+    await cluster.simulation.sleep(2000);
+    expect(partitionOf(cluster)?.isr.toSorted()).toEqual([1, 2]);
+    expect(logs.getLog("t", 0)).toMatchObject({
+      logStartOffset: 2,
+      logEndOffset: 2,
+      latestEpoch: -1,
+    });
+  }));
+
 /** Makes broker 2 the leader. Broker 1 then needs five seconds to truncate its second record. */
 async function startSlowTruncation(cluster: SimulatedCluster) {
   const send = await leaveFollowerBehind(cluster, { [KEY]: "true" });

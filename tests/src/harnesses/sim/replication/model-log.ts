@@ -21,6 +21,10 @@ export class ModelLog implements ComparedLog {
     return this.#entries.length;
   }
 
+  get leaderEpochs(): LeaderEpochs["entries"] {
+    return this.#epochs.entries;
+  }
+
   get latestEpoch(): number {
     return this.#epochs.latestEpoch;
   }

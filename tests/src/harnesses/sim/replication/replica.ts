@@ -2,6 +2,7 @@
 // follower. The rules are the broker's own; here they get a log and messages.
 
 import type { FollowerSession, LeaderAnswer, Leadership } from "@millrace/broker";
+import { endsInForgottenEpoch } from "@millrace/broker/internal";
 import { errorCode } from "@millrace/protocol";
 import type { Prng } from "@millrace/simulation";
 import type { ModelController, PartitionEntry } from "./model-controller.js";
@@ -202,7 +203,10 @@ export class Replica {
       return { ...answer, divergingEpoch, divergingEndOffset };
     }
     const { fetchOffset: offset, flushedOffset } = fetch;
-    if (offset < log.startOffset || offset > log.logEndOffset) {
+    const own = { leaderEpochs: log.leaderEpochs, logStartOffset: log.startOffset };
+    const mustStartAgain =
+      !leadership.isVerified(session.nodeId) && endsInForgottenEpoch(own, fetch);
+    if (mustStartAgain || offset < log.startOffset || offset > log.logEndOffset) {
       return { ...answer, errorCode: outOfRange };
     }
     leadership.fetched(session, { offset, flushedOffset });
@@ -220,6 +224,7 @@ export class Replica {
       leaderEpoch: partition.leaderEpoch,
       fetchOffset: log.logEndOffset,
       lastFetchedEpoch: log.latestEpoch,
+      logStartOffset: log.startOffset,
       flushedOffset: this.#world.rules.reportedOffset(log),
     };
   }
