@@ -1,6 +1,7 @@
 import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../log/log.js";
+import { loadEpochs } from "../state/epoch-checkpoint.js";
 import { batchOf, createLog, openManager } from "../testdata/harness.js";
 
 /** A record of 500 bytes to each. */
@@ -80,6 +81,24 @@ describe("leader epochs", () => {
         ]);
       }
       await again.close();
+    });
+  });
+
+  it("reach the file of a log whose removal has failed, before the journal is deleted", async () => {
+    const { simulation, node } = createSimRuntime();
+    await simulation.run(async () => {
+      const manager = await openManager({ runtime: node.runtime() });
+      const logs = await Promise.all(
+        Array.from({ length: 20 }, (_, partition) => createLog(manager, {}, partition)),
+      );
+      await appendToAll(logs, 1);
+      await appendToAll(logs, 2);
+      node.disk.failNext("create", { code: "TOO_MANY_OPEN_FILES" });
+      await expect(manager.deleteLog(logs[19])).rejects.toThrow("too many open files");
+      await manager.close();
+
+      const stored = await loadEpochs(node.runtime().fileSystem, logs[19].directory);
+      expect(stored?.latestEpoch).toBe(2);
     });
   });
 

@@ -141,9 +141,10 @@ export class LogWriter implements CommitTarget {
     return this.exclusively(() => this.#landEpochs(this));
   }
 
+  /** An offline log needs this too, because its removal may have failed before it left the journal. */
   async #landEpochs(journaled?: JournaledLog): Promise<void> {
-    const { epochs, isOffline, services } = this.#parts;
-    if (epochs.isFileBehind && !isOffline) {
+    const { epochs, services } = this.#parts;
+    if (epochs.isFileBehind && services.failure === undefined) {
       await services.reserve.useAll(() => storeEpochs(this.#parts, journaled));
     }
   }
@@ -212,6 +213,8 @@ export class LogWriter implements CommitTarget {
         await this.orFail(() => this.#landEpochs());
         this.#settle();
         await this.#storeFinalHints();
+      } else {
+        await this.orFail(() => this.#landEpochs());
       }
     }).finally(() => this.abandon("the log is closed"));
     await this.closeFiles();
