@@ -102,6 +102,31 @@ describe("leader epochs", () => {
     });
   });
 
+  it("outlast the emptying of the journal and a power cut, in a log whose removal has failed", async () => {
+    const { simulation, node } = createSimRuntime();
+    await simulation.run(async () => {
+      const config = { syncsAtOnceMax: 1, journalBytes: 100_000 };
+      const manager = await openManager({ runtime: node.runtime(), config });
+      const logs = await Promise.all(
+        Array.from({ length: 20 }, (_, partition) => createLog(manager, {}, partition)),
+      );
+      await appendToAll(logs, 1);
+      await appendToAll(logs, 2);
+      node.disk.failNext("create", { code: "TOO_MANY_OPEN_FILES" });
+      await expect(manager.deleteLog(logs[19])).rejects.toThrow("too many open files");
+      // Five times the journal's size.
+      for (let round = 0; round < 50; round++) {
+        await appendToAll(logs.slice(0, 19), 2);
+      }
+      node.crash({ powerLoss: true });
+
+      const again = await openManager({ runtime: node.runtime() });
+      const { damage, latestEpoch, logEndOffset } = again.getLog("events", 19);
+      expect({ damage, latestEpoch, logEndOffset }).toEqual({ latestEpoch: 2, logEndOffset: 2 });
+      await again.close();
+    });
+  });
+
   it("are durable before their first batch is, also one that comes while another is stored", async () => {
     const { simulation, node } = createSimRuntime();
     await simulation.run(async () => {

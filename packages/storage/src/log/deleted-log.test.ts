@@ -1,6 +1,7 @@
 import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { appendFlushed, createLog, openManager, valuesOf } from "../testdata/harness.js";
+import { appendBatches, BATCH_BYTES, segmentPath, withLog } from "../testdata/log-scene.js";
 import type { Log } from "./log.js";
 
 const changes: Record<string, (log: Log) => Promise<unknown>> = {
@@ -30,3 +31,18 @@ describe.each(Object.entries(changes))("%s on a deleted log", (_, change) => {
     });
   });
 });
+
+it("damage that a slow read finds in a deleted log does not quarantine a new log of that name", () =>
+  withLog({}, async ({ disk, log, manager, restart, runtime }) => {
+    await appendBatches(log, 1);
+    disk.flipBit(segmentPath(0), 8 * (BATCH_BYTES - 2));
+    disk.impair({ kind: "read", delayMs: 5_000 });
+    const read = valuesOf(log).catch((error) => error.code);
+    await runtime.clock.sleep(100);
+    disk.impair(undefined);
+    await manager.deleteLog(log);
+    await createLog(manager);
+
+    expect(await read).toBe("CORRUPT_MESSAGE");
+    expect((await restart()).damage).toBeUndefined();
+  }));

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { appendBatches, withLog } from "../testdata/log-scene.js";
+import { createLog } from "../testdata/harness.js";
+import { appendBatches, segmentPath, withLog } from "../testdata/log-scene.js";
 
 it.each(["truncateTo", "deleteRecordsBefore"])(
   "does not take %s during a slice for damage",
@@ -16,3 +17,17 @@ it.each(["truncateTo", "deleteRecordsBefore"])(
       expect(log.state).toBe("online");
     }),
 );
+
+it("passes over a deleted log, and leaves a new log of that name alone", () =>
+  withLog({}, async ({ disk, log, manager }) => {
+    for (const count of [3, 3]) {
+      await appendBatches(log, count);
+      await log.rollSegment();
+    }
+    await log.deleteRecordsBefore(3);
+    await manager.deleteLog(log);
+    await createLog(manager);
+
+    expect(await log.scrub(undefined, 1_000)).toEqual({ verifiedBytes: 0 });
+    expect(disk.paths()).not.toContain(segmentPath(3));
+  }));

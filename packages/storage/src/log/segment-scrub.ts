@@ -43,7 +43,7 @@ export async function scrubSlice(log: LogState, slice: ScrubSlice): Promise<Scru
   const segment = log.segments.sealed.find(
     ({ baseOffset, runs }) => baseOffset >= place.baseOffset && runs === undefined,
   );
-  if (segment === undefined) {
+  if (segment === undefined || log.isOffline) {
     return { verifiedBytes: 0, damage: undefined, next: undefined };
   }
   const isSame = segment === place.segment;

@@ -18,6 +18,10 @@ export class LogDamage {
 
   /** Resolves when the quarantine is durable; the search for what is undamaged goes on. */
   async found(damage: SegmentDamage): Promise<void> {
+    if (this.#log.isOffline) {
+      // Its directory may belong to a new log. If the log opens again, a read finds the damage again.
+      return;
+    }
     const segment = this.#log.segments.all.find(({ path }) => path === damage.path);
     if (segment !== undefined && !isKnown(segment, damage.position)) {
       void this.#map(segment);

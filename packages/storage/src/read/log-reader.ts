@@ -6,7 +6,7 @@ import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import { CHUNK_BYTES } from "../files/files.js";
 import type { LogSlice, ReadOptions, TimestampOffset } from "../log-types.js";
-import type { Segment, UndamagedRun } from "../segment/segment.js";
+import { type Segment, SegmentClosed, type UndamagedRun } from "../segment/segment.js";
 import { SegmentDamage } from "../segment/segment-damage.js";
 import { type Hold, releaseAll } from "../state/hold.js";
 import type { LogState } from "../state/log-state.js";
@@ -300,7 +300,7 @@ export class LogReader {
     try {
       return await read();
     } catch (error) {
-      if (error instanceof SegmentDamage && isDisturbed()) {
+      if ((error instanceof SegmentDamage || error instanceof SegmentClosed) && isDisturbed()) {
         throw new MillraceError("OFFSET_OUT_OF_RANGE", "the log was truncated during the read", {
           retriable: true,
         });

@@ -35,9 +35,10 @@ export async function findTimestamp(
   log: LogState,
   timestampMs: number,
 ): Promise<TimestampOffset | undefined> {
-  for (const segment of log.segments.all) {
-    const mayHold = segment.endOffset > log.marks.start && segment.maxTimestamp >= timestampMs;
-    const found = mayHold ? await searchSegment(log, segment, timestampMs) : undefined;
+  for (const segment of log.segments.walk()) {
+    const found = mayHold(log, segment, timestampMs)
+      ? await searchSegment(log, segment, timestampMs)
+      : undefined;
     if (found !== undefined) {
       return found;
     }
@@ -74,9 +75,7 @@ export async function findReachedOffset(log: LogState, timeMs: number): Promise<
 
 /** The first record with the largest timestamp of all that are written. @throws SegmentDamage */
 export async function findMaxTimestamp(log: LogState): Promise<TimestampOffset | undefined> {
-  const live = log.segments.all.filter(
-    (segment) => segment.endOffset > log.marks.start && segment.maxTimestamp >= 0,
-  );
+  const live = log.segments.all.filter((segment) => mayHold(log, segment, 0));
   const largest = live.reduce((max, segment) => Math.max(max, segment.maxTimestamp), -1);
   const found = largest < 0 ? undefined : await findTimestamp(log, largest);
   if (found !== undefined || largest < 0) {
@@ -84,15 +83,15 @@ export async function findMaxTimestamp(log: LogState): Promise<TimestampOffset |
   }
   // The record that had it lies before the log start, or a batch with record ids has the time of
   // its append: look at what is left, batch by batch.
-  return await scanForMaxTimestamp(log, live);
+  return await scanForMaxTimestamp(log);
 }
 
-async function scanForMaxTimestamp(
-  log: LogState,
-  segments: readonly Segment[],
-): Promise<TimestampOffset | undefined> {
+async function scanForMaxTimestamp(log: LogState): Promise<TimestampOffset | undefined> {
   let largest = -1;
-  for (const segment of segments) {
+  for (const segment of log.segments.walk()) {
+    if (!mayHold(log, segment, 0)) {
+      continue;
+    }
     await segment.reading(async () => {
       await visitRecords({ log, segment, from: 0, minTimestamp: 0 }, (record) => {
         largest = Math.max(largest, record.timestamp);
@@ -101,6 +100,10 @@ async function scanForMaxTimestamp(
     });
   }
   return largest < 0 ? undefined : await findTimestamp(log, largest);
+}
+
+function mayHold(log: LogState, segment: Segment, minTimestamp: number): boolean {
+  return segment.endOffset > log.marks.start && segment.maxTimestamp >= minTimestamp;
 }
 
 async function indexesOf(log: LogState, segment: Segment): Promise<SegmentIndexes> {

@@ -53,6 +53,11 @@ export interface SegmentOptions extends SegmentLocation {
   readonly runs?: readonly UndamagedRun[] | undefined;
 }
 
+/** A reader came after the segment was removed, or its log was closed. */
+export class SegmentClosed extends Error {
+  override readonly name = "SegmentClosed";
+}
+
 export class Segment {
   readonly baseOffset: number;
   readonly #location: SegmentLocation;
@@ -72,7 +77,8 @@ export class Segment {
   #hasIndexFiles = true;
   /** The log appends to it: its indexes must stay in memory, its file open. */
   #isActive: boolean;
-  #closesWhenIdle = false;
+  /** The file is not opened again: its name may be gone, or belong to a new log. */
+  #isClosed = false;
   #onIdle: (() => void) | undefined;
 
   constructor(options: SegmentOptions) {
@@ -157,9 +163,12 @@ export class Segment {
     return this.#openFile;
   }
 
-  /** The open file; opened at first use. */
+  /** The open file; opened at first use. @throws SegmentClosed */
   file(): Promise<FileHandle> {
     if (this.#file === undefined) {
+      if (this.#isClosed) {
+        return Promise.reject(new SegmentClosed(`${this.path} is closed`));
+      }
       const opening = this.#location.fileSystem
         .open(this.path, "readWrite")
         .then((file) => new WriteBehindFile(file));
@@ -299,7 +308,7 @@ export class Segment {
   leave(): void {
     this.#readers--;
     if (this.#readers === 0) {
-      if (this.#closesWhenIdle && this.#onIdle === undefined) {
+      if (this.#isClosed && this.#onIdle === undefined) {
         // The log is being removed, so a failure loses nothing.
         this.close().catch(() => undefined);
       }
@@ -312,9 +321,10 @@ export class Segment {
     return this.#readers > 0;
   }
 
-  /** From now on the file is open only while it has a reader. Waits for no reader. */
+  /** Closes the file for good, as soon as it has no reader. Waits for no reader. */
   async closeWhenIdle(): Promise<void> {
-    this.#closesWhenIdle = true;
+    this.#isClosed = true;
+    this.#hasIndexFiles = false;
     if (!this.hasReaders) {
       await this.close();
     }
@@ -366,7 +376,7 @@ export class Segment {
     }
   }
 
-  /** Waits for the last reader, then closes the file. */
+  /** Waits for the last reader, then closes the file for good. */
   async close(): Promise<void> {
     if (this.#readers > 0) {
       await new Promise<void>((resolve) => {
@@ -378,6 +388,7 @@ export class Segment {
       });
     }
     const file = this.#file;
+    this.#isClosed = true;
     this.#file = undefined;
     this.#openFile = undefined;
     await (await file)?.close();

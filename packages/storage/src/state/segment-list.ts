@@ -17,6 +17,18 @@ export class SegmentList {
     return this.#segments;
   }
 
+  /**
+   * Yields the segments in order, for a reader that waits between them. Each is part
+   * of the log when it is yielded, so a compacted one may repeat offsets of the one before.
+   */
+  *walk(): Generator<Segment> {
+    for (let offset = 0; offset < this.active.endOffset; ) {
+      const segment = this.at(offset);
+      offset = segment.endOffset;
+      yield segment;
+    }
+  }
+
   get first(): Segment {
     return this.#segments[0] as Segment;
   }
