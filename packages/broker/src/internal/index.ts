@@ -15,5 +15,5 @@ export { DiskWatch } from "../fitness/disk-watch.js";
 export { verifierToKeep } from "../handlers/security/users.js";
 export { NodeAddresses } from "../nodes/node-addresses.js";
 export { InternalProducer } from "../partitions/producers/internal-producer.js";
-export { endsInForgottenEpoch } from "../replication/follower-step.js";
+export { mustStartAgain } from "../replication/follower-step.js";
 export { KEYRING_FILE } from "../security/keyring.js";

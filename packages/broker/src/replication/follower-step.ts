@@ -42,14 +42,17 @@ export function divergence(leader: ComparedLog, follower: FollowerEnd): EpochEnd
 /**
  * Whether the follower's records end exactly at the leader's log start, in an epoch that the leader
  * no longer knows. `divergence` cannot tell whether they were ever committed.
+ * @param isVerified the leader has other proof that they were (`Leadership.isVerified`)
  */
-export function endsInForgottenEpoch(
+export function mustStartAgain(
   leader: Pick<Log, "leaderEpochs" | "logStartOffset">,
   follower: FollowerEnd & { readonly logStartOffset: Offset },
+  isVerified: boolean,
 ): boolean {
   const { fetchOffset, lastFetchedEpoch, logStartOffset } = follower;
   const hasRecords = logStartOffset < fetchOffset && lastFetchedEpoch >= 0;
   return (
+    !isVerified &&
     hasRecords &&
     fetchOffset === leader.logStartOffset &&
     leader.leaderEpochs.every(({ epoch }) => epoch > lastFetchedEpoch)

@@ -13,7 +13,7 @@ import { type LeaderEpoch, MillraceError, type NodeId, type Offset } from "@mill
 import { assertInvariant } from "@millrace/runtime/internal";
 import { type EpochEnd, type FlushWaiter, FlushWaiters, type Log } from "@millrace/storage";
 import { FollowerStarts } from "./follower-starts.js";
-import { divergence, endsInForgottenEpoch, type FollowerEnd } from "./follower-step.js";
+import { divergence, type FollowerEnd, mustStartAgain } from "./follower-step.js";
 import {
   type FollowerSession,
   type IsrProposal,
@@ -172,7 +172,7 @@ export class ReplicaLeader {
     nodeId: NodeId,
     follower: FollowerEnd & { readonly logStartOffset: Offset },
   ): boolean {
-    return !this.#leadership.isVerified(nodeId) && endsInForgottenEpoch(this.log, follower);
+    return mustStartAgain(this.log, follower, this.#leadership.isVerified(nodeId));
   }
 
   /**

@@ -3,6 +3,7 @@ import { Log } from "@millrace/storage";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { batchOf, produce } from "../testing/simulated-broker.js";
 import { SimulatedCluster } from "../testing/simulated-cluster.js";
+import { Replication } from "./replication.js";
 
 const KEY = "unclean.leader.election.enable";
 
@@ -104,6 +105,17 @@ it("a replica that is elected during its truncation acknowledges nothing until t
     expect(await send(1, "early")).toMatchObject({ errorCode: errorCode("LEADER_NOT_AVAILABLE") });
     await cluster.simulation.sleep(5_000);
     expect(await send(1, "late")).toMatchObject({ errorCode: 0, baseOffset: 1 });
+  }));
+
+it("a broker that stops during a truncation does not begin to lead when that ends", () =>
+  SimulatedCluster.run(async (cluster) => {
+    await startSlowTruncation(cluster);
+    await cluster.kill(2);
+    const lead = vi.spyOn(Replication.prototype, "lead");
+    onTestFinished(() => lead.mockRestore());
+    await cluster.nodes.get(1)?.broker.stop();
+    await cluster.simulation.sleep(6_000);
+    expect(lead).not.toHaveBeenCalled();
   }));
 
 it("a replica follows a new leader only after its truncation for the former one", () =>

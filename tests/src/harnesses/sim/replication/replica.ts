@@ -2,7 +2,7 @@
 // follower. The rules are the broker's own; here they get a log and messages.
 
 import type { FollowerSession, LeaderAnswer, Leadership } from "@millrace/broker";
-import { endsInForgottenEpoch } from "@millrace/broker/internal";
+import { mustStartAgain } from "@millrace/broker/internal";
 import { errorCode } from "@millrace/protocol";
 import type { Prng } from "@millrace/simulation";
 import type { ModelController, PartitionEntry } from "./model-controller.js";
@@ -204,9 +204,8 @@ export class Replica {
     }
     const { fetchOffset: offset, flushedOffset } = fetch;
     const own = { leaderEpochs: log.leaderEpochs, logStartOffset: log.startOffset };
-    const mustStartAgain =
-      !leadership.isVerified(session.nodeId) && endsInForgottenEpoch(own, fetch);
-    if (mustStartAgain || offset < log.startOffset || offset > log.logEndOffset) {
+    const isOutside = offset < log.startOffset || offset > log.logEndOffset;
+    if (isOutside || mustStartAgain(own, fetch, leadership.isVerified(session.nodeId))) {
       return { ...answer, errorCode: outOfRange };
     }
     leadership.fetched(session, { offset, flushedOffset });
