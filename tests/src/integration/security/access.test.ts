@@ -126,6 +126,18 @@ describe("a secure server", () => {
     expect(await admin.users.list()).toEqual([{ name: "admin" }, { name: "billing" }]);
   });
 
+  it("says at the command line that a rule is stored which takes the right to list rules", async () => {
+    await admin.acls.add([rule({ operation: "alter", resourceType: "cluster", name: "" })]);
+    const env = {
+      MILLRACE_BOOTSTRAP: server.url,
+      MILLRACE_FINGERPRINT: server.fingerprint ?? "",
+      MILLRACE_USER: "billing",
+      MILLRACE_PASSWORD: PASSWORD,
+    };
+    const added = await millrace(["acls", "add", "*", "describe", "cluster", "--deny"], { env });
+    expect(added).toMatchObject({ code: 0, stderr: expect.stringMatching(/is stored.*describe/s) });
+  });
+
   it("lets nobody with few rights harm others, or see more than the rules show", async () => {
     await admin.acls.add([
       rule({ name: "*" }),

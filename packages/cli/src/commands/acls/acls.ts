@@ -1,6 +1,6 @@
 // `millrace acls ...`: who may do what.
 
-import { type AclRule, resourceText } from "@millrace/protocol";
+import { type AclRule, reasonOf, resourceText } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import { usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -78,7 +78,12 @@ async function addAcls(
     // The rules are stored, and may have taken the caller's right to list them.
     const listing = options.json
       ? undefined
-      : await admin.acls.list({ signal }).catch(() => undefined);
+      : await admin.acls.list({ signal }).catch((error: unknown) => {
+          terminal.note(
+            `The ACL is stored, but whether ACLs are enforced is unknown: ${escapeControls(reasonOf(error))}`,
+          );
+          return undefined;
+        });
     return {
       isEnforced: listing?.isEnforced,
       isKnown: isForAll(principal) || users.some(({ name }) => name === principal),
