@@ -321,7 +321,7 @@ export class Segment {
     return this.#readers > 0;
   }
 
-  /** Closes the file for good, as soon as it has no reader. Waits for no reader. */
+  /** Closes the file permanently, as soon as it has no reader. Waits for no reader. */
   async closeWhenIdle(): Promise<void> {
     this.#isClosed = true;
     this.#hasIndexFiles = false;
@@ -376,7 +376,7 @@ export class Segment {
     }
   }
 
-  /** Waits for the last reader, then closes the file for good. */
+  /** Waits for the last reader, then closes the file permanently. */
   async close(): Promise<void> {
     if (this.#readers > 0) {
       await new Promise<void>((resolve) => {
