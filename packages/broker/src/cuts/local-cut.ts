@@ -31,6 +31,7 @@ export class LocalCut {
   readonly unfinished: UnfinishedWork;
   readonly #topicIds: LocalCutOptions["topicIds"];
   readonly #parts = new Map<Partition, Part>();
+  readonly #copied = new Set<Partition>();
   readonly #timers: readonly Timer[];
   #resumes: (() => void)[] | undefined;
 
@@ -87,6 +88,14 @@ export class LocalCut {
   /** The partition's records of this cut are copied. */
   releasePartition(partition: Partition): void {
     this.#parts.get(partition)?.hold.release();
+    this.#copied.add(partition);
+  }
+
+  /** Drops the mark of a released partition, because its new copy may lack records of the cut. */
+  beginUpload(partition: Partition): void {
+    if (this.#copied.has(partition)) {
+      this.#parts.delete(partition);
+    }
   }
 
   /** Ends the cut. Returns the marks of the logs that have kept its records. */

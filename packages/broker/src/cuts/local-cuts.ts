@@ -2,6 +2,7 @@
 
 import type { RequestOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
+import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import { LocalCut, type Mark } from "./local-cut.js";
 import type { CutScheduler } from "./unfinished-work.js";
@@ -38,6 +39,13 @@ export class LocalCuts {
       return cut?.release() ?? [];
     }
     return [];
+  }
+
+  /** Call it before the partition's copy in the object store changes, for whichever cut. */
+  beginUpload(partition: Partition): void {
+    for (const cut of this.#cuts.values()) {
+      cut.beginUpload(partition);
+    }
   }
 
   /** Resolves when retention may run: no backup waits for records here, or one is too slow. */

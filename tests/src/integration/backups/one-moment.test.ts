@@ -125,6 +125,65 @@ it("keeps a value that is replaced after the cut from compaction", () =>
   ));
 
 it.each([
+  ["a slow follower", "old"],
+  ["a lost response", "v9"],
+])("keeps a key that is compacted before %s makes the round repeat its upload", (fault, value) => {
+  let leaderId = -1;
+  let aroundUpload: ((send: () => Promise<unknown>) => Promise<unknown>) | undefined;
+  const changeBroker = (parts) => {
+    const request = (nodeId, api, body, options) => {
+      const send = () => parts.nodes.request(nodeId, api, body, options);
+      const hasPrices = api === "uploadPartitions" && nodeId === leaderId;
+      return hasPrices && aroundUpload ? aroundUpload(send) : send();
+    };
+    return { ...parts, nodes: withMethod(parts.nodes, "request", request) };
+  };
+  return World.run(
+    async (world) => {
+      const { prod, simulation } = world;
+      await prod.admin.backups.create();
+      const config = { "cleanup.policy": "compact", "segment.ms": "100" };
+      await prod.admin.createTopic("prices", {
+        partitions: 2,
+        config: { ...config, "min.insync.replicas": "3" },
+      });
+      const { partitions } = await prod.admin.describeTopic("prices");
+      // The controller sends no request for the partitions that it leads itself.
+      const { controllerId } = await prod.admin.describeCluster();
+      const chosen = partitions.find((it) => it.leaderId !== controllerId);
+      const write = (price: string) => prod.write("prices", [`tea=${price}`], chosen.partition);
+      await write("old");
+      leaderId = chosen.leaderId;
+      const follower = prod.host.hosts.findIndex(
+        ({ node }) => ![leaderId, controllerId].includes(node.nodeId),
+      );
+      aroundUpload = async (send) => {
+        aroundUpload = undefined;
+        await simulation.sleep(1000);
+        if (fault === "a slow follower") {
+          prod.machines[follower].pause(4_000);
+        }
+        const written = write("late");
+        await simulation.sleep(100);
+        const response = await send();
+        await written;
+        for (const newer of numbered(10)) {
+          await write(newer);
+          await simulation.sleep(1000);
+        }
+        return fault === "a lost response" ? Promise.reject(new Error(fault)) : response;
+      };
+      await prod.admin.backups.create();
+      expect(valuesOf(await prod.read("prices"))).toContain("v9");
+      const { report, site } = await world.restore();
+      expect(valuesOf(await site.read("prices")).at(-1)).toBe(value);
+      expect(report.isOneMoment).toBe(true);
+    },
+    { nodes: 3, broker: { "log.cleaner.backoff.ms": "200" }, planted: { changeBroker } },
+  );
+});
+
+it.each([
   ["waits for the upload", 3_000, numbered(3)],
   ["gives a slow upload another cut", 60_000, ["v2", "later"]],
 ])("a trim %s", (_, delayMs, expected) =>

@@ -92,6 +92,7 @@ export class Uploader {
       if (!isLeading) {
         throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
       }
+      broker.cuts.beginUpload(partition);
       const context = { ...job, broker, signal, buffers: this.#buffers, layouts: this.layouts };
       await this.#checks.upload(partition, context, (it) => uploadPartition(partition, it));
       return highWatermark;
@@ -122,15 +123,15 @@ export class Uploader {
           throw storeFailure;
         }
         const highWatermark = await this.uploadInTurn(partition, { archive, generation, scope });
-        // A tier's copy follows a trim at once, so its hold lasts until the round has read the copy.
-        if (cutId !== null && partition.wholeLog.copy === undefined) {
-          broker.cuts.get(cutId)?.releasePartition(partition);
-        }
         const damage = this.#faults.damageOf(partition.wholeLog);
         if (damage !== undefined) {
           problems[index] = damage;
         } else if (highWatermark < target) {
           problems[index] = `the records from offset ${highWatermark} on are not replicated yet`;
+        } else if (cutId !== null && partition.wholeLog.copy === undefined) {
+          // The other holds stay, because their copies can change before the round reads them: it
+          // repeats an upload with a problem, and a tier's copy follows a trim at once.
+          broker.cuts.get(cutId)?.releasePartition(partition);
         }
       } catch (error) {
         // The remaining partitions would each wait for the same failure.
