@@ -25,7 +25,7 @@ export interface RunningCluster {
   portsOf(machine: Machine): readonly number[];
   controller(): Promise<Machine>;
   /** Stops the machine's broker in order, and starts it again. */
-  restart(machine: Machine): Promise<void>;
+  restart(machine: Machine, whileDown?: () => Promise<void>): Promise<void>;
   readonly stop: Stop;
 }
 
@@ -45,7 +45,11 @@ export async function startMillrace({
     portsOf: (machine) => [Number(new URL(cluster.urls[machine - 1] ?? "").port)],
     controller: async () =>
       1 + cluster.indexOf((await client.admin().describeCluster()).controllerId),
-    restart: (machine) => cluster.restart(machine - 1, "SIGTERM"),
+    async restart(machine, whileDown) {
+      await cluster.broker(machine - 1).kill("SIGTERM");
+      await whileDown?.();
+      await cluster.start(machine - 1);
+    },
     async stop() {
       void users.stop();
       await rig[Symbol.asyncDispose]();

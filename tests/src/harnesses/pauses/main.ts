@@ -48,11 +48,9 @@ const faults: Readonly<Record<string, (scene: Scene) => unknown>> = {
     Promise.all(MACHINES.filter((it) => it !== victim).map((other) => network.cut(victim, other))),
   "broken link": ({ network, peer, victim }) => network.cut(victim, peer),
   // As in a rolling update behind a DNS cache: the broker returns, but packets for it get lost.
-  "stale address": async (scene) => {
-    const restarted = scene.cluster.restart(scene.victim);
-    await sleep(1_000);
-    await Promise.all([closePorts(scene), restarted]);
-  },
+  // The old process keeps its address until it ends. An earlier loss would hide the end of its
+  // connections, as a power cut does, and Java's client would wait for its request timeout.
+  "stale address": (scene) => scene.cluster.restart(scene.victim, () => closePorts(scene)),
 };
 
 const about = "One of three brokers gets a fault that stays: how long does each kind of user wait?";
