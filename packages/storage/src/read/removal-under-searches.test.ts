@@ -16,13 +16,16 @@ const CONFIG = {
  * Nine records of one key, two in a segment. The first has the largest timestamp and is deleted, so
  * each search reads its segment in vain and then needs another one.
  */
-async function prepare({ simulation, node }: ReturnType<typeof createSimRuntime>) {
+async function prepare(
+  { simulation, node }: ReturnType<typeof createSimRuntime>,
+  timestamps = [99, 1, 2, 3, 4, 5, 6, 7, 8],
+) {
   const runtime = node.runtime();
-  let isNextReadSlow = false;
+  let slowReads = 0;
   const fileSystem = wrapFiles(runtime.fileSystem, (file) => ({
     read: async (...args) => {
-      if (isNextReadSlow) {
-        isNextReadSlow = false;
+      if (slowReads > 0) {
+        slowReads--;
         await simulation.sleep(SLOW_READ_MS);
       }
       return await file.read(...args);
@@ -30,7 +33,7 @@ async function prepare({ simulation, node }: ReturnType<typeof createSimRuntime>
   }));
   const manager = await openManager({ runtime: { ...runtime, fileSystem } });
   const log = await createLog(manager, CONFIG);
-  for (const timestamp of [99, 1, 2, 3, 4, 5, 6, 7, 8]) {
+  for (const timestamp of timestamps) {
     await appendKeyed(log, { records: [{ key: "k", value: "v", timestamp }] }, runtime.compute);
   }
   await log.deleteRecordsBefore(1);
@@ -38,9 +41,13 @@ async function prepare({ simulation, node }: ReturnType<typeof createSimRuntime>
   return {
     manager,
     log,
+    simulation,
+    slowDownReads() {
+      slowReads = Number.POSITIVE_INFINITY;
+    },
     /** Makes the change while the search waits for its first read. Returns its offset or error. */
     async searchDuring(change: () => Promise<unknown>) {
-      isNextReadSlow = true;
+      slowReads = 1;
       const search = log.offsetForTimestamp(3).then(
         (found) => found?.offset,
         (error) => error.code,
@@ -56,10 +63,13 @@ async function prepare({ simulation, node }: ReturnType<typeof createSimRuntime>
   };
 }
 
-function withLog(test: (world: Awaited<ReturnType<typeof prepare>>) => Promise<void>) {
+function withLog(
+  test: (world: Awaited<ReturnType<typeof prepare>>) => Promise<void>,
+  timestamps?: number[],
+) {
   const sim = createSimRuntime();
   return sim.simulation.run(async () => {
-    const world = await prepare(sim);
+    const world = await prepare(sim, timestamps);
     await test(world);
     expect(world.log.damage).toBeUndefined();
     await world.manager.close();
@@ -122,4 +132,21 @@ describe.each<[string, (log: Log) => Promise<unknown>]>([
       await manager.close();
     });
   });
+});
+
+it("finds the largest timestamp that is left, whenever a trim removes the largest", async () => {
+  const offsets = new Set();
+  for (let delayMs = 0; !offsets.has(1); delayMs += SLOW_READ_MS) {
+    await withLog(
+      async ({ log, simulation, slowDownReads }) => {
+        slowDownReads();
+        const search = log.maxTimestampOffset();
+        await simulation.sleep(delayMs);
+        await log.deleteRecordsBefore(2);
+        offsets.add((await search)?.offset);
+      },
+      [99, 50, 2, 3, 4, 5, 6, 7, 8],
+    );
+  }
+  expect([...offsets]).toEqual([8, 1]);
 });

@@ -87,19 +87,22 @@ export async function findMaxTimestamp(log: LogState): Promise<TimestampOffset |
 }
 
 async function scanForMaxTimestamp(log: LogState): Promise<TimestampOffset | undefined> {
-  let largest = -1;
+  let found: TimestampOffset | undefined;
   for (const segment of log.segments.walk()) {
     if (!mayHold(log, segment, 0)) {
       continue;
     }
     await segment.reading(async () => {
       await visitRecords({ log, segment, from: 0, minTimestamp: 0 }, (record) => {
-        largest = Math.max(largest, record.timestamp);
+        if (found === undefined || record.timestamp > found.timestamp) {
+          found = record;
+        }
         return undefined;
       });
     });
   }
-  return largest < 0 ? undefined : await findTimestamp(log, largest);
+  const wasRemoved = found !== undefined && found.offset < log.marks.start;
+  return wasRemoved ? await scanForMaxTimestamp(log) : found;
 }
 
 function mayHold(log: LogState, segment: Segment, minTimestamp: number): boolean {
