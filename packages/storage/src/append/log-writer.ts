@@ -210,11 +210,11 @@ export class LogWriter implements CommitTarget {
       const isOnline = !this.#parts.isOffline && this.#parts.services.failure === undefined;
       if (isOnline) {
         await this.orFail(() => syncRound(this.#parts));
-        await this.orFail(() => this.#landEpochs());
+      }
+      await this.orFail(() => this.#landEpochs());
+      if (isOnline) {
         this.#settle();
         await this.#storeFinalHints();
-      } else {
-        await this.orFail(() => this.#landEpochs());
       }
     }).finally(() => this.abandon("the log is closed"));
     await this.closeFiles();

@@ -383,16 +383,13 @@ export class CompactionPass {
 
   async #swap(group: readonly Segment[], cleaned: CleanedSegment): Promise<void> {
     const { writer } = this.#options.log;
-    const { services } = this.#log;
     await writer.exclusively(async () => {
       this.#assertCurrent(group);
       // Before anything is renamed: to run out of file handles half way would be final.
       for (const segment of group) {
         await segment.pin();
       }
-      await writer.orFail(() =>
-        services.reserve.useAll(() => swapSegments(this.#log, group, cleaned)),
-      );
+      await writer.orFail(() => swapSegments(this.#log, group, cleaned));
       writer.notify();
     });
   }

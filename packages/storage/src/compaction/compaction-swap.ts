@@ -15,7 +15,7 @@
 
 import type { FileSystem } from "@millrace/runtime";
 import { assertInvariant } from "@millrace/runtime/internal";
-import { isFileError, removeIfPresent } from "../files/files.js";
+import { removeIfPresent } from "../files/files.js";
 import {
   CLEANED_SUFFIX,
   LOG_SUFFIX,
@@ -29,11 +29,8 @@ import { BatchSequence } from "../segment/batch-sequence.js";
 import { SEGMENT_SUFFIXES, Segment } from "../segment/segment.js";
 import type { SegmentLocation } from "../segment/segment-indexes.js";
 import { type LogState, segmentLocation } from "../state/log-state.js";
+import { retryOnShortage, syncLogDirectory } from "../state/shortage-retry.js";
 import type { CleanedSegment } from "./cleaned-segment.js";
-
-/** A step that finds no space or no file handle is tried again for about ten seconds. */
-const ATTEMPTS_MAX = 100;
-const ATTEMPT_INTERVAL_MS = 100;
 
 const SWAP_FILE_SUFFIX = LOG_SUFFIX + SWAP_SUFFIX;
 const CLEANED_FILE_SUFFIX = LOG_SUFFIX + CLEANED_SUFFIX;
@@ -59,17 +56,14 @@ export async function swapSegments(
   );
   // Its index files get the names that the new segment's have.
   await first.leaveIndexFiles();
-  const syncDirectory = (): Promise<void> => {
-    return retryOnShortage(log, () => fileSystem.syncDirectory(directory));
-  };
   await retryOnShortage(log, () => fileSystem.rename(cleaned.path, path + SWAP_SUFFIX));
-  await syncDirectory();
+  await syncLogDirectory(log);
   for (const segment of replaced) {
     await retryOnShortage(log, () => log.services.retire(segment));
   }
-  await syncDirectory();
+  await syncLogDirectory(log);
   await retryOnShortage(log, () => fileSystem.rename(path + SWAP_SUFFIX, path));
-  await syncDirectory();
+  await syncLogDirectory(log);
   const location = segmentLocation(log, first.baseOffset);
   const segment = new Segment({ ...location, summary: cleaned.indexes });
   log.segments.replace(replaced, segment);
@@ -79,23 +73,6 @@ export async function swapSegments(
   // Readers of the tail see what readers of the file see.
   log.tail.dropThrough(segment.endOffset - 1);
   await cleaned.indexes.storeOrForget();
-}
-
-/** Retries a step while file handles or space are short: half a swap cannot be undone. */
-async function retryOnShortage(log: LogState, step: () => Promise<void>): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      await step();
-      return;
-    } catch (error) {
-      const isShort =
-        isFileError(error, "TOO_MANY_OPEN_FILES") || isFileError(error, "STORAGE_FULL");
-      if (!isShort || attempt === ATTEMPTS_MAX) {
-        throw error;
-      }
-      await log.runtime.clock.sleep(ATTEMPT_INTERVAL_MS);
-    }
-  }
 }
 
 /**

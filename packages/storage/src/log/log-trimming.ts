@@ -19,6 +19,7 @@ import { type LogState, segmentLocation } from "../state/log-state.js";
 import { replayProducers } from "../state/producer-replay.js";
 import { removeSnapshotsBeyond, storeProducerSnapshot } from "../state/producer-snapshots.js";
 import type { ProducerEntries } from "../state/producer-state.js";
+import { retryOnShortage, syncLogDirectory } from "../state/shortage-retry.js";
 import { planRetention, type RetainedSegment, type RetentionRules } from "./retention-plan.js";
 
 /** Below every offset. */
@@ -175,28 +176,27 @@ export async function trimFront(log: LogState, startOffset: number): Promise<num
 /**
  * Cuts everything from the batch that contains `offset` on; nothing may be pending. The lowered
  * recovery point is stored first: a log that is shorter than its recovery point would count as
- * damaged. A full disk moves leaders, and so causes truncations: their writes may use the reserve.
+ * damaged. A full disk moves leaders, and so causes truncations: their writes wait for space.
  * Returns the damage that it met. If that hides the place to cut, nothing is cut.
  */
 export async function trimBack(log: LogState, offset: number): Promise<SegmentDamage | undefined> {
-  const { reserve } = log.services;
-  await reserve.useAll(() => leaveJournal(log));
+  await retryOnShortage(log, () => leaveJournal(log));
   const segment = log.segments.at(offset);
-  const indexes = await indexPrefix(log, segment, offset);
+  const indexes = await retryOnShortage(log, () => indexPrefix(log, segment, offset));
   if (indexes instanceof SegmentDamage) {
     return indexes;
   }
   const end = Math.max(indexes.endOffset, segment.baseOffset);
   await dropBegunSegment(log);
   forgetBehind(log, end);
-  await reserve.useAll(() => log.services.storeOffsets());
+  await retryOnShortage(log, () => log.services.storeOffsets());
   const { fileSystem, compute } = log.runtime;
   await retireNewestFirst(log, log.segments.cutBehind(segment));
   await segment.replaceIndexes(indexes);
   // The stored indexes describe batches that will be no more.
   const stateName = segmentFileName(segment.baseOffset, INDEX_STATE_SUFFIX);
   await removeIfPresent(fileSystem, `${log.directory}/${stateName}`);
-  await fileSystem.syncDirectory(log.directory);
+  await syncLogDirectory(log);
   // The work runs inside `reading`, so that the file of an idle sealed segment stays open.
   await segment.reading(async (file) => {
     await file.truncate(indexes.logBytes);
@@ -204,11 +204,12 @@ export async function trimBack(log: LogState, offset: number): Promise<SegmentDa
   });
   log.marks.syncedTo(end);
   await indexes.storeOrForget();
-  await fileSystem.syncDirectory(log.directory);
+  await syncLogDirectory(log);
   log.epochs.truncateFromEnd(end);
-  await reserve.useAll(() => log.epochs.store());
+  await retryOnShortage(log, () => log.epochs.store());
   const location = { fileSystem, compute, directory: log.directory };
-  return await replayProducers(log, end, await removeSnapshotsBeyond(location, end));
+  const snapshots = await retryOnShortage(log, () => removeSnapshotsBeyond(location, end));
+  return await retryOnShortage(log, () => replayProducers(log, end, snapshots));
 }
 
 /**
@@ -222,30 +223,30 @@ export async function startAgainAt(
   offset: number,
   producers: ProducerEntries,
 ): Promise<void> {
-  const { reserve } = log.services;
   const { fileSystem, compute } = log.runtime;
-  await reserve.useAll(() => leaveJournal(log));
+  await retryOnShortage(log, () => leaveJournal(log));
   await dropBegunSegment(log);
   const { first } = log.segments;
   // The log start may lie within a batch, or in front of the first segment that is left.
   forgetBehind(log, log.marks.start, Math.min(log.marks.start, first.baseOffset));
-  await reserve.useAll(() => log.services.storeOffsets());
+  await retryOnShortage(log, () => log.services.storeOffsets());
   await retireNewestFirst(log, [first, ...log.segments.cutBehind(first)]);
   // A producer's state at that time does not describe its state at `offset`.
   const location = { fileSystem, compute, directory: log.directory };
-  await removeSnapshotsBeyond(location, NOTHING);
+  await retryOnShortage(log, () => removeSnapshotsBeyond(location, NOTHING));
   log.producers.restore(producers);
   if (producers.length > 0) {
-    await storeProducerSnapshot(location, offset, log.producers);
+    await retryOnShortage(log, () => storeProducerSnapshot(location, offset, log.producers));
   }
   log.epochs.clear();
-  await reserve.useAll(() => log.epochs.store());
+  await retryOnShortage(log, () => log.epochs.store());
   log.marks.startedAgain(offset);
   // The records before a tiered log's files may be others from now on, too.
   log.dependent?.cutTo(0);
-  await reserve.useAll(() => log.services.storeOffsets());
-  log.segments.beginAgain(await Segment.create(segmentLocation(log, offset)));
-  await fileSystem.syncDirectory(log.directory);
+  await retryOnShortage(log, () => log.services.storeOffsets());
+  const segment = await retryOnShortage(log, () => Segment.create(segmentLocation(log, offset)));
+  log.segments.beginAgain(segment);
+  await syncLogDirectory(log);
   log.marks.syncedTo(offset);
   await removeQuarantine(fileSystem, log.directory);
   log.damage = undefined;
@@ -256,7 +257,7 @@ async function dropBegunSegment(log: LogState): Promise<void> {
   if (log.segments.isNextBegun) {
     const name = segmentFileName(log.segments.active.endOffset, LOG_SUFFIX);
     await removeIfPresent(log.runtime.fileSystem, `${log.directory}/${name}`);
-    await log.runtime.fileSystem.syncDirectory(log.directory);
+    await syncLogDirectory(log);
     log.segments.dropNext();
   }
 }
@@ -275,8 +276,8 @@ function forgetBehind(log: LogState, end: number, landed = end): void {
 /** Each durably: what a crash leaves has no gap. */
 async function retireNewestFirst(log: LogState, segments: readonly Segment[]): Promise<void> {
   for (const segment of segments.toReversed()) {
-    await retire(log, segment);
-    await log.runtime.fileSystem.syncDirectory(log.directory);
+    await retryOnShortage(log, () => retire(log, segment));
+    await syncLogDirectory(log);
   }
 }
 
