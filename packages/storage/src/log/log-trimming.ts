@@ -208,7 +208,8 @@ export async function trimBack(log: LogState, offset: number): Promise<SegmentDa
   log.epochs.truncateFromEnd(end);
   await retryOnShortage(log, () => log.epochs.store());
   const location = { fileSystem, compute, directory: log.directory };
-  const snapshots = await retryOnShortage(log, () => removeSnapshotsBeyond(location, end));
+  // Not retried: a second attempt would find nothing to remove, and skip the sync that failed.
+  const snapshots = await removeSnapshotsBeyond(location, end);
   return await retryOnShortage(log, () => replayProducers(log, end, snapshots));
 }
 
@@ -233,7 +234,7 @@ export async function startAgainAt(
   await retireNewestFirst(log, [first, ...log.segments.cutBehind(first)]);
   // A producer's state at that time does not describe its state at `offset`.
   const location = { fileSystem, compute, directory: log.directory };
-  await retryOnShortage(log, () => removeSnapshotsBeyond(location, NOTHING));
+  await removeSnapshotsBeyond(location, NOTHING);
   log.producers.restore(producers);
   if (producers.length > 0) {
     await retryOnShortage(log, () => storeProducerSnapshot(location, offset, log.producers));

@@ -1,4 +1,6 @@
-import { describe, expect, it } from "vitest";
+import { FileError } from "@millrace/runtime";
+import { describe, expect, it, vi } from "vitest";
+import { PRODUCER_SNAPSHOT_SUFFIX, segmentFileName } from "../files/segment-name.js";
 import { appendFlushed, batchOf, createLog, valuesOf } from "../testdata/harness.js";
 import { appendBatches, type LogScene, withLog } from "../testdata/log-scene.js";
 import type { Log } from "./log.js";
@@ -54,3 +56,18 @@ describe.each<[string, (log: Log) => Promise<void>, number[]]>([
       expect((await valuesOf(await restart())).size).toBe(10);
     }));
 });
+
+it("fails a truncation that cannot sync the removal of a producer snapshot", () =>
+  withLog(OPTIONS, async ({ log, runtime: { fileSystem } }) => {
+    await appendBatches(log, 9);
+    const path = `/data/events-0/${segmentFileName(5, PRODUCER_SNAPSHOT_SUFFIX)}`;
+    await (await fileSystem.open(path, "createNew")).close();
+    const syncDirectory = fileSystem.syncDirectory.bind(fileSystem);
+    vi.spyOn(fileSystem, "syncDirectory").mockImplementation(async (directory) => {
+      await fileSystem.status(path).catch(() => {
+        throw new FileError("TOO_MANY_OPEN_FILES", directory, "too many open files");
+      });
+      await syncDirectory(directory);
+    });
+    await expect(log.truncateTo(2)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+  }));
