@@ -37,6 +37,8 @@ const WHOLE_FILE = "(the whole file)";
 
 /** The release's own packages move to this folder, for the tests beside their sources. */
 const RELEASED = "released/";
+/** These files compute against a timeout, so they run after the others, with the cores to themselves. */
+const CPU_BOUND = ["tests/src/integration/streams/flights.test.ts"];
 
 const { positionals, values: flags } = parseArgs({
   allowPositionals: true,
@@ -99,8 +101,7 @@ function prepare(folder, files) {
     cwd: folder,
     stdio: "inherit",
   });
-  const test = {
-    include: files.map((file) => (file.startsWith("tests/") ? file : RELEASED + file)),
+  const common = {
     setupFiles: ["vitest.setup.ts"],
     maxWorkers: Number(flags.workers),
     // A race in a released test cannot be mended, and a break fails every time.
@@ -110,6 +111,15 @@ function prepare(folder, files) {
     expect: { poll: { timeout: 30_000 } },
     server: { deps: { external: ["/dist/"] } },
   };
+  const paths = files.map((file) => (file.startsWith("tests/") ? file : RELEASED + file));
+  const groups = [
+    paths.filter((path) => !CPU_BOUND.includes(path)),
+    ...paths.filter((path) => CPU_BOUND.includes(path)).map((path) => [path]),
+  ];
+  const projects = groups.map((include, index) => ({
+    test: { ...common, name: `group-${index + 1}`, include, sequence: { groupOrder: index + 1 } },
+  }));
+  const test = { projects };
   writeFileSync(join(folder, "vitest.config.mjs"), `export default ${JSON.stringify({ test })};`);
 }
 
