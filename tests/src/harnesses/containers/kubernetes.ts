@@ -22,6 +22,8 @@ import { type Manifest, renderChart } from "./chart.js";
 import { Load } from "./load.js";
 import { SERVICE_HOST, StatefulSet } from "./stateful-set.js";
 
+/** The time of one slow `kubectl exec`. */
+const KUBECTL_EXEC_MS = 2_000;
 const FIRST_PODS = [0, 1, 2];
 const FAULTY_POD = 1;
 /** How long an operation runs beside the dead machine. */
@@ -127,7 +129,13 @@ const steps: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       await loseMachine(scene);
     }
     set.secret = randomBytes(32).toString("hex");
-    await set.replace(FIRST_PODS, { skipsHook: true });
+    // The manual's loop signals one pod after the other, so a new pod can meet an old one.
+    await Promise.all(
+      FIRST_PODS.map(async (ordinal) => {
+        await sleep(ordinal * KUBECTL_EXEC_MS);
+        await set.replace([ordinal], { skipsHook: true });
+      }),
+    );
   },
 };
 

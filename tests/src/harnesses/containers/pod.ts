@@ -1,6 +1,6 @@
 // One pod, run as a kubelet runs it: with its own address and resolver, its probes, its preStop hook
 // and its grace period. A kubelet would restart a container that ends or fails its liveness probe.
-// Here that is a failure of the rehearsal, because none of its steps should need a restart.
+// Here that is a failure of the rehearsal, unless the broker has met a pod with the previous secret.
 
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,6 +13,7 @@ import { inProject, type Probe, type StatefulSetSpec } from "./chart.js";
 
 const execute = promisify(execFile);
 const LOG_CHARACTERS_MAX = 4_000;
+const SECRET_REFUSAL = "the other side has another secret";
 
 export interface PodOptions {
   readonly name: string;
@@ -21,6 +22,8 @@ export interface PodOptions {
   readonly environment: Readonly<Record<string, string>>;
   /** The file that the pod sees as /etc/resolv.conf. */
   readonly resolverFile: string;
+  /** Whether a pod with a different cluster secret still exists. */
+  readonly hasPeerWithOtherSecret: () => boolean;
   /** Takes the pod's address off the network. */
   readonly unplug: () => void;
 }
@@ -30,23 +33,15 @@ export class Pod {
   /** Why a kubelet would have restarted it. */
   failure: string | undefined;
   readonly #options: PodOptions;
-  readonly #child: ChildProcess;
-  readonly #exited: Promise<unknown>;
+  #child: ChildProcess;
+  #exited: Promise<void> | undefined;
   #isDeleted = false;
   #isLost = false;
   #log = "";
 
   constructor(options: PodOptions) {
     this.#options = options;
-    const [program = "", ...parameters] = this.#inside(inProject("apps/broker/dist/main.cjs"));
-    this.#child = spawn(program, parameters, {
-      env: options.environment,
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-    this.#child.stderr?.on("data", (data) => {
-      this.#log = `${this.#log}${data}`.slice(-LOG_CHARACTERS_MAX);
-    });
-    this.#exited = once(this.#child, "close").then(([code]) => this.#fail(`ended with ${code}`));
+    this.#child = this.#startBroker();
     const [{ livenessProbe, readinessProbe }] = options.spec.containers;
     void this.#watch(readinessProbe, (isGood) => {
       this.isReady = isGood;
@@ -106,6 +101,30 @@ export class Pod {
     if (this.#child.exitCode !== 0) {
       throw new Error(`${name} did not stop in order:\n${this.#log}`);
     }
+  }
+
+  #startBroker(): ChildProcess {
+    const { environment, hasPeerWithOtherSecret, name } = this.#options;
+    const mayBeRefused = hasPeerWithOtherSecret();
+    const [program = "", ...parameters] = this.#inside(inProject("apps/broker/dist/main.cjs"));
+    const child = spawn(program, parameters, {
+      env: environment,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    this.#log = "";
+    child.stderr.on("data", (data) => {
+      this.#log = `${this.#log}${data}`.slice(-LOG_CHARACTERS_MAX);
+    });
+    this.#exited = once(child, "close").then(([code]) => {
+      const lastLine = this.#log.trimEnd().split("\n").at(-1) ?? "";
+      if (mayBeRefused && !this.#isDeleted && lastLine.includes(SECRET_REFUSAL)) {
+        console.log(`      ${name} met a pod with the previous secret, and restarts`);
+        this.#child = this.#startBroker();
+      } else {
+        this.#fail(`ended with ${code}`);
+      }
+    });
+    return child;
   }
 
   async #runPreStop(): Promise<void> {

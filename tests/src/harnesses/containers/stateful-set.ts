@@ -30,6 +30,8 @@ export class StatefulSet {
   readonly tlsFolder: string;
   /** The cluster secret that new pods get. */
   secret = randomBytes(32).toString("hex");
+  /** The secret that each existing pod got. */
+  readonly #podSecrets = new Map<number, string>();
   readonly #directory: string;
   readonly #places: readonly BrokerHost[];
   readonly #publishesUnreadyPods: boolean;
@@ -146,6 +148,7 @@ export class StatefulSet {
     const { spec } = this.#spec.template;
     const volume = this.volumeOf(ordinal);
     mkdirSync(join(volume, "lost+found"), { recursive: true });
+    this.#podSecrets.set(ordinal, this.secret);
     const variables = environmentOf(spec.containers[0], { ordinal, secret: this.secret });
     const mounted = Object.entries(variables).map(([name, value]): [string, string] => [
       name,
@@ -163,6 +166,7 @@ export class StatefulSet {
         ...Object.fromEntries(mounted),
       },
       resolverFile: join(this.#directory, "pod-resolver"),
+      hasPeerWithOtherSecret: () => new Set(this.#podSecrets.values()).size > 1,
       unplug: () => void execFileSync("ip", ["link", "set", link, "down"]),
     });
   }
@@ -170,6 +174,7 @@ export class StatefulSet {
   async #delete(ordinal: number, skipsHook = false): Promise<void> {
     await this.pods.get(ordinal)?.delete(skipsHook);
     this.pods.delete(ordinal);
+    this.#podSecrets.delete(ordinal);
   }
 
   /** The headless service lists every pod, also one that is not ready or is being deleted. */
