@@ -57,6 +57,7 @@ export class Scrubber {
    * The logs that the current pass must still verify, the next one last. Undefined between passes.
    */
   #left: Log[] | undefined;
+  #hasBegun = false;
   #place: ScrubPlace | undefined;
   #bytesSinceStore = 0;
   #passBeganAtMs = 0;
@@ -74,7 +75,7 @@ export class Scrubber {
 
   start(): void {
     if (this.#options.storage.scrubBytesPerSecond > 0) {
-      this.#runAfter(START_DELAY_MS, () => this.#begin());
+      this.#runAfter(START_DELAY_MS);
     }
   }
 
@@ -85,20 +86,24 @@ export class Scrubber {
     await this.#running;
   }
 
-  /** `work` returns how many milliseconds to rest. */
-  #runAfter(delayMs: number, work: () => Promise<number>): void {
+  /**
+   * Runs the next step, which returns how many milliseconds to rest. A step is no argument, because
+   * each closure that is made here would keep the one before it alive.
+   */
+  #runAfter(delayMs: number): void {
     if (this.#isStopped) {
       return;
     }
     this.#timer = this.#options.runtime.clock.setTimer(delayMs, () => {
-      this.#running = work()
+      this.#running = (this.#hasBegun ? this.#step() : this.#begin())
         .catch((error: unknown) => this.#passOver(error))
-        .then((restMs) => this.#runAfter(restMs, () => this.#step()));
+        .then((restMs) => this.#runAfter(restMs));
     });
   }
 
   async #begin(): Promise<number> {
     const { runtime, path } = this.#options;
+    this.#hasBegun = true;
     const text = await readTextIfPresent(runtime.fileSystem, `${path}/${SCRUB_PLACE_FILE}`);
     this.#doneName = text?.trim() ?? "";
     this.#passBeganAtMs = runtime.clock.monotonicMs();

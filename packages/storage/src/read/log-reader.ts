@@ -236,7 +236,6 @@ export class LogReader {
     }
     const { segmentBytes, indexIntervalBytes } = this.#log.config;
     const indexes = await segment.indexes(indexIntervalBytes);
-    this.#touch(segment);
     const entry = indexes.offsets.lookup(offset);
     // A look-up gets its whole batch with the first read.
     const end = isLookUp ? indexes.offsets.positionBehind(offset) : undefined;
@@ -312,12 +311,6 @@ export class LogReader {
       throw isMillraceError(error)
         ? error
         : new MillraceError("KAFKA_STORAGE_ERROR", "the log could not be read", { cause: error });
-    }
-  }
-
-  #touch(segment: Segment): void {
-    if (segment !== this.#log.segments.active) {
-      this.#log.services.touchIndexes(segment);
     }
   }
 }

@@ -12,7 +12,6 @@ import type { TimestampOffset } from "../log-types.js";
 import { scanBatches } from "../segment/batch-scanner.js";
 import type { Segment } from "../segment/segment.js";
 import { SegmentDamage } from "../segment/segment-damage.js";
-import type { SegmentIndexes } from "../segment/segment-indexes.js";
 import type { LogState } from "../state/log-state.js";
 import { readSegment } from "./segment-reader.js";
 
@@ -53,7 +52,7 @@ export async function findSearchStart(log: LogState, timestampMs: number): Promi
     return log.marks.written;
   }
   return await segment.reading(async () => {
-    const { times } = await indexesOf(log, segment);
+    const { times } = await segment.indexes(log.config.indexIntervalBytes);
     return times.lookup(timestampMs)?.offset ?? segment.baseOffset;
   });
 }
@@ -109,21 +108,13 @@ function mayHold(log: LogState, segment: Segment, minTimestamp: number): boolean
   return segment.endOffset > log.marks.start && segment.maxTimestamp >= minTimestamp;
 }
 
-async function indexesOf(log: LogState, segment: Segment): Promise<SegmentIndexes> {
-  const indexes = await segment.indexes(log.config.indexIntervalBytes);
-  if (segment !== log.segments.active) {
-    log.services.touchIndexes(segment);
-  }
-  return indexes;
-}
-
 async function searchSegment(
   log: LogState,
   segment: Segment,
   timestampMs: number,
 ): Promise<TimestampOffset | undefined> {
   return await segment.reading(async () => {
-    const indexes = await indexesOf(log, segment);
+    const indexes = await segment.indexes(log.config.indexIntervalBytes);
     const known = indexes.times.lookup(timestampMs);
     // All batches before the one the entry names have smaller timestamps.
     const from = known === undefined ? 0 : (indexes.offsets.lookup(known.offset)?.position ?? 0);

@@ -149,7 +149,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
     services: environment.services,
     config: options.config,
     marks: new OffsetMarks(Math.min(start, logEnd), logEnd),
-    segments: new SegmentList(segments),
+    segments: new SegmentList(segments, environment.services.touchIndexes),
     epochs: new EpochCheckpoint({
       fileSystem,
       directory,

@@ -60,6 +60,8 @@ export class SegmentClosed extends Error {
 
 export class Segment {
   readonly baseOffset: number;
+  /** Called when the last reader has left a sealed segment, whose file and indexes may now `rest`. */
+  onUsed: ((segment: Segment) => void) | undefined;
   readonly #location: SegmentLocation;
   #summary: SegmentSummary;
   #indexes: SegmentIndexes | undefined;
@@ -314,6 +316,9 @@ export class Segment {
       }
       this.#onIdle?.();
       this.#onIdle = undefined;
+      if (!(this.#isActive || this.#isPinned || this.#isClosed)) {
+        this.onUsed?.(this);
+      }
     }
   }
 

@@ -50,8 +50,8 @@ export interface LogServices {
   retire(segment: Segment): Promise<void>;
   /** Removes a retired segment's files after `delayMs` and when its last reader left. */
   removeLater(segment: Segment, delayMs: number): void;
-  /** A sealed segment's indexes were used: others may have to go. */
-  touchIndexes(segment: Segment): void;
+  /** A sealed segment's file or indexes were used: those of others may have to go. */
+  readonly touchIndexes: (segment: Segment) => void;
 }
 
 /** Space that a full disk gives back. */

@@ -5,10 +5,13 @@ import { assertInvariant } from "@millrace/runtime/internal";
 import type { Segment } from "../segment/segment.js";
 
 export class SegmentList {
+  readonly #onUsed: Segment["onUsed"];
   #segments: readonly Segment[] = [];
   #isNextBegun = false;
 
-  constructor(segments: readonly Segment[]) {
+  /** @param onUsed is given to each segment that joins the log */
+  constructor(segments: readonly Segment[], onUsed?: Segment["onUsed"]) {
+    this.#onUsed = onUsed;
     this.#become(segments);
   }
 
@@ -133,6 +136,9 @@ export class SegmentList {
         return next === undefined || next.baseOffset === endOffset;
       });
     assertInvariant(isWhole, "a log's segments have no gap", segments.map(pathOf));
+    for (const segment of segments) {
+      segment.onUsed = this.#onUsed;
+    }
     this.#segments = segments;
   }
 }
