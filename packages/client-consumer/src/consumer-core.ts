@@ -67,6 +67,11 @@ export class ConsumerCore {
   readonly #fetcher: Fetcher;
   readonly readiness: Readiness;
   #run: { readonly run: Run; readonly done: Promise<void> } | undefined;
+  /**
+   * The run that `close` has met. It owns the progress up to the last commit, because handlers that
+   * `close` has given up can still add output, or have it refused.
+   */
+  #lastRun: Run | undefined;
   readonly pauses = new Pauses();
   /** Called when a position moves over offsets without a record. */
   onPassed: ((state: PartitionState) => void) | undefined;
@@ -249,7 +254,8 @@ export class ConsumerCore {
     const supervisor = this.#supervisor;
     this.readiness.close();
     this.events.close();
-    this.#run?.run.end();
+    this.#lastRun = this.#run?.run;
+    this.#lastRun?.end();
     this.group?.retire();
     if (this.#run === undefined) {
       await supervisor.awaitLoop(this.delivery.whenEnded());
@@ -311,10 +317,8 @@ export class ConsumerCore {
   }
 
   #rewind(state: PartitionState): void {
-    if (this.#closing === undefined) {
-      this.#restart(state, { offset: state.processedPosition });
-      this.#fetcher.interrupt();
-    }
+    this.#restart(state, { offset: state.processedPosition });
+    this.#fetcher.interrupt();
   }
 
   #createBound(until: EndPosition): ReadBound {
@@ -350,7 +354,7 @@ export class ConsumerCore {
         delivery: this.delivery,
         states: () => this.subscription.states(),
         drop: (states) => this.subscription.drop(states),
-        run: () => this.#run?.run,
+        run: () => this.#lastRun ?? this.#run?.run,
         onTopicDeleted: (error) => this.events.tell("topicDeleted", error),
         onFatal: (error) => this.#fail(error),
       })

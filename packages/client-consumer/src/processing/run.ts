@@ -89,6 +89,7 @@ export class Run implements LoopOwner {
   #notify: (() => void) | undefined;
   #timer: Timer | undefined;
   #hasCutAttempts = false;
+  #isOver = false;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
   constructor(context: RunContext, handler: RecordHandler, options: RunOptions<Duration>) {
@@ -148,7 +149,7 @@ export class Run implements LoopOwner {
 
   /** Resolves when it was ended by the signal or by closing; rejects with what a handler threw. */
   async execute(): Promise<void> {
-    const { delivery, journal } = this.#context;
+    const { delivery } = this.#context;
     const { deadLetter: topic, signal } = this.#config;
     if (signal?.aborted === true) {
       return;
@@ -172,15 +173,25 @@ export class Run implements LoopOwner {
       await this.#handlersDone();
       this.#failures.flush();
       await this.#results?.flush();
-      for (const state of this.#schedule.unfinished()) {
-        journal?.keep(state, this.progress(state));
-        this.#context.rewind(state);
-      }
+      this.#handOver();
       delivery.end(this);
     }
     if (this.#failure !== undefined) {
       this.#context.onRejected();
       throw this.#failure.error;
+    }
+  }
+
+  /**
+   * Leaves the progress to the next loop or run, and rewinds, so that no task can change it any more.
+   * A consumer that closes has no next one, and asks this run until its last commit.
+   */
+  #handOver(): void {
+    const { journal, supervisor } = this.#context;
+    this.#isOver = true;
+    for (const state of supervisor.isClosing ? [] : this.#schedule.unfinished()) {
+      journal?.keep(state, this.progress(state));
+      this.#context.rewind(state);
     }
   }
 
@@ -241,7 +252,8 @@ export class Run implements LoopOwner {
 
   /** Records are counted that may have ended a process. */
   get countsAttempts(): boolean {
-    return (this.#config.retry?.attempts ?? 1) > 1 || this.#config.deadLetter !== undefined;
+    const { deadLetter, retry } = this.#config;
+    return !this.#isOver && ((retry?.attempts ?? 1) > 1 || deadLetter !== undefined);
   }
 
   async #read(): Promise<void> {
