@@ -148,6 +148,7 @@ export class Broker {
       quarantined: namesOf((log) => log.state === "quarantined"),
       uncleanable: namesOf((log) => log.uncleanable !== undefined),
       replicasBehind: this.#caughtUp.replicasBehind,
+      coordinatorsLoading: this.#services.partitions.loads.countOfStart,
       ...fitnessHealth(this.#services.fitness),
       stalls: runtime.stalls.list().map(describeStall),
       problems: problemsOf(this.#services),
@@ -188,6 +189,7 @@ export class Broker {
       this.#housekeeping.start(task);
     }
     this.#currentStatus = "running";
+    this.#services.partitions.loads.markStarted();
     this.#services.logins.warnOfGaps();
     const { listener, siblings } = this.#options;
     listener.serve({

@@ -8,16 +8,13 @@ import {
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
 import type { Clock, Compute } from "@millrace/runtime";
-import { yieldToEventLoop } from "@millrace/runtime/internal";
-import type { EncodedRecord, RecordPosition } from "./state-machine.js";
+import { timeSlices } from "@millrace/runtime/internal";
+import { NewestRecords, type OpenedBatch, type StoredRecord } from "./newest-records.js";
 
-/** Other work of the process waits at most this long. */
+export type { StoredRecord };
+
+/** Other work of the process waits about this long. */
 const SLICE_MS = 5;
-
-/** A record as it stands in the log. Key and value are views of its batch: copy what you keep. */
-export interface StoredRecord extends EncodedRecord {
-  readonly place: RecordPosition;
-}
 
 export interface ReplayOptions {
   /** Whole batches, back to back. */
@@ -27,23 +24,40 @@ export interface ReplayOptions {
   readonly onRecord: (record: StoredRecord) => void;
   /** Asked between slices; ends the replay. Default never. */
   readonly isStopped?: () => boolean;
+  /** Leaves out each record that a later one of its key supersedes. Default false. */
+  readonly isCompacted?: boolean | undefined;
 }
 
 /** @throws ProtocolError `CORRUPT_MESSAGE`, `UNSUPPORTED_VERSION`, and what `onRecord` throws */
 export async function replay(options: ReplayOptions): Promise<void> {
   const { batches, clock, compute, onRecord, isStopped = () => false } = options;
-  let sliceStartMs = clock.monotonicMs();
-  for await (const bytes of batches) {
-    for (const record of storedRecords(bytes, compute)) {
+  const nextTurn = timeSlices(clock, SLICE_MS);
+  for await (const records of options.isCompacted ? newest() : all()) {
+    for (const record of records) {
       onRecord(record);
-      if (clock.monotonicMs() - sliceStartMs >= SLICE_MS) {
-        await yieldToEventLoop(clock);
-        sliceStartMs = clock.monotonicMs();
-        if (isStopped()) {
-          return;
-        }
+      const turn = nextTurn();
+      if (turn !== undefined && (await turn.then(isStopped))) {
+        return;
       }
     }
+  }
+
+  async function* all(): AsyncGenerator<Iterable<StoredRecord>> {
+    for await (const bytes of batches) {
+      yield storedRecords(bytes, compute);
+    }
+  }
+
+  async function* newest(): AsyncGenerator<Iterable<StoredRecord>> {
+    const records = new NewestRecords();
+    for await (const bytes of batches) {
+      records.add(openBatches(bytes, compute));
+      await nextTurn();
+      if (isStopped()) {
+        return;
+      }
+    }
+    yield records.values();
   }
 }
 
@@ -56,8 +70,20 @@ export function* storedRecords(
   bytes: Uint8Array,
   compute: Pick<Compute, "crc32c">,
 ): Generator<StoredRecord, void, undefined> {
+  for (const { header, payload } of openBatches(bytes, compute)) {
+    const { producerId, producerEpoch } = header;
+    for (const { key, value, offset, timestamp } of decodeRecords(header, payload)) {
+      yield { key, value, place: { offset, timestampMs: timestamp, producerId, producerEpoch } };
+    }
+  }
+}
+
+function* openBatches(
+  bytes: Uint8Array,
+  compute: Pick<Compute, "crc32c">,
+): Generator<OpenedBatch, void, undefined> {
   for (const { position, header } of batchHeaders(bytes)) {
-    const { baseOffset, producerId, producerEpoch } = header;
+    const { baseOffset } = header;
     if (!isBatchCrcValid(bytes, position, compute) || header.codec !== "none") {
       throw new ProtocolError("CORRUPT_MESSAGE", `the log is damaged at offset ${baseOffset}`);
     }
@@ -71,8 +97,6 @@ export function* storedRecords(
       position + RECORD_BATCH_HEADER_BYTES,
       position + header.sizeBytes,
     );
-    for (const { key, value, offset, timestamp } of decodeRecords(header, payload)) {
-      yield { key, value, place: { offset, timestampMs: timestamp, producerId, producerEpoch } };
-    }
+    yield { header, payload };
   }
 }

@@ -9,6 +9,8 @@ export interface ReplicatedLog {
   readonly endOffset: Offset;
   /** Everything below survives any failure that the log is made for. Only moves forward. */
   readonly committedOffset: Offset;
+  /** Only the newest record of each key counts, so loading skips the others. Default false. */
+  readonly isCompacted?: boolean;
   /**
    * Queues one batch. The batch may be rolled back until it is committed. The log owns the bytes
    * from now on.

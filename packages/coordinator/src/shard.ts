@@ -110,7 +110,8 @@ export class Shard {
     const isStopped = (): boolean => this.#phase !== "loading";
     try {
       const onRecord = (record: StoredRecord): void => this.#replay(record);
-      await replay({ batches: log.read(fromOffset), clock, compute, onRecord, isStopped });
+      const batches = log.read(fromOffset);
+      await replay({ batches, clock, compute, onRecord, isStopped, isCompacted: log.isCompacted });
     } catch (error) {
       this.#lose(error instanceof MillraceError ? error : undefined);
       throw error;

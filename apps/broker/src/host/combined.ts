@@ -25,6 +25,7 @@ export function combinedHealth(own: Health, others: readonly OtherNode[]): Healt
     uncleanable: all.flatMap(({ uncleanable }) => uncleanable),
     stalls: all.flatMap(({ stalls = [] }) => stalls),
     replicasBehind: sum(({ replicasBehind = 0 }) => replicasBehind),
+    coordinatorsLoading: sum(({ coordinatorsLoading = 0 }) => coordinatorsLoading),
     connections: sum(({ connections }) => connections),
   };
 }

@@ -13,6 +13,7 @@ import type { Partition } from "../partitions/partition.js";
 import { InternalProducer } from "../partitions/producers/internal-producer.js";
 
 export class PartitionLog implements ReplicatedLog {
+  readonly isCompacted = true;
   readonly epoch: LeaderEpoch;
   readonly #partition: Partition;
   readonly #listeners = new Set<ReplicatedLogEvents>();

@@ -109,6 +109,28 @@ describe("a state machine on its own topic", () => {
       expect(await first.locate(partitionOf(name))).not.toBe(leader);
     }));
 
+  it("is named in every broker's health while it loads slowly, and keeps its broker ready", () =>
+    withCluster(async (cluster, shards) => {
+      const [first] = shards.map(hostCounters) as [ReturnType<typeof hostCounters>];
+      const names = ["a", "b", "c", "d", "e", "f"];
+      for (const name of names) {
+        await retried(cluster, () => first.submit({ name, amount: 5 }));
+      }
+      for (const nodeId of [0, 2]) {
+        cluster.simulation.node(`node-${nodeId}`).disk.impair({ kind: "read", delayMs: 2_800 });
+      }
+      await cluster.kill(1);
+      const healths = () => [...cluster.nodes.values()].map(({ broker }) => broker.health());
+      const loading = () =>
+        healths().map(({ problems = [] }) => problems.filter(({ code }) => code === "loading"));
+      await cluster.simulation.sleep(2_500);
+      const named = [{ severity: "warning", message: expect.stringContaining("__counters-") }];
+      expect(loading()).toMatchObject([named, named]);
+      expect(healths()).toMatchObject([{ coordinatorsLoading: 0 }, { coordinatorsLoading: 0 }]);
+      await cluster.simulation.sleep(10_000);
+      expect(loading()).toEqual([[], []]);
+    }));
+
   it("refuses a malformed command, an unknown topic and a second host", () =>
     withCluster(async (_, all) => {
       const shards = all[0] as ShardHosts;

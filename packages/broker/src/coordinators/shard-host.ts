@@ -31,7 +31,6 @@ const topicConfig = {
   "cleanup.policy": "compact",
   // The records of one command must fit into one batch.
   "max.message.bytes": String(1_048_588),
-  "segment.bytes": String(100 * 1024 * 1024),
 };
 
 interface Led<Machines> extends LeaderWork {
@@ -251,8 +250,8 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
     { log, machines, shard }: Omit<Led<Machines>, "loaded" | "stop">,
   ): Promise<void> {
     try {
-      await log.whenFlushed();
-      await shard.load();
+      const reading = log.whenFlushed().then(() => shard.load());
+      await this.#services.partitions.loads.during(partition, reading);
       for (const machine of Object.values(machines)) {
         void machine.run?.();
       }

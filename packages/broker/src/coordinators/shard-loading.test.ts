@@ -13,6 +13,7 @@ function setUp(onLoaded) {
   let lead: (partition: object) => object;
   let lookup = { ok: false, error: "LEADER_NOT_AVAILABLE" };
   const partitions = {
+    loads: { during: (_, reading) => reading },
     find: () => lookup,
     whileLeading(_, start) {
       lead = start;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { batchOf, createTopic, produce } from "../testing/simulated-broker.js";
+import { batchOf, createTopic, produce, World } from "../testing/simulated-broker.js";
 import { SimulatedCluster } from "../testing/simulated-cluster.js";
 
 it("/caughtupz waits for a restarted broker's replicas, and /readyz does not", () =>
@@ -17,3 +17,42 @@ it("/caughtupz waits for a restarted broker's replicas, and /readyz does not", (
     await cluster.simulation.sleep(2000);
     expect(await statusOf("/caughtupz")).toBe(200);
   }));
+
+it("/caughtupz waits for the coordinators that load after a start", () => {
+  const world = new World();
+  const { simulation } = world;
+  const probe = (path: string) => simulation.node("client").request(`http://broker:9092${path}`);
+  return simulation.run(async () => {
+    const first = await world.start();
+    const client = await world.client();
+    await createTopic(client, "t");
+    await client.request("findCoordinator", { groupIds: ["billing"] });
+    await client.request("consumerGroupHeartbeat", {
+      groupId: "billing",
+      memberId: "a",
+      memberEpoch: 0,
+      partitions: [],
+      maxWaitMs: 0,
+      settings: {
+        topics: ["t"],
+        pattern: null,
+        instanceId: null,
+        assignor: null,
+        sessionTimeoutMs: 0,
+        rebalanceTimeoutMs: 0,
+      },
+    });
+    await first.stop();
+
+    simulation.node("broker").disk.impair({ kind: "read", delayMs: 300 });
+    const second = await world.start();
+    expect(second.broker.health().coordinatorsLoading).toBeGreaterThan(0);
+    expect([await probe("/readyz"), await probe("/caughtupz")]).toMatchObject([
+      { status: 200 },
+      { status: 503 },
+    ]);
+    await simulation.sleep(2_000);
+    expect(await probe("/caughtupz")).toMatchObject({ status: 200 });
+    await second.stop();
+  });
+});

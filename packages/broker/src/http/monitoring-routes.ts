@@ -85,11 +85,15 @@ function whyNotReady({ fault, host, status }: Health): string | undefined {
 }
 
 /** Returns why a rolling update must not stop the next broker yet. */
-function whyBehind({ disk, notReachedBy = [], replicasBehind = 0 }: Health): string | undefined {
+function whyBehind(health: Health): string | undefined {
+  const { coordinatorsLoading = 0, disk, notReachedBy = [], replicasBehind = 0 } = health;
   if (replicasBehind > 0) {
     return disk === "full"
       ? `the disk is full, and ${replicasBehind} replicas are out of sync`
       : `${replicasBehind} replicas are catching up`;
+  }
+  if (coordinatorsLoading > 0) {
+    return `${coordinatorsLoading} coordinators are loading`;
   }
   return notReachedBy.length > 0
     ? `waiting to be reached by ${brokerNames(notReachedBy, "and")}`

@@ -1,11 +1,12 @@
-// The stalls of all brokers, so that `cluster health` shows them whichever broker answers. A broker
-// sends its own to the others while it has any; a healthy cluster exchanges nothing.
+// The stalls and slow loads of all brokers, so that `cluster health` shows them whichever broker
+// answers. A broker sends its own to the others while it has any; a healthy cluster exchanges nothing.
 
 import type { ClusterMetadata, ClusterProblem } from "@millrace/controller";
 import type { NodeId } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import type { Stall, StallMonitor } from "@millrace/runtime/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
+import type { CoordinatorLoads } from "../partitions/coordinator-loads.js";
 import type { HiddenNames } from "../security/hidden-names.js";
 
 /** How often `publish` is called. */
@@ -18,18 +19,21 @@ const STALLS_MAX = 100;
 export interface ClusterStallsOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly monitor: StallMonitor;
+  readonly loads: Pick<CoordinatorLoads, "slow">;
   readonly controller: Pick<ClusterMetadata, "image" | "nodeId">;
   readonly nodes: NodeRequests;
 }
 
 interface Report {
+  readonly nodeId: NodeId;
   readonly stalls: readonly Stall[];
-  readonly expiresMs: number;
+  /** The partitions whose coordinators are still loading. */
+  readonly loading: readonly string[];
 }
 
 export class ClusterStalls {
   readonly #options: ClusterStallsOptions;
-  readonly #reports = new Map<NodeId, Report>();
+  readonly #reports = new Map<NodeId, Report & { readonly expiresMs: number }>();
   #hadStalls = false;
 
   constructor(options: ClusterStallsOptions) {
@@ -38,13 +42,14 @@ export class ClusterStalls {
 
   /** Sends this broker's stalls to the other brokers, and an empty list once they have ended. */
   publish(): void {
-    const { controller, monitor, nodes } = this.#options;
-    const stalls = monitor.list().slice(0, STALLS_MAX);
-    if (stalls.length === 0 && !this.#hadStalls) {
+    const { controller, nodes } = this.#options;
+    const own = this.#ownReport();
+    const hasStalls = own.stalls.length + own.loading.length > 0;
+    if (!hasStalls && !this.#hadStalls) {
       return;
     }
-    this.#hadStalls = stalls.length > 0;
-    const request = { nodeId: controller.nodeId, stalls };
+    this.#hadStalls = hasStalls;
+    const request = { ...own, stalls: own.stalls.slice(0, STALLS_MAX) };
     const options = { channel: "control", timeoutMs: REPORT_LIFETIME_MS } as const;
     for (const { nodeId, isFenced } of controller.image.brokers.values()) {
       if (nodeId !== controller.nodeId && !isFenced) {
@@ -55,22 +60,39 @@ export class ClusterStalls {
   }
 
   /** Takes another broker's report. */
-  receive(nodeId: NodeId, stalls: readonly Stall[]): void {
+  receive(report: Report): void {
     const expiresMs = this.#options.clock.monotonicMs() + REPORT_LIFETIME_MS;
-    this.#reports.set(nodeId, { stalls, expiresMs });
+    this.#reports.set(report.nodeId, { ...report, expiresMs });
   }
 
   /** Returns one warning for each stall of each broker. */
   problems(hidden?: HiddenNames): ClusterProblem[] {
-    const { clock, controller, monitor } = this.#options;
-    const nowMs = clock.monotonicMs();
-    const reported = [...this.#reports].flatMap(([nodeId, { stalls, expiresMs }]) =>
-      expiresMs > nowMs ? stalls.map((stall) => problemOf(nodeId, stall, hidden)) : [],
+    return this.#allReports().flatMap(({ nodeId, stalls }) =>
+      stalls.map((stall) => problemOf(nodeId, stall, hidden)),
     );
-    return [
-      ...monitor.list().map((stall) => problemOf(controller.nodeId, stall, hidden)),
-      ...reported,
-    ];
+  }
+
+  /** Returns one warning for each broker whose coordinators are still loading. */
+  loadingProblems(): ClusterProblem[] {
+    return this.#allReports()
+      .filter(({ loading }) => loading.length > 0)
+      .map(({ loading, nodeId }) => ({
+        code: "loading",
+        severity: "warning",
+        message: `Broker ${nodeId} is still loading ${loading.join(", ")}, and what is stored there cannot be used until then: wait; if it does not end, check that broker's disk and log.`,
+      }));
+  }
+
+  #ownReport(): Report {
+    const { controller, loads, monitor } = this.#options;
+    const loading = loads.slow().slice(0, STALLS_MAX);
+    return { nodeId: controller.nodeId, stalls: monitor.list(), loading };
+  }
+
+  #allReports(): Report[] {
+    const nowMs = this.#options.clock.monotonicMs();
+    const reported = [...this.#reports.values()].filter(({ expiresMs }) => expiresMs > nowMs);
+    return [this.#ownReport(), ...reported];
   }
 }
 

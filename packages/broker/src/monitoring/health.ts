@@ -30,6 +30,8 @@ export interface Health {
   readonly problems?: readonly ClusterProblem[];
   /** Replicas here that have not caught up since the start. Absent while the broker starts. */
   readonly replicasBehind?: number;
+  /** Partitions of internal topics that are still being read after the start. Absent while it starts. */
+  readonly coordinatorsLoading?: number;
   /** Why this broker runs but cannot do its work. Absent while it can. */
   readonly fault?: string;
   /** The ids of the running brokers that have not reached this one since its start, if any. */

@@ -1,6 +1,7 @@
 // Topics that only brokers write to.
 
 import type { ClusterMetadata, TopicImage } from "@millrace/controller";
+import { replayBoundsOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
@@ -30,8 +31,9 @@ export async function createInternalTopic(
   topic: InternalTopic,
   { controller, partitions }: InternalTopicServices,
 ): Promise<TopicImage> {
+  const config = { ...replayBoundsOf(topic.name), ...topic.config };
   const [created] = await controller.submit("createTopics", {
-    topics: [{ ...topic, isInternal: true, replicationFactor: -1 }],
+    topics: [{ ...topic, config, isInternal: true, replicationFactor: -1 }],
     validateOnly: false,
   });
   if (created !== undefined && !["NONE", "TOPIC_ALREADY_EXISTS"].includes(created.error)) {

@@ -35,6 +35,7 @@ import type { AppendServices } from "./appending/appender.js";
 import { CompressedContents } from "./appending/compressed-contents.js";
 import { ExpiredBatches } from "./appending/expired-batches.js";
 import type { SubjectLookup } from "./appending/schema-check.js";
+import { CoordinatorLoads } from "./coordinator-loads.js";
 import { inParallel } from "./in-parallel.js";
 import { Leaderships, type LeaderWork } from "./leaderships.js";
 import { ConfirmedLogs } from "./log-life/confirmed-logs.js";
@@ -101,6 +102,7 @@ export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
   readonly traffic = new Traffic();
   readonly undelivered = new UndeliveredRecords();
+  readonly loads: CoordinatorLoads;
   readonly tiering: Tiering;
   readonly recordIds: BrokerIds;
   readonly names: BrokerNames;
@@ -118,6 +120,7 @@ export class PartitionSet {
 
   private constructor(options: PartitionSetOptions) {
     this.#options = options;
+    this.loads = new CoordinatorLoads(options.runtime.clock);
     const { controller, extensions, runtime } = options;
     this.tiering = {
       runtime,

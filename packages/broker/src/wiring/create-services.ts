@@ -160,6 +160,7 @@ export function createServices(
     stalls: new ClusterStalls({
       clock: runtime.clock,
       monitor: runtime.stalls,
+      loads: partitions.loads,
       controller,
       nodes,
     }),

@@ -95,7 +95,7 @@ export const nodeKeys = {
   ),
   "metadata.log.max.record.bytes.between.snapshots": number(
     { default: 20 * MIB, min: 1, unit: "bytes", example: 5 * MIB },
-    "After this many bytes of metadata records the broker writes a snapshot and deletes the log before it.",
+    "After this many bytes of metadata records the broker writes a snapshot and deletes the log before it. With the default, smaller metadata gets one sooner: after 2 MiB, or after the size of its last snapshot if that is more.",
   ),
   "deduplication.ids.max": number(
     { default: 10_000_000, min: 0, example: 50_000_000 },

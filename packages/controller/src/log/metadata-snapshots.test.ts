@@ -70,6 +70,29 @@ describe("snapshots of the metadata", () => {
     });
   });
 
+  it("are taken after 2 MiB by default, and less often for metadata that is larger", async () => {
+    const { simulation, node, runtime } = createSimRuntime();
+    await simulation.run(async () => {
+      const { controller, logs } = await open(runtime, 20 * 1024 * 1024);
+      await controller.submit("registerBroker", registration);
+      const seen = new Set<string>();
+      const sizes: number[] = [];
+      for (let index = 0; index < 16; index++) {
+        const topics = [{ name: `wide-${index}`, partitions: 5_000, replicationFactor: 1 }];
+        await controller.submit("createTopics", { topics, validateOnly: false });
+        await simulation.sleep(1_000);
+        for (const path of snapshotsOf(node).filter((each) => !seen.has(each))) {
+          seen.add(path);
+          sizes.push(node.disk.peek(path).length / 1024 / 1024);
+        }
+      }
+      // The metadata has over 6 MiB, so a fixed interval would have taken a third.
+      expect(sizes.map(Math.floor)).toEqual([2, 4]);
+      await controller.close();
+      await logs.close();
+    });
+  });
+
   it("are not taken before they are due", async () => {
     const { simulation, node, runtime } = createSimRuntime();
     await simulation.run(async () => {

@@ -13,8 +13,11 @@ import {
 import { freezeImage, imageRecords, type TopicName } from "../image/image-records.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import { encodeMetadataRecord, type MetadataRecord } from "../image/metadata-record.js";
+import { SNAPSHOT_INTERVAL_BYTES_DEFAULT } from "./metadata-log.js";
 
 const SNAPSHOTS_KEPT = 2;
+/** By default, small metadata gets a snapshot after this many bytes of records. */
+const INTERVAL_BYTES_MIN = 2 * 1024 * 1024;
 /** Removed topics that a snapshot still names. */
 const REMOVED_TOPICS_MAX = 10_000;
 
@@ -47,6 +50,8 @@ export class MetadataSnapshots {
   /** The epoch of the last record of each snapshot, by its end offset. */
   readonly #epochs = new Map<Offset, LeaderEpoch>();
   #bytesSinceSnapshot = 0;
+  /** The size of the last snapshot that was loaded or written. */
+  #snapshotBytes = 0;
   #running: Promise<void> | undefined;
 
   constructor(options: MetadataSnapshotsOptions) {
@@ -68,7 +73,10 @@ export class MetadataSnapshots {
     const snapshot = await this.#snapshots.openNewest();
     try {
       if (snapshot !== undefined) {
-        await replay(snapshot.batches());
+        this.#bytesSinceSnapshot = 0;
+        await replay(this.counted(snapshot.batches()));
+        this.#snapshotBytes = this.#bytesSinceSnapshot;
+        this.#bytesSinceSnapshot = 0;
       }
     } finally {
       await snapshot?.close();
@@ -153,7 +161,7 @@ export class MetadataSnapshots {
    * not change.
    */
   takeIfDue(moment: SnapshotMoment): void {
-    const isDue = this.#bytesSinceSnapshot >= this.#options.maxRecordBytesBetweenSnapshots;
+    const isDue = this.#bytesSinceSnapshot >= this.#intervalBytes;
     if (!isDue || this.#running !== undefined) {
       return;
     }
@@ -162,6 +170,17 @@ export class MetadataSnapshots {
       const { endOffset } = moment;
       this.#logger.warn({ endOffset, error }, "a snapshot of the metadata was not finished");
     });
+  }
+
+  /**
+   * By default, a start replays no more records than the snapshot has, and large metadata is not
+   * written over and over. An interval that an operator has set applies as it is.
+   */
+  get #intervalBytes(): number {
+    const maxBytes = this.#options.maxRecordBytesBetweenSnapshots;
+    return maxBytes === SNAPSHOT_INTERVAL_BYTES_DEFAULT
+      ? Math.min(maxBytes, Math.max(INTERVAL_BYTES_MIN, this.#snapshotBytes))
+      : maxBytes;
   }
 
   /** Writes a snapshot of the next free moment, and deletes the log and all snapshots before it. */
@@ -199,6 +218,7 @@ export class MetadataSnapshots {
     // A snapshot without the log up to it would be no state that ever was on this disk.
     await this.#options.log.whenFlushed(id.endOffset - 1);
     const sizeBytes = await this.#snapshots.write(id, { timestampMs, records });
+    this.#snapshotBytes = sizeBytes;
     this.#epochs.set(id.endOffset, id.epoch);
     this.#logger.info({ ...id, sizeBytes }, "metadata snapshot written");
     const oldestKept = (await this.#snapshots.list())[keptCount - 1];

@@ -35,6 +35,7 @@ export interface ControllerOutage {
 /**
  * @param refusals why nodes were not let in, with what to do
  * @param stalls background work of the brokers that keeps failing
+ * @param loads the brokers whose coordinators are still loading
  * @param suspicions faults that the reporting broker sees, although the metadata does not show them
  */
 export function clusterProblems(
@@ -43,12 +44,14 @@ export function clusterProblems(
     outage,
     refusals = [],
     stalls = [],
+    loads = [],
     suspicions = [],
     hasBackups = false,
   }: {
     readonly outage?: ControllerOutage | undefined;
     readonly refusals?: readonly string[];
     readonly stalls?: readonly ClusterProblem[];
+    readonly loads?: readonly ClusterProblem[];
     readonly suspicions?: readonly ClusterProblem[];
     readonly hasBackups?: boolean;
   } = {},
@@ -64,6 +67,7 @@ export function clusterProblems(
     ...brokersDown(image, partitions, takesCommands).map(warning("broker-down")),
     ...refusals.map(warning("node-refused")),
     ...stalls,
+    ...loads,
     ...catchingUp(image, partitions, outage),
     ...missingListeners(image),
     ...(takesCommands ? configurationProblems(image) : []),

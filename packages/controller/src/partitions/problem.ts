@@ -29,6 +29,7 @@ export const problemCodes = [
   "broker-down",
   "node-refused",
   "stalled",
+  "loading",
   "catching-up",
   "listener-missing",
   "no-spare-replica",

@@ -152,23 +152,28 @@ export const raftRequest = withOptional(
 
 export const raftResponse = map({});
 
-export const reportStallsRequest = map({
-  /** The sender. */
-  nodeId: int32,
-  /** All its operations that keep failing; an empty list withdraws the last report. */
-  stalls: array(
-    map({
-      operation: text(200),
-      /** Examples of the failing objects, such as partitions. */
-      subjects: array(text(300), 10),
-      /** The number of all failing objects. */
-      count: integer(0),
-      /** The latest error. */
-      cause: text(500),
-      durationMs: integer(0),
-    }),
-    100,
-  ),
-});
+export const reportStallsRequest = withOptional(
+  map({
+    /** The sender. */
+    nodeId: int32,
+    /** All its operations that keep failing; an empty list withdraws the last report. */
+    stalls: array(
+      map({
+        operation: text(200),
+        /** Examples of the failing objects, such as partitions. */
+        subjects: array(text(300), 10),
+        /** The number of all failing objects. */
+        count: integer(0),
+        /** The latest error. */
+        cause: text(500),
+        durationMs: integer(0),
+      }),
+      100,
+    ),
+    /** The partitions of internal topics that it has been loading for a second or longer. */
+    loading: sparse<readonly string[] | undefined>(array(text(300), 100), undefined),
+  }),
+  "loading",
+);
 
 export const reportStallsResponse = map({});

@@ -135,6 +135,7 @@ export class Scheduler {
     this.#stage = { name: "loading", endOffset: partition.log.logEndOffset, pages: new Map() };
     this.#unwatch = partition.watch(() => this.#follow());
     this.#follow();
+    void services.partitions.loads.during(partition, this.#following as Promise<void>);
   }
 
   get isLed(): boolean {

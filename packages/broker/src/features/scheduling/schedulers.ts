@@ -23,7 +23,6 @@ const scheduleTopic = {
     "max.message.bytes": String(MAX_MESSAGE_BYTES_DEFAULT + 1024),
     // A delay counts from the broker's time.
     "message.timestamp.type": "LogAppendTime",
-    "segment.bytes": String(32 * 1024 * 1024),
     // Neither default of the broker may apply: deliveries rely on synced records and on tombstones.
     flush: "sync",
     "delete.retention.ms": String(86_400_000),

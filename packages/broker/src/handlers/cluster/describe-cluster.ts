@@ -101,6 +101,7 @@ export function problemsOf(broker: Services, hidden?: HiddenNames): readonly Clu
     hasBackups: roundsOf(image).completeMs >= 0,
     refusals: refusedNodes.reasons,
     stalls: stalls.problems(hidden),
+    loads: stalls.loadingProblems(),
     suspicions: suspicions(broker.fitness, broker.controller),
   });
   const ofMirrors = unblockedSources(broker.controller.image).map((problem) => ({

@@ -9,8 +9,8 @@ export const reportStalls: NativeOperation<"reportStalls", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  handle(broker, { nodeId, stalls }) {
-    broker.stalls.receive(nodeId, stalls);
+  handle(broker, { loading = [], nodeId, stalls }) {
+    broker.stalls.receive({ loading, nodeId, stalls });
     return { body: {} };
   },
 };

@@ -23,6 +23,7 @@ import {
   refusal,
 } from "../command.js";
 import { missingVersionRecords } from "../required-version.js";
+import { missingReplayBounds } from "../topics/replayed-topics.js";
 import { sessionTimer } from "./broker-session.js";
 import { type DiskState, returnRecords } from "./returning-replicas.js";
 
@@ -122,6 +123,7 @@ export function registerBroker(
       ...(configuration === undefined ? [] : reportRecords(image, broker, configuration)),
       ...(removedBrokers.has(image, directoryId) ? [removedBrokers.record(directoryId, null)] : []),
       ...returnRecords(image, { broker, disk: request, policy: context.policy }),
+      ...missingReplayBounds(image),
     ],
     response: { nodeId, brokerEpoch },
     // A million partitions are more than one batch can hold. Those that a failure leaves out are

@@ -42,10 +42,7 @@ export class CutStore {
       subject: "the cuts of mirrors",
       topic: MIRROR_CUTS_TOPIC,
       partitions: 1,
-      config: {
-        "max.message.bytes": String(BATCH_BYTES_MAX),
-        "segment.bytes": String(2 * BATCH_BYTES_MAX),
-      },
+      config: { "max.message.bytes": String(BATCH_BYTES_MAX) },
       machines: (shard) => ({ cuts: shard.host(cutMachine) }),
       commands: {
         request: command,
