@@ -187,6 +187,11 @@ export const apis = {
   ),
   checkBrokers: forClients(1135, replicas.checkBrokersRequest, replicas.checkBrokersResponse),
   describeDisk: forNodes(1134, balance.describeDiskRequest, balance.describeDiskResponse),
+  describeCleaning: forNodes(
+    1074,
+    replicas.describeCleaningRequest,
+    replicas.describeCleaningResponse,
+  ),
   replicaProgress: forNodes(
     1001,
     direct(fetchMessages.replicaProgressRequest),

@@ -155,7 +155,7 @@ export const topicConfigKeys = {
   ),
   "delete.retention.ms": integer(
     { default: 86_400_000, min: 0, unit: "ms", example: 3_600_000 },
-    "How long a compacted log keeps a tombstone after the first cleaning that finds it.",
+    "How long a compacted log keeps a tombstone after all replicas have removed the records that it deletes.",
   ),
   "errors.deadletterqueue.group.enable": withoutEffect(
     flag("the workers of a queue write its dead letters."),

@@ -8,6 +8,7 @@ import type { Log } from "@millrace/storage";
 import { ReplicaFollower } from "../replication/replica-follower.js";
 import { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
+import { ReturnedLog } from "../replication/returned-log.js";
 
 /** No other node leads, and this one may not. */
 interface Leaderless {
@@ -26,6 +27,7 @@ export interface PartitionRoleOptions {
 }
 
 export class PartitionRole {
+  readonly returned: ReturnedLog;
   readonly #options: PartitionRoleOptions;
   readonly #log: Log;
   /** Undefined: this node has the only replica. */
@@ -36,6 +38,7 @@ export class PartitionRole {
     const { log, image } = options;
     this.#options = options;
     this.#log = log;
+    this.returned = new ReturnedLog(log, options.replication?.nodeId);
     // With others it is not known what was committed since the last word of it, before they say
     // what they have.
     this.#current = image.replicas.length > 1 ? { highWatermark: log.committed.offset } : undefined;
@@ -74,6 +77,7 @@ export class PartitionRole {
     const { isIndexing, replication, onMoved } = this.#options;
     const { leader, leaderEpoch, replicas } = image;
     this.#log.hasOtherReplicas = image.isr.length > 1;
+    this.returned.update(image);
     if (this.#isSuspended) {
       return;
     }
@@ -97,7 +101,11 @@ export class PartitionRole {
       this.#current =
         leads || leader < 0
           ? { highWatermark }
-          : replication.follow(this.#log, image, highWatermark, isIndexing);
+          : replication.follow(this.#log, image, {
+              highWatermark,
+              isIndexing,
+              returned: this.returned,
+            });
     }
   }
 

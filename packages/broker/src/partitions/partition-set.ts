@@ -45,6 +45,7 @@ import { BrokerNames } from "./names/broker-names.js";
 import { Partition } from "./partition.js";
 import { ProducerOwners } from "./producers/producer-owners.js";
 import { BrokerIds, type IdsRuntime } from "./record-ids/broker-ids.js";
+import { ReplicaCleaning } from "./replica-cleaning.js";
 import { Traffic } from "./traffic.js";
 import { UndeliveredRecords } from "./undelivered-records.js";
 import type { Tiering } from "./whole-log.js";
@@ -106,6 +107,7 @@ export class PartitionSet {
   readonly tiering: Tiering;
   readonly recordIds: BrokerIds;
   readonly names: BrokerNames;
+  readonly cleaning: ReplicaCleaning;
   readonly #appendServices: AppendServices;
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
@@ -129,6 +131,7 @@ export class PartitionSet {
         return extensions?.remoteLogs?.();
       },
     };
+    this.cleaning = new ReplicaCleaning({ controller, logs: options.logs, partitions: this });
     this.names = new BrokerNames(runtime, controller, options.logs.names);
     this.names.indexes.cacheFiltersOf(options.recordIdsMax);
     this.recordIds = new BrokerIds(runtime, controller, {
@@ -151,7 +154,7 @@ export class PartitionSet {
     this.#confirmed = new ConfirmedLogs(
       options.controller,
       options.runtime.stalls,
-      (topicId, partition) => this.hosted(topicId, partition),
+      (topicId, partition) => this.hosted(topicId, partition)?.mayBeStale === false,
     );
     this.#unsubscribe = options.controller.subscribe((records) => this.#follow(records));
   }

@@ -213,6 +213,11 @@ export class Partition {
     }
   }
 
+  /** Whether the log may have missed tombstones. The metadata must not list such a log. */
+  get mayBeStale(): boolean {
+    return this.#role.returned.mayBeStale;
+  }
+
   /** The topic was deleted. */
   get isRemoved(): boolean {
     return this.#wasRemoved;

@@ -18,6 +18,7 @@ import type { Log } from "@millrace/storage";
 import type { ProducerEntries } from "@millrace/storage/internal";
 import { followerStep } from "./follower-step.js";
 import type { MoveGate } from "./move-gate.js";
+import type { ReturnedLog } from "./returned-log.js";
 
 /** The maximum bytes of one partition in one response. */
 const FETCH_BYTES_MAX = new Budget("replica.partition.bytes", 1024 * 1024);
@@ -34,6 +35,14 @@ export interface ReplicaFollowerOptions {
   readonly gate?: MoveGate | undefined;
   /** Whether the replica should stay out of the ISR for now, although it copies the log. */
   readonly delaysJoin?: () => boolean;
+  readonly history?: HistoryCheck;
+}
+
+/** Decides whether the log may continue with records that the leader has compacted. */
+interface HistoryCheck {
+  readonly returned: ReturnedLog;
+  /** Resolves when this node's metadata is current; undefined if it is already. */
+  readonly refreshMetadata: () => Promise<void> | undefined;
 }
 
 /** The first offset on the disk of a tiered log's leader, and the producers' state there. */
@@ -58,10 +67,11 @@ export class ReplicaFollower {
   readonly gate: MoveGate | undefined;
   /** Fetches beside those that are in sync, and not behind those that catch up. */
   isKeepingUp: boolean;
-  /** Its truncation still waits for the leader, so `end` cancels it before the log changes. */
+  /** Its truncation still waits for another node, so `end` cancels it before the log changes. */
   isAskingForStart = false;
   readonly #askLocalStart: ReplicaFollowerOptions["askLocalStart"];
   readonly #delaysJoin: ReplicaFollowerOptions["delaysJoin"];
+  readonly #history: HistoryCheck | undefined;
   /** False once the leader may count on this log, because a delay would then hold up producers. */
   #mayDelayJoin = true;
   #leaderHighWatermark: Offset;
@@ -81,6 +91,7 @@ export class ReplicaFollower {
     this.isKeepingUp = options.isInSync;
     this.#askLocalStart = options.askLocalStart;
     this.#delaysJoin = options.delaysJoin;
+    this.#history = options.history;
     this.#leaderHighWatermark = options.highWatermark;
   }
 
@@ -177,6 +188,9 @@ export class ReplicaFollower {
       case "start again":
         return this.#cut(() => this.#startAgain(step.offset));
       case "append": {
+        if (this.#history?.returned.missesRecords(records, answer.highWatermark) === true) {
+          return this.#takeCompacted(this.#history, answer, records);
+        }
         const batchStart = this.#straddlingBatchStart(records);
         return batchStart === undefined
           ? this.#append(answer, records)
@@ -187,6 +201,38 @@ export class ReplicaFollower {
         this.isKeepingUp ||= log.logEndOffset >= answer.highWatermark;
         return "wait";
     }
+  }
+
+  /** The missing records may include tombstones, unless the replicas have waited for this log. */
+  #takeCompacted(
+    { refreshMetadata, returned }: HistoryCheck,
+    answer: PartitionResponse,
+    records: Uint8Array,
+  ): Next | Promise<Next> {
+    const refresh = refreshMetadata();
+    if (refresh === undefined && !returned.mayBeStale) {
+      return this.#append(answer, records);
+    }
+    const kept = Uint8Array.from(records);
+    let isStale = false;
+    const check = async (): Promise<void> => {
+      this.isAskingForStart = true;
+      try {
+        await refresh;
+      } finally {
+        this.isAskingForStart = false;
+      }
+      isStale = returned.mayBeStale;
+      if (isStale) {
+        await this.#startAgain(answer.logStartOffset);
+      }
+    };
+    return this.#cut(check, () => {
+      if (this.#isOver) {
+        return "wait";
+      }
+      return isStale ? "ask" : this.#append(answer, kept);
+    });
   }
 
   /**
@@ -215,6 +261,7 @@ export class ReplicaFollower {
     if (!this.#isOver) {
       this.#mayDelayJoin = true;
       await this.log.truncateFullyAndStartAt(start.offset, start.producers);
+      this.#history?.returned.cleared();
     }
   }
 

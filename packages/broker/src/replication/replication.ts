@@ -2,8 +2,10 @@
 // the others fetch.
 
 import { type ClusterMetadata, minInsyncReplicas, type PartitionImage } from "@millrace/controller";
+import { readBarrier } from "@millrace/controller/internal";
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
+import { SharedRun } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import { decodeProducerSnapshot } from "@millrace/storage/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
@@ -12,6 +14,7 @@ import { MoveLimits } from "./move-limits.js";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica-fetcher.js";
 import { type LocalStart, ReplicaFollower } from "./replica-follower.js";
 import { ReplicaLeader } from "./replica-leader.js";
+import type { ReturnedLog } from "./returned-log.js";
 import { WatermarkMonitor } from "./watermark-monitor.js";
 
 export interface ReplicationOptions {
@@ -24,6 +27,16 @@ export interface ReplicationOptions {
   readonly lagMaxMs: number;
 }
 
+export interface FollowOptions {
+  /** As far as this node knew it before. */
+  readonly highWatermark: Offset;
+  readonly isIndexing: () => boolean;
+  readonly returned: ReturnedLog;
+}
+
+/** The metadata counts as current for this long after the controller has confirmed it. */
+const CURRENT_MS = 1_000;
+
 export class Replication {
   readonly moves: MoveLimits;
   readonly #options: ReplicationOptions;
@@ -34,6 +47,8 @@ export class Replication {
   readonly #followers = new Set<ReplicaFollower>();
   #timer: Timer | undefined;
   #isClosed = false;
+  #refreshedMs = Number.NEGATIVE_INFINITY;
+  readonly #refresh = new SharedRun(() => this.#refreshOnce());
 
   constructor(options: ReplicationOptions) {
     const { runtime, controller, lagMaxMs } = options;
@@ -104,8 +119,7 @@ export class Replication {
   follow(
     log: Log,
     partition: PartitionImage,
-    highWatermark: Offset,
-    isIndexing?: () => boolean,
+    { highWatermark, isIndexing, returned }: FollowOptions,
   ): ReplicaFollower {
     const { leader: leaderId, leaderEpoch, isr } = partition;
     const isInSync = isr.includes(this.#options.controller.nodeId);
@@ -118,7 +132,8 @@ export class Replication {
       isInSync,
       askLocalStart,
       gate: this.moves.gateFor(log, this.nodeId),
-      delaysJoin: () => this.#isPlannedMove(log) && isIndexing?.() === true,
+      delaysJoin: () => this.#isPlannedMove(log) && isIndexing(),
+      history: { returned, refreshMetadata: () => this.#refreshMetadata() },
     });
     this.#followers.add(follower);
     this.#fetcherOf(follower).add(follower);
@@ -160,6 +175,21 @@ export class Replication {
       replicas.every((nodeId) => isr.includes(nodeId) || addingReplicas.includes(nodeId)) &&
       isr.length >= minInsyncReplicas(image, state)
     );
+  }
+
+  #refreshMetadata(): Promise<void> | undefined {
+    const ageMs = this.#options.runtime.clock.monotonicMs() - this.#refreshedMs;
+    return ageMs < CURRENT_MS ? undefined : this.#refresh.run();
+  }
+
+  async #refreshOnce(): Promise<void> {
+    const { controller, runtime } = this.#options;
+    const startMs = runtime.clock.monotonicMs();
+    await readBarrier(controller);
+    if (!this.isRegistered) {
+      throw new MillraceError("BROKER_ID_NOT_REGISTERED", "this broker has not registered yet");
+    }
+    this.#refreshedMs = startMs;
   }
 
   async #askLocalStart({

@@ -100,6 +100,7 @@ type NodeApi =
   | "takeCut"
   | "findDuplicates"
   | "followSchedule"
+  | "describeCleaning"
   | "describeLocalStart"
   | "coordinateTxn"
   | "queuePermits"

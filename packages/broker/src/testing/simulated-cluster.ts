@@ -3,7 +3,7 @@
 // tests import it.
 
 import { type ClusterMetadata, Controller } from "@millrace/controller";
-import { MillraceError, type NodeId } from "@millrace/protocol";
+import { type ApiName, MillraceError, type NodeId } from "@millrace/protocol";
 import type { Clock, Network } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
@@ -29,6 +29,7 @@ export class SimulatedCluster {
   readonly simulation: Simulation;
   readonly nodes = new Map<NodeId, ClusterNode>();
   readonly #config: Record<string, string>;
+  readonly #withheld = new Set<string>();
   #controller: Controller | undefined;
 
   private constructor(config: Record<string, string>, seed: number) {
@@ -60,6 +61,11 @@ export class SimulatedCluster {
 
   client(nodeId: NodeId): Promise<WireClient> {
     return WireClient.open(this.simulation.node("client").runtime().network, urlOf(nodeId));
+  }
+
+  /** Other nodes find that this broker lacks the API, as one of an earlier release does. */
+  withhold(nodeId: NodeId, api: ApiName): void {
+    this.#withheld.add(`${nodeId} ${api}`);
   }
 
   /** The machine loses power, and the controller fences the broker immediately. */
@@ -122,7 +128,7 @@ export class SimulatedCluster {
       softwareVersion: "1.2.3",
       advertisedUrl: urlOf(nodeId),
       clusterSecret,
-      nodes: new WireNodes(runtime, clusterSecret),
+      nodes: new WireNodes(runtime, clusterSecret, this.#withheld),
     });
     const node: ClusterNode = {
       nodeId,
@@ -164,6 +170,7 @@ export class SimulatedCluster {
 class WireNodes implements NodeRequests {
   readonly #runtime: { readonly clock: Clock; readonly network: Network };
   readonly #secret: ClusterSecret;
+  readonly #withheld: ReadonlySet<string>;
   readonly #connections = new Map<string, Promise<WireClient>>();
   readonly #lastMessagesAtMs = new Map<NodeId, number>();
 
@@ -182,12 +189,17 @@ class WireNodes implements NodeRequests {
   constructor(
     runtime: { readonly clock: Clock; readonly network: Network },
     secret: ClusterSecret,
+    withheld: ReadonlySet<string>,
   ) {
+    this.#withheld = withheld;
     this.#runtime = runtime;
     this.#secret = secret;
   }
 
   request: NodeRequests["request"] = async (nodeId, api, body, { channel, records }) => {
+    if (this.#withheld.has(`${nodeId} ${api}`)) {
+      throw new MillraceError("UNSUPPORTED_VERSION");
+    }
     const key = `${nodeId} ${channel}`;
     const connecting = this.#connections.get(key) ?? this.#connect(nodeId);
     this.#connections.set(key, connecting);

@@ -42,13 +42,14 @@ export function storagePart(broker: PartContext): Part {
         intervalMs: config["log.cleaner.backoff.ms"],
         clock: jobClock(runtime.clock),
         async run() {
-          const awaited = logsWithAbsentReplicas(broker);
+          const { cleaning } = partitions;
+          const otherReplicasOf = await cleaning.survey(broker.nodes, runtime.clock.nowMs());
           const reports = await logs.cleaner.clean({
             nowMs: runtime.clock.nowMs(),
-            stableOffsetOf: offsetsByLog(broker, ({ holds, lastStableOffset }) =>
-              Math.min(lastStableOffset, holds.stableOffset),
+            stableOffsetOf: offsetsByLog(broker, ({ holds, lastStableOffset, log }) =>
+              cleaning.mayClean(log) ? Math.min(lastStableOffset, holds.stableOffset) : 0,
             ),
-            keepsTombstones: (log) => awaited.has(log),
+            otherReplicasOf,
             dedupeBufferBytes: config["log.cleaner.dedupe.buffer.size"],
             maxBytesPerSecond: config["log.cleaner.io.max.bytes.per.second"],
           });
@@ -75,21 +76,6 @@ function offsetsByLog(
     stable.set(partition.log, stableOffsetOf(partition));
   }
   return (log) => stable.get(log) ?? log.logStartOffset;
-}
-
-/**
- * A replica that is out of sync still has the records that later tombstones delete. If it never got
- * those tombstones, it would bring the deleted keys back as soon as it leads.
- */
-function logsWithAbsentReplicas({ controller, partitions }: PartContext): Set<Log> {
-  const logs = new Set<Log>();
-  for (const { log, partition, topicId } of partitions) {
-    const state = controller.image.topicsById.get(topicId)?.partitions[partition];
-    if (state !== undefined && state.isr.length < state.replicas.length) {
-      logs.add(log);
-    }
-  }
-  return logs;
 }
 
 /** Every replica compacts its log, and the leader counts. */

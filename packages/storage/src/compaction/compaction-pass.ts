@@ -24,9 +24,11 @@ import type { CompactionPacer } from "./compaction-pacer.js";
 import { type CompactionPlan, groupSegments } from "./compaction-plan.js";
 import { CompactionSource, type SourceBatch } from "./compaction-source.js";
 import { swapSegments } from "./compaction-swap.js";
+import { DeleteHorizons } from "./delete-horizons.js";
 import { OffsetMap } from "./offset-map.js";
 import { RECORDS_PER_LOOK, readablePayload } from "./readable-payload.js";
 import { RecordRetention } from "./record-retention.js";
+import type { Removable } from "./removal-schedule.js";
 import { TransactionRetention } from "./transaction-retention.js";
 
 /** The log that a cleaning pass works on. */
@@ -43,8 +45,13 @@ export interface PassOptions {
   /** Bound of the offset map. */
   readonly mapBytesMax: number;
   readonly nowMs: number;
-  /** Tombstones and markers stay, although their time is over. */
-  readonly keepsTombstones?: boolean;
+  /** The tombstones and markers that may go once their horizon has passed; undefined for none. */
+  readonly removable: Removable | undefined;
+}
+
+/** The tombstones and markers that a pass has kept for now. */
+export interface KeptEnds extends Removable {
+  readonly hasNewHorizons: boolean;
 }
 
 export interface PassOutcome {
@@ -83,7 +90,7 @@ export class CompactionPass {
   #batchesUnreadable = 0;
   #bytesBefore = 0;
   #bytesAfter = 0;
-  #nextHorizonMs: number | undefined;
+  readonly #horizons: DeleteHorizons;
   readonly #transactions: TransactionRetention;
 
   constructor(options: PassOptions) {
@@ -92,8 +99,9 @@ export class CompactionPass {
     this.#log = options.log.parts;
     this.#truncations = this.#log.truncations.count;
     this.#endOffset = plan.endOffset;
-    const expectHorizon = this.#expectHorizon.bind(this);
-    this.#transactions = new TransactionRetention(this.#log, options, expectHorizon);
+    const { deleteRetentionMs } = this.#log.config;
+    this.#horizons = new DeleteHorizons(options.nowMs, deleteRetentionMs, options.removable);
+    this.#transactions = new TransactionRetention(this.#log, this.#horizons);
     this.#map = new OffsetMap({
       baseOffset: plan.firstDirtyOffset,
       maxBytes: mapBytesMax,
@@ -123,7 +131,21 @@ export class CompactionPass {
       batchesUnreadable: this.#batchesUnreadable,
       bytesBefore: this.#bytesBefore,
       bytesAfter: this.#bytesAfter,
-      nextHorizonMs: this.#nextHorizonMs,
+      nextHorizonMs: this.#horizons.nextMs,
+    };
+  }
+
+  /** After `run`; undefined if nothing waits for its horizon. */
+  get kept(): KeptEnds | undefined {
+    const { hasNew, hasSpentMarkers, newMs, nextMs } = this.#horizons;
+    if (nextMs === undefined) {
+      return undefined;
+    }
+    return {
+      // The records that replaced those of a marker's transaction can lie anywhere behind it.
+      offset: hasSpentMarkers ? this.#log.marks.end : this.#endOffset,
+      horizonMs: Math.min(Math.max(newMs, nextMs), Number.MAX_SAFE_INTEGER),
+      hasNewHorizons: hasNew,
     };
   }
 
@@ -263,7 +285,8 @@ export class CompactionPass {
       return this.#emptied(header, bytes);
     }
     this.#transactions.keptRecords(header);
-    const horizon = this.#newHorizon(header, kept);
+    const isCovered = header.lastOffset < this.#endOffset || deleteHorizonMs(header) !== undefined;
+    const horizon = kept.hasTombstone && isCovered ? this.#horizons.keep(header) : undefined;
     if (kept.droppedCount === 0 && horizon === undefined) {
       return bytes;
     }
@@ -271,12 +294,11 @@ export class CompactionPass {
   }
 
   async #retain(header: BatchHeader, payload: Uint8Array): Promise<RecordRetention> {
-    const { keepsTombstones, pacer, nowMs } = this.#options;
-    const horizon = deleteHorizonMs(header);
+    const { pacer } = this.#options;
     const kept = new RecordRetention({
       logStartOffset: this.#log.marks.start,
       endOffset: this.#endOffset,
-      mayDropTombstones: !keepsTombstones && horizon !== undefined && horizon <= nowMs,
+      mayDropTombstones: this.#horizons.hasPassed(header),
     });
     const record = new RecordWalker(header, payload);
     for (let count = 1; record.next(); count++) {
@@ -288,9 +310,6 @@ export class CompactionPass {
     }
     this.#recordsRead += header.recordCount;
     this.#recordsKept += kept.recordCount;
-    if (kept.hasTombstone && horizon !== undefined) {
-      this.#expectHorizon(horizon);
-    }
     return kept;
   }
 
@@ -307,26 +326,6 @@ export class CompactionPass {
       return undefined;
     }
     return header.recordCount === 0 ? bytes : emptiedBatch(bytes, runtime.compute);
-  }
-
-  /**
-   * Tombstones that a pass keeps for the first time get the time from which they may go (KIP-534).
-   */
-  #newHorizon(header: BatchHeader, kept: RecordRetention): number | undefined {
-    const isFirst = deleteHorizonMs(header) === undefined && header.lastOffset < this.#endOffset;
-    if (!kept.hasTombstone || !isFirst) {
-      return undefined;
-    }
-    const horizon = this.#options.nowMs + this.#log.config.deleteRetentionMs;
-    if (!Number.isSafeInteger(horizon)) {
-      return undefined;
-    }
-    this.#expectHorizon(horizon);
-    return horizon;
-  }
-
-  #expectHorizon(horizonMs: number): void {
-    this.#nextHorizonMs = Math.min(this.#nextHorizonMs ?? horizonMs, horizonMs);
   }
 
   async #rewritten(

@@ -30,6 +30,13 @@ export interface CompactionInput {
   readonly stableOffset: number;
   /** The earliest delete horizon still to come, as far as known. */
   readonly nextHorizonMs: number | undefined;
+  /** Another replica waits until the log is clean up to here. */
+  readonly forcedOffset?: number | undefined;
+  /**
+   * A pass that is only due for a horizon leaves the dirty part alone. It would otherwise find new
+   * tombstones there, and each such pass would cause another on every replica.
+   */
+  readonly removesOnly?: boolean;
   readonly rules: CompactionRules;
   readonly nowMs: number;
 }
@@ -67,11 +74,21 @@ export function planCompaction(question: CompactionInput): CompactionPlan {
   const isOverdue = covered.some(
     ({ firstMs }) => firstMs > 0 && nowMs - firstMs > rules.maxCompactionLagMs,
   );
+  // A pass can end within the first segment.
+  const hasCleanPart =
+    cleanBytes > 0 || (question.removesOnly === true && firstDirtyOffset > logStartOffset);
   const hasExpired =
-    question.nextHorizonMs !== undefined && question.nextHorizonMs <= nowMs && cleanBytes > 0;
-  const isDue =
-    (dirtyBytes > 0 && (isOverdue || dirtyRatio > rules.minCleanableDirtyRatio)) || hasExpired;
-  return { firstDirtyOffset, endOffset, dirtyRatio, isDue };
+    question.nextHorizonMs !== undefined && question.nextHorizonMs <= nowMs && hasCleanPart;
+  const { forcedOffset = 0 } = question;
+  const isForced = firstDirtyOffset < forcedOffset && forcedOffset <= endOffset;
+  const isDirty =
+    isForced || (dirtyBytes > 0 && (isOverdue || dirtyRatio > rules.minCleanableDirtyRatio));
+  return {
+    firstDirtyOffset,
+    endOffset: isDirty || question.removesOnly !== true ? endOffset : firstDirtyOffset,
+    dirtyRatio,
+    isDue: isDirty || hasExpired,
+  };
 }
 
 function bytesOf(segments: readonly SealedSegment[]): number {

@@ -4,34 +4,22 @@
 import {
   type BatchHeader,
   compactedBatch,
-  deleteHorizonMs,
   RECORD_BATCH_HEADER_BYTES,
   rebaseTimestamps,
 } from "@millrace/protocol";
 import type { LogState } from "../state/log-state.js";
 import type { SourceBatch } from "./compaction-source.js";
+import type { DeleteHorizons } from "./delete-horizons.js";
 
 export class TransactionRetention {
   readonly #log: LogState;
-  readonly #nowMs: number;
-  readonly #keepsMarkers: boolean;
+  readonly #horizons: DeleteHorizons;
   /** Producers of records that stay and whose marker is still to come. */
   readonly #unfinished = new Set<number>();
-  readonly #expectHorizon: (horizonMs: number) => void;
 
-  /** @param expectHorizon receives the time at which a retained marker may be removed */
-  constructor(
-    log: LogState,
-    {
-      keepsTombstones = false,
-      nowMs,
-    }: { readonly nowMs: number; readonly keepsTombstones?: boolean },
-    expectHorizon: (horizonMs: number) => void,
-  ) {
+  constructor(log: LogState, horizons: DeleteHorizons) {
     this.#log = log;
-    this.#nowMs = nowMs;
-    this.#keepsMarkers = keepsTombstones;
-    this.#expectHorizon = expectHorizon;
+    this.#horizons = horizons;
   }
 
   isRolledBack({ baseOffset, isTransactional, producerId }: BatchHeader): boolean {
@@ -51,22 +39,21 @@ export class TransactionRetention {
    * last marker stays for its epoch, which fences late batches.
    */
   cleanMarker({ bytes, header }: SourceBatch): Uint8Array | undefined {
-    const { config, producers, runtime } = this.#log;
+    const { producers, runtime } = this.#log;
     const { baseOffset, maxTimestamp, producerEpoch, producerId, recordCount } = header;
     const hasRecords = this.#unfinished.delete(producerId);
     const producer = producers.get(producerId);
     const lastOffset = producer?.batches.at(-1)?.lastOffset ?? -1;
     const isNewest = producer?.producerEpoch === producerEpoch && lastOffset < baseOffset;
+    this.#horizons.hasSpentMarkers ||= !hasRecords;
     if (hasRecords || isNewest) {
       return bytes;
     }
-    const known = deleteHorizonMs(header);
-    const horizonMs = known ?? this.#nowMs + config.deleteRetentionMs;
-    if (known !== undefined && known <= this.#nowMs && !this.#keepsMarkers) {
+    if (this.#horizons.hasPassed(header)) {
       return undefined;
     }
-    this.#expectHorizon(horizonMs);
-    if (known !== undefined || !Number.isSafeInteger(horizonMs)) {
+    const horizonMs = this.#horizons.keep(header);
+    if (horizonMs === undefined) {
       return bytes;
     }
     const records = bytes.subarray(RECORD_BATCH_HEADER_BYTES);

@@ -15,7 +15,9 @@ import {
   planCompaction,
   type SealedSegment,
 } from "../compaction/compaction-plan.js";
+import { CoordinatedLog, type OtherReplicas, type Round } from "../compaction/coordinated-log.js";
 import { isFileError } from "../files/files.js";
+import type { PendingRemoval } from "../files/text-checkpoints.js";
 import type { Log } from "../log/log.js";
 import { compactionLagMs, isCompacted } from "../log-config.js";
 import { SegmentDamage } from "../segment/segment-damage.js";
@@ -29,8 +31,8 @@ export interface CompactionOptions {
   readonly nowMs: number;
   /** Nothing at or beyond it is cleaned: the log's high watermark. Default: its flushed offset. */
   readonly stableOffsetOf?: ((log: Log) => number) | undefined;
-  /** Whether the log keeps tombstones and markers beyond their time. Default: no log does. */
-  readonly keepsTombstones?: ((log: Log) => boolean) | undefined;
+  /** @internal Without it, each log removes tombstones and markers as soon as their horizon has passed. */
+  readonly otherReplicasOf?: ((log: Log) => OtherReplicas) | undefined;
   /** Memory for the newest offsets of keys: 20 bytes a key. Default 64 MiB. */
   readonly dedupeBufferBytes?: number | undefined;
   /** Reads and writes together. Default: no bound. */
@@ -68,12 +70,24 @@ const COMPACTION = { operation: "compaction" };
 interface Candidate {
   readonly log: Log;
   readonly plan: CompactionPlan;
+  /** Undefined without `otherReplicasOf`. */
+  readonly coordination: Coordination | undefined;
 }
+
+interface Coordination {
+  readonly log: CoordinatedLog;
+  readonly round: Round;
+  readonly removable: PendingRemoval | undefined;
+  readonly forcedOffset: number;
+}
+
+const EVERYTHING = { offset: Number.POSITIVE_INFINITY, horizonMs: Number.POSITIVE_INFINITY };
 
 /** Made by `LogManager`: `cleaner`. */
 export class LogCleaner {
   readonly #options: LogCleanerOptions;
   readonly #totals = { passes: 0, removedBytes: 0, lastPassMs: -1 };
+  readonly #coordinated = new WeakMap<Log, CoordinatedLog>();
   #running: Promise<readonly CompactionReport[]> | undefined;
   #isStopped = false;
   /** A log could not be cleaned in the current round. */
@@ -86,6 +100,11 @@ export class LogCleaner {
 
   get totals(): CleanerTotals {
     return { ...this.#totals };
+  }
+
+  /** @internal Returns the offset up to which the log's other replicas must clean; 0 for none. */
+  overdueOffset(log: Log, nowMs: number): number {
+    return this.#coordinated.get(log)?.overdueOffset(nowMs) ?? 0;
   }
 
   /**
@@ -144,28 +163,42 @@ export class LogCleaner {
         isCompacted(log.config) &&
         log.state === "online" &&
         log.uncleanable === undefined;
-      const plan = mayClean ? await this.#planOrTell(log, options) : undefined;
-      const isDirtier = plan !== undefined && plan.dirtyRatio >= (dirtiest?.plan.dirtyRatio ?? 0);
-      if (plan?.isDue === true && isDirtier) {
-        dirtiest = { log, plan };
+      const next = mayClean ? await this.#planOrTell(log, options) : undefined;
+      if (next?.plan.isDue === true && next.plan.dirtyRatio >= (dirtiest?.plan.dirtyRatio ?? 0)) {
+        dirtiest = next;
       }
     }
     return dirtiest;
   }
 
-  async #planOrTell(log: Log, options: CompactionOptions): Promise<CompactionPlan | undefined> {
+  async #planOrTell(log: Log, options: CompactionOptions): Promise<Candidate | undefined> {
     try {
-      await rollIfOverdue(log, options.nowMs);
-      return await planOf(log, options);
+      const coordination = await this.#coordinate(log, options);
+      await rollIfOverdue(log, options.nowMs, coordination?.forcedOffset ?? 0);
+      return { log, coordination, plan: await planOf(log, options, coordination) };
     } catch (error) {
       this.#tell(log, error, "a compacted log cannot be looked at now");
       return undefined;
     }
   }
 
+  async #coordinate(
+    log: Log,
+    { nowMs, otherReplicasOf }: CompactionOptions,
+  ): Promise<Coordination | undefined> {
+    if (otherReplicasOf === undefined) {
+      return undefined;
+    }
+    const coordinated = this.#coordinated.get(log) ?? new CoordinatedLog(log.compacted);
+    this.#coordinated.set(log, coordinated);
+    const round = { nowMs, others: otherReplicasOf(log) };
+    const removable = await coordinated.removable(round);
+    return { log: coordinated, round, removable, forcedOffset: coordinated.forcedOffset(round) };
+  }
+
   /** Undefined: the pass did not come to its end. */
   async #clean(
-    { log, plan }: Candidate,
+    { coordination, log, plan }: Candidate,
     options: CompactionOptions,
   ): Promise<CompactionReport | undefined> {
     const { clock, logger } = this.#options.runtime;
@@ -183,11 +216,13 @@ export class LogCleaner {
         }),
         mapBytesMax: options.dedupeBufferBytes ?? DEDUPE_BUFFER_BYTES_DEFAULT,
         nowMs: options.nowMs,
-        keepsTombstones: options.keepsTombstones?.(log) === true,
+        removable: coordination === undefined ? EVERYTHING : coordination.removable,
       });
       const outcome = await pass.run();
-      await this.#finish(log, plan, outcome);
       const elapsedMs = Math.round(clock.monotonicMs() - startedMs);
+      const passed = { removed: coordination?.removable, kept: pass.kept, elapsedMs };
+      await coordination?.log.passed(coordination.round, passed);
+      await this.#finish(log, plan, outcome);
       this.#totals.passes++;
       this.#totals.removedBytes += outcome.bytesBefore - outcome.bytesAfter;
       this.#totals.lastPassMs = clock.nowMs();
@@ -250,14 +285,15 @@ function isPassing(error: unknown): boolean {
 
 /**
  * With `max.compaction.lag.ms` the active segment ends in time, also when nothing is written to it
- * any more.
+ * any more. It also ends if another replica waits for the cleaning of its records.
  */
-async function rollIfOverdue(log: Log, nowMs: number): Promise<void> {
+async function rollIfOverdue(log: Log, nowMs: number, forcedOffset: number): Promise<void> {
   const { parts, writer } = log.compacted;
   const isOverdue = (): boolean => {
-    const { firstTimestamp, sizeBytes } = parts.segments.active;
+    const { baseOffset, firstTimestamp, sizeBytes } = parts.segments.active;
     const ageMs = nowMs - firstTimestamp;
-    return sizeBytes > 0 && firstTimestamp > 0 && ageMs > parts.config.maxCompactionLagMs;
+    const isOld = firstTimestamp > 0 && ageMs > parts.config.maxCompactionLagMs;
+    return sizeBytes > 0 && (isOld || baseOffset < forcedOffset);
   };
   if (isOverdue()) {
     await writer.exclusively(async () => {
@@ -269,7 +305,11 @@ async function rollIfOverdue(log: Log, nowMs: number): Promise<void> {
   }
 }
 
-async function planOf(log: Log, options: CompactionOptions): Promise<CompactionPlan> {
+async function planOf(
+  log: Log,
+  options: CompactionOptions,
+  coordination: Coordination | undefined,
+): Promise<CompactionPlan> {
   const { parts } = log.compacted;
   const { config } = parts;
   return planCompaction({
@@ -278,7 +318,11 @@ async function planOf(log: Log, options: CompactionOptions): Promise<CompactionP
     logStartOffset: log.logStartOffset,
     logEndOffset: log.logEndOffset,
     stableOffset: options.stableOffsetOf?.(log) ?? log.flushedOffset,
-    nextHorizonMs: options.keepsTombstones?.(log) ? undefined : parts.compaction.nextHorizonMs,
+    nextHorizonMs: coordination
+      ? coordination.removable?.horizonMs
+      : parts.compaction.nextHorizonMs,
+    forcedOffset: coordination?.forcedOffset,
+    removesOnly: coordination !== undefined,
     rules: { ...config, minCompactionLagMs: compactionLagMs(config) },
     nowMs: options.nowMs,
   });

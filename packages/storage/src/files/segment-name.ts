@@ -27,6 +27,8 @@ export const CLEANED_SUFFIX = ".cleaned";
 export const SWAP_SUFFIX = ".swap";
 
 export const EPOCH_CHECKPOINT_FILE = "leader-epoch-checkpoint";
+/** In a compacted partition's directory: see removal-schedule.ts. */
+export const REMOVAL_CHECKPOINT_FILE = "tombstone-removal-checkpoint";
 /** In a partition's directory: damage was found; see quarantine-marker.ts. */
 export const QUARANTINE_FILE = "quarantined";
 /**

@@ -4,6 +4,7 @@
 //
 //   offset checkpoint   "0\n" count "\n" (topic " " partition " " offset "\n")*
 //   epoch checkpoint    "0\n" count "\n" (epoch " " startOffset "\n")*
+//   removal checkpoint  "0\n" count "\n" (offset " " horizonMs " " confirmedMs "\n")*
 //   partition.metadata  "version: 0\ntopic_id: " base64url(uuid) "\ncrc32c: " hex "\n"
 //   meta.properties     ("#" comment | key "=" value "\n")* "millrace.crc32c=" hex "\n"
 //
@@ -25,6 +26,16 @@ import {
 export interface EpochEntry {
   readonly epoch: number;
   readonly startOffset: number;
+}
+
+/** One line of `tombstone-removal-checkpoint`: tombstones and markers that wait for their removal. */
+export interface PendingRemoval {
+  /** They lie before this offset, and every other replica must have cleaned up to it. */
+  readonly offset: number;
+  /** Their latest delete horizon. */
+  readonly horizonMs: number;
+  /** When all other replicas had cleaned that far; 0 until then. */
+  readonly confirmedMs: number;
 }
 
 const CHECKPOINT_VERSION = "0";
@@ -75,6 +86,22 @@ export function decodeEpochCheckpoint(text: string): EpochEntry[] | undefined {
       return undefined;
     }
     entries.push({ epoch, startOffset });
+  }
+  return entries;
+}
+
+export function encodeRemovalCheckpoint(entries: readonly PendingRemoval[]): string {
+  return encodeLines(entries.map((it) => `${it.offset} ${it.horizonMs} ${it.confirmedMs}`));
+}
+
+export function decodeRemovalCheckpoint(text: string): PendingRemoval[] | undefined {
+  const entries: PendingRemoval[] = [];
+  for (const fields of decodeLines(text, 3) ?? [[]]) {
+    const [offset, horizonMs, confirmedMs] = fields.map((field) => wholeNumber(field));
+    if (offset === undefined || horizonMs === undefined || confirmedMs === undefined) {
+      return undefined;
+    }
+    entries.push({ offset, horizonMs, confirmedMs });
   }
   return entries;
 }

@@ -4,6 +4,7 @@
  */
 
 export { placeholderBatches } from "@millrace/protocol/internal";
+export type { OtherReplicas } from "../compaction/coordinated-log.js";
 export { clearDataDirectory, findFalsePartition } from "../directory/clear-directory.js";
 export { removeIfPresent, replaceFile, writeFully } from "../files/files.js";
 export { parsePartitionDirectory, TRIAL_DIRECTORY } from "../files/segment-name.js";

@@ -34,6 +34,13 @@ export const describeLocalStart: ConnectionOperation<"describeLocalStart", Servi
   },
 };
 
+export const describeCleaning: ConnectionOperation<"describeCleaning", Services> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle: ({ partitions }, request) => ({ body: partitions.cleaning.describe(request) }),
+};
+
 export const replicaProgress: ConnectionOperation<"replicaProgress", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",

@@ -9,7 +9,7 @@ const CONFIRMING = { operation: "confirming new logs to the controller" };
 export class ConfirmedLogs {
   readonly #controller: ClusterMetadata;
   readonly #stalls: StallMonitor | undefined;
-  readonly #hosted: (topicId: string, partition: number) => unknown;
+  readonly #hasLog: (topicId: string, partition: number) => boolean;
   readonly #stopListening: () => void;
   #isConfirming = false;
   /** Other logs may have come meanwhile. */
@@ -18,11 +18,11 @@ export class ConfirmedLogs {
   constructor(
     controller: ClusterMetadata,
     stalls: StallMonitor | undefined,
-    hosted: (topicId: string, partition: number) => unknown,
+    hasLog: (topicId: string, partition: number) => boolean,
   ) {
     this.#controller = controller;
     this.#stalls = stalls;
-    this.#hosted = hosted;
+    this.#hasLog = hasLog;
     // New topics wait for that. A command that the former controller left unanswered may never have
     // been written.
     this.#stopListening = controller.onController(() => this.confirm());
@@ -73,7 +73,7 @@ export class ConfirmedLogs {
           ({ partition, replicas, replicasWithLog }) =>
             replicas.includes(nodeId) &&
             !replicasWithLog.includes(nodeId) &&
-            this.#hosted(topicId, partition) !== undefined,
+            this.#hasLog(topicId, partition),
         )
         .map(({ partition }) => partition);
       if (partitions.length > 0) {

@@ -12,6 +12,8 @@ import {
   milliseconds,
   nullable,
   optional,
+  safeInteger,
+  topicId,
   topicName,
   tuple,
 } from "../fields.js";
@@ -102,3 +104,21 @@ export const checkBrokersResponse = map({
 export const unregisterBrokerRequest = map({ nodeId: int32, timeoutMs: milliseconds });
 
 export const unregisterBrokerResponse = map({});
+
+export const describeCleaningRequest = map({
+  partitions: array(
+    tuple({
+      topicId,
+      partition: count,
+      /** As the sender's metadata has it. */
+      partitionEpoch: int32,
+      /** The receiver shall compact its replica up to here, because a tombstone is overdue; or 0. */
+      overdueOffset: safeInteger,
+    }),
+  ),
+});
+
+export const describeCleaningResponse = map({
+  /** For each partition: the replica is compacted up to here; -1 without one in that epoch. */
+  cleanedTo: array(safeInteger),
+});

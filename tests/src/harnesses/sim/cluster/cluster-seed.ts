@@ -5,6 +5,7 @@ import { Admin, type PartitionDescription } from "@millrace/client-admin";
 import { type Diagnostics, type ServerRuntime, silentDiagnostics } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { findAnomalies } from "../../../support/rules/anomalies.js";
+import { CompactedTopic } from "../../../support/rules/compacted-topic.js";
 import { History } from "../../../support/rules/history.js";
 import { ReplicaRules, type ReplicaState } from "../../../support/rules/replica-rules.js";
 import { TrimmedTopic } from "../../../support/rules/trimmed-topic.js";
@@ -89,8 +90,8 @@ class World {
       nodes,
       broker,
       planted: reportingRemovals(this.#planted, (removal) => {
-        // The check of the trimmed topic lowers its replication factor.
-        if (removal.topic !== "trimmed") {
+        // The checks of these topics lower their replication factors.
+        if (removal.topic !== "trimmed" && removal.topic !== "compacted") {
           const nodeIds = removal.nodeIds.flatMap((id) => this.#machines.get(id) ?? []);
           this.rules.removed({ ...removal, nodeIds });
         }
@@ -190,8 +191,13 @@ class World {
     await this.#inSync(admin);
     this.#phase = "waiting for the replicas of the trimmed topic";
     const trimProblem = await trimmed?.check();
+    this.#phase = "waiting for the compacted topic";
+    const clients = { surroundings: simulation, runtime, bootstrap, admin };
+    const keyProblem = this.#plan.isCompacting
+      ? await new CompactedTopic(clients).check()
+      : undefined;
     await admin.close();
-    return group.problem ?? this.#anomalies() ?? this.#differences() ?? trimProblem;
+    return group.problem ?? this.#anomalies() ?? this.#differences() ?? trimProblem ?? keyProblem;
   }
 
   /** Waits for all nodes, and creates the topics. */

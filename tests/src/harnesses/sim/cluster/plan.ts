@@ -19,6 +19,8 @@ export interface Plan {
   readonly workload: Omit<WorkloadOptions, "bootstrap">;
   /** A second topic is trimmed at random offsets. */
   readonly isTrimming: boolean;
+  /** The replicas of a compacted topic are moved after the storm. */
+  readonly isCompacting: boolean;
   readonly broker: Readonly<Record<string, string>>;
 }
 
@@ -44,6 +46,7 @@ export function drawPlan(simulation: Simulation): Plan {
       valueBytesMax: 1 + random.below(random.float() < 0.3 ? 4_000 : 200),
     },
     isTrimming: seed % 2 === 1,
+    isCompacting: nodes >= 3 && seed % 4 === 2,
     broker: { "log.segment.bytes": String(16_384 + random.below(100_000)) },
   };
 }

@@ -167,6 +167,14 @@ const forgettingMisfits = logging((log) => {
   return { read: (options) => (options.view === undefined ? forgetful(options) : read(options)) };
 });
 
+/** Each replica removes tombstones by its own clock. */
+function cleaningAlone(parts: BrokerOptions): BrokerOptions {
+  const { cleaner } = parts.logs;
+  const clean = cleaner.clean.bind(cleaner);
+  cleaner.clean = (options) => clean({ ...options, otherReplicasOf: undefined });
+  return parts;
+}
+
 const bugs: Readonly<Record<string, Planted>> = {
   "forgets-a-batch-that-does-not-fit": { changeBroker: forgettingMisfits },
   "followers-forget-the-producers": { createProducerState: () => new LeadersProducerState() },
@@ -219,6 +227,7 @@ const bugs: Readonly<Record<string, Planted>> = {
     }),
   },
   "removes-a-replica-before-its-copy": { changeBroker: removingFirst },
+  "removes-tombstones-alone": { changeBroker: cleaningAlone },
   "commits-what-is-not-processed": { Client: HastyClient },
 };
 

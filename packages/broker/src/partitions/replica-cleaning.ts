@@ -1,0 +1,122 @@
+// The replicas of a compacted partition tell each other how far they have cleaned their logs. The
+// cleaner removes a tombstone or a marker only when none of them has what it ends (ADR 56).
+
+import type { ClusterMetadata, PartitionImage } from "@millrace/controller";
+import { isMillraceError, type NodeId, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import { isCompacted, type Log, type LogManager } from "@millrace/storage";
+import type { OtherReplicas } from "@millrace/storage/internal";
+import type { NodeRequests } from "../nodes/node-requests.js";
+import type { Partition } from "./partition.js";
+
+const TIMEOUT_MS = 2_000;
+const UNKNOWN = -1;
+
+type Question = RequestOf<"describeCleaning">["partitions"][number];
+
+interface Asked {
+  readonly log: Log;
+  readonly question: Question;
+}
+
+export interface ReplicaCleaningOptions {
+  readonly controller: ClusterMetadata;
+  readonly logs: Pick<LogManager, "cleaner">;
+  readonly partitions: Iterable<Partition> & {
+    hosted(topicId: string, partition: number): Partition | undefined;
+  };
+}
+
+export class ReplicaCleaning {
+  readonly #options: ReplicaCleaningOptions;
+  /** The offsets up to which other replicas want these logs cleaned, since the last survey. */
+  #requested = new WeakMap<Log, number>();
+
+  constructor(options: ReplicaCleaningOptions) {
+    this.#options = options;
+  }
+
+  /** Answers another broker's `survey`. */
+  describe({ partitions }: RequestOf<"describeCleaning">): ResponseOf<"describeCleaning"> {
+    return { cleanedTo: partitions.map((question) => this.#answer(question)) };
+  }
+
+  /** Asks the other replicas of all compacted logs. A broker that fails counts as not clean. */
+  async survey(nodes: NodeRequests, nowMs: number): Promise<(log: Log) => OtherReplicas> {
+    const { controller, logs, partitions } = this.#options;
+    const cleanedTo = new Map<Log, number>();
+    const byNode = new Map<NodeId, Asked[]>();
+    for (const { log } of partitions) {
+      const state = isCompacted(log.config) ? this.#stateOf(log) : undefined;
+      if (state !== undefined) {
+        const { isr, partition, partitionEpoch, replicas, topicId } = state;
+        const overdueOffset = logs.cleaner.overdueOffset(log, nowMs);
+        const question = { topicId, partition, partitionEpoch, overdueOffset };
+        cleanedTo.set(log, isr.length < replicas.length ? UNKNOWN : Number.POSITIVE_INFINITY);
+        for (const nodeId of isr.filter((other) => other !== controller.nodeId)) {
+          const asked = byNode.get(nodeId) ?? [];
+          asked.push({ log, question });
+          byNode.set(nodeId, asked);
+        }
+      }
+    }
+    await Promise.all(
+      Array.from(byNode, async ([nodeId, asked]) => {
+        const answers = await this.#ask(nodes, nodeId, asked);
+        for (const [index, { log }] of asked.entries()) {
+          cleanedTo.set(log, Math.min(cleanedTo.get(log) ?? UNKNOWN, answers[index] ?? UNKNOWN));
+        }
+      }),
+    );
+    const requested = this.#requested;
+    this.#requested = new WeakMap();
+    return (log) => ({
+      cleanedTo: cleanedTo.get(log) ?? UNKNOWN,
+      requestedOffset: requested.get(log) ?? 0,
+    });
+  }
+
+  /** A replica that is out of sync does not know which records others have removed, and why. */
+  mayClean(log: Log): boolean {
+    const state = this.#stateOf(log);
+    return state?.isr.includes(this.#options.controller.nodeId) === true;
+  }
+
+  async #ask(
+    nodes: NodeRequests,
+    nodeId: NodeId,
+    asked: readonly Asked[],
+  ): Promise<readonly number[]> {
+    const request = { partitions: asked.map(({ question }) => question) };
+    const options = { channel: "control", timeoutMs: TIMEOUT_MS } as const;
+    try {
+      return (await nodes.request(nodeId, "describeCleaning", request, options)).body.cleanedTo;
+    } catch (error) {
+      if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
+        // An earlier release removes tombstones by its own clock, so this replica must be faster.
+        for (const { log } of asked) {
+          this.#request(log, log.logEndOffset);
+        }
+      }
+      // The fitness checks report a broker that cannot be reached. The next survey asks again.
+      return [];
+    }
+  }
+
+  #answer({ overdueOffset, partition, partitionEpoch, topicId }: Question): number {
+    const log = this.#options.partitions.hosted(topicId, partition)?.log;
+    // With another epoch, this broker may have served a replica that the sender does not know.
+    if (log === undefined || this.#stateOf(log)?.partitionEpoch !== partitionEpoch) {
+      return UNKNOWN;
+    }
+    this.#request(log, overdueOffset);
+    return Math.max(log.cleanedTo, log.logStartOffset);
+  }
+
+  #request(log: Log, offset: number): void {
+    this.#requested.set(log, Math.max(offset, this.#requested.get(log) ?? 0));
+  }
+
+  #stateOf({ partition, topicId }: Log): PartitionImage | undefined {
+    return this.#options.controller.image.topicsById.get(topicId)?.partitions[partition];
+  }
+}

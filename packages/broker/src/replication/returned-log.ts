@@ -1,0 +1,59 @@
+// A replica can be taken from a broker that is down, and given back before the broker learns of it.
+// Nobody has kept tombstones for its log meanwhile. The same holds for a disk that was set back.
+// In both cases the metadata no longer lists the log, although it has records.
+
+import type { PartitionImage } from "@millrace/controller";
+import { batchHeaders, type NodeId, type Offset } from "@millrace/protocol";
+import { isCompacted, type Log } from "@millrace/storage";
+
+export class ReturnedLog {
+  readonly #log: Log;
+  readonly #nodeId: NodeId | undefined;
+  /** The metadata has listed the log, or the log is older than this process. */
+  #wasListed = true;
+  #isUnlisted = false;
+
+  constructor(log: Log, nodeId: NodeId | undefined) {
+    this.#log = log;
+    this.#nodeId = nodeId;
+  }
+
+  /** Whether the log may have records whose tombstones it can no longer get. */
+  get mayBeStale(): boolean {
+    return this.#isUnlisted && isCompacted(this.#log.config);
+  }
+
+  update({ eligibleLeaderReplicas, isr, replicasWithLog }: PartitionImage): void {
+    const nodeId = this.#nodeId;
+    if (nodeId === undefined) {
+      return;
+    }
+    const isCountedOn = isr.includes(nodeId) || eligibleLeaderReplicas.includes(nodeId);
+    const isListed = isCountedOn || replicasWithLog.includes(nodeId);
+    this.#isUnlisted = !isListed && (this.#isUnlisted || (this.#wasListed && this.#hasRecords));
+    this.#wasListed = isListed;
+  }
+
+  /** The log is empty again. */
+  cleared(): void {
+    this.#isUnlisted = false;
+  }
+
+  /** Whether compaction has removed records that the log would have got next. */
+  missesRecords(fetched: Uint8Array, leaderHighWatermark: Offset): boolean {
+    const { config, logEndOffset } = this.#log;
+    if (logEndOffset >= leaderHighWatermark || !isCompacted(config) || !this.#hasRecords) {
+      return false;
+    }
+    for (const { header } of batchHeaders(fetched)) {
+      if (header.recordCount <= header.lastOffsetDelta) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  get #hasRecords(): boolean {
+    return this.#log.logEndOffset > this.#log.logStartOffset;
+  }
+}
