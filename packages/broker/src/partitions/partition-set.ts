@@ -21,6 +21,7 @@ import {
   type NodeId,
   type WireErrorName,
 } from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import {
   type Log,
@@ -98,6 +99,9 @@ interface HostedTopic {
  * other clients' memory.
  */
 const SHARED_MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
+
+/** A delivered or cancelled record leaves the disks within a day, however quiet the schedule is. */
+const SCHEDULE_DEFAULTS = { "max.compaction.lag.ms": String(86_400_000) };
 
 export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
@@ -272,7 +276,8 @@ export class PartitionSet {
     const cluster = clusterTopicDefaults(controller.image, topic);
     // Only a partition with one replica reads the minimum from its log, and it must stay writable.
     const minimum = "min.insync.replicas" in cluster && { "min.insync.replicas": "1" };
-    return { ...topicDefaults, ...cluster, ...minimum };
+    const erasure = topic === SCHEDULED_TOPIC && SCHEDULE_DEFAULTS;
+    return { ...topicDefaults, ...cluster, ...minimum, ...erasure };
   }
 
   config(topic: string): LogConfig {

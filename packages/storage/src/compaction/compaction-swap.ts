@@ -67,6 +67,7 @@ export async function swapSegments(
   const location = segmentLocation(log, first.baseOffset);
   const segment = new Segment({ ...location, summary: cleaned.indexes });
   log.segments.replace(replaced, segment);
+  log.compaction.swapCount++;
   for (const old of replaced) {
     log.services.removeLater(old, log.config.fileDeleteDelayMs);
   }

@@ -16,6 +16,9 @@
 //
 // If the current file fills up before the other is empty, each log syncs its own file meanwhile.
 //
+// Invalid frames still hold users' records, which may have been erased from their logs. So the files
+// also turn by time, and a file that was in use before such a turn is cut when it is emptied next.
+//
 // Invariants, each with the crash that it guards against:
 //   1. A file is emptied only after all its logs have landed (`#recycle`). Otherwise a power cut would
 //      take acknowledged records from the log's file, and the journal would not have them either.
@@ -28,7 +31,7 @@
 //
 // ADR 0007 has the alternatives.
 
-import { FileError, type FileHandle } from "@millrace/runtime";
+import { FileError, type FileHandle, type Timer } from "@millrace/runtime";
 import { assertInvariant, totalBytes } from "@millrace/runtime/internal";
 import { assertWhole, isFileError, removeIfPresent } from "../files/files.js";
 import type { SmallIo } from "../files/small-io.js";
@@ -59,6 +62,8 @@ const NOTES_BYTES_MAX = 4 * JOURNAL_BODY_BYTES_MAX;
 const TURN_ROUNDS_PER_LOG = 4;
 /** The used share of a file below which it never turns early. */
 const TURN_SHARE_MIN = 1 / 16;
+/** Records leave the files within two such turns; within three if one finds the journal busy. */
+const EXPIRY_TURN_MS = 20 * 60_000;
 const ZERO_PAGE = new Uint8Array(4096);
 
 /** A log whose bytes are in the journal. */
@@ -96,6 +101,10 @@ interface Generation {
   position: number;
   /** The end of the frames of this and all earlier turns. */
   fileBytes: number;
+  /** The file holds records, in valid or invalid frames. */
+  hasRecords: boolean;
+  /** The file is cut when it is emptied next. */
+  isExpired: boolean;
   /** The logs that have entries in this generation, by the names of their directories. */
   readonly logs: Map<string, JournaledLog>;
 }
@@ -112,6 +121,11 @@ export class CommitJournal {
   /** Frames are written one at a time, so they share their memory. */
   #frameMemory: Uint8Array | undefined;
   #recycling: Promise<void> | undefined;
+  #expiryTimer: Timer | undefined;
+  /** A turn by time waits for the frame that is being written. */
+  #isTurnDue = false;
+  /** The turn by time that is under way. It never rejects. */
+  #turning: Promise<void> | undefined;
   #isFull = false;
   #isClosing = false;
   /**
@@ -162,6 +176,8 @@ export class CommitJournal {
   /** Every log is closed, its file synced: nothing needs to be replayed, and the files go. */
   async close(): Promise<void> {
     this.#isClosing = true;
+    this.#expiryTimer?.cancel();
+    await this.#turning;
     await this.#recycling;
     const { path, runtime } = this.#options;
     const currentPath = this.#generations[this.#current]?.file.path;
@@ -194,7 +210,16 @@ export class CommitJournal {
   }
 
   async #writeAll(): Promise<void> {
-    for (let frame = this.#waiting.shift(); frame !== undefined; frame = this.#waiting.shift()) {
+    for (;;) {
+      if (this.#isTurnDue) {
+        this.#isTurnDue = false;
+        this.#turning = this.#turnByTime();
+        await this.#turning;
+      }
+      const frame = this.#waiting.shift();
+      if (frame === undefined) {
+        break;
+      }
       try {
         frame.resolve(await this.#writeFrame(frame));
       } catch (error) {
@@ -203,6 +228,41 @@ export class CommitJournal {
       }
     }
     this.#isWriting = false;
+  }
+
+  #expireLater(): void {
+    this.#expiryTimer ??= this.#options.runtime.clock.setTimer(EXPIRY_TURN_MS, this.#expire);
+  }
+
+  readonly #expire = (): void => {
+    this.#expiryTimer = undefined;
+    const used = this.#generations.filter((it): it is Generation => it?.hasRecords === true);
+    if (used.length === 0 || this.#options.hasFailed()) {
+      return;
+    }
+    for (const generation of used) {
+      generation.isExpired = true;
+    }
+    this.#expireLater();
+    this.#isTurnDue = true;
+    if (!this.#isWriting) {
+      this.#isWriting = true;
+      void this.#writeAll();
+    }
+  };
+
+  async #turnByTime(): Promise<void> {
+    const current = this.#generations[this.#current];
+    const isBusy = this.#isClosing || this.#recycling !== undefined;
+    if (current === undefined || isBusy || this.#syncFailure !== undefined) {
+      return;
+    }
+    try {
+      await this.#turn(current);
+    } catch (error) {
+      this.#syncFailure ??= error instanceof SyncFailed ? error : undefined;
+      this.#notEmptied(current, error);
+    }
   }
 
   async #writeFrame({
@@ -229,6 +289,10 @@ export class CommitJournal {
       // Before the write: even a frame that fails may be found by a replay.
       for (const { name, log } of logs) {
         generation.logs.set(name, log);
+      }
+      if (isRecords) {
+        generation.hasRecords = true;
+        this.#expireLater();
       }
       const { compute } = this.#options.runtime;
       this.#frameMemory ??= new Uint8Array(JOURNAL_FRAME_HEADER_BYTES + JOURNAL_BODY_BYTES_MAX);
@@ -333,7 +397,7 @@ export class CommitJournal {
     await removeIfPresent(fileSystem, name);
     const file = await fileSystem.open(name, "createNew");
     try {
-      const generation: Generation = { file, salt: 0, position: 0, fileBytes: 0, logs: new Map() };
+      const generation: Generation = { file, salt: 0, position: 0, fileBytes: 0, hasRecords: false, isExpired: false, logs: new Map() };
       await this.#begin(generation);
       await fileSystem.syncDirectory(path);
       return generation;
@@ -352,6 +416,13 @@ export class CommitJournal {
     const bytes = encodeJournalHeader(header, compute);
     assertWhole(file, bytes.length, await file.write([bytes], 0));
     await file.sync().catch(syncFailed);
+    if (generation.isExpired) {
+      await file.truncate(JOURNAL_HEADER_BYTES);
+      await file.sync().catch(syncFailed);
+      generation.fileBytes = JOURNAL_HEADER_BYTES;
+      generation.hasRecords = false;
+      generation.isExpired = false;
+    }
     generation.salt = salt;
     generation.position = JOURNAL_HEADER_BYTES;
     generation.logs.clear();
@@ -382,17 +453,16 @@ export class CommitJournal {
         await this.#begin(generation);
       }
     } catch (error) {
-      const { path } = generation.file;
-      if (isFileError(error, "STORAGE_FULL")) {
-        this.#options.runtime.logger.warn({ path, error }, "commit journal not emptied");
-      } else {
-        const reason = error instanceof Error ? error.message : String(error);
-        this.#options.fail({
-          path,
-          message: `emptying the journal failed: ${reason}`,
-          cause: error,
-        });
-      }
+      this.#notEmptied(generation, error);
+    }
+  }
+
+  #notEmptied({ file: { path } }: Generation, error: unknown): void {
+    if (isFileError(error, "STORAGE_FULL") || isFileError(error, "TOO_MANY_OPEN_FILES")) {
+      this.#options.runtime.logger.warn({ path, error }, "commit journal not emptied");
+    } else {
+      const reason = error instanceof Error ? error.message : String(error);
+      this.#options.fail({ path, message: `emptying the journal failed: ${reason}`, cause: error });
     }
   }
 }

@@ -234,6 +234,11 @@ export class Log {
     return this.#parts.compaction.cleanedTo;
   }
 
+  /** @internal Grows whenever compaction changes the log. It begins at 0 with each start. */
+  get swapCount(): number {
+    return this.#parts.compaction.swapCount;
+  }
+
   /** Why the log cleaner leaves this log alone; undefined when it does not. */
   get uncleanable(): string | undefined {
     return this.#parts.compaction.problem;

@@ -167,6 +167,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
     damage,
     compaction: {
       cleanedTo: options.cleanedTo > logEnd ? 0 : options.cleanedTo,
+      swapCount: 0,
       nextHorizonMs: undefined,
       problem: undefined,
     },

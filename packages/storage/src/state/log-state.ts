@@ -136,6 +136,8 @@ export interface CompactionState {
    * come back.
    */
   cleanedTo: number;
+  /** How often a cleaned segment has replaced others since the start. */
+  swapCount: number;
   /** When the next tombstone may go, as far as known since the start. */
   nextHorizonMs: number | undefined;
   /** Why cleaning the log is not tried again before its configuration changes, or a restart. */

@@ -6,6 +6,7 @@ import type { Offset } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { Archive, PartitionFolder } from "./archive.js";
 import { hasBlocks, largest } from "./blocks.js";
+import { cutChunk } from "./cut-chunk.js";
 import {
   type Chunk,
   decodeDocument,
@@ -116,6 +117,25 @@ export class ChunkList {
     const [first] = this.#pages;
     if (first !== undefined && first.firstEndOffset <= offset) {
       this.#pages[0] = await this.#writePage((await this.#readPage(first)).filter(remains));
+    }
+  }
+
+  /** Replaces the first chunk by one without the batches before the offset. Call `dropBefore` first. */
+  async trimFirst(offset: Offset): Promise<void> {
+    const [page] = this.#pages;
+    if ((page ?? this.recent[0] ?? { startOffset: offset }).startOffset >= offset) {
+      return;
+    }
+    const chunks = page === undefined ? this.recent : await this.#readPage(page);
+    const first = chunks[0] as Chunk;
+    const store = { archive: this.#archive, place: this.#place };
+    const kept = await cutChunk(store, first, ({ lastOffset }) => lastOffset >= offset);
+    if (kept !== undefined && kept.fields.startOffset > first.startOffset) {
+      chunks[0] = { ...(await this.#write("log", kept.bytes)), ...kept.fields };
+      this.#oldest = null;
+      if (page !== undefined) {
+        this.#pages[0] = await this.#writePage(chunks);
+      }
     }
   }
 

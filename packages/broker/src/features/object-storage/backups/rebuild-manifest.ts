@@ -60,16 +60,28 @@ async function rebuild(
   let { endOffset } = page ?? copy;
   let missingBytes = page?.chunkBytes ?? copy.sizeBytes;
   const lastCommit = commitOf((page ?? copy.manifest)?.name ?? "");
-  for (const { name, sizeBytes, startOffset } of await candidates(archive, copy, lastCommit)) {
-    const mayFit = startOffset < endOffset && sizeBytes <= missingBytes;
-    const chunk = mayFit ? await describeChunk(archive, copy, name) : undefined;
-    // An unclean election leaves chunks of another history, whose leader epochs differ.
-    const isLast = endOffset === copy.endOffset;
-    if (chunk?.endOffset === endOffset && (!isLast || chunk.lastEpoch === copy.lastEpoch)) {
-      chain.push(chunk);
-      endOffset = chunk.startOffset;
-      missingBytes -= chunk.sizeBytes;
+  const all = await candidates(archive, copy, lastCommit);
+  const described = new Map<string, Chunk | undefined>();
+  // Each search begins with the newest, because a trimmed first chunk is newer than its successors.
+  const findPrevious = async (): Promise<Chunk | undefined> => {
+    for (const { name, sizeBytes, startOffset } of all) {
+      const mayFit = startOffset < endOffset && sizeBytes <= missingBytes;
+      if (mayFit && !described.has(name)) {
+        described.set(name, await describeChunk(archive, copy, name));
+      }
+      const chunk = mayFit ? described.get(name) : undefined;
+      // An unclean election leaves chunks of another history, whose leader epochs differ.
+      const isLast = endOffset === copy.endOffset;
+      if (chunk?.endOffset === endOffset && (!isLast || chunk.lastEpoch === copy.lastEpoch)) {
+        return chunk;
+      }
     }
+    return undefined;
+  };
+  for (let chunk = await findPrevious(); chunk !== undefined; chunk = await findPrevious()) {
+    chain.push(chunk);
+    endOffset = chunk.startOffset;
+    missingBytes -= chunk.sizeBytes;
   }
   const isWhole = missingBytes === 0 && endOffset <= (page ?? copy).startOffset;
   return isWhole ? chain.reverse() : undefined;

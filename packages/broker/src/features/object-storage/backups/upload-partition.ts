@@ -24,7 +24,7 @@ const isCurrent = (log: Log, copy: PartitionCopy, endOffset: Offset): boolean =>
 
 /** Makes no request if the copy is current. */
 export async function uploadPartition(partition: Partition, context: UploadContext): Promise<void> {
-  const { broker, generation, scope } = context;
+  const { broker, generation, renewal, scope } = context;
   const { highWatermark: endOffset, log, wholeLog } = partition;
   if (wholeLog.copy !== undefined) {
     return await uploadTier(partition, wholeLog.copy, context);
@@ -32,13 +32,14 @@ export async function uploadPartition(partition: Partition, context: UploadConte
   const committed = copyOf(broker.controller.image, partition);
   const previous = committed?.generation === generation ? committed : undefined;
   const upload = new Upload(partition, context, committed);
-  if (scope === "backlog" || (previous && scope === "new" && isCurrent(log, previous, endOffset))) {
+  const maySkip = scope === "new" && renewal?.isCompacted !== true && renewal?.isTrimmed !== true;
+  if (scope === "backlog" || (previous && maySkip && isCurrent(log, previous, endOffset))) {
     return;
   }
   if (previous !== undefined) {
     assertCaughtUp(partition, previous);
   }
-  if (previous !== undefined && scope === "new") {
+  if (previous !== undefined && scope === "new" && renewal?.isCompacted !== true) {
     await upload.continueFrom(previous, async () => {
       await upload.list.dropLastWhile((chunk) => !isPrefixOf(log, chunk));
       await upload.dropSmallChunks(log.cleanedTo);

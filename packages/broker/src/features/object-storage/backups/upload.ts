@@ -13,6 +13,7 @@ import { type Archive, isDamage } from "./archive.js";
 import { blocksOf, encodeBlocks, noIndex, openBlock } from "./blocks.js";
 import { bytesOf, ChunkList } from "./chunk-list.js";
 import type { Chunk } from "./formats.js";
+import type { Renewal } from "./renewals.js";
 
 export interface UploadContext {
   readonly broker: Pick<StorageBroker, "config" | "controller" | "runtime">;
@@ -23,6 +24,7 @@ export interface UploadContext {
   readonly layouts: BlockLayouts;
   /** `full` replaces every chunk that the disk can replace. `backlog` serves eviction only. */
   readonly scope: "full" | "new" | "backlog";
+  readonly renewal?: Renewal;
   readonly signal: AbortSignalLike;
 }
 
@@ -96,6 +98,9 @@ export class Upload {
       await this.list.load(previous);
       await this.list.dropBefore(this.#startOffset);
       await prune();
+      if (this.#context.renewal?.isTrimmed === true) {
+        await this.#trimFirstChunk();
+      }
     } catch (error) {
       const { partition, topic, wholeLog } = this.#partition;
       if (!isDamage(error) || wholeLog.isRemote(this.#startOffset)) {
@@ -107,6 +112,20 @@ export class Upload {
         "a backup is damaged; uploading the partition again",
       );
       this.list.clear();
+    }
+  }
+
+  /** A damaged chunk of a tier has no replacement, and must not stop the uploads behind it. */
+  async #trimFirstChunk(): Promise<void> {
+    const { partition, topic, wholeLog } = this.#partition;
+    try {
+      await this.list.trimFirst(this.#startOffset);
+    } catch (error) {
+      if (!isDamage(error) || !wholeLog.isRemote(this.#startOffset)) {
+        throw error;
+      }
+      const message = "a tier's first chunk is damaged, so its trimmed records stay in the store";
+      this.#context.broker.runtime.logger.error({ topic, partition, error }, message);
     }
   }
 

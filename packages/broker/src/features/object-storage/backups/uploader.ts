@@ -13,6 +13,7 @@ import type { StorageBroker } from "../services.js";
 import { BlockLayouts } from "../tiering/block-layouts.js";
 import type { Archive } from "./archive.js";
 import { CopyChecks } from "./check-copy.js";
+import { Renewals } from "./renewals.js";
 import type { UploadContext } from "./upload.js";
 import { uploadPartition } from "./upload-partition.js";
 
@@ -47,6 +48,7 @@ export class Uploader {
   readonly #faults: KnownDamage;
   readonly #buffers = new BufferPool({ maxFreeBytes: FREE_BUFFER_BYTES });
   readonly #checks = new CopyChecks();
+  readonly #renewals = new Renewals();
   readonly #jobs = new Mutex();
   /** The promise never rejects. */
   #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
@@ -94,7 +96,9 @@ export class Uploader {
       }
       broker.cuts.beginUpload(partition);
       const context = { ...job, broker, signal, buffers: this.#buffers, layouts: this.layouts };
-      await this.#checks.upload(partition, context, (it) => uploadPartition(partition, it));
+      await this.#renewals.upload(partition, context, (renewal) =>
+        this.#checks.upload(partition, { ...context, renewal }, (it) => uploadPartition(partition, it)),
+      );
       return highWatermark;
     });
   }

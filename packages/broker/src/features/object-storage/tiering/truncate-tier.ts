@@ -1,12 +1,13 @@
 // Removes the newest records from a tiered partition's copy, for the reversal of a mirror.
 
-import { batchHeaders, type Offset } from "@millrace/protocol";
-import { assertInvariant, joined } from "@millrace/runtime/internal";
+import type { Offset } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime/internal";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import type { Archive, PartitionFolder } from "../backups/archive.js";
-import { blocksOf, encodeBlocks, hasBlocks, openBlock } from "../backups/blocks.js";
+import { hasBlocks } from "../backups/blocks.js";
 import { ChunkList } from "../backups/chunk-list.js";
+import { cutChunk } from "../backups/cut-chunk.js";
 import type { UploadContext } from "../backups/upload.js";
 
 /** Commits a copy without the batches from the offset on. Returns the offset at which they began. */
@@ -37,32 +38,15 @@ export async function truncateTier(
 async function shortenLastChunk(
   list: ChunkList,
   offset: Offset,
-  { archive, place }: { readonly archive: Archive; readonly place: PartitionFolder },
+  store: { readonly archive: Archive; readonly place: PartitionFolder },
 ): Promise<void> {
   const chunk = list.recent.at(-1);
   if (chunk === undefined || chunk.endOffset <= offset) {
     return;
   }
-  const kept: Uint8Array[] = [];
-  const aborted = new Set<Offset>();
-  let last = { endOffset: chunk.startOffset, lastEpoch: chunk.lastEpoch };
-  for (const block of blocksOf(chunk)) {
-    const { abortedOffsets, batches } = openBlock(
-      block,
-      await archive.read(place, block, { position: block.position }),
-    );
-    for (const { header, position } of batchHeaders(batches)) {
-      if (header.lastOffset < offset) {
-        kept.push(batches.subarray(position, position + header.sizeBytes));
-        last = { endOffset: header.lastOffset + 1, lastEpoch: header.leaderEpoch };
-      }
-    }
-    abortedOffsets.forEach((baseOffset) => void aborted.add(baseOffset));
-  }
+  const kept = await cutChunk(store, chunk, ({ lastOffset }) => lastOffset < offset);
   await list.dropLastWhile((it) => it === chunk);
-  if (kept.length > 0) {
-    const has = (_producerId: number, baseOffset: Offset): boolean => aborted.has(baseOffset);
-    const { bytes, index } = await encodeBlocks(archive, joined(kept), { has });
-    await list.append(bytes, { ...index, ...last, startOffset: chunk.startOffset });
+  if (kept !== undefined) {
+    await list.append(kept.bytes, kept.fields);
   }
 }

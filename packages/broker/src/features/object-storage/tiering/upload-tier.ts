@@ -35,7 +35,7 @@ export async function uploadTier(
   previous: TieredCopy,
   context: UploadContext,
 ): Promise<void> {
-  const { broker, generation, scope } = context;
+  const { broker, generation, renewal, scope } = context;
   const { highWatermark, finalOffset, log } = partition;
   const { tier } = previous;
   const isInStore = previous.generation === generation;
@@ -45,7 +45,7 @@ export async function uploadTier(
       "the object store lacks the partition's tiered records: check remote.storage.url",
     );
   }
-  if (isInStore && scope !== "full" && isCurrent(partition, previous)) {
+  if (isInStore && scope !== "full" && renewal?.isTrimmed !== true && isCurrent(partition, previous)) {
     return;
   }
   assertCaughtUp(partition, previous);
