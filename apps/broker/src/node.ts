@@ -118,14 +118,19 @@ async function assemble(
   closings.push(() => logs.close());
   membership.connect(logs);
   closings.push(() => membership.close());
+  const storageFailed = logs.failed.then(
+    ({ cause, message, path }) =>
+      new StorageFailedError(`storage failed: ${message} (${path})`, { cause }),
+  );
   const opening = openController(options, logs, membership.others);
-  const controller = await unlessStorageFails(logs, opening, (late) => late.close());
+  const controller = await unlessFailed(storageFailed, opening, (late) => late.close());
   closings.push(() => controller.close());
-  await unlessStorageFails(logs, membership.whenReady(logs, controller));
+  const failed = Promise.race([storageFailed, controller.failed]);
+  await unlessFailed(failed, membership.whenReady(logs, controller));
   const isRenewed = config.renewsFirstUser;
   const firstUser =
     config.createsFirstUser === true || isRenewed === true
-      ? await unlessStorageFails(logs, createFirstUser(controller, runtime, { isRenewed }))
+      ? await unlessFailed(failed, createFirstUser(controller, runtime, { isRenewed }))
       : undefined;
   const parts: BrokerOptions = {
     runtime,
@@ -150,7 +155,7 @@ async function assemble(
     readProcess: options.readProcess,
   };
   const starting = Broker.start(changeBroker(parts));
-  const broker = await unlessStorageFails(logs, starting, (late) => late.stop());
+  const broker = await unlessFailed(failed, starting, (late) => late.stop());
   let timeoutMs: number | undefined;
   closings.push(() => broker.stop({ timeoutMs }));
   await options.siblings?.whenStarted();
@@ -160,7 +165,7 @@ async function assemble(
     startUpValues: startUpValues(config.broker),
     whenReady: (topicId) => broker.whenTopicReady(topicId),
   });
-  await unlessStorageFails(logs, applying);
+  await unlessFailed(failed, applying);
   options.siblings?.onServing?.(controller, runtime);
   let stopped: Promise<void> | undefined;
   const stop: Node["stop"] = (stopOptions) => {
@@ -179,31 +184,31 @@ async function assemble(
     health: () => broker.health(),
     metrics: (withPartitions) => broker.metrics(withPartitions),
     stop,
-    failed: broker.failed.then(async (error) => {
+    failed: broker.failed.then(async () => {
       await stop();
-      return new StorageFailedError(error.message, { cause: error });
+      // A failed disk also makes the metadata fail, and is then the cause to report.
+      return await Promise.race([storageFailed, failed]);
     }),
   };
 }
 
 /**
- * Waits for a step of the start. After a failed write or sync, the step might wait for ever.
+ * Waits for a step of the start. After a fatal error, the step might wait for ever.
  * @param closeLate closes what the step opens after the start has failed
- * @throws StorageFailedError
+ * @throws the error of `failed`
  */
-async function unlessStorageFails<T>(
-  logs: LogManager,
+async function unlessFailed<T>(
+  failed: Promise<Error>,
   step: Promise<T>,
   closeLate?: (opened: T) => Promise<void>,
 ): Promise<T> {
-  const outcome = await Promise.race([logs.failed, step.then((value) => ({ value }))]);
-  if ("value" in outcome) {
+  const outcome = await Promise.race([failed, step.then((value) => ({ value }))]);
+  if (!(outcome instanceof Error)) {
     return outcome.value;
   }
-  // The storage's failure is the cause of any later error of the step.
+  // That failure is the cause of any later error of the step.
   step.then(closeLate).catch(() => undefined);
-  const { cause, message, path } = outcome;
-  throw new StorageFailedError(`storage failed: ${message} (${path})`, { cause });
+  throw outcome;
 }
 
 function openListener(options: StartNodeOptions, figures: BrokerMetrics): Promise<BrokerListener> {

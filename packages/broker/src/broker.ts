@@ -40,7 +40,7 @@ import { storagePart } from "./wiring/storage.js";
 const CLOSE_GRACE_MS = 1000;
 
 export class Broker {
-  /** Resolves when the broker had to stop by itself: its storage failed. Never rejects. */
+  /** Resolves when the broker had to stop by itself: its storage or its metadata failed. Never rejects. */
   readonly failed: Promise<Error>;
   readonly #options: MonitoredOptions;
   readonly #logger: Logger;
@@ -93,7 +93,8 @@ export class Broker {
       settingsPart(context),
       monitoringPart(context),
     ];
-    this.failed = logs.failed.then((failure) => this.#fail(failure));
+    const failures = [logs.failed, ...(controller.failed ? [controller.failed] : [])];
+    this.failed = Promise.race(failures).then((failure) => this.#fail(failure));
   }
 
   /** Registers, gives every partition its log, and serves. */
@@ -273,14 +274,18 @@ export class Broker {
     }
   }
 
-  /** The broker must acknowledge nothing after a storage failure. */
-  #fail(failure: { path: string; message: string; cause: unknown }): Error {
+  /** The broker must acknowledge nothing after a failure of its storage or its metadata. */
+  #fail(failure: { path: string; message: string; cause: unknown } | Error): Error {
     this.#currentStatus = "failed";
+    this.#services.parkedFetches.close();
+    if (failure instanceof Error) {
+      this.#logger.fatal({ error: failure }, "the metadata failed: the broker stops");
+      return failure;
+    }
     this.#logger.fatal(
       { path: failure.path, error: failure.cause, reason: failure.message },
       "storage failed: the broker stops",
     );
-    this.#services.parkedFetches.close();
     return new Error(`storage failed: ${failure.message} (${failure.path})`, {
       cause: failure.cause,
     });

@@ -24,6 +24,8 @@ export interface ClusterMetadata {
   readonly replayedRemovals: ReadonlySet<string>;
   /** @internal Describes `replayedRemovals`. */
   readonly removalHistory?: Readonly<RemovalHistory>;
+  /** @internal Resolves when this node can take no further part in the metadata. Never rejects. */
+  readonly failed?: Promise<Error>;
   readonly quorum: QuorumStatus;
   /** How far this node's own disk has what is committed of the metadata log. */
   readonly storedOffset: Offset;

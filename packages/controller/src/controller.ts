@@ -58,6 +58,8 @@ export class Controller implements ClusterMetadata {
   readonly nodeId: NodeId;
   /** The requests that this node serves for the others. */
   readonly link: ControllerLink;
+  /** @internal Resolves when this node can take no further part in the metadata. Never rejects. */
+  readonly failed: Promise<Error>;
   readonly #options: ControllerOptions;
   readonly #store: MetadataStore;
   readonly #quorum: Quorum;
@@ -90,8 +92,17 @@ export class Controller implements ClusterMetadata {
     this.#news = new Waiters(runtime.clock);
     this.#openedOffset = store.log.logEndOffset;
     this.#brokerEpoch = store.nodes.registrations.get(nodeId)?.brokerEpoch ?? -1;
+    let onFailed: (error: unknown) => void = () => undefined;
+    this.failed = new Promise((resolve) => {
+      onFailed = (error) => {
+        if (this.#closed === undefined) {
+          resolve(error instanceof Error ? error : new Error(String(error)));
+        }
+      };
+    });
     const quorum = new Quorum({
       ...common,
+      onFailed,
       onRole: (change) => {
         const { reason, ...fields } = change;
         logger.info({ ...fields }, `metadata quorum: ${reason}`);
@@ -156,6 +167,7 @@ export class Controller implements ClusterMetadata {
     store.onFailed = (cause) => {
       logger.fatal({ error: cause }, "this node cannot follow the metadata log any more");
       this.#leader.stop(new MillraceError("KAFKA_STORAGE_ERROR", undefined, { cause }));
+      onFailed(cause);
     };
   }
 
@@ -200,7 +212,10 @@ export class Controller implements ClusterMetadata {
       this.#store.nodes.voters.length === 1 &&
       this.#leader.active === undefined
     ) {
-      const failure = await Promise.race([this.#news.wait(), this.#options.logs.failed]);
+      const failure = await Promise.race([this.#news.wait(), this.#options.logs.failed, this.failed]);
+      if (failure instanceof Error) {
+        throw failure;
+      }
       if (failure !== undefined) {
         throw new MillraceError("KAFKA_STORAGE_ERROR", failure.message, { cause: failure.cause });
       }

@@ -263,6 +263,11 @@ export class LogManager {
     return applyRetentionTo(this.logs(), { nowMs, idleSinceMs, committedOffsetOf, logger, stalls });
   }
 
+  /** @internal From now on, a sync runs in the event loop only while `isAllowed` returns true. */
+  limitBlockingSyncs(isAllowed: () => boolean): void {
+    this.#environment.services.io.maySync = isAllowed;
+  }
+
   /**
    * Writes and syncs all that is queued, marks the shutdown as clean, unlocks. After a failure:
    * only unlocks.

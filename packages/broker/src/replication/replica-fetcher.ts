@@ -37,6 +37,8 @@ import type { Next, ReplicaFollower } from "./replica-follower.js";
 
 const MAX_WAIT_MS = 500;
 const FETCH_BYTES_MAX = new Budget("replica.response.bytes", 10 * 1024 * 1024);
+/** The wire has no larger session epoch, so a new session begins after this many fetches. */
+const SESSION_FETCHES_MAX = new Budget("replica.session.fetches", 0x7fffffff);
 /** After a larger response the next one is fetched while the disk works. */
 const SMALL_BYTES_MAX = 256 * 1024;
 /** A request times out this long after the time that the leader may hold it. */
@@ -275,7 +277,8 @@ export class ReplicaFetcher {
   async #exchange(): Promise<void> {
     assertInvariant(!this.#isFetching, "a fetcher has one fetch in flight", {});
     const { nodes, nodeId: replicaId, leaderId, channel, runtime, brokerEpoch } = this.#options;
-    if (this.#sessionEpoch === 0 || this.#brokerEpoch !== brokerEpoch()) {
+    const isUsedUp = this.#sessionEpoch > SESSION_FETCHES_MAX.limit;
+    if (this.#sessionEpoch === 0 || isUsedUp || this.#brokerEpoch !== brokerEpoch()) {
       this.#sessionEpoch = 0;
       this.#brokerEpoch = brokerEpoch();
       await this.#tell([], false);

@@ -11,6 +11,9 @@ const FULL_DISK_RETENTION_MS = 5_000;
 
 export function storagePart(broker: PartContext): Part {
   const { config, cuts, logs, partitions, runtime } = broker;
+  // A frozen broker could not hand its partitions over, or name its disk.
+  const isChosen = config.entries["log.blocking.bytes"] !== undefined;
+  logs.limitBlockingSyncs(() => isChosen || broker.controller.image.brokers.size < 2);
   const retentionTurns = new Mutex();
   const applyRetention = (): Promise<void> =>
     retentionTurns.run(async () => {

@@ -87,7 +87,7 @@ export const nodeKeys = {
   ),
   "log.blocking.bytes": number(
     { default: 128 * KIB, min: 0, unit: "bytes", example: 0 },
-    "While the disk is quick, the broker writes and syncs up to this much without handing it to another thread: a record that is sent alone is acknowledged sooner. After a call that took long it uses threads for a hundred times as long. 0: always threads.",
+    "While the disk is quick, the broker writes and syncs up to this much without handing it to another thread: a record that is sent alone is acknowledged sooner. After a call that took long it uses threads for a hundred times as long. In a cluster of several brokers, syncs always use threads unless this key is set, because a disk that hangs would freeze the broker. 0: always threads.",
   ),
   "log.scrub.bytes.per.second": number(
     { default: MIB, min: 0, unit: "bytes/s", example: 10 * MIB },

@@ -258,7 +258,14 @@ export class MetadataStore {
   async install({ endOffset }: SnapshotEnd): Promise<void> {
     this.#isApplying = true;
     const loaded = new MetadataView();
-    await this.#loadSnapshot(loaded);
+    await this.#loadSnapshot(loaded).catch((error: unknown) => {
+      // No further attempt can read what a newer release has written.
+      if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
+        this.#isFailed = true;
+        this.onFailed(error);
+      }
+      throw error;
+    });
     this.#open = [];
     await this.log.truncateFullyAndStartAt(endOffset);
     await this.snapshots.forgetBefore(endOffset);

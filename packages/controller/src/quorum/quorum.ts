@@ -73,6 +73,8 @@ export interface QuorumOptions {
   /** Undefined on a broker that is not part of a cluster. */
   readonly nodes: OtherNodes | undefined;
   readonly onRole: (change: RoleChange) => void;
+  /** This node takes no part in the quorum any more. */
+  readonly onFailed: (error: unknown) => void;
   readonly signal: AbortSignalLike;
 }
 
@@ -283,6 +285,7 @@ export class Quorum {
     this.#options.runtime.logger.fatal({ error }, `metadata quorum: ${reason}`);
     this.#isBroken = true;
     this.#options.onRole({ role: "follower", term: this.term, leaderId: -1, reason });
+    this.#options.onFailed(error);
   }
 
   #next(): Arrived | undefined {

@@ -25,6 +25,8 @@ const POOL_MS_MAX = 5_000;
 type Monotonic = Pick<Clock, "monotonicMs">;
 
 export class SmallIo {
+  /** Whether a sync may run in the event loop at all. A disk that hangs then freezes the process. */
+  maySync: () => boolean = () => true;
   readonly #clock: Monotonic;
   readonly #bytesMax: number;
   #poolWritesUntilMs = Number.NEGATIVE_INFINITY;
@@ -76,7 +78,7 @@ export class SmallIo {
   async sync(file: FileHandle, sizeBytes: number): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
     const mayBlock =
-      this.#wasSyncQuick && sizeBytes <= this.#bytesMax && startedMs >= this.#poolSyncsUntilMs;
+      this.#wasSyncQuick && sizeBytes <= this.#bytesMax && startedMs >= this.#poolSyncsUntilMs && this.maySync();
     await file.sync({ mayBlock });
     const endedMs = this.#clock.monotonicMs();
     this.#wasSyncQuick = endedMs - startedMs < BLOCKED_BY_SYNC_MS;
