@@ -7,6 +7,7 @@ import { mismatch } from "@millrace/client-core";
 import { plainConfig } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
+import { withStallMonitor } from "@millrace/runtime/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";
@@ -108,7 +109,7 @@ export async function startServerNode(
   options: ServerOptions,
   { fingerprint, logger, siblings }: NodeParts,
 ): Promise<RunningServer & Pick<Node, "health" | "metrics">> {
-  const runtime: ServerRuntime = createNodeRuntime({ logger });
+  const runtime: ServerRuntime = withStallMonitor(createNodeRuntime({ logger }));
   const configWithoutTls = await nodeConfig(options, logger);
   assertRestoreFinished(configWithoutTls.dataDirectory);
   const tlsFiles = await openTls(options, runtime);
@@ -130,7 +131,7 @@ export async function startServerNode(
   watch.start();
   try {
     const page = options.withoutDashboard === true ? undefined : await loadDashboard();
-    const readProcess = (): ReturnType<ProcessReader["read"]> => reader.read();
+    const readProcess = (): ReturnType<ProcessReader["read"]> => ({ ...reader.read(), certificateEndsAtMs: tlsFiles?.endsAtMs });
     const { signal } = options;
     const identityProvider = await openIdentityProvider(options, runtime);
     const node = await startNode({
@@ -209,7 +210,7 @@ function authorityFor(options: ServerOptions): Promise<OwnAuthority> | undefined
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
 function openTls(
   { allowPlain, join = [], nodeUrl, tlsCert, tlsClientCa, tlsClientCrl, tlsKey }: ServerOptions,
-  { clock, logger }: ServerRuntime,
+  { clock, logger, stalls }: ServerRuntime,
 ): Promise<TlsFiles> | undefined {
   if (tlsCert === undefined && tlsKey === undefined) {
     if (tlsClientCa !== undefined) {
@@ -240,6 +241,7 @@ function openTls(
     },
     clock,
     logger,
+    stalls,
   });
 }
 

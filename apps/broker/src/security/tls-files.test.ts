@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type LogFields, silentLogger } from "@millrace/runtime";
+import { StallMonitor } from "@millrace/runtime/internal";
 import { createCertificate, nodeClock } from "@millrace/runtime/node";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { TlsFiles } from "./tls-files.js";
@@ -120,4 +121,27 @@ describe("the files of a certificate", () => {
     await files.look();
     expect(lines.filter((line) => line.includes("must be renewed"))).toHaveLength(1);
   });
+});
+
+it.each([
+  { days: 90, leftDays: 15, isOverdue: false },
+  { days: 90, leftDays: 13, isOverdue: true },
+  { days: 6, leftDays: 2, isOverdue: false },
+  { days: 2, leftDays: 0.9, isOverdue: true },
+])("reports $leftDays of $days days left to health: $isOverdue", async (row) => {
+  const dayMs = 86_400_000;
+  const { certificate, key } = made(row.days);
+  await write(certificate, key);
+  const clock = Object.create(nodeClock, {
+    nowMs: { value: () => nowMs + (row.days - row.leftDays) * dayMs },
+  });
+  const stalls = new StallMonitor({ clock: nodeClock, logger });
+  const files = await TlsFiles.open({ paths: paths(), clock, logger, stalls });
+  files.stop();
+  expect(stalls.list()).toHaveLength(row.isOverdue ? 1 : 0);
+  expect((files.endsAtMs - nowMs) / dayMs).toBeCloseTo(row.days);
+  const renewed = made(365);
+  await write(renewed.certificate, renewed.key);
+  await files.look();
+  expect(stalls.list()).toEqual([]);
 });

@@ -7,12 +7,16 @@ import { createSecureContext } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer, TlsIdentity } from "@millrace/runtime";
+import type { StallMonitor } from "@millrace/runtime/internal";
 import { readSettingFile } from "../settings/setting-files.js";
 
 const LOOK_MS = 10_000;
 const DAY_MS = 86_400_000;
 /** The broker warns of a certificate that expires this soon. */
 const WARN_MS = 14 * DAY_MS;
+/** Tools renew a short-lived certificate after two thirds of its life, so health waits for longer. */
+const OVERDUE_SHARE = 1 / 4;
+const RENEWAL = { operation: "renewing the TLS certificate" };
 const CRL = /-----BEGIN X509 CRL-----.*?-----END X509 CRL-----/gs;
 
 export interface TlsPaths {
@@ -28,6 +32,8 @@ export interface TlsFilesOptions {
   readonly paths: TlsPaths;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** It brings an overdue renewal into the cluster's health. */
+  readonly stalls?: StallMonitor | undefined;
 }
 
 export class TlsFiles {
@@ -36,6 +42,7 @@ export class TlsFiles {
   /** Told once, not every time. */
   #toldProblem = "";
   #warnedAtMs = Number.NEGATIVE_INFINITY;
+  #endsAtMs = 0;
   #timer: Timer | undefined;
 
   private constructor(options: TlsFilesOptions, identity: TlsIdentity) {
@@ -58,6 +65,11 @@ export class TlsFiles {
   /** The newest that fit; the same object as long as nothing changed. */
   get identity(): TlsIdentity {
     return this.#identity;
+  }
+
+  /** When the certificate in use expires, in milliseconds since 1970. */
+  get endsAtMs(): number {
+    return this.#endsAtMs;
   }
 
   /** Takes what the files hold now, if it is new and fits. Never rejects. */
@@ -98,9 +110,18 @@ export class TlsFiles {
   }
 
   #warn(): void {
-    const { clock, logger, paths } = this.#options;
+    const { clock, logger, paths, stalls } = this.#options;
     const nowMs = clock.nowMs();
-    const endsAtMs = endOf(this.#identity);
+    const { validFrom, validTo } = new X509Certificate(this.#identity.certificate);
+    const endsAtMs = Date.parse(validTo);
+    this.#endsAtMs = endsAtMs;
+    const lastPartMs = Math.max(DAY_MS, (endsAtMs - Date.parse(validFrom)) * OVERDUE_SHARE);
+    if (endsAtMs - nowMs < Math.min(WARN_MS, lastPartMs)) {
+      const end = new Date(endsAtMs).toISOString();
+      stalls?.blocked(RENEWAL, `clients refuse it from ${end} on; replace the files of --tls-cert and --tls-key`);
+    } else {
+      stalls?.resolved(RENEWAL);
+    }
     if (endsAtMs - nowMs < WARN_MS && nowMs - this.#warnedAtMs >= DAY_MS) {
       this.#warnedAtMs = nowMs;
       logger.warn(

@@ -9,6 +9,8 @@ export type RefusalCause = "origin" | "limit" | "starting" | "protocol";
 
 /** The platform's metrics of this process. */
 export interface ProcessFigures {
+  /** @internal When the TLS certificate in use expires; absent without TLS. */
+  readonly certificateEndsAtMs?: number | undefined;
   /** `20.19.0`; empty: not Node. */
   readonly nodeVersion: string;
   readonly startedAtMs: number;

@@ -36,6 +36,10 @@ function addProcess(text: MetricsText, { platform }: BrokerMetrics): void {
   text.add("process_start_time_seconds", platform.startedAtMs / 1000);
   text.add("nodejs_eventloop_lag_p99_seconds", platform.loopDelayP99Ms / 1000);
   text.add("nodejs_heap_size_used_bytes", platform.heapUsedBytes);
+  if (platform.certificateEndsAtMs !== undefined) {
+    const seconds = platform.certificateEndsAtMs / 1000;
+    text.add("millrace_tls_certificate_expiry_timestamp_seconds", seconds);
+  }
   const { gcCount: count, gcSeconds: seconds } = platform;
   text.addSummary("nodejs_gc_duration_seconds", { count, seconds });
 }
