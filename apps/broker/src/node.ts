@@ -118,10 +118,7 @@ async function assemble(
   closings.push(() => logs.close());
   membership.connect(logs);
   closings.push(() => membership.close());
-  const storageFailed = logs.failed.then(
-    ({ cause, message, path }) =>
-      new StorageFailedError(`storage failed: ${message} (${path})`, { cause }),
-  );
+  const storageFailed = logs.failed.then(storageError);
   const opening = openController(options, logs, membership.others);
   const controller = await unlessFailed(storageFailed, opening, (late) => late.close());
   closings.push(() => controller.close());
@@ -184,13 +181,12 @@ async function assemble(
     health: () => broker.health(),
     metrics: (withPartitions) => broker.metrics(withPartitions),
     stop,
-    failed: broker.failed.then(async () => {
-      await stop();
-      // A failed disk also makes the metadata fail, and is then the cause to report.
-      return await Promise.race([storageFailed, failed]);
-    }),
+    failed: broker.failed.then(() => stop()).then(() => failed),
   };
 }
+
+const storageError = ({ cause, message, path }: Awaited<LogManager["failed"]>): Error =>
+  new StorageFailedError(`storage failed: ${message} (${path})`, { cause });
 
 /**
  * Waits for a step of the start. After a fatal error, the step might wait for ever.

@@ -131,7 +131,10 @@ export async function startServerNode(
   watch.start();
   try {
     const page = options.withoutDashboard === true ? undefined : await loadDashboard();
-    const readProcess = (): ReturnType<ProcessReader["read"]> => ({ ...reader.read(), certificateEndsAtMs: tlsFiles?.endsAtMs });
+    const readProcess = (): ReturnType<ProcessReader["read"]> => ({
+      ...reader.read(),
+      certificateEndsAtMs: tlsFiles?.endsAtMs,
+    });
     const { signal } = options;
     const identityProvider = await openIdentityProvider(options, runtime);
     const node = await startNode({

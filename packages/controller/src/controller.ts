@@ -58,8 +58,11 @@ export class Controller implements ClusterMetadata {
   readonly nodeId: NodeId;
   /** The requests that this node serves for the others. */
   readonly link: ControllerLink;
+  #resolveFailed: (error: Error) => void = () => undefined;
   /** @internal Resolves when this node can take no further part in the metadata. Never rejects. */
-  readonly failed: Promise<Error>;
+  readonly failed: Promise<Error> = new Promise((resolve) => {
+    this.#resolveFailed = resolve;
+  });
   readonly #options: ControllerOptions;
   readonly #store: MetadataStore;
   readonly #quorum: Quorum;
@@ -92,17 +95,9 @@ export class Controller implements ClusterMetadata {
     this.#news = new Waiters(runtime.clock);
     this.#openedOffset = store.log.logEndOffset;
     this.#brokerEpoch = store.nodes.registrations.get(nodeId)?.brokerEpoch ?? -1;
-    let onFailed: (error: unknown) => void = () => undefined;
-    this.failed = new Promise((resolve) => {
-      onFailed = (error) => {
-        if (this.#closed === undefined) {
-          resolve(error instanceof Error ? error : new Error(String(error)));
-        }
-      };
-    });
     const quorum = new Quorum({
       ...common,
-      onFailed,
+      onFailed: (error) => this.#fail(error),
       onRole: (change) => {
         const { reason, ...fields } = change;
         logger.info({ ...fields }, `metadata quorum: ${reason}`);
@@ -167,7 +162,7 @@ export class Controller implements ClusterMetadata {
     store.onFailed = (cause) => {
       logger.fatal({ error: cause }, "this node cannot follow the metadata log any more");
       this.#leader.stop(new MillraceError("KAFKA_STORAGE_ERROR", undefined, { cause }));
-      onFailed(cause);
+      this.#fail(cause);
     };
   }
 
@@ -205,6 +200,12 @@ export class Controller implements ClusterMetadata {
     return controller;
   }
 
+  #fail(error: unknown): void {
+    if (this.#closed === undefined) {
+      this.#resolveFailed(error instanceof Error ? error : new Error(String(error)));
+    }
+  }
+
   /** @throws MillraceError `KAFKA_STORAGE_ERROR`, because a voter with a failed disk never leads */
   async #whenSoleVoterLeads(): Promise<void> {
     while (
@@ -212,7 +213,11 @@ export class Controller implements ClusterMetadata {
       this.#store.nodes.voters.length === 1 &&
       this.#leader.active === undefined
     ) {
-      const failure = await Promise.race([this.#news.wait(), this.#options.logs.failed, this.failed]);
+      const failure = await Promise.race([
+        this.#news.wait(),
+        this.#options.logs.failed,
+        this.failed,
+      ]);
       if (failure instanceof Error) {
         throw failure;
       }

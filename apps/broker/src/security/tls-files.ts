@@ -118,7 +118,10 @@ export class TlsFiles {
     const lastPartMs = Math.max(DAY_MS, (endsAtMs - Date.parse(validFrom)) * OVERDUE_SHARE);
     if (endsAtMs - nowMs < Math.min(WARN_MS, lastPartMs)) {
       const end = new Date(endsAtMs).toISOString();
-      stalls?.blocked(RENEWAL, `clients refuse it from ${end} on; replace the files of --tls-cert and --tls-key`);
+      stalls?.blocked(
+        RENEWAL,
+        `clients refuse it from ${end} on; replace the files of --tls-cert and --tls-key`,
+      );
     } else {
       stalls?.resolved(RENEWAL);
     }

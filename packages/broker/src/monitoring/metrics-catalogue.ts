@@ -16,7 +16,9 @@ export const metricsCatalogue = {
   millrace_stalled_operations: gauge(
     "Background operations that keep failing; /health names their causes.",
   ),
-  millrace_tls_certificate_expiry_timestamp_seconds: gauge("When the broker's TLS certificate expires; absent without TLS."),
+  millrace_tls_certificate_expiry_timestamp_seconds: gauge(
+    "When the broker's TLS certificate expires; absent without TLS.",
+  ),
   millrace_connections: gauge("Open connections of clients."),
   millrace_pushed_fetches: gauge(
     "Fetches whose partitions have so many readers that the broker pushes the records.",

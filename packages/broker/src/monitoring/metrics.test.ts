@@ -63,6 +63,8 @@ test("every metric of the catalogue is there from the start, each with its help 
     // With remote.storage.url.
     needMore.push("backup_age_seconds", "backup_failing");
     needMore.push("tiered_read_bytes_total", "tiered_read_failures_total");
+    // With TLS.
+    needMore.push("tls_certificate_expiry_timestamp_seconds");
     // For each mirror.
     needMore.push("mirror_problems", "mirror_lag_records", "mirror_lag_seconds");
     const expected = Object.entries(metricsCatalogue)

@@ -78,7 +78,10 @@ export class SmallIo {
   async sync(file: FileHandle, sizeBytes: number): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
     const mayBlock =
-      this.#wasSyncQuick && sizeBytes <= this.#bytesMax && startedMs >= this.#poolSyncsUntilMs && this.maySync();
+      this.#wasSyncQuick &&
+      sizeBytes <= this.#bytesMax &&
+      startedMs >= this.#poolSyncsUntilMs &&
+      this.maySync();
     await file.sync({ mayBlock });
     const endedMs = this.#clock.monotonicMs();
     this.#wasSyncQuick = endedMs - startedMs < BLOCKED_BY_SYNC_MS;

@@ -397,7 +397,15 @@ export class CommitJournal {
     await removeIfPresent(fileSystem, name);
     const file = await fileSystem.open(name, "createNew");
     try {
-      const generation: Generation = { file, salt: 0, position: 0, fileBytes: 0, hasRecords: false, isExpired: false, logs: new Map() };
+      const generation: Generation = {
+        file,
+        salt: 0,
+        position: 0,
+        fileBytes: 0,
+        hasRecords: false,
+        isExpired: false,
+        logs: new Map(),
+      };
       await this.#begin(generation);
       await fileSystem.syncDirectory(path);
       return generation;

@@ -95,6 +95,13 @@ interface RecoveredSegments {
   readonly damage: string | undefined;
 }
 
+const compactionAtStart = (cleanedTo: number): LogState["compaction"] => ({
+  cleanedTo,
+  swapCount: 0,
+  nextHorizonMs: undefined,
+  problem: undefined,
+});
+
 export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredLog> {
   const { environment, id, directory } = options;
   const { fileSystem, compute } = environment.runtime;
@@ -165,12 +172,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
     truncations: new Truncations(),
     isOffline: false,
     damage,
-    compaction: {
-      cleanedTo: options.cleanedTo > logEnd ? 0 : options.cleanedTo,
-      swapCount: 0,
-      nextHorizonMs: undefined,
-      problem: undefined,
-    },
+    compaction: compactionAtStart(options.cleanedTo > logEnd ? 0 : options.cleanedTo),
   };
   if (damage === undefined) {
     fitEpochs(parts, options.logStartOffset === undefined ? undefined : start, end);

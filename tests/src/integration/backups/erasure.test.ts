@@ -47,7 +47,7 @@ it("a deleted key leaves the disks, a mirror and the backups, which then stay as
       const standby = await Site.start(simulation, "standby");
       await prod.admin.createTopic("profiles", { config: compacted });
       await prod.write("profiles", customers);
-      await standby.admin.mirrors.create("prod", { source: prod.address });
+      await standby.admin.mirrors.create("profiles", { from: prod.address });
       await standby.caughtUp();
       await backUp(world);
       expect(onDisks(standby)).not.toEqual([]);

@@ -1,8 +1,8 @@
 // A broker stays able to report a disk that hangs, and stops when it cannot go on.
 
 import { parseBrokerConfig } from "@millrace/broker";
-import { serverExitCodeOf, startNode } from "@millrace/server";
 import { MillraceError } from "@millrace/protocol";
+import { serverExitCodeOf, startNode } from "@millrace/server";
 import { Simulation } from "@millrace/simulation";
 import { expect, it } from "vitest";
 import { wrapFiles } from "../../harnesses/sim/seam-wrappers.js";
@@ -44,7 +44,10 @@ it("stops with the code of its error when it cannot apply the metadata", async (
       softwareVersion: "1.0.0",
     };
     const parts = [];
-    const changeBroker = (given) => (parts.push(given), given);
+    const changeBroker = (given) => {
+      parts.push(given);
+      return given;
+    };
     const runtime = simulation.node("broker").runtime();
     const node = await startNode({ runtime, config, changeBroker });
     const [{ controller }] = parts;

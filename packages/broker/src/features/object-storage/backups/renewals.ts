@@ -6,15 +6,7 @@ import type { Offset } from "@millrace/protocol";
 import { crc32c, createTextEncoder } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
-import type { UploadContext } from "./upload.js";
-
-/** What an upload must remove from the copy. */
-export interface Renewal {
-  /** Compaction has changed the log, so the copy is replaced. */
-  readonly isCompacted: boolean;
-  /** The log's start has moved, so the first chunk loses the batches before it. */
-  readonly isTrimmed: boolean;
-}
+import type { Renewal, UploadContext } from "./upload.js";
 
 /** The log at its last renewal. A new leader does not know that, and assumes a change. */
 interface Renewed {

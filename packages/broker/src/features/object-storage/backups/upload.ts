@@ -13,7 +13,14 @@ import { type Archive, isDamage } from "./archive.js";
 import { blocksOf, encodeBlocks, noIndex, openBlock } from "./blocks.js";
 import { bytesOf, ChunkList } from "./chunk-list.js";
 import type { Chunk } from "./formats.js";
-import type { Renewal } from "./renewals.js";
+
+/** What an upload must remove from the copy: see renewals.ts. */
+export interface Renewal {
+  /** Compaction has changed the log, so the copy is replaced. */
+  readonly isCompacted: boolean;
+  /** The log's start has moved, so the first chunk loses the batches before it. */
+  readonly isTrimmed: boolean;
+}
 
 export interface UploadContext {
   readonly broker: Pick<StorageBroker, "config" | "controller" | "runtime">;

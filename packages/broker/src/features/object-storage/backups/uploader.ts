@@ -97,7 +97,9 @@ export class Uploader {
       broker.cuts.beginUpload(partition);
       const context = { ...job, broker, signal, buffers: this.#buffers, layouts: this.layouts };
       await this.#renewals.upload(partition, context, (renewal) =>
-        this.#checks.upload(partition, { ...context, renewal }, (it) => uploadPartition(partition, it)),
+        this.#checks.upload(partition, { ...context, renewal }, (it) =>
+          uploadPartition(partition, it),
+        ),
       );
       return highWatermark;
     });

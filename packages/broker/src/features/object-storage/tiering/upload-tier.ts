@@ -45,7 +45,12 @@ export async function uploadTier(
       "the object store lacks the partition's tiered records: check remote.storage.url",
     );
   }
-  if (isInStore && scope !== "full" && renewal?.isTrimmed !== true && isCurrent(partition, previous)) {
+  if (
+    isInStore &&
+    scope !== "full" &&
+    renewal?.isTrimmed !== true &&
+    isCurrent(partition, previous)
+  ) {
     return;
   }
   assertCaughtUp(partition, previous);
