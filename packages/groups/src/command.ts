@@ -31,8 +31,12 @@ export type GroupDescription = Omit<Described, "errorCode" | "errorMessage"> & {
 
 /**
  * `instanceId`: of a member of a classic group, so that a former one is told from its successor.
+ * `isCopy`: the offsets are another cluster's, so they replace the marks of dead letters.
  */
-export type CommitRequest = RequestOf<"offsetCommit"> & { readonly instanceId?: string | null };
+export type CommitRequest = RequestOf<"offsetCommit"> & {
+  readonly instanceId?: string | null;
+  readonly isCopy?: boolean;
+};
 
 type OwnHeartbeat = RequestOf<"consumerGroupHeartbeat">;
 /** `partitions` null: the same as before, as Kafka's clients say it. */

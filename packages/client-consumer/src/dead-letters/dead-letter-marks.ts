@@ -1,29 +1,24 @@
 // The marks of finished dead letters. They are the offsets and the progress of a group without
-// members, which the broker never expires.
+// members, which the broker never expires. The broker merges each commit with the stored marks.
 
 import { type ClusterClient, errorFromItem } from "@millrace/client-core";
-import {
-  encodeOffsetProgress,
-  MillraceError,
-  type Offset,
-  type ResponseOf,
-} from "@millrace/protocol";
+import { MillraceError, type Offset, type ResponseOf } from "@millrace/protocol";
 import {
   deadLetterMarksGroup,
+  encodeMarks,
   finishedLetters,
   GROUP_ID_LENGTH_MAX,
   HAS_RETRIES,
   type LetterSpan,
-  usualLengths,
+  mergeSpans,
+  TOO_MANY_MARKS,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { firstIndexWhere } from "@millrace/runtime/internal";
+import { firstIndexWhere, Mutex } from "@millrace/runtime/internal";
 import { entryOf, inRequests } from "../groups/committer.js";
 import { CoordinatorLink } from "../groups/coordinator-link.js";
 import { withGroupLock } from "../groups/group-lock.js";
 
-/** The protocol's limit for the progress beside one offset. */
-const PROGRESS_BYTES_MAX = usualLengths.bytes;
 const LOCK_SUFFIX = "~lock";
 
 export interface LockOptions {
@@ -57,6 +52,8 @@ export class DeadLetterMarks {
   readonly #done = new Map<number, readonly Span[]>();
   /** The progress that this object stored last, which need not be decoded again. */
   readonly #written = new Map<number, Stored>();
+  readonly #writes = new Mutex();
+  #isWritable = false;
 
   constructor(client: ClusterClient, topic: Topic) {
     this.#client = client;
@@ -125,14 +122,21 @@ export class DeadLetterMarks {
     this.#plan(added);
   }
 
-  /** As `check`, and proves the caller's right by storing the present marks again. */
+  /** As `check`, and proves the caller's right once, by storing the present marks again. */
   async demandWritable(added: Spans): Promise<void> {
     this.check(added);
-    await this.add(new Map(Array.from(added.keys(), (partition) => [partition, []])));
+    if (!this.#isWritable) {
+      await this.add(new Map(Array.from(added.keys(), (partition) => [partition, []])));
+    }
   }
 
   /** Stores these marks beside all earlier ones. @throws MillraceError as `check`, ... */
-  async add(added: Spans): Promise<void> {
+  add(added: Spans): Promise<void> {
+    return this.#writes.run(() => this.#store(added));
+  }
+
+  /** Brokers up to 0.8.0 do not merge marks, so a commit has all that are known. */
+  async #store(added: Spans): Promise<void> {
     await this.load();
     const groupId = deadLetterMarksGroup(this.#topic);
     const plan = this.#plan(added);
@@ -142,6 +146,7 @@ export class DeadLetterMarks {
         .map((entry) => (this.hasRetries ? { ...entry, metadata: HAS_RETRIES } : entry));
       const request = { groupId, memberId: null, partitions };
       await this.#retry(() => this.#link.request("offsetCommit", request).then(throwRefusal));
+      this.#isWritable = true;
     }
     for (const { owned, spans, ...stored } of plan) {
       this.#done.set(owned.partition, this.#merged(owned.partition, spans));
@@ -153,11 +158,11 @@ export class DeadLetterMarks {
     const { name, topicId } = this.#topic;
     return [...added].map(([partition, spans]) => {
       const all = this.#merged(partition, spans);
-      const stored = encode(all);
-      if ((stored.progress?.length ?? 0) > PROGRESS_BYTES_MAX) {
+      const stored = encodeMarks(all);
+      if (stored === undefined) {
         throw new MillraceError(
           "OFFSET_METADATA_TOO_LARGE",
-          `${name}-${partition}: finished and open letters would alternate ${all.length} times, and about 21,000 such marks fit; choose the open letters between them as well, or finish those first`,
+          `${name}-${partition}: finished and open letters would alternate ${all.length} times, and ${TOO_MANY_MARKS}`,
           { details: { topic: name, partition } },
         );
       }
@@ -166,17 +171,7 @@ export class DeadLetterMarks {
   }
 
   #merged(partition: number, added: readonly Span[]): Span[] {
-    const all = [...(this.#done.get(partition) ?? []), ...added];
-    const merged: Span[] = [];
-    for (const span of all.sort((one, other) => one.from - other.from)) {
-      const last = merged.at(-1);
-      if (last !== undefined && span.from <= last.to) {
-        merged[merged.length - 1] = { from: last.from, to: Math.max(last.to, span.to) };
-      } else {
-        merged.push(span);
-      }
-    }
-    return merged;
+    return mergeSpans([...(this.#done.get(partition) ?? []), ...added]);
   }
 
   #retry<T>(attempt: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
@@ -206,17 +201,4 @@ function isSame({ offset, progress }: Stored, other: Stored | undefined): boolea
     progress?.length === other.progress?.length &&
     (progress?.every((byte, at) => byte === other.progress?.[at]) ?? true)
   );
-}
-
-function encode(spans: readonly Span[]): Stored {
-  const head = spans[0]?.from === 0 ? spans[0] : undefined;
-  const offset = head?.to ?? 0;
-  let at = offset;
-  const done = spans.slice(head === undefined ? 0 : 1).map(({ from, to }) => {
-    const range = { open: from - at, done: to - from };
-    at = to;
-    return range;
-  });
-  const progress = { done, attempts: [], isRunning: false };
-  return { offset, progress: done.length === 0 ? null : encodeOffsetProgress(progress) };
 }

@@ -22,6 +22,7 @@ import {
   memberCountOf,
 } from "../state/group-state.js";
 import { freeBytes, GROUP_BYTES, sizeOfOffset } from "../state/size.js";
+import { withStoredMarks } from "./letter-marks.js";
 
 type Request = CommandOf<"commit">["request"];
 type Committed = Request["partitions"][number];
@@ -138,11 +139,16 @@ type Outcome = { readonly answer: AnswerOf<"commit">; readonly records: readonly
 /** Each partition succeeds or fails alone. */
 function committed(
   state: GroupState,
-  { groupId, partitions }: Request,
+  request: Request,
   ownerProblemOf: (entry: Committed) => Refusal | undefined,
 ): Outcome {
+  const { groupId, partitions } = request;
   const room = roomFor(state, groupId);
-  const results = partitions.map((entry) => {
+  const results = partitions.map((given) => {
+    const entry = withStoredMarks(state, request, given);
+    if ("error" in entry) {
+      return { entry: given, problem: entry };
+    }
     const problem = ownerProblemOf(entry) ?? metadataProblem(state, entry) ?? room(entry);
     return { entry, problem };
   });

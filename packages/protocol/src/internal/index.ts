@@ -55,9 +55,12 @@ export { countsFor, type RecordReader, readers } from "../marks/counts-for.js";
 export {
   DEAD_LETTER_MARKS_PREFIX,
   deadLetterMarksGroup,
+  encodeMarks,
   finishedLetters,
   HAS_RETRIES,
   type LetterSpan,
+  mergeSpans,
+  TOO_MANY_MARKS,
 } from "../marks/dead-letter-marks.js";
 export { formatIdMark, type IdMark, parseIdMark } from "../marks/id-mark.js";
 export {

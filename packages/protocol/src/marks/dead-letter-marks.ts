@@ -2,7 +2,8 @@
 
 import type { Offset } from "../ids.js";
 import { GROUP_ID_LENGTH_MAX } from "../messages/groups/groups.js";
-import { decodeOffsetProgress } from "../stored/offset-progress.js";
+import { usualLengths } from "../schema.js";
+import { decodeOffsetProgress, encodeOffsetProgress } from "../stored/offset-progress.js";
 
 export const DEAD_LETTER_MARKS_PREFIX = "millrace-dead-letters-";
 
@@ -42,4 +43,46 @@ export function finishedLetters({
     return { from, to: at };
   });
   return [{ from: 0, to: offset }, ...spans];
+}
+
+/** Returns the offsets of all spans: sorted, and neither overlapping nor adjacent. */
+export function mergeSpans(spans: readonly LetterSpan[]): LetterSpan[] {
+  const merged: LetterSpan[] = [];
+  for (const span of [...spans].sort((one, other) => one.from - other.from)) {
+    const last = merged.at(-1);
+    if (last !== undefined && span.from <= last.to) {
+      merged[merged.length - 1] = { from: last.from, to: Math.max(last.to, span.to) };
+    } else {
+      merged.push(span);
+    }
+  }
+  return merged;
+}
+
+/** Returns the ranges of a progress for merged spans, none of which begins before `offset`. */
+export function rangesFrom(
+  offset: Offset,
+  spans: readonly LetterSpan[],
+): { open: number; done: number }[] {
+  return spans.map(({ from, to }, at) => ({
+    open: from - (spans[at - 1]?.to ?? offset),
+    done: to - from,
+  }));
+}
+
+export const TOO_MANY_MARKS =
+  "about 21,000 such marks fit; choose the open letters between them as well, or finish those first";
+
+/**
+ * Returns the commit for merged spans; undefined if they do not fit into one. It always has a
+ * progress, by which the coordinator tells it from a reset of the marks.
+ */
+export function encodeMarks(
+  spans: readonly LetterSpan[],
+): { readonly offset: Offset; readonly progress: Uint8Array } | undefined {
+  const head = spans[0]?.from === 0 ? spans[0] : undefined;
+  const offset = head?.to ?? 0;
+  const done = rangesFrom(offset, spans.slice(head === undefined ? 0 : 1));
+  const progress = encodeOffsetProgress({ done, attempts: [], isRunning: false });
+  return progress.length > usualLengths.bytes ? undefined : { offset, progress };
 }

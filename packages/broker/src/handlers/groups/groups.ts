@@ -121,7 +121,7 @@ export async function commitOffsets(
   if (allowed.length === 0 && refused.length > 0) {
     return { body: { partitions: refused } };
   }
-  const commit = { ...request, partitions: allowed };
+  const commit = { ...request, partitions: allowed, isCopy: call.caller.isNode };
   const groups = broker.groups.of(request.groupId);
   const { partitions } = await groups.commit(commit, connectionOf(call), transaction);
   return { body: { partitions: [...partitions, ...refused] } };
