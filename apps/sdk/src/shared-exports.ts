@@ -256,6 +256,7 @@ export type { ConsoleLike, LineLogger } from "./logger-option.js";
 export { type NodeSink, type PipeOptions, pipeRecords, type WebSink } from "./pipe-records.js";
 // Queues with one definition
 export type { AddOptions } from "./queue/add-options.js";
+export type { ClearedState } from "./queue/job-control.js";
 export type { JobCounts, QueueCounts } from "./queue/job-counts.js";
 export type {
   Job,
@@ -267,12 +268,14 @@ export type {
 } from "./queue/job-worker.js";
 export type {
   AddedJob,
+  ClearOptions,
   JobInTransaction,
   JobSchedule,
   JobState,
   Queue,
   QueueCallOptions,
   ResultOptions,
+  RetryFailedOptions,
 } from "./queue/queue.js";
 export { defineQueue, type QueueDefinition, type QueueOptions } from "./queue/queue-definition.js";
 export type { TableChange } from "./table/rows.js";

@@ -1,7 +1,12 @@
-// Cancels a delayed job, or retries a failed one, by any of its ids.
+// Cancels a delayed job, retries failed ones, and clears a queue.
 
-import { changeRecord, findJob, type JobQuery } from "@millrace/client-admin/internal";
-import { retryJob } from "@millrace/client-consumer/internal";
+import {
+  changeRecord,
+  findDelayedIds,
+  findJob,
+  type JobQuery,
+} from "@millrace/client-admin/internal";
+import { prepareDrop, retryFailedJobs, retryJob } from "@millrace/client-consumer/internal";
 import { underSignal } from "@millrace/client-core";
 import { parseDelayedJobId, parseScheduleId } from "@millrace/protocol/internal";
 import type { QueueParts } from "./queue-parts.js";
@@ -19,11 +24,7 @@ export async function cancelDelayed(query: JobQuery, jobId: string): Promise<boo
 }
 
 /** Resolves to false unless the job has failed, and its dead letter is open. */
-export async function retryFailed(
-  parts: QueueParts,
-  query: JobQuery,
-  id: string,
-): Promise<boolean> {
+export async function retryOne(parts: QueueParts, query: JobQuery, id: string): Promise<boolean> {
   const { groupId, options } = query;
   const { cluster: client } = parts;
   const outcome = retryJob(
@@ -37,7 +38,59 @@ export async function retryFailed(
     },
     id,
   );
-  // A close must not come between the job's record and the mark of its letter.
-  parts.lookUps.add(Promise.allSettled([outcome]).then(() => undefined));
-  return (await underSignal(outcome, options.signal)) === "retried";
+  return (await beforeClose(parts, query, outcome)) === "retried";
+}
+
+/** Resolves to the number of jobs that run again. */
+export function retryMany(
+  parts: QueueParts,
+  query: JobQuery,
+  jobIds: readonly string[] | undefined,
+): Promise<number> {
+  const { groupId, options } = query;
+  const { cluster: client } = parts;
+  const topic = groupId;
+  const count = retryFailedJobs(
+    {
+      client,
+      groupId,
+      topic,
+      signal: options.signal,
+      jobAt: async (place) => (await findJob(query, { ...place, topic })).status,
+      findDelayed: (ids) => findDelayedIds(query, topic, ids),
+    },
+    {
+      jobIds,
+      send: (record) => parts.retryProducer.send(record),
+      warn: (text) => client.runtime.logger.warn({ queue: groupId }, text),
+    },
+  );
+  return beforeClose(parts, query, count);
+}
+
+/** A close must not come between a job's record and the mark of its letter. */
+function beforeClose<T>(parts: QueueParts, { options }: JobQuery, work: Promise<T>): Promise<T> {
+  parts.lookUps.add(Promise.allSettled([work]).then(() => undefined));
+  return underSignal(work, options.signal);
+}
+
+export const clearedStates = ["delayed", "waiting", "retrying", "failed"] as const;
+
+/** A state whose jobs `clear` can remove. */
+export type ClearedState = "delayed" | "waiting" | "retrying" | "failed";
+
+/** Resolves to the number of removed jobs. A missing right to the dead letters changes nothing. */
+export async function clearJobs(
+  { admin, cluster: client }: QueueParts,
+  { groupId, options: { signal } }: JobQuery,
+  given: readonly ClearedState[],
+): Promise<number> {
+  const topic = groupId;
+  const drop = given.includes("failed")
+    ? await prepareDrop({ client, groupId, topic, signal })
+    : undefined;
+  const states = given.filter((state) => state !== "failed");
+  const removed =
+    states.length === 0 ? 0 : await admin.queues.clear(groupId, { signal, topic, states });
+  return removed + ((await drop?.()) ?? 0);
 }

@@ -12,6 +12,8 @@ import {
   copyOptions,
   type Duration,
   integerFrom,
+  listOf,
+  oneOf,
   optional,
   type Rule,
   readArgument,
@@ -28,7 +30,14 @@ import { recordIdProblem } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { Topic, type TopicClient } from "../typed/topic.js";
 import { type AddOptions, checkAddOptions, jobRecordOf } from "./add-options.js";
-import { cancelDelayed, retryFailed } from "./job-control.js";
+import {
+  type ClearedState,
+  cancelDelayed,
+  clearedStates,
+  clearJobs,
+  retryMany,
+  retryOne,
+} from "./job-control.js";
 import { type QueueCounts, queueCountsOf } from "./job-counts.js";
 import { withData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
@@ -78,6 +87,18 @@ export interface QueueCallOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
+/** The options of `retryFailed`. */
+export interface RetryFailedOptions extends QueueCallOptions {
+  /** Only the failed jobs with these ids. Default: all. */
+  readonly jobIds?: readonly string[] | undefined;
+}
+
+/** The options of `clear`. */
+export interface ClearOptions extends QueueCallOptions {
+  /** The states of the jobs to remove. Default: delayed, waiting and retrying. */
+  readonly states?: readonly ClearedState[] | undefined;
+}
+
 interface QueueClient extends TopicClient {
   readonly isClosed: boolean;
 }
@@ -94,6 +115,8 @@ const scheduleId = rule<string>(
   (id) => typeof id === "string" && id !== "",
 );
 const callOptions = { signal: optional(abortSignal) };
+const retryFailedOptions = { ...callOptions, jobIds: optional(listOf(jobId)) };
+const clearOptions = { ...callOptions, states: optional(listOf(oneOf(...clearedStates))) };
 const resultOptions = { ...callOptions, timeoutMs: optional(duration(integerFrom(0, 0x7fffffff))) };
 const scheduleOptions = {
   cron: passed,
@@ -369,7 +392,22 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
   async retry(id: string, options: QueueCallOptions = {}): Promise<boolean> {
     readArgument(id, "id", jobId);
     return await this.#call(options, (given) =>
-      retryFailed(this.#parts, this.#parts.queryOf(given), id),
+      retryOne(this.#parts, this.#parts.queryOf(given), id),
+    );
+  }
+
+  /**
+   * Runs all failed jobs again, or those with `jobIds`, and resolves to their number. Each keeps its
+   * id. Jobs that fail during the call stay failed.
+   *
+   * The failed jobs of one id are sent oldest first. A job whose id has a newer done or unfinished job
+   * stays failed, and the client logs a warning.
+   * @throws MillraceError with the number of retried jobs in `details.changed`, if others could not be sent
+   */
+  async retryFailed(options: RetryFailedOptions = {}): Promise<number> {
+    const { jobIds, signal } = readOptions(options, retryFailedOptions, {}, refuseUnknown);
+    return await this.#call({ signal }, (given) =>
+      retryMany(this.#parts, this.#parts.queryOf(given), jobIds),
     );
   }
 
@@ -399,14 +437,19 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
   }
 
   /**
-   * Removes all delayed, waiting and retrying jobs, and resolves to their number. Running jobs,
-   * schedules and dead letters stay.
+   * Removes all delayed, waiting and retrying jobs, or those in `states`, and resolves to their number.
+   * `"failed"` finishes the queue's dead letters. Running jobs and schedules stay.
    * @throws MillraceError `UNSUPPORTED_VERSION` while a broker runs 0.5.0 or an earlier release
    */
-  async clear(options: QueueCallOptions = {}): Promise<number> {
-    const states = ["delayed", "waiting", "retrying"] as const;
-    return await this.#call(options, (given) =>
-      this.#admin.queues.clear(this.name, { ...given, topic: this.name, states }),
+  async clear(options: ClearOptions = {}): Promise<number> {
+    const { signal, states = ["delayed", "waiting", "retrying"] as const } = readOptions(
+      options,
+      clearOptions,
+      {},
+      refuseUnknown,
+    );
+    return await this.#call({ signal }, (given) =>
+      clearJobs(this.#parts, this.#parts.queryOf(given), states),
     );
   }
 

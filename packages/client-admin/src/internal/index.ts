@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 
+export { findDelayedIds } from "../features/jobs/delayed-ids.js";
 export { countJobs, findJob, resultOf } from "../features/jobs/job-answers.js";
 export type {
   JobOutcome,

@@ -10,32 +10,19 @@ import { deadLetterHeaders } from "../processing/dead-letters.js";
 import { DeadLetterMarks, type Span } from "./dead-letter-marks.js";
 import type { PageRanges } from "./dead-letter-pages.js";
 import type { ToldLetter } from "./dead-letter-repeats.js";
+import type { FailedRecord } from "./failed-record.js";
+import { GroupKinds } from "./job-letters.js";
 
 const decoder = createTextDecoder();
 
 type Ends = Awaited<ReturnType<Consumer["endOffsets"]>>;
 
-/** One record that could not be processed, as its dead-letter topic has it. */
-export interface FailedRecord {
-  readonly record: ConsumerRecord;
-  /** Where it came from; undefined: something else wrote it. */
-  readonly origin:
-    | { readonly topic: string; readonly partition: number; readonly offset: number }
-    | undefined;
-  /** The consumer group; null: none, or unknown. */
-  readonly group: string | null;
-  /** How often it was tried; null: unknown. */
-  readonly attempts: number | null;
-  /** The error of the last attempt. */
-  readonly cause: string;
-  /** The stack of that error, with its causes; undefined if it had none. */
-  readonly stack?: string | undefined;
-  /** Milliseconds since 1970. */
-  readonly failedAtMs: number;
-}
+export type { FailedRecord };
 
 /** A letter is larger than its record, which may be as large as a consumer reads by default. */
 const DECOMPRESSED_BYTES_MAX = 128 * 1024 * 1024;
+
+const ONE_BATCH = { maxPartitionBytes: 1 };
 
 const NOTHING: Span = { from: 0, to: 0 };
 
@@ -47,13 +34,14 @@ export interface Entry extends ToldLetter {
 /** A dead-letter topic up to its ends at the time of opening. */
 export class LetterSource {
   readonly marks: DeadLetterMarks;
-  readonly #place: LetterTopic;
+  readonly groups = new GroupKinds();
+  readonly place: LetterTopic;
   readonly #ends: Ends;
   #hasRecords = false;
   #hasOrigin = false;
 
   private constructor(place: LetterTopic, marks: DeadLetterMarks, ends: Ends) {
-    this.#place = place;
+    this.place = place;
     this.marks = marks;
     this.#ends = ends;
   }
@@ -74,10 +62,12 @@ export class LetterSource {
 
   /** Yields the open letters of all partitions, or of a page. Their records are views of fetched batches. */
   async *read(page?: PageRanges): AsyncGenerator<Entry> {
-    const { signal, topic } = this.#place;
-    await using consumer = consumerOf(this.#place);
+    const { signal, topic } = this.place;
+    const isOneLetter =
+      page?.size === 1 && [...page.values()].every(({ from, to }) => to - from === 1);
+    await using consumer = consumerOf(this.place, isOneLetter ? ONE_BATCH : {});
     // A seek needs the consumer to know its partitions.
-    await endsOf(consumer, this.#place);
+    await endsOf(consumer, this.place);
     const readTo = new Map<number, Offset>();
     const until = this.#ends.map((end) => {
       const { partition } = end;
@@ -113,8 +103,12 @@ interface LetterTopic {
   readonly signal: AbortSignalLike | undefined;
 }
 
-const consumerOf = ({ client, topic }: LetterTopic): Consumer =>
+const consumerOf = (
+  { client, topic }: LetterTopic,
+  sizes: Partial<typeof ONE_BATCH> = {},
+): Consumer =>
   new Consumer({
+    ...sizes,
     onExpired: "deliver",
     onReplay: "deliver",
     // A letter that is missed stays open, so a warning is enough.

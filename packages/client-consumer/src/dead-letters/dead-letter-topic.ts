@@ -1,9 +1,20 @@
 // The records of a dead-letter topic, and which of them are done with: a group of their own
 // remembers it.
 
-import type { ClusterClient } from "@millrace/client-core";
+import {
+  AbortSource,
+  type ClusterClient,
+  linkSignals,
+  throwIfAborted,
+} from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
-import { type Offset, RecordBatchBuilder } from "@millrace/protocol";
+import {
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  RecordBatchBuilder,
+  reasonOf,
+} from "@millrace/protocol";
 import {
   JOB_TOKEN_HEADER,
   RECORD_ID_HEADER,
@@ -12,8 +23,9 @@ import {
   replayTargetHeader,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, counted } from "@millrace/runtime/internal";
 import { type DeadLetter, originalHeaders } from "../processing/dead-letters.js";
+import { carriedJobId } from "../queue/job-names.js";
 import type { LockOptions, Span, Spans } from "./dead-letter-marks.js";
 import { PagePlan, type PageRanges } from "./dead-letter-pages.js";
 import { findRepeats, type LetterPlace, type Repeats } from "./dead-letter-repeats.js";
@@ -25,12 +37,20 @@ import {
   storyOf,
   subjectOf,
 } from "./dead-letter-source.js";
+import { hasGeneratedId, jobIdOfLetter, withJobId } from "./job-letters.js";
+import type { Source } from "./replay-evidence.js";
 import { createHistoryCheck, type HistoryCheck } from "./replay-history.js";
 
 export type { FailedRecord };
 
 /** `originalOf` has no client, so it asks the one that has read the letter. */
-const historyChecks = new WeakMap<FailedRecord["record"], HistoryCheck>();
+const readers = new WeakMap<
+  FailedRecord["record"],
+  { readonly source: LetterSource; readonly checkHistory: HistoryCheck }
+>();
+
+/** `read` waits no longer for the kinds of the groups, which only `originalOf` needs. */
+const GROUP_LOOK_UP_MS = 5_000;
 
 /**
  * Returns the original record, addressed to `topic`, for a replay. It has a new time: with the old
@@ -47,22 +67,56 @@ export function originalOf(
   options?: { readonly group?: string | undefined },
 ): Omit<DeadLetter, "timestamp"> {
   warnOfUnknown(options ?? {}, ["group"], warnerOf());
-  const { origin, record } = letter;
   // A letter without a group has null there, which plain JavaScript passes on.
   const group = options?.group ?? undefined;
+  const reader = readers.get(letter.record);
   if (group === undefined) {
-    void historyChecks.get(record)?.(letter, topic);
+    void reader?.checkHistory(letter, topic);
   }
+  const jobId =
+    reader &&
+    keptJobId(reader.source, letter, topic, (text) =>
+      warnerOf(reader.source.place.client.runtime.logger)(`originalOf: ${text}`, "continuing"),
+    );
+  return recordOf(letter, topic, { group, jobId });
+}
+
+/** Returns the id that the letter's job keeps in this topic; undefined for a record that is no job there. */
+function keptJobId(
+  { groups, marks }: LetterSource,
+  letter: FailedRecord,
+  topic: string,
+  warn: (text: string) => void,
+): string | undefined {
+  if (letter.origin?.topic !== topic) {
+    return undefined;
+  }
+  const doubt = groups.doubtAbout(letter);
+  if (doubt !== undefined) {
+    warn(doubt);
+  }
+  const isJob = groups.isJob(letter);
+  marks.hasRetries ||= isJob && hasGeneratedId(letter);
+  return isJob ? jobIdOfLetter(letter) : undefined;
+}
+
+/** Returns the record that runs a letter again: for one group or for all, and under a job's id. */
+export function recordOf(
+  { origin, record }: FailedRecord,
+  topic: string,
+  { group, jobId }: { readonly group: string | undefined; readonly jobId: string | undefined },
+): Omit<DeadLetter, "timestamp"> {
   const target =
     group === undefined
       ? []
       : [replaySealHeader(record.key, record.value), replayTargetHeader(topic, group)];
-  const hasJobId = record.headers.some(
-    ({ key }) => key === RECORD_ID_HEADER || key === JOB_TOKEN_HEADER,
-  );
+  const own =
+    jobId === undefined || jobId === carriedJobId(record)
+      ? originalHeaders(record)
+      : withJobId(originalHeaders(record), jobId);
+  const hasJobId = own.some(({ key }) => key === RECORD_ID_HEADER || key === JOB_TOKEN_HEADER);
   const mark = hasJobId && origin?.topic === topic ? [replayOriginHeader(origin)] : [];
-  const headers = [...originalHeaders(record), ...mark, ...target];
-  return { topic, key: record.key, value: record.value, headers };
+  return { topic, key: record.key, value: record.value, headers: [...own, ...mark, ...target] };
 }
 
 /** Numbers that say what went wrong: `HTTP 404`, `status code 503`, `exit code 1`. */
@@ -84,12 +138,15 @@ export const kindOfFailure = (cause: string): string =>
 interface ReplayStep extends LockOptions {
   /** Whether every group gets the letter's record. One such record finishes the letters of all groups. */
   readonly isForAll: (letter: FailedRecord) => boolean;
-  readonly send: (letter: FailedRecord) => Promise<unknown>;
-  /** Whether `send` runs jobs again under their generated ids. */
-  readonly hasRetries?: boolean;
+  /** The topic for all records. Default: each letter's source. */
+  readonly to?: string | undefined;
+  /** `jobId` is undefined for a record that is no job in its target. */
+  readonly send: (letter: FailedRecord, jobId: string | undefined) => Promise<unknown>;
+  /** Is asked under the lock. Nothing is sent if it resolves to false. */
+  readonly isStillWanted?: (() => Promise<boolean>) | undefined;
 }
 
-interface ReplayOutcome {
+export interface ReplayOutcome {
   readonly sentCount: number;
   /** The errors of the letters that stay open. */
   readonly errors: readonly unknown[];
@@ -126,9 +183,23 @@ export class DeadLetterTopic {
     for await (const entry of source.read()) {
       letters.#take(entry);
     }
-    const check = createHistoryCheck(client);
-    for (const { letter } of [...letters.#byStory.values()].flat()) {
-      historyChecks.set(letter.record, check);
+    const all = [...letters.#byStory.values()].flat().map(({ letter }) => letter);
+    const reader = { source, checkHistory: createHistoryCheck(client) };
+    for (const { record } of all) {
+      readers.set(record, reader);
+    }
+    await tryToLookUpGroups(source, all.filter(hasGeneratedId));
+    return letters;
+  }
+
+  /** @internal As `read`, for the letters in these ranges. */
+  static async readAt(place: Source, pages: readonly PageRanges[]): Promise<DeadLetterTopic> {
+    const source = await LetterSource.open(place);
+    const letters = new DeadLetterTopic(source);
+    for (const page of pages) {
+      for await (const entry of source.read(page)) {
+        letters.#take(entry);
+      }
     }
     return letters;
   }
@@ -209,6 +280,11 @@ export class DeadLetterTopic {
     this.#source.marks.check(this.#spansOf(letters));
   }
 
+  /** @internal As `checkFinish`, and proves the caller's right to finish letters. */
+  async demandFinish(letters: readonly FailedRecord[]): Promise<void> {
+    await this.#source.marks.demandWritable(this.#spansOf(letters));
+  }
+
   /**
    * Marks these letters as done, permanently and for every reader of this topic.
    * @throws MillraceError as `checkFinish`; no letter is marked then
@@ -230,24 +306,41 @@ export class DeadLetterTopic {
    * @internal Sends those of the letters that are still open, and marks those that are stored, even
    * when others fail. Programs that do so at the same time take turns.
    */
-  replay(
+  async replay(
     letters: readonly FailedRecord[],
-    { hasRetries = false, isForAll, send, ...lock }: ReplayStep,
+    { isForAll, isStillWanted, send, to, ...lock }: ReplayStep,
   ): Promise<ReplayOutcome> {
-    const { marks } = this.#source;
+    const source = this.#source;
+    const { groups, marks, place } = source;
+    const topicOf = ({ origin }: FailedRecord): string => to ?? origin?.topic ?? "";
     const isOpen = ({ record }: FailedRecord): boolean =>
       !marks.isDone(record.partition, record.offset);
-    return marks.exclusively(lock, async () => {
+    await groups.lookUp(
+      place,
+      letters.filter((letter) => letter.origin?.topic === topicOf(letter)),
+    );
+    return await marks.exclusively(lock, async () => {
       const due = new Map<FailedRecord | string, FailedRecord>();
       for (const letter of letters.filter(isOpen)) {
-        due.set((isForAll(letter) && this.sharedNameOf(letter)) || letter, letter);
+        const name = (isForAll(letter) && this.sharedNameOf(letter)) || letter;
+        // The one record for several groups must have the id if a queue is among them.
+        if (!due.has(name) || groups.isJob(letter)) {
+          due.set(name, letter);
+        }
       }
       const chosen = [...due.values()];
-      marks.check(this.#spansOf(chosen, isForAll));
-      const outcomes = await Promise.allSettled(chosen.map(send));
+      await marks.demandWritable(this.#spansOf(chosen, isForAll));
+      if (chosen.length === 0 || (await isStillWanted?.()) === false) {
+        return { sentCount: 0, errors: [] };
+      }
+      throwIfAborted(lock.signal);
+      const outcomes = await Promise.allSettled(
+        chosen.map((letter) => send(letter, keptJobId(source, letter, topicOf(letter), lock.warn))),
+      );
       const sent = chosen.filter((_, at) => outcomes[at]?.status === "fulfilled");
-      marks.hasRetries ||= hasRetries;
-      await marks.add(this.#spansOf(sent, isForAll));
+      await marks.add(this.#spansOf(sent, isForAll)).catch((cause: unknown) => {
+        throw unmarkedError(place.topic, sent.length, cause);
+      });
       const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
       return { sentCount: sent.length, errors };
     });
@@ -278,6 +371,28 @@ export class DeadLetterTopic {
     }
     return spans;
   }
+}
+
+/** `originalOf` warns of a group whose kind stays unknown. */
+async function tryToLookUpGroups(
+  { groups, place }: LetterSource,
+  letters: readonly FailedRecord[],
+): Promise<void> {
+  const timeout = new AbortSource();
+  const timer = place.client.runtime.clock.setTimer(GROUP_LOOK_UP_MS, () =>
+    timeout.abort("timeout"),
+  );
+  const { signal, unlink } = linkSignals([place.signal, timeout.signal]);
+  await groups.lookUp({ ...place, signal }, letters).catch(() => undefined);
+  timer.cancel();
+  unlink();
+  throwIfAborted(place.signal);
+}
+
+function unmarkedError(topic: string, changed: number, cause: unknown): MillraceError {
+  const message = `sent ${counted(changed, "record")} again, but could not finish their letters in ${topic}; drop those, or a replay sends them once more: ${reasonOf(cause)}`;
+  const code = isMillraceError(cause) ? cause.code : "UNKNOWN_SERVER_ERROR";
+  return new MillraceError(code, message, { cause, retriable: false, details: { changed } });
 }
 
 /** Returns the letters for which a later one of the same failure stands. */

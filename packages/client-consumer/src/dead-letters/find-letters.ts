@@ -1,41 +1,73 @@
-// Finds the dead letters of one record through the brokers' index.
+// Finds records through the brokers' index of names: the dead letters of one record, or the jobs of an id.
 
-import { MillraceError, type Offset, type ResponseOf } from "@millrace/protocol";
+import type { TopicMetadata } from "@millrace/client-core";
+import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { LETTER_OFFSET_HEADER } from "@millrace/protocol/internal";
 import type { PageRanges } from "./dead-letter-pages.js";
 import type { Source } from "./replay-evidence.js";
 
-/** Returns a page for each letter about this offset, whichever its source partition and its group. */
-export async function findLetters(
-  { client, signal, topic }: Source,
-  failedOffset: Offset,
-): Promise<PageRanges[]> {
-  const options = { signal, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true };
-  const header = { key: LETTER_OFFSET_HEADER, value: String(failedOffset) };
-  const wanted = { name: null, header, sinceMs: -1, wantsLast: false, maxBytes: 0 };
-  const currentTopic = async () => {
-    await client.metadata.refresh([topic], { signal });
-    return await client.metadata.topic(topic, { signal });
-  };
-  const search = (partition: number, offset: Offset): Promise<ResponseOf<"searchRecords">> =>
-    client.retry(async () => {
-      const { partitions, topicId } = await currentTopic();
-      const nodeId = partitions[partition]?.leaderId ?? -1;
-      if (nodeId < 0) {
-        throw new MillraceError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);
-      }
-      const request = { ...wanted, topicId, partition, offset };
-      return (await client.request({ nodeId }, "searchRecords", request, { signal })).body;
-    }, options);
+type Search = Pick<RequestOf<"searchRecords">, "offset" | "partition"> &
+  Partial<RequestOf<"searchRecords">>;
+export type FoundRecord = NonNullable<ResponseOf<"searchRecords">["record"]>;
 
+const anyRecord = { name: null, header: null, sinceMs: -1, wantsLast: false, maxBytes: 0 };
+
+function withTopic<T>(
+  { client, signal, topic }: Source,
+  work: (metadata: TopicMetadata) => Promise<T> | T,
+  { isFresh }: { readonly isFresh: boolean },
+): Promise<T> {
+  let needsRefresh = isFresh;
+  const attempt = async (): Promise<T> => {
+    if (needsRefresh) {
+      await client.metadata.refresh([topic], { signal });
+    }
+    needsRefresh = true;
+    return await work(await client.metadata.topic(topic, { signal }));
+  };
+  return client.retry(attempt, { signal, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true });
+}
+
+export const partitionsOf = (source: Source): Promise<number[]> =>
+  withTopic(source, ({ partitions }) => partitions.map(({ partition }) => partition), {
+    isFresh: true,
+  });
+
+export function search(source: Source, wanted: Search): Promise<ResponseOf<"searchRecords">> {
+  const { client, signal, topic } = source;
+  const { partition } = wanted;
+  const ask = async ({ partitions, topicId }: TopicMetadata) => {
+    const nodeId = partitions[partition]?.leaderId ?? -1;
+    if (nodeId < 0) {
+      throw new MillraceError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);
+    }
+    const request = { ...anyRecord, ...wanted, topicId };
+    return (await client.request({ nodeId }, "searchRecords", request, { signal })).body;
+  };
+  return withTopic(source, ask, { isFresh: false });
+}
+
+/** Yields the matches in the order of the log. */
+export async function* searchAll(source: Source, wanted: Search): AsyncGenerator<FoundRecord> {
+  for (let offset: Offset | null = wanted.offset; offset !== null; ) {
+    const { nextOffset, record }: ResponseOf<"searchRecords"> = await search(source, {
+      ...wanted,
+      offset,
+    });
+    if (record !== null) {
+      yield record;
+    }
+    offset = nextOffset;
+  }
+}
+
+/** Returns a page for each letter about this offset, whichever its source partition and its group. */
+export async function findLetters(source: Source, failedOffset: Offset): Promise<PageRanges[]> {
+  const header = { key: LETTER_OFFSET_HEADER, value: String(failedOffset) };
   const pages: PageRanges[] = [];
-  for (const { partition } of (await client.retry(currentTopic, options)).partitions) {
-    for (let offset: Offset | null = 0; offset !== null; ) {
-      const { nextOffset, record }: ResponseOf<"searchRecords"> = await search(partition, offset);
-      if (record !== null) {
-        pages.push(new Map([[partition, { from: record.offset, to: record.offset + 1 }]]));
-      }
-      offset = nextOffset;
+  for (const partition of await partitionsOf(source)) {
+    for await (const { offset } of searchAll(source, { partition, offset: 0, header })) {
+      pages.push(new Map([[partition, { from: offset, to: offset + 1 }]]));
     }
   }
   return pages;

@@ -14,7 +14,7 @@ import { confirmedEnds } from "../confirmed-ends.js";
 import { Consumer } from "../consumer.js";
 import type { ConsumerRecord } from "../consumer-record.js";
 import { originalHeaders } from "../processing/dead-letters.js";
-import type { FailedRecord } from "./dead-letter-source.js";
+import type { FailedRecord } from "./failed-record.js";
 
 export interface Source {
   readonly client: ClusterClient;

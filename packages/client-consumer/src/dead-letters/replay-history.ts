@@ -4,7 +4,7 @@ import type { ClusterClient } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { APPEND_ID_HEADER } from "@millrace/protocol/internal";
-import type { FailedRecord } from "./dead-letter-source.js";
+import type { FailedRecord } from "./failed-record.js";
 import type { Source } from "./replay-evidence.js";
 
 /** A letter can claim any name, and the caller needs no right to look at it. */

@@ -3,7 +3,7 @@
 import type { TopicMetadata } from "@millrace/client-core";
 import { partitionForKey } from "@millrace/protocol";
 import { deadLetterHeaders } from "@millrace/protocol/internal";
-import type { FailedRecord } from "./dead-letter-source.js";
+import type { FailedRecord } from "./failed-record.js";
 
 /** A producer notices added partitions within this time. */
 const METADATA_AGE_MS = 300_000;

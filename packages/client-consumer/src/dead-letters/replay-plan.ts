@@ -5,8 +5,8 @@ import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import { REPLAY_ORIGIN_HEADER, REPLAY_SEAL_HEADER } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import type { FailedRecord } from "./dead-letter-source.js";
-import { originalOf } from "./dead-letter-topic.js";
+import { recordOf } from "./dead-letter-topic.js";
+import type { FailedRecord } from "./failed-record.js";
 import { findGenuine, findOutdated, mayWritersRepeat, type Source } from "./replay-evidence.js";
 import { hasKeyIndex, undefinedIfRefused } from "./replay-history.js";
 import { replayPartition } from "./replay-partition.js";
@@ -170,11 +170,14 @@ export function replayOf(
   letter: FailedRecord,
   topic: string,
   verdict: ReplayVerdict | undefined,
-): ReturnType<typeof originalOf> & Pick<ReplayVerdict, "partition"> {
+  jobId?: string,
+): ReturnType<typeof recordOf> & Pick<ReplayVerdict, "partition"> {
   const group = verdict?.recipients === "group" ? (letter.group ?? undefined) : undefined;
-  const record = originalOf(letter, topic, { group });
-  // An unchanged job keeps its id without the mark of its origin.
-  const needless = [REPLAY_ORIGIN_HEADER, verdict?.staysVisible === true && REPLAY_SEAL_HEADER];
+  const record = recordOf(letter, topic, { group, jobId });
+  const needless = [
+    jobId === undefined && REPLAY_ORIGIN_HEADER,
+    verdict?.staysVisible === true && REPLAY_SEAL_HEADER,
+  ];
   const headers = record.headers.filter(({ key }) => !needless.includes(key));
   return { ...record, headers, partition: verdict?.partition };
 }

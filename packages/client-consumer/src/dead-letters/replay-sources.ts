@@ -2,7 +2,7 @@
 // every writer of the dead-letter topic can set. The replay often runs with more rights than those
 // writers have, so the header alone must not choose the target.
 
-import type { FailedRecord } from "./dead-letter-source.js";
+import type { FailedRecord } from "./failed-record.js";
 
 const MARK = "(?:dead|dlq|dlt)";
 const MARK_AFTER = new RegExp(`^[._-]${MARK}(?:$|[._-])`, "i");

@@ -7,6 +7,13 @@ export { stopReasons } from "../attempts/stop-reasons.js";
 export { Supervisor } from "../attempts/supervisor.js";
 export { TimeSlicer } from "../attempts/time-slicer.js";
 export { confirmedEnds, whenReadable } from "../confirmed-ends.js";
+export { prepareDrop, retryFailedJobs } from "../dead-letters/failed-jobs.js";
+export { hasGeneratedId, jobIdOfLetter } from "../dead-letters/job-letters.js";
+export {
+  lettersToSend,
+  type PlannedLetters,
+  replayLetters,
+} from "../dead-letters/replay-letters.js";
 export {
   describeReplay,
   planReplay,
@@ -14,7 +21,7 @@ export {
   type ReplayVerdict,
   replayOf,
 } from "../dead-letters/replay-plan.js";
-export { hasGeneratedId, jobIdOfLetter, retryJob, retryOf } from "../dead-letters/retry-job.js";
+export { retryJob } from "../dead-letters/retry-job.js";
 export { EventListeners } from "../event-listeners.js";
 export { firstRecords } from "../first-records.js";
 export { keyRule } from "../key-option.js";

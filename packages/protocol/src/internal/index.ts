@@ -144,6 +144,7 @@ export {
 } from "../messages/queues/queues.js";
 export { LISTED_SCHEDULED_MAX } from "../messages/queues/scheduling.js";
 export { branchKind, topicHistory } from "../messages/records/history.js";
+export { SEARCHED_NAMES_MAX } from "../messages/records/record-ids.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/recovery/backups.js";
 export { scheduleEnd, sourceCutPosition } from "../messages/recovery/mirror-cuts.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/recovery/mirrors.js";

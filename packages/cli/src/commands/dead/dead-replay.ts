@@ -4,11 +4,10 @@
 // source is only a claim stays open until --allow or --to names its target. So does a record that
 // names no source, unless --to is given.
 
-import type { FailedRecord } from "@millrace/client-consumer";
-import { replayOf } from "@millrace/client-consumer/internal";
+import { replayLetters } from "@millrace/client-consumer/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { isDefinite, Producer } from "@millrace/client-producer";
-import { isMillraceError, reasonOf } from "@millrace/protocol";
+import { reasonOf } from "@millrace/protocol";
 import { counted } from "@millrace/runtime/internal";
 import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
@@ -20,23 +19,17 @@ import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import { addFilterOptions, type LetterFilter, noteSince, readLetters } from "./letter-filter.js";
 import {
-  lettersToSend,
   type PlannedPage,
   planned,
   type ReplayTargets,
-  reachesAllGroups,
   reportLeftOut,
   type Survey,
   surveyOf,
-  topicFor,
 } from "./replay-survey.js";
 
 interface ReplayOptions extends ClientOptions, LetterFilter, ReplayTargets {
   readonly yes?: boolean;
 }
-
-/** Between two marks of what is sent: after a crash at most this many are sent twice. */
-const STEP = 500;
 
 function checkTarget(topic: string, { to }: ReplayOptions): void {
   const hint = "Name another topic, or leave out --to to send each letter to its source.";
@@ -50,10 +43,6 @@ function checkTarget(topic: string, { to }: ReplayOptions): void {
     );
   }
 }
-
-/** The error concerns one record, so the other letters may still succeed. */
-const isOfOneRecord = (error: unknown): boolean =>
-  isMillraceError(error) && /TOO_LARGE$|^INVALID_RECORD$/.test(error.code);
 
 function replayError(sentCount: number, openCount: number, errors: readonly unknown[]): CliError {
   const doubt = errors.every(isDefinite) ? "" : " Some of them may have been stored.";
@@ -78,42 +67,26 @@ async function sendAll(
 ): Promise<{ sent: number } & Pick<Survey, "groupless" | "outdated">> {
   const progress = new Progress({ terminal, label: "sending", format: formatCount });
   await using producer = new Producer({ client, compressToFit: true });
-  const errors: unknown[] = [];
-  const counts = { sent: 0, groupless: 0, outdated: 0 };
-  const warn = (text: string): void => {
-    if (counts.sent === 0) {
-      terminal.note(text);
-    }
-  };
-  try {
+  const leftOut = { groupless: 0, outdated: 0 };
+  async function* tallied(): AsyncGenerator<PlannedPage> {
     for await (const page of pages) {
-      const { letters, verdicts } = page;
-      const chosen = lettersToSend(page);
-      const send = (letter: FailedRecord): Promise<unknown> =>
-        producer.send(replayOf(letter, topicFor(letter, options), verdicts.get(letter)));
-      const isForAll = (letter: FailedRecord): boolean => reachesAllGroups(page, letter, options);
-      const kept = [...verdicts.values()].filter(({ recipients }) => recipients === "none");
-      counts.groupless += kept.filter(({ doubt }) => doubt === "history").length;
-      counts.outdated += kept.filter(({ doubt }) => doubt === "outdated").length;
-      for (let from = 0; from < chosen.length && errors.every(isOfOneRecord); from += STEP) {
-        signal.throwIfAborted();
-        const step = chosen.slice(from, from + STEP);
-        const outcome = await letters.replay(step, { isForAll, send, signal, warn });
-        errors.push(...outcome.errors);
-        counts.sent += outcome.sentCount;
-        progress.update(counts.sent, "records");
-      }
-      if (!errors.every(isOfOneRecord)) {
-        break;
-      }
+      const kept = [...page.verdicts.values()].filter(({ recipients }) => recipients === "none");
+      leftOut.groupless += kept.filter(({ doubt }) => doubt === "history").length;
+      leftOut.outdated += kept.filter(({ doubt }) => doubt === "outdated").length;
+      yield page;
     }
-  } finally {
-    progress.stop();
   }
+  const { errors, sentCount } = await replayLetters(tallied(), {
+    signal,
+    to: options.to,
+    send: (record) => producer.send(record),
+    warn: (text) => terminal.note(text),
+    onProgress: (sent) => progress.update(sent, "records"),
+  }).finally(() => progress.stop());
   if (errors.length > 0) {
-    throw replayError(counts.sent, count - counts.sent, errors);
+    throw replayError(sentCount, count - sentCount, errors);
   }
-  return counts;
+  return { sent: sentCount, ...leftOut };
 }
 
 async function replay(

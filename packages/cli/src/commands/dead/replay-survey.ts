@@ -5,6 +5,7 @@ import { hasLogin } from "@millrace/client-admin/internal";
 import type { FailedRecord } from "@millrace/client-consumer";
 import {
   describeReplay,
+  lettersToSend,
   planReplay,
   planReplayTo,
   type ReplayVerdict,
@@ -45,14 +46,11 @@ export interface Survey {
 
 const LISTED_MAX = 20;
 
-export const topicFor = ({ origin }: FailedRecord, { to }: ReplayTargets): string =>
+const topicFor = ({ origin }: FailedRecord, { to }: ReplayTargets): string =>
   to ?? origin?.topic ?? "";
 
-export const lettersToSend = ({ chosen, verdicts }: PlannedPage): FailedRecord[] =>
-  chosen.filter((letter) => (verdicts.get(letter)?.recipients ?? "none") !== "none");
-
 /** With --to each letter is sent, because the target's readers are not the groups that have failed. */
-export const reachesAllGroups = (
+const reachesAllGroups = (
   { verdicts }: PlannedPage,
   letter: FailedRecord,
   { to }: ReplayTargets,

@@ -17,10 +17,12 @@ import { showRemoval } from "../../terminal/removal.js";
 import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { onlyTopicOf } from "./only-topic.js";
+import { retryFailed } from "./retry-failed.js";
 
 interface Options extends ClientOptions {
   readonly topic?: string;
   readonly all?: boolean;
+  readonly failed?: boolean;
   readonly yes?: boolean;
 }
 
@@ -36,14 +38,15 @@ function reportRemoved({ terminal }: CommandContext, options: Options, removed: 
 function reportRetried(
   { terminal }: CommandContext,
   options: Options,
-  due: number,
-  failed = 0,
+  due: number | undefined,
+  failed: number | undefined,
 ): void {
   const sentences = [
-    ...(failed > 0 ? [`Retried ${counted(failed, "failed job")}.`] : []),
-    ...(due > 0 || failed === 0 ? [`Made ${counted(due, "job")} due now.`] : []),
+    ...(failed === undefined ? [] : [`Retried ${counted(failed, "failed job")}.`]),
+    ...(due === undefined ? [] : [`Made ${counted(due, "job")} due now.`]),
   ];
-  terminal.out(options.json ? jsonText({ retried: due + failed }) : sentences.join(" "));
+  const retried = (due ?? 0) + (failed ?? 0);
+  terminal.out(options.json ? jsonText({ retried }) : sentences.join(" "));
 }
 
 /** Calls `change` once for each id. @returns the ids for which it has resolved to false */
@@ -130,7 +133,7 @@ async function retryByIds(
     failed += Number(outcome === "retried");
     return outcome === "retried";
   });
-  reportRetried(context, options, due, failed);
+  reportRetried(context, options, due > 0 || failed === 0 ? due : undefined, failed || undefined);
   refuseUnchanged(unchanged, "job that can be retried");
 }
 
@@ -140,17 +143,21 @@ async function retry(
   jobIds: readonly string[],
   options: Options,
 ): Promise<void> {
-  const { all = false, topic } = options;
-  if (all === jobIds.length > 0) {
-    throw usageError("Name the jobs by their ids, or else pass --all.");
+  const { all = false, failed = false, topic } = options;
+  if (jobIds.length > 0 ? all : !all && !failed) {
+    throw usageError("Name the jobs by their ids, or else pass --all or --failed.");
   }
-  if (!all) {
+  if (!all && !failed) {
     return await retryByIds(context, { queue, jobIds }, options);
   }
-  const count = await withAdmin(context, options, ({ queues }) =>
-    queues.retryAll(queue, { topic, signal: context.signal }),
-  );
-  reportRetried(context, options, count);
+  await withAdmin(context, options, async (admin, client) => {
+    const due = all
+      ? await admin.queues.retryAll(queue, { topic, signal: context.signal })
+      : undefined;
+    const jobs = { queue, topic, jobIds: jobIds.length > 0 ? jobIds : undefined };
+    const count = failed ? await retryFailed(context, admin, client, jobs) : undefined;
+    reportRetried(context, options, due, count);
+  });
 }
 
 async function clear(context: CommandContext, queue: string, options: Options): Promise<void> {
@@ -181,7 +188,12 @@ export const queuesRetryCommand: Definition = (command) =>
     .with(addQueue)
     .argument("[job-id...]", "the jobs, by the column JobId of `queues jobs`")
     .option("--all", "all retrying jobs, but no failed ones")
-    .examples(["millrace queues retry webhooks hook-17", "millrace queues retry webhooks --all"])
+    .option("--failed", "all failed jobs, or those with the ids; each keeps its id")
+    .examples([
+      "millrace queues retry webhooks hook-17",
+      "millrace queues retry webhooks --failed",
+      "millrace queues retry webhooks --all",
+    ])
     .runs(retry);
 
 export const queuesRemoveCommand: Definition = (command) =>

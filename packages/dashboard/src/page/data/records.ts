@@ -12,8 +12,7 @@ export {
   jobIdOfLetter,
   planReplay,
   type ReplayVerdict,
-  replayOf,
-  retryOf,
+  replayLetters,
 } from "@millrace/client-consumer/internal";
 
 /** One for each login. */

@@ -158,7 +158,7 @@ export const table: Table = {
       because("Its writer is a producer, whose row is that of send.", ...placing, ROOM),
     ),
     "retry of a job": row(
-      ["Queue.retry"],
+      ["Queue.retry", "Queue.retryFailed"],
       undefined,
       isSend,
       noOptions,

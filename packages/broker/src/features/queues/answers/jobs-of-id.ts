@@ -81,11 +81,13 @@ export async function jobsOfId(reader: QueueReader, query: IdQuery): Promise<Job
   return hasAny(own) ? own : (generated ?? own);
 }
 
-/** The retry of a job without an id is a replay for its group, which carries the generated id as a copy. */
+/** The retry of a job without an id is a replay, which carries the generated id as a copy. */
 async function retriesOf(reader: QueueReader, jobId: string): Promise<FoundJob[]> {
   const named = await readAll(reader, jobId, { jobId, isThorough: true });
   const copies = named.filter(({ isCopy, job }) => isCopy && job.recordId === jobId);
-  return copies.some(({ isReplay }) => isReplay) ? rightfulJobs(copies, jobId, false) : [];
+  return copies.some(({ isReplay, replayOf }) => isReplay || replayOf !== undefined)
+    ? rightfulJobs(copies, jobId, false)
+    : [];
 }
 
 /** @param id the broker's id of a delayed job; undefined for a record id */

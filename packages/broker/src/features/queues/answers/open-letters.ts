@@ -49,8 +49,8 @@ async function marksOf(broker: QueueBroker, topic: TopicImage): Promise<Marks> {
 
 /**
  * Resolves to whether the letter's failure is the last outcome of its job's id. The job of a finished
- * letter may have run again with success. Any replay keeps a job's own id, but only a retry keeps a
- * generated one.
+ * letter may have run again with success. Any replay keeps a job's own id, and the marks tell
+ * whether one has kept a generated id.
  */
 export async function isLastOutcome(
   { access, broker }: QueueReader,

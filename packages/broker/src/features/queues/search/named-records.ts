@@ -137,28 +137,48 @@ export const mayHaveName = (
  */
 export async function offsetsOfName(
   broker: Broker,
-  { logStartOffset, names, partition, topic }: Partition,
+  partition: Partition,
   name: RecordName,
   from: Offset,
 ): Promise<Offset[]> {
+  const matches = await findHashes(broker, partition, hashesOf(broker, name), from);
+  return [...new Set([...matches.values()].flat())].sort((one, other) => one - other);
+}
+
+/** Resolves to the last of those offsets for each job's name; -1 for none. It reads no record. */
+export async function lastOffsetsOfJobs(
+  broker: Broker,
+  partition: Partition,
+  names: readonly string[],
+  from: Offset,
+): Promise<Offset[]> {
+  const hashes = names.map((name) => hashesOf(broker, jobName(name)));
+  const matches = await findHashes(broker, partition, hashes.flat(), from);
+  let place = 0;
+  return hashes.map((own) => Math.max(...own.map(() => matches.get(place++)?.at(-1) ?? -1)));
+}
+
+async function findHashes(
+  broker: Broker,
+  { logStartOffset, names, partition, topic }: Partition,
+  hashes: readonly number[],
+  from: Offset,
+): Promise<ReadonlyMap<number, readonly Offset[]>> {
   names.expectLookUps();
   const query = {
     from: Math.max(from, logStartOffset),
     sinceMs: 0,
     limit: Number.MAX_SAFE_INTEGER,
   };
-  const found = names.index.find(hashesOf(broker, name), query);
-  const matches = await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch(
-    (error: unknown) => {
-      throw isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
-        ? new MillraceError(
-            "OFFSET_NOT_AVAILABLE",
-            `the index of ${topic}-${partition} is being built; try again`,
-          )
-        : error;
-    },
-  );
-  return [...new Set([...matches.values()].flat())].sort((one, other) => one - other);
+  const found = names.index.find(hashes, query);
+  return await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch((error: unknown) => {
+    throw isMillraceError(error) && error.code === "REQUEST_TIMED_OUT"
+      ? new MillraceError(
+          "OFFSET_NOT_AVAILABLE",
+          `the index of ${topic}-${partition} is being built; try again`,
+        )
+      : error;
+  });
 }
 
 async function candidatesOf(

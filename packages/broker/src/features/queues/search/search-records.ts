@@ -8,7 +8,7 @@ import { createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { COMMITTED } from "../../../partitions/partition.js";
 import type { QueueBroker } from "../services.js";
-import { hasHeader, jobName, letterName, visitNamed } from "./named-records.js";
+import { hasHeader, jobName, lastOffsetsOfJobs, letterName, visitNamed } from "./named-records.js";
 
 type Found = ResponseOf<"searchRecords">["record"];
 
@@ -48,6 +48,10 @@ export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
     }
     const start = sinceMs < 0 ? 0 : await partition.wholeLog.searchStart(sinceMs);
     const offset = Math.max(start, request.offset);
+    if (request.names !== undefined) {
+      const lastOffsets = await lastOffsetsOfJobs(broker, partition, request.names, offset);
+      return { body: { record: null, nextOffset: null, lastOffsets } };
+    }
     const wanted = textBytes(header?.value ?? "");
     let found: DecodedRecord | undefined;
     const letter = header?.key === LETTER_OFFSET_HEADER ? letterName(header.value) : undefined;

@@ -12,16 +12,13 @@ import {
   jobIdOfLetter,
   planReplay,
   type ReplayVerdict,
-  replayOf,
-  retryOf,
+  replayLetters,
   sharedProducer,
 } from "../../data/records.js";
 import { hasLogin } from "../../data/shared.js";
 import { Button, notify } from "../../ui/bits.js";
 import { Dialog, Form } from "../../ui/dialog.js";
 
-/** At most this many are sent twice when the page closes in the middle. */
-const STEP = 200;
 const LOOK_UP_TIMEOUT_MS = 5_000;
 
 interface Choice {
@@ -42,7 +39,7 @@ async function warnOfOlderBroker(letter: FailedRecord): Promise<void> {
     .catch(() => undefined);
   if (job?.state === "failed" && job.offset === origin.offset) {
     notify(
-      "The job runs again, but brokers up to 0.7.0 still show it as failed. Upgrade all brokers.",
+      "The job runs again, but an older broker still shows it as failed. Upgrade all brokers.",
     );
   }
 }
@@ -59,46 +56,23 @@ async function replay(
     readonly permitted: readonly FailedRecord[];
   },
 ): Promise<number> {
-  const all = permitted.filter((letter) => open.has(letter));
-  const queues = new Set<string | null>(
-    (await admin.listGroups()).flatMap(({ groupId, type }) => (type === "share" ? groupId : [])),
-  );
-  const send = async (letter: FailedRecord): Promise<void> => {
-    const verdict = verdicts.get(letter);
-    await sharedProducer().send(
-      queues.has(letter.group)
-        ? retryOf(letter, verdict)
-        : replayOf(letter, letter.origin?.topic ?? "", verdict),
-    );
-    open.delete(letter);
-  };
-  const isForAll = (letter: FailedRecord): boolean => verdicts.get(letter)?.recipients === "all";
-  const retried = all.find(
-    (letter) => queues.has(letter.group) && !isForAll(letter) && hasGeneratedId(letter),
-  );
-  letters.checkFinish(all);
-  let total = 0;
-  const warn = (text: string): void => {
-    if (total === 0) {
-      notify(text);
-    }
-  };
-  for (let from = 0; from < all.length; from += STEP) {
-    const { errors, sentCount } = await letters.replay(all.slice(from, from + STEP), {
-      hasRetries: retried !== undefined,
-      isForAll,
-      send,
-      warn,
-    });
-    if (errors.length > 0) {
-      throw errors[0];
-    }
-    total += sentCount;
+  const chosen = permitted.filter((letter) => open.has(letter));
+  let retried: FailedRecord | undefined;
+  const { errors, sentCount } = await replayLetters([{ letters, chosen, verdicts }], {
+    async send(record, letter) {
+      await sharedProducer().send(record);
+      open.delete(letter);
+      retried = hasGeneratedId(letter) ? letter : retried;
+    },
+    warn: (text) => notify(text),
+  });
+  if (errors.length > 0) {
+    throw errors[0];
   }
-  if (retried !== undefined && !open.has(retried)) {
+  if (retried !== undefined) {
     await warnOfOlderBroker(retried);
   }
-  return total;
+  return sentCount;
 }
 
 export function LetterActions({

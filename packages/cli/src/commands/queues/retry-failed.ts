@@ -1,0 +1,61 @@
+// `millrace queues retry --failed`: runs the jobs again that have an open letter in `TOPIC-dead`.
+
+import type { Admin } from "@millrace/client-admin";
+import { findDelayedIds } from "@millrace/client-admin/internal";
+import { retryFailedJobs } from "@millrace/client-consumer/internal";
+import type { ClusterClient } from "@millrace/client-core";
+import { Producer } from "@millrace/client-producer";
+import { deadLetterTopicOf } from "@millrace/protocol/internal";
+import type { CommandContext } from "../../context.js";
+import { formatCount } from "../../terminal/numbers.js";
+import { Progress } from "../../terminal/progress.js";
+import { escapeControls } from "../../terminal/text.js";
+import { onlyTopicOf } from "./only-topic.js";
+
+interface FailedJobs {
+  readonly queue: string;
+  readonly topic: string | undefined;
+  readonly jobIds: readonly string[] | undefined;
+}
+
+/** Resolves to the number of jobs that run again. */
+export async function retryFailed(
+  context: CommandContext,
+  admin: Admin,
+  client: ClusterClient,
+  { jobIds, queue: groupId, topic: named }: FailedJobs,
+): Promise<number> {
+  const { signal, terminal } = context;
+  const topic =
+    named ?? (await onlyTopicOf(context, admin, groupId, "Name the jobs' topic with --topic."));
+  const query = {
+    context: { client, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true },
+    groupId,
+    options: { signal },
+  };
+  const progress = new Progress({ terminal, label: "retrying", format: formatCount });
+  await using producer = new Producer({ client, compressToFit: true });
+  const count = await retryFailedJobs(
+    {
+      client,
+      groupId,
+      topic,
+      signal,
+      jobAt: ({ offset, partition }) =>
+        admin.queues.job(groupId, { topic, partition, offset }, { signal }),
+      findDelayed: (ids) => findDelayedIds(query, topic, ids),
+    },
+    {
+      jobIds,
+      send: (record) => producer.send(record),
+      warn: (text) => terminal.note(escapeControls(text)),
+      onProgress: (sent) => progress.update(sent, "jobs"),
+    },
+  ).finally(() => progress.stop());
+  if (groupId !== topic) {
+    terminal.note(
+      `Only the letters in ${deadLetterTopicOf(topic)} count. For those of another topic, use \`millrace dead replay\`.`,
+    );
+  }
+  return count;
+}

@@ -1,0 +1,83 @@
+// Tells the letters of queues from those of plain groups, and gives the replay of a job its id.
+
+import { textBytes, underSignal } from "@millrace/client-core";
+import type { RecordHeader } from "@millrace/protocol";
+import {
+  deadLetterHeaders,
+  deadLetterTopicOf,
+  headersOfCopy,
+  JOB_TOKEN_HEADER,
+  jobIdAt,
+  RECORD_ID_HEADER,
+  withoutRecordId,
+} from "@millrace/protocol/internal";
+import { printable } from "@millrace/runtime";
+import { CoordinatorLink } from "../groups/coordinator-link.js";
+import { carriedJobId } from "../queue/job-names.js";
+import type { FailedRecord } from "./failed-record.js";
+import type { Source } from "./replay-evidence.js";
+import { undefinedIfRefused } from "./replay-history.js";
+
+/** Returns whether the letter's job had neither an id nor a delay, and was not retried before. */
+export const hasGeneratedId = ({ record }: FailedRecord): boolean =>
+  carriedJobId(record) === undefined;
+
+/** Returns the generated id of the failed record; undefined if the letter does not name one. */
+export function failedRecordId({ origin, record }: FailedRecord): string | undefined {
+  const timestamp = record.header(deadLetterHeaders.recordTimestamp);
+  return origin && timestamp ? jobIdAt({ ...origin, timestamp: Number(timestamp) }) : undefined;
+}
+
+export const jobIdOfLetter = (letter: FailedRecord): string | undefined =>
+  carriedJobId(letter.record) ?? failedRecordId(letter);
+
+/** Returns the headers with this id as a copied record id, which is never deduplicated. */
+export function withJobId(
+  headers: readonly RecordHeader[],
+  jobId: string,
+): readonly RecordHeader[] {
+  const others = withoutRecordId(headers).filter(({ key }) => key !== JOB_TOKEN_HEADER);
+  return headersOfCopy([...others, { key: RECORD_ID_HEADER, value: textBytes(jobId) }]);
+}
+
+const hasNamesOfQueue = ({ group, origin, record }: FailedRecord): boolean =>
+  group !== null && group === origin?.topic && record.topic === deadLetterTopicOf(group);
+
+/** The kinds of the groups that the letters of one topic name. */
+export class GroupKinds {
+  /** Null for a group that does not exist. A group that the caller may not describe has undefined. */
+  readonly #types = new Map<string, string | null | undefined>();
+  readonly #doubted = new Set<string>();
+
+  async lookUp({ client, signal }: Source, letters: readonly FailedRecord[]): Promise<void> {
+    const options = { signal, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true };
+    for (const { group } of letters) {
+      if (group !== null && !this.#types.has(group)) {
+        const link = new CoordinatorLink(client, group);
+        const type = await client
+          .retry(() => underSignal(link.describe(), signal), options)
+          .then((described) => described?.type ?? null, undefinedIfRefused);
+        this.#types.set(group, type);
+      }
+    }
+  }
+
+  /** Without the coordinator's word, only the names that `defineQueue` gives show a queue. */
+  isJob(letter: FailedRecord): boolean {
+    const type = letter.group === null ? undefined : this.#types.get(letter.group);
+    return typeof type === "string" ? type === "share" : hasNamesOfQueue(letter);
+  }
+
+  /** Returns a warning if the letter may be of a job that loses its id, once for each group. */
+  doubtAbout(letter: FailedRecord): string | undefined {
+    const { group } = letter;
+    if (group === null || this.#types.get(group) !== undefined || this.#doubted.has(group)) {
+      return undefined;
+    }
+    if (this.isJob(letter) || !hasGeneratedId(letter)) {
+      return undefined;
+    }
+    this.#doubted.add(group);
+    return `The group ${printable(group, 255)} cannot be described. If it is a queue, its jobs without an id of their own get new ids; to keep them, replay with the right to describe it.`;
+  }
+}
