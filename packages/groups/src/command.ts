@@ -31,11 +31,13 @@ export type GroupDescription = Omit<Described, "errorCode" | "errorMessage"> & {
 
 /**
  * `instanceId`: of a member of a classic group, so that a former one is told from its successor.
+ * `keptJobs`: the positions of a queue that moves forward, by `TOPICID PARTITION`.
  * `isCopy`: the offsets are another cluster's, so they replace the marks of dead letters.
  */
 export type CommitRequest = RequestOf<"offsetCommit"> & {
   readonly instanceId?: string | null;
   readonly isCopy?: boolean;
+  readonly keptJobs?: ReadonlyMap<string, NonNullable<RequestOf<"queueState">["position"]>>;
 };
 
 type OwnHeartbeat = RequestOf<"consumerGroupHeartbeat">;

@@ -3,6 +3,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
+import { countMove } from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type CallOptions,
@@ -11,7 +12,7 @@ import {
   type StepOptions,
 } from "../calls/call.js";
 import { listOffsets, type OffsetSpec } from "../topics/partition-offsets.js";
-import { describeGroup, type GroupOffset, listGroupOffsets } from "./groups.js";
+import { describeGroup, type GroupOffset, listCommits, listGroupOffsets } from "./groups.js";
 import { describeQueue, type QueuePartition } from "./queues.js";
 
 /** How far a group is behind in one partition. */
@@ -67,6 +68,10 @@ export interface GroupMove {
   readonly newOffset: Offset;
   /** The log does not have what was asked for: becomes the log's start or end. */
   readonly isCut: boolean;
+  /** The offsets that the group passes over without having finished them. */
+  readonly skipped?: number;
+  /** The finished offsets that it processes again, also those beyond its old offset. */
+  readonly repeated?: number;
 }
 
 export async function groupLag(
@@ -140,6 +145,10 @@ export async function planGroupMove(
 ): Promise<readonly GroupMove[]> {
   const { partitions, topic: onlyTopic } = options;
   const offsets = await listGroupOffsets(context, groupId, options);
+  const commits = await listCommits(context, { groupId, withProgress: true }, options);
+  const progress = new Map(
+    commits.map((it) => [`${it.topic}-${it.partition}@${it.offset}`, it.progress]),
+  );
   const topics = onlyTopic === undefined ? offsets.map(({ topic }) => topic) : [onlyTopic];
   const moves: GroupMove[] = [];
   for (const topic of new Set(topics)) {
@@ -153,7 +162,12 @@ export async function planGroupMove(
         times === undefined ? offsetFor(to, { start, end }, old) : times[index]?.offset;
       const newOffset = Math.min(end, Math.max(start, wanted ?? end));
       const isCut = wanted !== undefined && wanted !== null && wanted !== newOffset;
-      moves.push({ topic, partition, oldOffset: old?.offset ?? null, newOffset, isCut });
+      const offset = old?.offset ?? newOffset;
+      const counts = countMove(
+        { offset, progress: progress.get(`${topic}-${partition}@${offset}`) ?? null },
+        newOffset,
+      );
+      moves.push({ topic, partition, oldOffset: old?.offset ?? null, newOffset, isCut, ...counts });
     }
   }
   return moves;

@@ -4,7 +4,7 @@
 import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
 import { isMillraceError, type NodeId, type Offset, type TimestampMs } from "@millrace/protocol";
-import { firstPassOf, withFirstPass } from "@millrace/protocol/internal";
+import { firstPassOf, progressAfterMove, withFirstPass } from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type Attempt,
@@ -152,6 +152,7 @@ export function listGroupOffsets(
 
 /** A committed offset. Queues and brokers up to 0.7.0 give no standstill. */
 export interface Commit extends GroupOffset {
+  readonly progress?: Uint8Array | null;
   readonly standstill?: {
     readonly sinceMs: TimestampMs;
     readonly failedOffset: Offset;
@@ -161,18 +162,22 @@ export interface Commit extends GroupOffset {
 
 export function listCommits(
   context: AdminContext,
-  query: { readonly groupId: string; readonly withStandstills?: boolean },
+  query: {
+    readonly groupId: string;
+    readonly withProgress?: boolean;
+    readonly withStandstills?: boolean;
+  },
   options: CallOptions<Duration>,
 ): Promise<readonly Commit[]> {
   return atCoordinator(context, { groupId: query.groupId, options }, async (nodeId, attempt) => {
-    const request = { ...query, partitions: null, withProgress: false };
+    const request = { withProgress: false, ...query, partitions: null };
     const { body } = await context.client.request({ nodeId }, "offsetFetch", request, attempt);
     const names = await topicNames(context, body.partitions, attempt);
     const standstills = new Map(
       body.standstills?.map((it) => [`${it.topicId} ${it.partition}`, it]),
     );
     return body.partitions
-      .flatMap(({ committedAtMs, metadata, offset, partition, topicId }) => {
+      .flatMap(({ committedAtMs, metadata, offset, partition, progress, topicId }) => {
         const topic = names.get(topicId);
         const standstill = standstills.get(`${topicId} ${partition}`);
         const commit = {
@@ -180,6 +185,7 @@ export function listCommits(
           offset,
           metadata,
           committedAtMs,
+          ...(query.withProgress && { progress }),
           ...(standstill && { standstill }),
         };
         return topic === undefined ? [] : [{ topic, ...commit }];
@@ -218,12 +224,12 @@ export async function alterGroupOffsets(
       // The commit decides whether the caller may do this, and names what is wrong.
       (error: unknown) => (isMillraceError(error) && !error.retriable ? [] : Promise.reject(error)),
     );
-    const passes = new Map(
-      before.map((each) => [`${each.topicId} ${each.partition}`, firstPassOf(each)]),
-    );
-    const moved = partitions.map((each) =>
-      withFirstPass(each, passes.get(`${each.topicId} ${each.partition}`)),
-    );
+    const stored = new Map(before.map((each) => [`${each.topicId} ${each.partition}`, each]));
+    const moved = partitions.map((each) => {
+      const old = stored.get(`${each.topicId} ${each.partition}`);
+      const progress = old === undefined ? null : progressAfterMove(old, each.offset);
+      return withFirstPass({ ...each, progress }, old && firstPassOf(old));
+    });
     const body = { groupId, memberId: null, partitions: moved };
     const answer = await context.client.request({ nodeId }, "offsetCommit", body, attempt);
     for (const item of answer.body.partitions) {

@@ -2,6 +2,7 @@
 // members, every client may commit for all.
 
 import { errorCode, errorName } from "@millrace/protocol";
+import { progressAfterMove } from "@millrace/protocol/internal";
 import { classicCommitProblem } from "../classic/requests.js";
 import {
   type AnswerOf,
@@ -12,6 +13,7 @@ import {
 } from "../command.js";
 import { connectionProblem, kindProblem, membershipOf } from "../members/membership.js";
 import { PartitionMap } from "../partitions.js";
+import { replacePages } from "../queues/queue-pages.js";
 import { queueStart } from "../queues/queue-state.js";
 import { EMPTY_GROUP_ID } from "../refusals.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
@@ -145,7 +147,7 @@ function committed(
   const { groupId, partitions } = request;
   const room = roomFor(state, groupId);
   const results = partitions.map((given) => {
-    const entry = withStoredMarks(state, request, given);
+    const entry = withStoredMarks(state, request, withKeptProgress(state, request, given));
     if ("error" in entry) {
       return { entry: given, problem: entry };
     }
@@ -155,12 +157,18 @@ function committed(
   const isQueue = state.groups.get(groupId)?.share !== undefined;
   const records = results
     .filter(({ problem }) => problem === undefined)
-    .map(
-      ({ entry: { topicId, partition, offset, leaderEpoch, metadata, progress } }): StateRecord => {
-        const body = isQueue ? queueStart(offset) : { offset, leaderEpoch, metadata, progress };
-        return { kind: "offset", groupId, topicId, partition, body };
-      },
-    );
+    .flatMap(({ entry }): StateRecord[] => {
+      const { topicId, partition, offset, leaderEpoch, metadata, progress } = entry;
+      const place = { groupId, topicId, partition };
+      if (!isQueue) {
+        return [{ kind: "offset", ...place, body: { offset, leaderEpoch, metadata, progress } }];
+      }
+      const kept = request.keptJobs?.get(`${topicId} ${partition}`);
+      const body = { ...queueStart(kept?.offset ?? offset), progress: kept?.progress ?? null };
+      // Pages without any progress are deleted with their offset's record.
+      const pages = kept?.progress ? replacePages(state, place, kept.pages) : [];
+      return [...pages, { kind: "offset", ...place, body }];
+    });
   const isNew = records.length > 0 && !state.groups.has(groupId);
   return {
     answer: {
@@ -173,6 +181,18 @@ function committed(
     },
     records: isNew ? [groupRecord(groupId, 0), ...records] : records,
   };
+}
+
+/** Kafka's tools and older clients move a group forward without its progress. */
+function withKeptProgress(
+  { groups }: GroupState,
+  { groupId, isCopy, memberId }: Request,
+  entry: Committed,
+): Committed {
+  const isMove = memberId === null && !isCopy && entry.progress === null;
+  const group = isMove ? groups.get(groupId) : undefined;
+  const stored = group?.share ? undefined : group?.offsets.get(entry.topicId)?.get(entry.partition);
+  return stored?.progress ? { ...entry, progress: progressAfterMove(stored, entry.offset) } : entry;
 }
 
 function metadataProblem({ config }: GroupState, { metadata }: Committed): Refusal | undefined {

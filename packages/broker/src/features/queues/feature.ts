@@ -11,6 +11,7 @@ import { describeGroupQueues, newFigureReads, type QueueFigures } from "./figure
 import * as kafkaOperations from "./kafka/operations.js";
 import { limitCheck } from "./limits/single-partition.js";
 import * as operations from "./operations.js";
+import { queueFrom } from "./progress/move-forward.js";
 import { QueueSettings } from "./queue-settings.js";
 import { Queues } from "./queues.js";
 import { RecentChanges } from "./recent-changes.js";
@@ -45,6 +46,7 @@ export function queues(
   return {
     operations: withServices(broker, operations),
     kafkaOperations: withServices(broker, kafkaOperations),
+    extensions: { queueFrom },
     exposed: { queues: broker.queues },
     timers: [
       {

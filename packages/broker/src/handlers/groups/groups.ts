@@ -2,6 +2,7 @@
 
 import { isHidden } from "@millrace/controller/internal";
 import type { GroupConnection } from "@millrace/groups";
+import type { CommitRequest } from "@millrace/groups/internal";
 import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
 import { groupBy } from "@millrace/runtime/internal";
 import type { TransactionName } from "@millrace/transactions";
@@ -98,17 +99,45 @@ export const leaveGroup: NativeOperation<"leaveGroup", Services> = {
   }),
 };
 
-export const offsetCommit: ConnectionOperation<"offsetCommit", Services> = {
+export const offsetCommit: ConnectionOperation<"offsetCommit", Services & Needs<"extensions">> = {
   authorize: { group: "read", topic: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",
-  handle: commitOffsets,
+  handle: (broker, request, call) =>
+    request.memberId === null && !call.caller.isNode
+      ? keptJobsOf(broker, request).then((keptJobs) =>
+          commitOffsets(broker, { ...request, keptJobs }, call),
+        )
+      : commitOffsets(broker, request, call),
 };
+
+/** A queue that is moved forward keeps the state of the jobs beyond its new offset. */
+async function keptJobsOf(
+  { extensions, groups }: Needs<"extensions" | "groups">,
+  { groupId, partitions }: RequestOf<"offsetCommit">,
+): Promise<NonNullable<CommitRequest["keptJobs"]>> {
+  const coordinator = groups.of(groupId);
+  const query = { groupId, withProgress: true, knowsFailures: true };
+  const { queueDefaults } = await coordinator.fetchOffsets({ ...query, partitions: [] });
+  if (queueDefaults === undefined) {
+    return new Map();
+  }
+  const offsets = new Map(partitions.map((it) => [`${it.topicId} ${it.partition}`, it.offset]));
+  const stored = await coordinator.fetchOffsets({ ...query, partitions: null });
+  return new Map(
+    stored.partitions.flatMap((position) => {
+      const key = `${position.topicId} ${position.partition}`;
+      const offset = offsets.get(key) ?? -1;
+      const kept = offset > position.offset ? extensions.queueFrom?.(position, offset) : undefined;
+      return kept === undefined ? [] : [[key, kept] as const];
+    }),
+  );
+}
 
 /** @param transaction a Kafka client's transaction; the offsets count once it is committed */
 export async function commitOffsets(
   broker: Services,
-  request: RequestOf<"offsetCommit">,
+  request: CommitRequest,
   call: ConnectionCall,
   transaction?: TransactionName,
 ): Promise<HandlerResponse<"offsetCommit">> {

@@ -29,10 +29,8 @@ const columns: readonly Column<GroupMove>[] = [
   { title: "NewOffset", value: (row) => String(row.newOffset), align: "right" },
   {
     title: "Records",
-    value: ({ newOffset, oldOffset }) => {
-      const moved = oldOffset === null ? 0 : newOffset - oldOffset;
-      return moved > 0 ? `skips ${moved}` : moved < 0 ? `again ${-moved}` : "-";
-    },
+    value: ({ repeated, skipped }) =>
+      skipped ? `skips ${skipped}` : repeated ? `again ${repeated}` : "-",
     align: "right",
   },
 ];

@@ -136,9 +136,9 @@ export function MoveGroup({
   );
 }
 
-function effect({ newOffset, oldOffset }: GroupMove): string {
-  const by = oldOffset === null ? 0 : newOffset - oldOffset;
-  return by === 0 ? "stays" : by > 0 ? `skips ${count(by)}` : `${count(-by)} again`;
+function effect({ newOffset, oldOffset, repeated, skipped = 0 }: GroupMove): string {
+  const isForward = newOffset > (oldOffset ?? newOffset);
+  return isForward ? `skips ${count(skipped)}` : repeated ? `${count(repeated)} again` : "stays";
 }
 
 function Plan({ moves }: { readonly moves: readonly GroupMove[] }): JSX.Element | null {
