@@ -32,8 +32,8 @@ async function load(client, name) {
   if (version === "none") {
     throw new Refusal(`There is no account ${name}.`);
   }
-  const entries = records.map((record) => record.json());
-  return { key, version, entries, balance: entries.reduce((sum, { cents }) => sum + cents, 0) };
+  const balance = records.reduce((sum, record) => sum + record.json().cents, 0);
+  return { key, version, records, balance };
 }
 
 /** Moves money between two accounts. A repeat with the same id moves nothing. */
@@ -41,9 +41,12 @@ export async function transfer(client, { id, from, to, cents }) {
   if (!Number.isSafeInteger(cents) || cents <= 0 || from === to) {
     throw new Refusal("A transfer needs a positive amount and another account.");
   }
+  // The payee also gets the transfers of other payers, who may choose the same id.
+  const appendId = JSON.stringify([from, id]);
   for (;;) {
     const [payer, payee] = await Promise.all([load(client, from), load(client, to)]);
-    if (payer.entries.some((earlier) => earlier.id === id)) {
+    // This comes first, because the transfer itself may have lowered the balance.
+    if (payer.records.some((record) => record.appendId === appendId)) {
       return;
     }
     if (payer.balance < cents) {
@@ -51,11 +54,12 @@ export async function transfer(client, { id, from, to, cents }) {
     }
     try {
       await client.transaction((tx) => {
-        tx.append(payer.key, entry({ id, text: `To ${to}`, cents: -cents }), {
+        tx.append(payer.key, entry({ text: `To ${to}`, cents: -cents }), {
           expect: payer.version,
+          appendId,
         });
         // A credit is right whatever the payee's balance has become.
-        tx.append(payee.key, entry({ text: `From ${from}`, cents }), { expect: "any" });
+        tx.append(payee.key, entry({ text: `From ${from}`, cents }), { expect: "any", appendId });
       });
       return;
     } catch (error) {

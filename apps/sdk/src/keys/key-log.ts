@@ -231,7 +231,11 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     return decode(record, watchedOnInvalid(onInvalid, this.#keys.runtime)).then((typed) =>
       typed === undefined
         ? undefined
-        : Object.assign(typed as Record & object, { version: record.version }),
+        : Object.defineProperty(
+            Object.assign(typed as Record & object, { version: record.version }),
+            "appendId",
+            { get: () => record.appendId },
+          ),
     );
   }
 }

@@ -73,7 +73,11 @@ export interface KeyWatchOptions extends KeyDecodingOptions {
 }
 
 /** A record of a key, with the version that the key had after it. */
-export type Versioned<Record> = Record & { readonly version: string };
+export type Versioned<Record> = Record & {
+  readonly version: string;
+  /** The id of the append that this record has ended. `append` makes one up if it gets none. */
+  readonly appendId?: string | undefined;
+};
 
 /** The result of `KeyLog.read`. */
 export interface KeyHistory<Record> {

@@ -21,6 +21,7 @@ export interface KeyEvent {
   /** The places of the record's parts in the response. */
   readonly record: Omit<RecordWalker, "next">;
   readonly version: string;
+  readonly batch: { readonly isTransactional: boolean; readonly producerId: number };
 }
 
 /**
@@ -44,7 +45,7 @@ export function keyEventsIn(
     );
     for (const walker = new RecordWalker(header, payload); walker.next(); ) {
       if (countsFor(readers.history, walker, topic)) {
-        events.push(eventAt(walker, origin));
+        events.push(eventAt(walker, origin, header));
       }
     }
   }
@@ -52,7 +53,12 @@ export function keyEventsIn(
 }
 
 /** Copies the places, because the walker moves on. */
-const eventAt = (record: KeyEvent["record"], origin: string): KeyEvent => ({
+const eventAt = (
+  record: KeyEvent["record"],
+  origin: string,
+  batch: KeyEvent["batch"],
+): KeyEvent => ({
   record: { ...record },
   version: versionOfRecord(record, origin),
+  batch,
 });

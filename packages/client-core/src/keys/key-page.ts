@@ -38,7 +38,7 @@ export async function readKeyPage(source: PageSource, query: KeyQuery): Promise<
   // Behind a replay, an older leader takes an append only with the replay's version.
   const last = page.hasMore ? undefined : page.events.pop();
   if (last !== undefined) {
-    page.events.push({ record: last.record, version: page.version });
+    page.events.push({ ...last, version: page.version });
   }
   return page;
 }
