@@ -168,7 +168,7 @@ function judge(outcomes, differences) {
   const counts = { passed: 0, explained: 0, breaks: 0, stale: 0 };
   for (const { file, message, status, test } of outcomes) {
     const known = differences.find((each) => each.file === file && each.test === test);
-    if (status === "passed" && known === undefined) {
+    if (status === "passed" && (known === undefined || known.mayPass)) {
       counts.passed += 1;
     } else if (status === "passed") {
       counts.stale += 1;

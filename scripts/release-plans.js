@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 /**
- * @typedef {{ file: string, test: string, reason: string }} Difference
+ * @typedef {{ file: string, test: string, reason: string, mayPass?: boolean }} Difference
  * @typedef {import("./previous-selection.js").Choice & { commit: string, differences: Difference[] }} Plan
  */
 

@@ -82,13 +82,19 @@ export class StickyPartitioner implements Partitioner {
 /** Keyed records by murmur2; those without a key go to each partition with a leader in turn. */
 export class RoundRobinPartitioner implements Partitioner {
   readonly #next = new Map<string, number>();
+  readonly #first: number;
+
+  /** @param first the partition of each topic's first record, modulo their number */
+  constructor(first = 0) {
+    this.#first = first;
+  }
 
   partition(record: ProducerRecord, partitionCount: number, partitions?: Partitions): number {
     const key = record.key ?? record.recordId;
     if (key !== undefined) {
       return byKey(key, partitionCount);
     }
-    let next = (this.#next.get(record.topic) ?? 0) % partitionCount;
+    let next = (this.#next.get(record.topic) ?? this.#first) % partitionCount;
     for (let left = partitionCount; left > 0 && lacksLeader(partitions, next); left--) {
       next = (next + 1) % partitionCount;
     }

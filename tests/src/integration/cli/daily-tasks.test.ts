@@ -20,7 +20,29 @@ async function consumed(...words) {
 it("produce --partitioner round-robin takes turns", async () => {
   const topic = await keyed.create();
   await run(["produce", topic, "--partitioner", "round-robin"], "a\nb\nc\nd\n");
-  expect((await consumed(topic, "-f", "%p%v\\n")).sort()).toEqual(["0a", "0d", "1b", "2c"]);
+  const placed = (await consumed(topic, "-f", "%v%p\\n")).sort().map((it) => Number(it[1]));
+  expect(placed).toEqual([0, 1, 2, 3].map((turn) => (placed[0] + turn) % 3));
+});
+
+it("produce --partitioner round-robin does not always begin in one partition", async () => {
+  const topic = await keyed.create();
+  for (let call = 0; call < 20; call++) {
+    await run(["produce", topic, "--partitioner", "round-robin"], "a\n");
+  }
+  expect(new Set(await consumed(topic, "-f", "%p\\n")).size).toBeGreaterThan(1);
+});
+
+it("produce refuses ids that collide through {line}, and numbers the items", async () => {
+  const topic = await keyed.create();
+  const send = (id) => run(["produce", topic, "-i", "json", "--record-id", id], "[7,8,9]");
+  expect(await send("a-{line}")).toMatchObject({
+    code: 65,
+    stderr: expect.stringContaining("{item}"),
+  });
+  for (const id of ["a-{item}", "a-{item}", "b-{line}-{value}"]) {
+    expect((await send(id)).code).toBe(0);
+  }
+  expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe("778899");
 });
 
 it("consume reads several topics, in each of its modes", async () => {

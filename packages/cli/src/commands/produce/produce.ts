@@ -5,6 +5,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
 import { quoteInput } from "@millrace/client-core/internal";
 import type { Producer } from "@millrace/client-producer";
+import { RoundRobinPartitioner } from "@millrace/client-producer/internal";
 import { RECORD_ID_HEADER } from "@millrace/protocol/internal";
 import type { CompressionCodec } from "@millrace/runtime";
 import { type Command, Option } from "commander";
@@ -221,6 +222,12 @@ async function produce(
   for (const { key } of options.headers?.filter(({ value }) => value === null) ?? []) {
     noteOf(context, options)(`the header ${quoteInput(key)} has no value.`);
   }
+  if (options.stream && options.partitioner !== undefined) {
+    noteOf(
+      context,
+      options,
+    )("--partitioner has no effect, because the lines of --stream have keys.");
+  }
   const isFile = options.file !== undefined && options.file !== "-";
   const file = isFile ? await open(options.file ?? "") : undefined;
   try {
@@ -257,7 +264,10 @@ async function produceFrom(
     throw usageError(`--decimal-mark needs a schema of ${topic}; without one, fields stay text.`);
   }
   const { acks, compression } = options;
-  const partitioner = options.partitioner === "round-robin" ? "roundRobin" : "sticky";
+  // A script may send one record with each call, so the turns must not always begin at 0.
+  const first = client.runtime.random.below(metadata.partitions.length);
+  const partitioner =
+    options.partitioner === "round-robin" ? new RoundRobinPartitioner(first) : "sticky";
   // An exported record may have fitted its topic only because it was compressed.
   const compressToFit = options.inputFormat === "records";
   await using producer = createProducer(

@@ -6,8 +6,8 @@ import { InvalidArgumentError, Option } from "commander";
 import { type InputRecord, lineError } from "./input/input-line.js";
 
 const PLACEHOLDER = /\{([^{}]*)\}/g;
-const KNOWN = /^(line|key|value|(value|header)\..+)$/;
-const CHOICES = "{key}, {value}, {value.FIELD}, {header.NAME} or {line}";
+const KNOWN = /^(item|line|key|value|(value|header)\..+)$/;
+const CHOICES = "{key}, {value}, {value.FIELD}, {header.NAME}, {line} or {item}";
 
 function parseTemplate(template: string): string {
   for (const [placeholder, name = ""] of template.matchAll(PLACEHOLDER)) {
@@ -19,7 +19,10 @@ function parseTemplate(template: string): string {
 }
 
 export const recordIdOption = (): Option =>
-  new Option("--record-id <id>", `store each id once; it may contain ${CHOICES}`)
+  new Option(
+    "--record-id <id>",
+    `store each id once; it may contain ${CHOICES}, which counts the input's records`,
+  )
     .argParser(parseTemplate)
     .conflicts("stream");
 
@@ -40,9 +43,11 @@ function fieldOf(json: string, path: readonly string[]): string | undefined {
   return typeof field === "string" || Number.isSafeInteger(field) ? String(field) : undefined;
 }
 
-function partOf({ line, record }: InputRecord, name: string): string | undefined {
+function partOf({ line, record }: InputRecord, item: number, name: string): string | undefined {
   const [part, ...path] = name.split(".");
   switch (part) {
+    case "item":
+      return String(item);
     case "line":
       return String(line);
     case "key":
@@ -60,16 +65,19 @@ export async function* withRecordIds(
   template: string,
 ): AsyncGenerator<InputRecord> {
   const isConstant = template.search(PLACEHOLDER) < 0;
-  let isFirst = true;
+  const hasLine = template.includes("{line}");
+  let item = 0;
+  // Several items of an array can begin in one line.
+  let last = { line: 0, ids: new Set<string>() };
   for await (const input of inputs) {
     const { line, record } = input;
-    if (isConstant && !isFirst) {
+    if (isConstant && item > 0) {
       const hint = `Put ${CHOICES} into --record-id.`;
       throw lineError(line, "The record would have the first record's id, and be dropped.", hint);
     }
-    isFirst = false;
+    item += 1;
     const recordId = template.replace(PLACEHOLDER, (placeholder, name: string) => {
-      const part = partOf(input, name);
+      const part = partOf(input, item, name);
       if (part === undefined || part === "") {
         const hint = "It must be text in UTF-8, or a whole number of at most 15 digits.";
         throw lineError(line, `The record has no ${placeholder} for its id.`, hint);
@@ -79,6 +87,18 @@ export async function* withRecordIds(
     const problem = recordIdProblem(recordId);
     if (problem !== undefined) {
       throw lineError(line, `The record id is invalid: ${problem}.`);
+    }
+    if (hasLine) {
+      last = last.line === line ? last : { line, ids: new Set() };
+      if (last.ids.has(recordId)) {
+        const hint = "Write {item} in place of {line}.";
+        throw lineError(
+          line,
+          `Item ${item} would have the id of an earlier item in this line, and be dropped.`,
+          hint,
+        );
+      }
+      last.ids.add(recordId);
     }
     yield { line, record: { ...record, recordId } };
   }
