@@ -56,3 +56,14 @@ describe("a fetch session of the client", () => {
     expect(session.plan(new Map([wanted(0)]))).toMatchObject({ sessionId: 0, sessionEpoch: 0 });
   });
 });
+
+it("puts each partition first in turn while the broker keeps no session", () => {
+  const session = new FetchSession();
+  const wanted = new Map([0, 1, 2].map((partition) => [`t-${partition}`, { partition }]));
+  const orders = [0, 1, 2, 3].map(() => {
+    const { partitions } = session.plan(wanted);
+    session.answered(0);
+    return partitions.map(({ partition }) => partition).join("");
+  });
+  expect(orders).toEqual(["012", "120", "201", "012"]);
+});

@@ -19,11 +19,13 @@ export class FetchSession {
   #sessionId = 0;
   /** 0: the next request asks for a new session and names everything. */
   #epoch = 0;
+  /** The responses without a session. The broker rotates the partitions only of a session. */
+  #turn = 0;
   readonly #known = new Map<string, FetchPartition>();
 
   /** The next request, for exactly the partitions of `wanted` (by their keys). */
   plan(wanted: ReadonlyMap<string, FetchPartition>): SessionRequest {
-    const partitions: FetchPartition[] = [];
+    let partitions: FetchPartition[] = [];
     const forgotten: ForgottenPartition[] = [];
     if (this.#epoch === 0) {
       this.#known.clear();
@@ -41,6 +43,11 @@ export class FetchSession {
           this.#known.delete(key);
         }
       }
+    }
+    if (this.#epoch === 0 && partitions.length > 1) {
+      // Only the first partition with records may exceed the limits, so each comes first in turn.
+      const first = this.#turn % partitions.length;
+      partitions = [...partitions.slice(first), ...partitions.slice(0, first)];
     }
     return { sessionId: this.#sessionId, sessionEpoch: this.#epoch, partitions, forgotten };
   }
@@ -72,6 +79,7 @@ export class FetchSession {
   answered(sessionId: number): void {
     this.#sessionId = sessionId;
     if (sessionId === 0) {
+      this.#turn += 1;
       this.reset();
       return;
     }
