@@ -42,6 +42,11 @@ export function schemaWarner(registry: SchemaRegistry, id: number | string): War
   return (warning) => logger.warn({ source: "schema" }, `schema ${id}: ${warning}`);
 }
 
+/** The registry tells `0.0` from `0`, as Confluent's does, but `JSON.parse` does not. */
+const WHOLE_DEFAULT = /"default":[[{]?(?:"[^"]*":)?-?\d+[,}\]]/;
+const PARSED_FILE_HINT =
+  ". If it was registered from a file, pass that file's text, because parsed JSON turns a default of 0.0 into 0";
+
 /**
  * Returns the subject's version that has this schema. The look-up comes first, so a client whose
  * schema is registered needs no permission to write the subject.
@@ -61,9 +66,10 @@ export async function findVersion(
   const schema = { schemaType, schema: source.schema, references };
   const found = await registry.find(subject, schema);
   if (found === undefined && !mayRegister) {
+    const hint = schemaType === "AVRO" && WHOLE_DEFAULT.test(source.schema) ? PARSED_FILE_HINT : "";
     throw new MillraceError(
       "RESOURCE_NOT_FOUND",
-      `the subject ${subject} does not have this schema; register it, or pass register: true`,
+      `the subject ${subject} does not have this schema; register it, or pass register: true${hint}`,
       { details: { subject } },
     );
   }
