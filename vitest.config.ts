@@ -53,6 +53,7 @@ const longTests = [
   "tests/src/integration/cli/demo.test.ts",
   "tests/src/integration/cluster/rolling-upgrade.test.ts",
   "tests/src/integration/durability/kills.test.ts",
+  "tests/src/integration/operating/remedies.test.ts",
   "tests/src/integration/properties/**/*.test.ts",
   "tests/src/integration/queues/many-callers.test.ts",
   "tests/src/integration/security/moving.test.ts",
@@ -136,8 +137,23 @@ export const common = {
   },
 } satisfies ViteUserConfig;
 
+/** `npm run test:behaviour` names a built checkout. Its SDK then meets its own broker. */
+// biome-ignore lint/suspicious/noUndeclaredEnvVars: turbo does not run these tests.
+const checkout = process.env["MILLRACE_TABLES_SDK"];
+const brokerOfCheckout = Object.entries({
+  server: "apps/broker",
+  broker: "packages/broker",
+  simulation: "packages/simulation",
+  testing: "packages/testing",
+}).flatMap(([name, folder]) =>
+  checkout === undefined
+    ? []
+    : { find: new RegExp(`^@millrace/${name}$`), replacement: `${checkout}/${folder}` },
+);
+
 /** Node loads the build itself, which is faster than vitest's modules and is what users get. */
 const built = {
+  resolve: { alias: brokerOfCheckout },
   test: { server: { deps: { external: [/\/(packages|apps)\/[\w-]+\/dist\//] } }, ...common.test },
 } satisfies ViteUserConfig;
 

@@ -1,6 +1,6 @@
 // npm run test:behaviour -- [TABLE...] [--release VERSION] [--released FOLDER] [--checkout FOLDER]
 //
-// Runs the tables of tests/src/integration/tables with a release's SDK and with today's, and compares
+// Runs the tables of tests/src/integration/tables with a release's SDK and broker, and with today's. It compares
 // what a program can see. A difference is a break, unless the release's behaviour.json explains it.
 // The default is the newest release, which is built from git unless `--released` names a built checkout.
 // `--checkout` takes another built checkout in the place of today's.
@@ -28,17 +28,25 @@ const { positionals, values: flags } = parseArgs({
     released: { type: "string" },
   },
 });
-const tables = positionals.length > 0 ? positionals : ["reads", "waits", "writes", "callbacks"];
+const tables =
+  positionals.length > 0 ? positionals : ["reads", "waits", "writes", "callbacks", "deletions"];
 const scratch = mkdtempSync(join(tmpdir(), "millrace-behaviour-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
 
-/** @returns {string} a folder with the release's built SDK, and the packages that bring their own */
+/** @returns {string} a folder with the release's built SDK and broker, and the packages that bring their own SDK */
 function buildRelease() {
   const cwd = extract(planOf(flags.release).commit);
   const env = { ...process.env, TURBO_TELEMETRY_DISABLED: "1" };
   for (const parameters of [
     ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit"],
-    ["run", "build", "--", "--filter=@millrace/streams", "--filter=@millrace/nestjs"],
+    [
+      "run",
+      "build",
+      "--",
+      "--filter=@millrace/streams",
+      "--filter=@millrace/nestjs",
+      "--filter=@millrace/testing",
+    ],
   ]) {
     execFileSync(...npmCommand(...parameters), { cwd, env, encoding: "utf8" });
   }
@@ -46,7 +54,7 @@ function buildRelease() {
 }
 
 /**
- * @param {string} checkout whose SDK runs the cells
+ * @param {string} checkout whose SDK and broker run the cells
  * @returns {Map<string, Cell>} by their names
  */
 function observe(checkout) {

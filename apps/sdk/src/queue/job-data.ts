@@ -19,11 +19,37 @@ interface DataSource<Data> {
   readonly signal: AbortSignalLike | undefined;
 }
 
+/** Returns the value, or its JSON with each `bigint` as text if it has one. */
+function sendable(value: unknown): unknown {
+  let hasBigInt = false;
+  const text = JSON.stringify(value, (_, part: unknown) => {
+    hasBigInt ||= typeof part === "bigint";
+    return typeof part === "bigint" ? String(part) : part;
+  });
+  return hasBigInt ? JSON.parse(text) : value;
+}
+
 /** The JSON and the printed form have the data in place of the stored bytes. */
-const shownForm: PropertyDescriptor = {
-  value(this: QueueJob): object {
-    const { key, value: _, ...rest } = this;
-    return { ...rest, key: shownBytes(key) };
+function shown(job: JobStatus): object {
+  if (!("value" in job)) {
+    return { ...job };
+  }
+  const { key, value: _, ...rest } = job;
+  return { ...rest, key: shownBytes(key) };
+}
+
+const shownForms: PropertyDescriptorMap = {
+  toJSON: {
+    value(this: JobStatus): object {
+      return Object.fromEntries(
+        Object.entries(shown(this)).map(([name, value]) => [name, sendable(value)]),
+      );
+    },
+  },
+  [Symbol.for("nodejs.util.inspect.custom")]: {
+    value(this: JobStatus): object {
+      return shown(this);
+    },
   },
 };
 
@@ -34,15 +60,14 @@ export async function withData<State extends JobStatus, Data>(
 ): Promise<State & { readonly data?: Data }> {
   const job: JobStatus = state;
   if (!("value" in job)) {
-    return delayedValue === undefined ? state : { ...state, ...decoded(delayedValue, source) };
+    return delayedValue === undefined
+      ? state
+      : Object.defineProperties({ ...state, ...decoded(delayedValue, source) }, shownForms);
   }
   const isWhole = (job.value?.length ?? 0) >= job.valueBytes;
   const found =
     (isWhole ? decoded(job.value, source) : undefined) ?? (await fromTopic(job, source));
-  return Object.defineProperties(
-    { ...state, ...found },
-    { toJSON: shownForm, [Symbol.for("nodejs.util.inspect.custom")]: shownForm },
-  );
+  return Object.defineProperties({ ...state, ...found }, shownForms);
 }
 
 function decoded<Data>(

@@ -1,4 +1,4 @@
-// Warns about a table's topic from which retention deletes the keys that have not changed.
+// Tells whether retention deletes the unchanged keys of a table's topic, by mistake or by design.
 
 import { Admin } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
@@ -25,4 +25,21 @@ export async function warnUnlessCompacted(
       `retention will delete the table's unchanged keys; run ${pasteable`millrace topics alter ${topic} --set cleanup.policy=compact`}`,
     );
   }
+}
+
+/** Resolves to whether the topic has `compact,delete`. For a caller who may not see that, any compacted topic counts. */
+export async function expiresRows(
+  client: ClusterClient,
+  topic: string,
+  signal: AbortSignalLike | undefined,
+): Promise<boolean> {
+  const resources = [{ type: "topic", name: topic, keys: ["cleanup.policy"] }] as const;
+  const { body } = await client.retry(
+    () => client.request("any", "describeConfigs", { resources }, { signal }),
+    { signal, timeoutMs: client.requestTimeoutMs, isIdleTimeout: true },
+  );
+  const policy = body.resources[0]?.entries.find(({ key }) => key === "cleanup.policy")?.value;
+  return typeof policy === "string"
+    ? policy.includes("compact") && policy.includes("delete")
+    : (await client.metadata.topic(topic, { signal })).deleteRetentionMs !== undefined;
 }

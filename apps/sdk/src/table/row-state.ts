@@ -19,12 +19,14 @@ export interface RowSources<Record> {
   readonly id: string;
   readonly log: Pick<KeyLog<never, Record>, "latest" | "topic">;
   readonly signal: AbortSignalLike | undefined;
+  /** Whether the topic's settings ask for the expiry of rows. */
+  expiresRows(): Promise<boolean>;
   withReader(use: (reader: Reader) => Promise<void>): Promise<void>;
 }
 
 /**
  * Reads the record on which an update builds.
- * @throws MillraceError `VERSION_LOST` if the caught-up table holds a value that the log lacks
+ * @throws MillraceError `VERSION_LOST` if the caught-up table holds a value that the log lacks, unless it has expired
  */
 export async function latestOfRow<Record extends TypedRecord<unknown, unknown>>(
   sources: RowSources<Record>,
@@ -40,7 +42,7 @@ export async function latestOfRow<Record extends TypedRecord<unknown, unknown>>(
     await reader.catchUp();
     const heldOffset = reader.offsetOf(id);
     latest = await log.latest({ signal });
-    if (lacks(heldOffset)) {
+    if (lacks(heldOffset) && !(await sources.expiresRows())) {
       const message = `the table holds a value for the key ${quoteInput(id)}, but retention, a trim or a repair has removed its record from topic ${log.topic}. Store the value again with set, and give the topic cleanup.policy=compact`;
       const details = { topic: log.topic, definite: true };
       throw new MillraceError("VERSION_LOST", message, { details, fatal: false });

@@ -24,6 +24,7 @@ import {
   warnOfUndefinedKeys,
   writeHints,
 } from "@millrace/client-core/internal";
+import type { KeyedTransaction } from "@millrace/client-producer";
 import { isMillraceError, MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
 import { parseVersion } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
@@ -40,7 +41,7 @@ import { type OnInvalid, onInvalidOption, watchedOnInvalid } from "../typed/type
 import { serializedKeys, type TypedParts } from "../typed/typed-key.js";
 import { serialize, type TypedProducerRecord, type TypedRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
-import { warnUnlessCompacted } from "./compaction-check.js";
+import { expiresRows, warnUnlessCompacted } from "./compaction-check.js";
 import { decodeRow } from "./row-decoder.js";
 import { latestOfRow, whenRowIsCurrent } from "./row-state.js";
 import { RowWriter } from "./row-writer.js";
@@ -90,6 +91,11 @@ const tableOptions = {
   onUnconfirmedEnd: optional(oneOf("fail", "accept")),
   ...registryOptions,
 };
+type RunTransaction = (
+  callback: (transaction: KeyedTransaction) => void,
+  options: { readonly compression: "gzip"; readonly signal: AbortSignalLike | undefined },
+) => Promise<unknown>;
+
 const changeRule = rule(
   "a function that returns the new value",
   (change) => typeof change === "function",
@@ -108,6 +114,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #types: TableTypes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
   readonly #keyLogs: ClientKeys;
+  readonly #transaction: RunTransaction;
   readonly #writer: RowWriter<KeyIn, ValueIn>;
   /** The option `keys`, by the ids of their rows. */
   readonly #keys: ReadonlyMap<string, Uint8Array> | undefined;
@@ -132,7 +139,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
 
   /** @internal */
   constructor(
-    client: TopicClient,
+    client: TopicClient & { readonly transaction: RunTransaction },
     {
       cluster,
       keys: keyLogs,
@@ -166,6 +173,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const keys = serializedKeys(this.#parts, given.keys);
     this.#keys = keys && new Map(keys.map((key) => [idOf(key), key]));
     this.#keyLogs = keyLogs;
+    this.#transaction = (callback, given) => client.transaction(callback, given);
     this.#writer = new RowWriter(this.#parts, cluster.runtime, () => client.producer());
     this.#runtime = cluster.runtime;
     this.#cluster = cluster;
@@ -260,7 +268,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
    * `set` would resolve. The topic needs `key.index`.
    * @throws what `change` throws
    * @throws MillraceError `INVALID_RECORD`, `ABORTED`, and what `KeyLog.append` throws; `VERSION_LOST` if
-   *   the table holds a value whose record the topic has deleted
+   *   the table holds a value whose record the topic has deleted. Under `compact,delete` the row has expired, and starts anew
    * @example
    * ```ts
    * const counters = client.table<number>("counters");
@@ -282,17 +290,31 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       this.#keyLogs,
       codec,
     );
-    const row = { id: this.#idOf(key), log, signal, withReader: this.#withReader.bind(this) };
+    const row = {
+      id: this.#idOf(key),
+      log,
+      signal,
+      withReader: this.#withReader.bind(this),
+      expiresRows: () => expiresRows(this.#cluster, this.name, signal),
+    };
     const { value, version } = await this.#writer.update<ValueOut>(row.id, {
       log,
       latest: () => latestOfRow(row),
+      plainBytesMax: () =>
+        this.#cluster.metadata.cachedTopic(this.name)?.maxMessageBytes ?? Number.POSITIVE_INFINITY,
+      // A key's own append cannot be compressed.
+      appendCompressed: (value, expect) =>
+        this.#transaction((tx) => tx.append(log, { value }, { expect }), {
+          compression: "gzip",
+          signal,
+        }),
       change: async (old) => this.#present(await this.#shutdown.callbacks.call(() => change(old))),
       signal,
     });
-    const offset = parseVersion(version)?.offset ?? -1;
+    const offset = version === undefined ? undefined : (parseVersion(version)?.offset ?? -1);
     const count = this.#cluster.metadata.cachedTopic(this.name)?.partitions.length;
     const applied = this.#withReader((reader) =>
-      reader === sentWith && count !== undefined
+      reader === sentWith && count !== undefined && offset !== undefined
         ? reader.readBack(partitionForKey(codec.key, count), offset)
         : reader.catchUp(),
     );

@@ -68,7 +68,7 @@ describe("a key over HTTP", () => {
     expect(counts).toEqual([0, 0, 1, 1]);
   });
 
-  it("takes the wildcard and lists of tags, and sends a shortened history again", async () => {
+  it("takes the wildcard and lists of tags, also for a shortened history", async () => {
     const server = await start({ topics });
     const post = (tags: string, headers = {}) =>
       call(server, "t/keys/k", { body: "a", headers: { "if-match": tags, ...headers } });
@@ -93,7 +93,7 @@ describe("a key over HTTP", () => {
     await clientOf(server)
       .admin()
       .deleteRecords("t", [{ partition: 0, beforeOffset: 1 }]);
-    expect([await get(version), await get(version, "?latest=true")]).toEqual([200, 304]);
+    expect([await get(version), await get(version, "?latest=true")]).toEqual([304, 304]);
   });
 
   it("gives a repeat with an Idempotency-Key its first answer", async () => {

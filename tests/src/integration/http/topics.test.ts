@@ -302,7 +302,7 @@ describe("a web page", () => {
     expect(Object.fromEntries(read.headers)).toMatchObject({
       "x-content-type-options": "nosniff",
       "content-security-policy": expect.stringContaining("sandbox"),
-      "cache-control": expect.stringContaining("private"),
+      "cache-control": "private, no-store, no-transform",
     });
   });
 });

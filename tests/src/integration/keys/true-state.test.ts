@@ -83,3 +83,45 @@ it.each([
     expect(await countToEnd(memberIn(shop.app()))).toBe(count);
   }),
 );
+
+it("a key's records show their own append ids, and no forwarded ones", () =>
+  Shop.run({ records: 1 }, async (shop) => {
+    const client = new sdk.Millrace(shop.app().options);
+    await client.admin().createTopic("accounts", { config: INDEXED });
+    const key = client.key("accounts", "a");
+    await key.append([{ value: "1" }, { value: "2" }], { expect: "any", appendId: "plain" });
+    await client.transaction((tx) =>
+      tx.append(key, { value: "3" }, { expect: "any", appendId: "tx" }),
+    );
+    const consumer = client.consumer({ topics: "accounts", from: "earliest" });
+    for await (const { headers, offset } of consumer.records({ until: "end" })) {
+      if (offset === 1) {
+        await client.producer().send({ topic: "accounts", key: "a", value: "4", headers });
+      }
+    }
+    const typed = client.key(client.topic("accounts", { key: sdk.text(), value: sdk.json() }), "a");
+    for (const log of [key, typed]) {
+      const { records } = await log.read();
+      expect(records.map(({ appendId }) => appendId)).toEqual([
+        undefined,
+        "plain",
+        "tx",
+        undefined,
+      ]);
+    }
+  }));
+
+it("update changes a row that fits its topic only compressed", () =>
+  Shop.run({ records: 1 }, async (shop) => {
+    const client = new sdk.Millrace(shop.app().options);
+    await client
+      .admin()
+      .createTopic("rows", { config: { ...INDEXED, "max.message.bytes": 2_000 } });
+    const value = JSON.stringify({ revision: 0, text: "x".repeat(5_000) });
+    await client.producer({ compression: "gzip" }).send({ topic: "rows", key: "may", value });
+    const tables = [client.table("rows"), client.table("rows")];
+    await Promise.all(
+      tables.map((it) => it.update("may", (row) => ({ ...row, revision: row.revision + 1 }))),
+    );
+    expect(Math.max(...tables.map((it) => it.get("may").revision))).toBe(2);
+  }));

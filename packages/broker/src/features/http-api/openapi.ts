@@ -340,7 +340,7 @@ const readKey = (): Json => ({
       content: { "application/json": { schema: ref("KeyPage") }, "text/event-stream": {} },
     },
     304: {
-      description: "The key still has the version in If-None-Match, and has lost no record.",
+      description: "The key still has the version in If-None-Match.",
       headers: etag,
     },
     ...failures({

@@ -12,7 +12,8 @@ export const common = {
   encodeError: apiErrorResponse,
   // Writers choose the bytes of these responses, so a browser must never run them as a page.
   headers: {
-    "cache-control": "private, no-store",
+    // A proxy that compresses a response holds its events back, and changes its ETag.
+    "cache-control": "private, no-store, no-transform",
     "content-security-policy": "sandbox; default-src 'none'",
     "cross-origin-resource-policy": "same-origin",
     "x-content-type-options": "nosniff",

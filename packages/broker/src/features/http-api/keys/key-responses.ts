@@ -49,8 +49,8 @@ function pageOf(
     );
   }
   const headers = { "content-type": "application/json", etag: `"${step.version}"` };
-  // A history that loses its oldest records keeps its version.
-  const isWhole = !step.hasMore && !step.mayBeIncomplete && step.mayBeOutdated !== true;
+  // A history that has lost its oldest records keeps its version, and the client's copy lacks nothing.
+  const isWhole = !step.hasMore && step.mayBeOutdated !== true;
   if (isWhole && matches(knownVersions, step.version)) {
     return text(NOT_MODIFIED, "", headers);
   }

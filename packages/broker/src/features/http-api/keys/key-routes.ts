@@ -27,8 +27,6 @@ const ofKey = {
   ...common,
   path: `${TOPIC_PATH}/keys/**`,
   hasRawRest: true,
-  // A proxy that compresses a response must change its ETag, which is the key's version.
-  headers: { ...common.headers, "cache-control": "private, no-store, no-transform" },
 } as const;
 
 const POLL_BYTES = new Budget("http.watch.bytes", 256 * 1024);
