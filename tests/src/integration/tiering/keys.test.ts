@@ -74,6 +74,41 @@ it.each([
   }, quick()),
 );
 
+/** Gives the key `a` 400 events in about 13 blocks. Each download takes `delayMs`. */
+function withDenseKey(delayMs: number, test: (scene) => Promise<void>): Promise<void> {
+  return World.run(async (world) => {
+    const { prod, simulation, store } = world;
+    await prod.admin.createTopic(TOPIC, { partitions: 1, config: { ...tiered, ...INDEXED } });
+    const events = numbered(400);
+    await prod.write(
+      TOPIC,
+      events.map((event) => `a=${event}`),
+    );
+    await evict(world);
+    const get = store.get.bind(store);
+    let getCount = 0;
+    store.get = async (key, range) => {
+      getCount++;
+      await simulation.sleep(delayMs);
+      return await get(key, range);
+    };
+    const startMs = simulation.nowMs;
+    const { records } = await clientOf(world).key(TOPIC, "a").read();
+    expect(texts(records)).toEqual(events);
+    const blockCount = (await world.keysOf(TOPIC, "log")).length;
+    await test({ blockCount, getCount, tookMs: simulation.nowMs - startMs });
+  }, quick());
+}
+
+it("reads a dense key in whole blocks, and fetches them ahead", () =>
+  withDenseKey(100, async ({ blockCount, getCount, tookMs }) => {
+    expect(getCount).toBeLessThan(blockCount + 30);
+    expect(tookMs).toBeLessThan(blockCount * 100 + 500);
+  }));
+
+it("ends a page by time, and continues behind it", () =>
+  withDenseKey(4_000, async ({ tookMs }) => expect(tookMs).toBeGreaterThan(10_000)));
+
 it("downloads whole blocks only once after a restart", () =>
   World.run(async (world) => {
     const { key, takeBatchCount } = await history(world);

@@ -25,6 +25,8 @@ import type { KeyTarget } from "./log/key-target.js";
 import { KEY_WAIT_TIMEOUT_MS, type LeaderLog, type OpenTransactions } from "./log/leader-log.js";
 
 const PAGE_BYTES = new Budget("keys.page.bytes", 1024 * 1024);
+/** A page with records ends after this time, so that a slow store cannot make its request time out. */
+const PAGE_MS = 5_000;
 /** A caller fills this many pages of one topic at once, and only while it takes its responses. */
 const PAGES_AT_ONCE = new Budget("keys.pages", 8);
 
@@ -87,6 +89,7 @@ class KeyReading {
   /** The high watermark and the open transactions of one moment, so a transaction appears whole. */
   readonly #view: { readonly end: Offset; readonly open: OpenTransactions };
   readonly #found: KeyRecords[] = [];
+  readonly #endsAtMs: number;
   #count = 0;
   #bytes = 0;
 
@@ -96,6 +99,7 @@ class KeyReading {
     this.#isReplaced = replacement !== undefined;
     this.#search = new KeySearch(log, new KeySet([key]));
     this.#firstEnd = firstEnd;
+    this.#endsAtMs = log.runtime.clock.monotonicMs() + PAGE_MS;
     this.#view = { end: log.partition.highWatermark, open: new Map(log.openTransactions) };
   }
 
@@ -132,7 +136,7 @@ class KeyReading {
   /** Resolves to the offset of the first record that it has taken, or to 0 at the history's start. */
   async #takeLast(before: Offset, limit: number): Promise<Offset> {
     let end = before;
-    while (this.#count < limit && this.#bytes < PAGE_BYTES.limit) {
+    while (this.#count < limit && this.#bytes < PAGE_BYTES.limit && !this.#isLate) {
       const head = await this.#search.last(end, { wanted: limit - this.#count });
       if (head === undefined) {
         end = 0;
@@ -144,6 +148,10 @@ class KeyReading {
     }
     this.#found.reverse();
     return end;
+  }
+
+  get #isLate(): boolean {
+    return this.#count > 0 && this.#log.runtime.clock.monotonicMs() >= this.#endsAtMs;
   }
 
   #take(taken: KeyRecords): void {
@@ -164,6 +172,9 @@ class KeyReading {
       next = Math.max(next, this.#log.partition.logStartOffset);
       if (next >= this.#view.end) {
         return this.#answer({ hasMore: false, nextOffset: next }, start);
+      }
+      if (this.#isLate) {
+        return this.#answer({ hasMore: true, nextOffset: next }, start);
       }
       // One further record tells whether the page is the last.
       const wanted = limit - this.#count + 1;

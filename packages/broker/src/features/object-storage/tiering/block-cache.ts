@@ -33,6 +33,8 @@ export interface CachedBlock {
   usedMs: number;
   /** The blocks after this one were requested. */
   isFollowed: boolean;
+  /** The last look-up in this block, and how many in a row have moved forward. */
+  readonly lookUps: { offset: Offset; forwardCount: number };
 }
 
 type Download = (into: Uint8Array) => Promise<OpenBlock>;
@@ -134,6 +136,7 @@ export class BlockCache {
       reservedUntilMs: Number.POSITIVE_INFINITY,
       usedMs: this.#clock.monotonicMs(),
       isFollowed: false,
+      lookUps: { offset: -1, forwardCount: 0 },
     };
     this.#entries.add(entry);
     entry.loaded.then(

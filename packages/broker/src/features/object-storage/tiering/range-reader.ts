@@ -13,8 +13,11 @@ import { SizedCache } from "./sized-cache.js";
 /** The append that follows a read, and the repeat of a request, find their ranges in memory. */
 const CACHE_BYTES = new Budget("tier.ranges.bytes", 8 * 1024 * 1024);
 const DOWNLOADS_AT_ONCE = new Budget("tier.ranges.downloads", 64);
-/** After this many ranges of a block within one period, the whole block is cheaper than further ones. */
-const RANGES_PER_BLOCK = new Budget("tier.ranges.per.block", 64);
+/**
+ * A reader gets this many ranges in one round trip. Beyond them the whole block is quicker, because
+ * it takes one round trip too, and the next blocks can be fetched meanwhile.
+ */
+export const RANGES_PER_BLOCK = new Budget("tier.ranges.per.block", 8);
 const PERIOD_MS = 5_000;
 
 export class RangeReader {

@@ -16,7 +16,7 @@ import type { BackupContext } from "../backups/uploader.js";
 import { BlockCache, type CachedBlock } from "./block-cache.js";
 import type { BlockLayouts } from "./block-layouts.js";
 import { LookUpWaits } from "./look-up-waits.js";
-import { RangeReader } from "./range-reader.js";
+import { RANGES_PER_BLOCK, RangeReader } from "./range-reader.js";
 import type { ReadFaults } from "./read-faults.js";
 import { type BlockQuery, TierIndex } from "./tier-index.js";
 
@@ -127,9 +127,6 @@ export class TierReader {
       throw load.error;
     }
     return load.attempt.then((entry) => {
-      if (options.isLookUp === true) {
-        entry.reservedUntilMs = 0;
-      }
       return this.#slice(entry, options) ?? this.#readBlock(log, options);
     });
   }
@@ -153,7 +150,7 @@ export class TierReader {
   /** Resolves to undefined if the look-up needs the whole block. */
   async #readRange(log: WholeLog, offset: Offset): Promise<WholeSlice | undefined> {
     // The block is on its way, or its read keeps a failure for the readers that ask again.
-    if (this.#loads.has(keyOf(log, offset))) {
+    if (this.#loads.has(keyOf(log, offset)) || this.#cache.find(log, offset) !== undefined) {
       return undefined;
     }
     const read = { offset, manifest: log.copy?.manifest?.name };
@@ -265,7 +262,8 @@ export class TierReader {
     }
     const { endOffset, maxBytes, minOneBatch, offset, view = "batches" } = options;
     const { abortedOffsets, batches, ends } = block;
-    const readsAhead = !entry.isFollowed && options.isLookUp !== true;
+    const isSequential = options.isLookUp !== true || noteLookUp(entry, offset);
+    const readsAhead = isSequential && !entry.isFollowed;
     if (readsAhead && entry.place.endOffset < entry.log.local.logStartOffset) {
       entry.isFollowed = true;
       // A reader that reaches these blocks reports their failure.
@@ -306,6 +304,15 @@ export class TierReader {
       ? slice
       : visibleSlice(slice, { aborted: view === "committed" ? aborted : undefined, compute });
   }
+}
+
+/** Returns whether the look-ups walk through the block, as the read of a dense key does. */
+function noteLookUp(entry: CachedBlock, offset: Offset): boolean {
+  const { lookUps } = entry;
+  lookUps.forwardCount = offset > lookUps.offset ? lookUps.forwardCount + 1 : 0;
+  lookUps.offset = offset;
+  entry.reservedUntilMs = 0;
+  return lookUps.forwardCount >= RANGES_PER_BLOCK.limit;
 }
 
 /** Releases the slice, and returns a copy that needs no release. */
