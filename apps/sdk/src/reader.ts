@@ -72,6 +72,7 @@ export class MillraceReader implements AsyncDisposable {
     this.#shutdown = new Shutdown(this.#cluster, pending);
     this.#keys = new ClientKeys({
       cluster: () => this.#shutdown.demandOpen(),
+      onWatch: (loop) => this.#shutdown.addReader(loop),
       pending,
       aroundSend: undefined,
     });

@@ -29,8 +29,8 @@ const oldestStartOf = (work: readonly RunningWork[]): number =>
   work.reduce((oldest, { since }) => Math.min(oldest, since), Number.POSITIVE_INFINITY);
 
 export class Shutdown {
-  /** Consumers, and the loops over tables' changes. */
-  readonly readers: Children = new Children();
+  /** Consumers, and the loops over tables' changes and keys' watches. */
+  readonly #readers: Children = new Children();
   readonly tables: Children = new Children();
   readonly others: Children = new Children();
   readonly callbacks: RunningCallbacks;
@@ -73,7 +73,15 @@ export class Shutdown {
   openConsumer<Reader extends Child>(create: (cluster: ClusterClient) => Reader): Reader {
     const consumer = create(this.demandOpenForReaders());
     Supervisor.workOf(consumer).isLate = this.hasBegun;
-    return this.readers.add(consumer);
+    return this.addReader(consumer);
+  }
+
+  /** The reader must have a `Supervisor`. */
+  addReader<Reader extends Child>(reader: Reader): Reader {
+    if (this.hasBegun) {
+      Supervisor.workOf(reader).noteShutdown(this.#cluster.runtime.clock);
+    }
+    return this.#readers.add(reader);
   }
 
   /** Further calls return the first call's promise, and their options can shorten it. */
@@ -84,7 +92,7 @@ export class Shutdown {
   }
 
   async #close(): Promise<void> {
-    if (!this.readers.isEmpty || !this.tables.isEmpty || this.callbacks.isBusy) {
+    if (!this.#readers.isEmpty || !this.tables.isEmpty || this.callbacks.isBusy) {
       await this.#closeReaders();
       this.#closing.extendForLastSends();
       await this.#closeAll(this.tables.list());
@@ -100,11 +108,19 @@ export class Shutdown {
     }
   }
 
-  /** Each round closes at least the reader with the oldest running work. */
+  /**
+   * Each round closes at least the reader with the oldest running work. The next one does not wait for
+   * its listeners and its commit, whose times would otherwise add up.
+   */
   async #closeReaders(): Promise<void> {
     const closed = new Set<Child>();
     const cutOff = { work: new Set<RunningWork>(), whenOver: () => this.#whenOver() };
-    let open = this.#listReaders();
+    const commits: Promise<void>[] = [];
+    const listOpen = (): Child[] => this.#listReaders().filter((reader) => !closed.has(reader));
+    let open = listOpen();
+    for (const reader of open) {
+      Supervisor.workOf(reader).noteShutdown(this.#cluster.runtime.clock);
+    }
     while (open.length > 0) {
       const busy = busyWorkOf(open);
       const busySince = oldestStartOf(busy);
@@ -116,13 +132,19 @@ export class Shutdown {
         Supervisor.cutOff(reader, cutOff);
         closed.add(reader);
       }
-      await this.#closeAll(round);
-      open = this.#listReaders().filter((reader) => !closed.has(reader));
+      const committed = this.#closeAll(round);
+      const workEnded = Promise.all(round.map((reader) => Supervisor.workOf(reader).whenClosed()));
+      commits.push(committed);
+      await Promise.race([workEnded, committed]);
+      if (listOpen().length === 0) {
+        await Promise.all(commits);
+      }
+      open = listOpen();
     }
   }
 
   #listReaders(): Child[] {
-    return [...this.readers.list(), ...(this.callbacks.isBusy ? [this.callbacks] : [])];
+    return [...this.#readers.list(), ...(this.callbacks.isBusy ? [this.callbacks] : [])];
   }
 
   /** It has a limit, because a reader whose own `close` came first may wait for its handlers for ever. */

@@ -46,6 +46,9 @@ const loopOptions = {
   until: optional(endPosition),
 } satisfies OptionTable<ConsumerIterationOptions>;
 
+const CUT_SHORT =
+  "close() has ended a loop before it reached until, so it has not had all its records; check client.isClosed after the loop, or use runBatches, which rejects";
+
 export class ConsumerCore {
   /**
    * The public object. A client closes its consumers through weak references to these, and a running
@@ -167,7 +170,20 @@ export class ConsumerCore {
           warnIfStreamed(this.client.runtime.logger, group.id);
         }
       },
+      onCutShort: () => this.client.runtime.logger.warn({ topics: this.config.topics }, CUT_SHORT),
     };
+  }
+
+  /** The code between two polls does not wait for `onAssigned`, because that waits for it. */
+  ready(): Promise<void> {
+    const { delivery, subscription } = this;
+    this.start();
+    return this.readiness.wait(
+      () =>
+        delivery.hasList &&
+        subscription.isAssigned &&
+        [...subscription.states()].every(({ isStarted }) => isStarted),
+    );
   }
 
   get poller(): Poller {

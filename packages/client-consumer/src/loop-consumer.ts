@@ -91,8 +91,7 @@ export class LoopConsumer implements AsyncIterable<ConsumerRecord>, AsyncDisposa
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` and other fatal errors; `CLOSED`
    */
   ready(): Promise<void> {
-    this.#core.start();
-    return this.#core.readiness.wait();
+    return this.#core.ready();
   }
 
   /** Returns the assigned partitions. The list is complete once `ready()` has resolved. */

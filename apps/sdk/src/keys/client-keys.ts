@@ -6,12 +6,15 @@ import type { ClientRuntime } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
 import type { SendTracer } from "../send-tracer.js";
 import { createKeyRequests, type KeyRequests } from "./requests/index.js";
+import { WatchLoop } from "./watch-loop.js";
 
 export interface ClientKeysOptions {
   /** @throws MillraceError `CLOSED` */
   readonly cluster: () => ClusterClient;
   readonly pending: PendingWork;
   readonly aroundSend: SendTracer | undefined;
+  /** Makes the client's shutdown close the loop. Absent without a `Millrace`. */
+  readonly onWatch?: (loop: WatchLoop) => void;
 }
 
 const ignore = (): void => {};
@@ -33,6 +36,13 @@ export class ClientKeys {
     const cluster = this.#options.cluster();
     this.#requests ??= createKeyRequests(cluster, this.#options.aroundSend);
     return this.#requests;
+  }
+
+  /** Returns the loop of a watch that begins. */
+  beginWatch(): WatchLoop {
+    const loop = new WatchLoop(this.runtime);
+    this.#options.onWatch?.(loop);
+    return loop;
   }
 
   /** Makes the client's `close` wait for the work. */

@@ -187,21 +187,28 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
     signals: KeyWatchOptions["signal"][],
   ): AsyncGenerator<Versioned<Record>, void, undefined> {
     const { watches } = this.#keys.requests();
-    const { signal, unlink } = linkSignals(signals);
+    const loop = this.#keys.beginWatch();
+    const { signal, unlink } = linkSignals([...signals, loop.signal]);
     try {
       for await (const records of watches.follow(this.#codec, after, signal)) {
         for (const record of records) {
-          if (signal.aborted) {
-            return;
-          }
-          const decoded = await this.#decode(record, onInvalid);
-          if (decoded !== undefined) {
+          const decoded = signal.aborted ? undefined : await this.#decode(record, onInvalid);
+          if (decoded !== undefined && !loop.signal.aborted) {
+            loop.beginBody();
             yield decoded;
+            loop.endBody();
           }
+        }
+        if (signal.aborted) {
+          break;
         }
       }
     } finally {
+      loop.endBody();
       unlink();
+    }
+    if (!signals.some((own) => own?.aborted)) {
+      await loop.confirmEnd();
     }
   }
 

@@ -249,7 +249,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       this.#feeds.delete(feed),
     );
     if (!feed.isEnded) {
-      this.#feeds.add(this.#shutdown.readers.add(feed));
+      this.#feeds.add(this.#shutdown.addReader(feed));
     }
     return feed;
   }

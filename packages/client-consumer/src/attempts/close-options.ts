@@ -11,8 +11,9 @@ export interface ReaderCloseOptions<Time = number> {
   /** Aborts the handlers' signals earlier, so that they have the rest of the timeout to react. */
   readonly abortAfterMs?: Time | undefined;
   /**
-   * The time that the body of a `for await` loop gets, within `timeoutMs`. Default 3,000. For a
-   * table or a consumer without a group, which commit nothing, the default of their own `close` is 0.
+   * The time that the body of a `for await` loop gets, within `timeoutMs`. It counts from this call, or
+   * from the body's start if that is later. Default 3,000. For a table or a consumer without a group,
+   * which commit nothing, the default of their own `close` is 0.
    */
   readonly loopTimeoutMs?: Time | undefined;
 }

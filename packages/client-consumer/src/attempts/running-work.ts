@@ -7,6 +7,7 @@
 // Such a reader may as well be the program's own, whose endless loop or run must not throw. When the
 // shutdown closes it, it therefore ends only after the client, when nothing can be committed any more.
 
+import type { Clock } from "@millrace/runtime";
 import { stopReasons } from "./stop-reasons.js";
 
 /** Counts the readers and loops that have begun in this process. It serves as a logical clock. */
@@ -35,9 +36,13 @@ export class RunningWork {
   /** The run of a member is a service, which a shutdown stops at once. */
   #reading: "loop" | "run" | undefined;
   #bodySince: number | undefined;
+  /** Set by a shutdown. Reading it for each record would slow down every loop. */
+  #clock: Pick<Clock, "monotonicMs"> | undefined;
+  #bodyStartMs = 0;
   /** The oldest comes first. */
   #cohorts: Cohort[] = [];
   #isClosed = false;
+  readonly #onClosed: (() => void)[] = [];
   /** An idle member of a group or a queue must not keep its partitions from the others. */
   readonly #isMember: boolean;
 
@@ -54,6 +59,21 @@ export class RunningWork {
   /** Whether a handler or body runs that `close` would still wait for. */
   get isBusy(): boolean {
     return !this.#isClosed && Number.isFinite(this.since);
+  }
+
+  /** How long the running body has had since its client's shutdown began; 0 without either. */
+  get bodyUsedMs(): number {
+    return this.#bodySince === undefined || this.#clock === undefined
+      ? 0
+      : this.#clock.monotonicMs() - this.#bodyStartMs;
+  }
+
+  /** The client's shutdown is under way, although it may close this reader only later. */
+  noteShutdown(clock: Pick<Clock, "monotonicMs">): void {
+    if (this.#clock === undefined) {
+      this.#clock = clock;
+      this.#bodyStartMs = clock.monotonicMs();
+    }
   }
 
   /** Returns whether work that began at this time may be using the reader, or may yet begin to. */
@@ -77,6 +97,7 @@ export class RunningWork {
 
   beginBody(): void {
     this.#bodySince = now;
+    this.#bodyStartMs = this.#clock?.monotonicMs() ?? 0;
   }
 
   endBody(): void {
@@ -123,5 +144,13 @@ export class RunningWork {
   /** The reader's `close` waits no longer. */
   close(): void {
     this.#isClosed = true;
+    for (const resolve of this.#onClosed.splice(0)) {
+      resolve();
+    }
+  }
+
+  /** Resolves when the reader's `close` waits no longer. Its last commit follows. */
+  whenClosed(): Promise<void> {
+    return this.#isClosed ? Promise.resolve() : new Promise((done) => this.#onClosed.push(done));
   }
 }

@@ -121,15 +121,22 @@ export class Supervisor {
 
   /**
    * Waits until a loop has asked for its next record. The default is short, because an abandoned
-   * loop and a body that awaits `close` look like a slow body.
+   * loop and a body that awaits `close` look like a slow body. A body's time begins with the client's
+   * shutdown or with its own start, whichever is later.
    */
   async awaitLoop(ended: Promise<unknown>): Promise<void> {
     const { loopTimeoutMs = this.#isMember ? GRACE_MS : 0, timeoutMs = loopTimeoutMs } =
       this.closing;
-    const maxMs = Math.min(loopTimeoutMs, timeoutMs);
-    if (maxMs > 0 && !(await this.closing.wait(ended, { maxMs, keepsAlive: true }))) {
+    const usedMs = this.work.bodyUsedMs;
+    const maxMs = Math.min(loopTimeoutMs - usedMs, timeoutMs);
+    const isGivenUp =
+      maxMs > 0
+        ? !(await this.closing.wait(ended, { maxMs, keepsAlive: true }))
+        : loopTimeoutMs > 0 && usedMs >= loopTimeoutMs;
+    if (isGivenUp) {
       // It is no warning, because a program may have taken one record by `next()` on purpose.
-      this.runtime.logger.info({ waitedMs: Math.round(maxMs) }, BODY_UNFINISHED);
+      const waitedMs = Math.round(usedMs + Math.max(maxMs, 0));
+      this.runtime.logger.info({ waitedMs }, BODY_UNFINISHED);
     }
     this.work.close();
   }

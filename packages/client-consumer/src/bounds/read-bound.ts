@@ -68,6 +68,14 @@ export class ReadBound implements LoopBound {
     return trouble === undefined ? paused("starting") : stalled(trouble);
   }
 
+  get isHandedOut(): boolean {
+    const { subscription } = this.#options;
+    const { probes } = this.#ends;
+    const states = [...subscription.states()].filter(({ key }) => probes?.has(key));
+    const isKnown = probes !== undefined && !this.#isBusy && subscription.isAssigned;
+    return isKnown && states.every(isFinished) && (this.#isConfirmed || this.#holdsAll());
+  }
+
   isReached(): boolean {
     if (this.#failure !== undefined) {
       throw this.#failure.error;

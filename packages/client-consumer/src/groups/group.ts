@@ -19,7 +19,7 @@ import { Handover } from "./handover.js";
 import { Member, type OwnedPartition } from "./member.js";
 import { Membership } from "./membership.js";
 import { Positions, type PositionsOptions } from "./positions.js";
-import { RebalanceNotifier } from "./rebalance-notifier.js";
+import { type PolledLists, RebalanceNotifier } from "./rebalance-notifier.js";
 import type { ShareCheck } from "./share-check.js";
 import { StartOffsets } from "./start-offsets.js";
 import { TakenPartitions } from "./taken-partitions.js";
@@ -36,7 +36,7 @@ export interface GroupOptions extends Pick<PositionsOptions, "run" | "states"> {
   /** Some partitions may be handed out again, or no longer. */
   onHeld(): void;
   /** Knows which records are being worked on. */
-  readonly delivery: Pick<Delivery, "isBusy" | "settle" | "whenLeft">;
+  readonly delivery: Pick<Delivery, "isBusy" | "settle" | "whenLeft"> & PolledLists;
   /** Nothing of these is read any more. */
   drop(states: readonly PartitionState[]): void;
   onFatal(error: MillraceError): void;
@@ -72,7 +72,7 @@ export class Group implements PartitionSource {
       maxMs: retryBackoffMaxMs,
       random: client.runtime.random,
     });
-    this.#news = new RebalanceNotifier(group, client.runtime);
+    this.#news = new RebalanceNotifier(group, client.runtime, options.delivery);
     this.#missing = new MissingTopics(client, group.id, options.onTopicDeleted);
     this.#link = new CoordinatorLink(client, group.id);
     this.#member = new Member({
@@ -264,7 +264,7 @@ export class Group implements PartitionSource {
   /** Commits what was processed, and leaves. */
   async close(onCommitted: () => void): Promise<void> {
     this.#isClosed = true;
-    await this.#news.tell("onRevoked", [...this.#options.states()]);
+    await this.#news.tellAtOnce("onRevoked", [...this.#options.states()]);
     await this.positions.close();
     onCommitted();
     const { instanceId } = this.#options.config.group;

@@ -99,7 +99,7 @@ export class Handover {
     }
     this.#options.drop(states);
     this.#options.onChanged();
-    void this.#options.news.tell("onLost", states);
+    void this.#options.news.tellAtOnce("onLost", states);
   }
 
   #statesOf(owned: readonly OwnedPartition[]): PartitionState[] {

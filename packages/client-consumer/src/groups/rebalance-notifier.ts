@@ -1,11 +1,19 @@
 // Tells the user which partitions come and go: one listener after the other, so that no partition
 // is told to go before it was told to come.
+//
+// A listener and the code between two polls take turns. Both may call `commit()`, which must include
+// the poll's list only if that code calls it, and the SDK cannot see who does.
 
 import { describeError, watchCallback } from "@millrace/client-core/internal";
 import type { ClientRuntime } from "@millrace/runtime";
-import { contextsOf, type InContext, Mutex } from "@millrace/runtime/internal";
+import { contextsOf, type InContext, Mutex, settlesWithin } from "@millrace/runtime/internal";
 import type { GroupConfig } from "../group-options.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import type { Delivery } from "../reading/delivery.js";
+
+export type PolledLists = Pick<Delivery, "areListsHeld" | "hasList" | "whenListIsDone">;
+
+type ListenerName = "onAssigned" | "onRevoked" | "onLost";
 
 export class RebalanceNotifier {
   /** Whether `onRevoked` or another listener runs. */
@@ -17,17 +25,29 @@ export class RebalanceNotifier {
   readonly #announced = new WeakSet<PartitionState>();
   readonly #mutex = new Mutex();
 
-  constructor(config: GroupConfig, runtime: ClientRuntime) {
+  readonly #lists: PolledLists;
+  /** The calls of `tell` that cannot wait for a list, and have not ended. */
+  #urgentCount = 0;
+  #endWait: (() => void) | undefined;
+
+  constructor(config: GroupConfig, runtime: ClientRuntime, lists: PolledLists) {
     this.#config = config;
     this.#runtime = runtime;
+    this.#lists = lists;
     this.#inContext = contextsOf(runtime).capture();
   }
 
+  /** Like `tell`, but neither this listener nor an earlier one waits for a poll's list. */
+  tellAtOnce(name: ListenerName, states: readonly PartitionState[]): Promise<void> {
+    this.#urgentCount += 1;
+    this.#endWait?.();
+    return this.tell(name, states).finally(() => {
+      this.#urgentCount -= 1;
+    });
+  }
+
   /** Resolves when the listener is done. Never rejects. */
-  tell(
-    name: "onAssigned" | "onRevoked" | "onLost",
-    states: readonly PartitionState[],
-  ): Promise<void> {
+  tell(name: ListenerName, states: readonly PartitionState[]): Promise<void> {
     const turn = this.#mutex.run(async () => {
       const isComing = name === "onAssigned";
       const news = states.filter((state) =>
@@ -38,16 +58,8 @@ export class RebalanceNotifier {
       for (const state of isComing ? news : []) {
         this.#announced.add(state);
       }
-      if (news.length > 0) {
-        const partitions = news.map(({ partition, topic }) => ({ topic, partition }));
-        const consequence = `the member of group ${this.#config.id} takes and hands over no partition`;
-        this.isInListener = this.#config[name] !== undefined;
-        try {
-          const result = this.#inContext(() => this.#config[name]?.(partitions));
-          await watchCallback(result, this.#runtime, { name, consequence });
-        } finally {
-          this.isInListener = false;
-        }
+      if (news.length > 0 && this.#config[name] !== undefined) {
+        await this.#call(name, news);
       }
     });
     return turn.catch((error: unknown) => {
@@ -56,5 +68,31 @@ export class RebalanceNotifier {
         `${name} threw`,
       );
     });
+  }
+
+  async #call(name: ListenerName, states: readonly PartitionState[]): Promise<void> {
+    const partitions = states.map(({ partition, topic }) => ({ topic, partition }));
+    const consequence = `the member of group ${this.#config.id} takes and hands over no partition`;
+    this.#lists.areListsHeld = true;
+    try {
+      if (this.#lists.hasList && this.#urgentCount === 0) {
+        await this.#awaitList();
+      }
+      this.isInListener = true;
+      const result = this.#inContext(() => this.#config[name]?.(partitions));
+      await watchCallback(result, this.#runtime, { name, consequence });
+    } finally {
+      this.isInListener = false;
+      this.#lists.areListsHeld = false;
+    }
+  }
+
+  /** The other half of the rebalance's time is left for the listener and the commit. */
+  async #awaitList(): Promise<void> {
+    const ended = new Promise<void>((resolve) => {
+      this.#endWait = resolve;
+      void this.#lists.whenListIsDone().then(resolve);
+    });
+    await settlesWithin(ended, this.#runtime.clock, this.#config.rebalanceTimeoutMs / 2);
   }
 }

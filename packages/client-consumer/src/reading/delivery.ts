@@ -39,6 +39,8 @@ export interface LoopOwner {
   readonly hasEnough?: boolean;
   /** It has no records and asks for none, so another owner or a `close` need not wait for it. */
   readonly isIdle?: boolean;
+  /** Whether a poll's list is outstanding, or is being filled. Absent for all other owners. */
+  readonly hasList?: boolean;
 }
 
 /** The bound of a loop with `until`. */
@@ -49,6 +51,8 @@ export interface LoopBound {
   activity(state: PartitionState): PartitionActivity | undefined;
   /** Call it when nothing is left to hand out. @throws the reason why the bound is out of reach */
   isReached(): boolean;
+  /** Whether all records below the bound are known to be handed out. */
+  readonly isHandedOut: boolean;
   /** Lifts the bound. */
   close(): void;
 }
@@ -80,6 +84,8 @@ export class Delivery {
   #wake: (() => void) | undefined;
   #error: MillraceError | undefined;
   #isClosed = false;
+  #isBoundReached = false;
+  #areListsHeld = false;
   /** Handed out since timers and sockets last had a turn. */
   #turnBytes = 0;
 
@@ -108,6 +114,25 @@ export class Delivery {
     return this.#isClosed;
   }
 
+  /** Whether the latest loop or run was given all records below its bound. */
+  get isBoundReached(): boolean {
+    return this.#isBoundReached;
+  }
+
+  get hasList(): boolean {
+    return this.#owner?.hasList === true;
+  }
+
+  /** While it is true, a poll begins no list and adds nothing to one. */
+  get areListsHeld(): boolean {
+    return this.#areListsHeld;
+  }
+
+  set areListsHeld(areHeld: boolean) {
+    this.#areListsHeld = areHeld;
+    this.notify();
+  }
+
   /** @throws MillraceError `INVALID_ARGUMENT` while another iteration is under way. */
   begin(owner: LoopOwner, createBound?: () => LoopBound): void {
     if (this.#owner === owner) {
@@ -122,6 +147,7 @@ export class Delivery {
       );
     }
     this.#owner = owner;
+    this.#isBoundReached = false;
     this.work.beginReading(owner.kind);
     this.#bound = this.#isClosed ? undefined : createBound?.();
     this.#options.onDemand();
@@ -163,6 +189,11 @@ export class Delivery {
    */
   whenLeft(states: readonly PartitionState[]): Promise<void> {
     return this.#when(() => !states.some((state) => this.isBusy(state)));
+  }
+
+  /** Resolves when no poll's list is outstanding. */
+  whenListIsDone(): Promise<void> {
+    return this.#when(() => !this.hasList);
   }
 
   /** Resolves when no loop or run is under way. */
@@ -212,6 +243,7 @@ export class Delivery {
   close(lastCommit: Promise<void> | undefined): void {
     this.#lastCommit = lastCommit;
     this.#isClosed = true;
+    this.#isBoundReached ||= this.#bound?.isHandedOut === true;
     this.#endIfIdle();
     this.#liftBound();
     this.notify();
@@ -237,16 +269,10 @@ export class Delivery {
         await this.#nextTurn();
         continue;
       }
-      const next = this.#options.reader.next();
+      const isHeld = this.#areListsHeld && owner.hasList !== undefined;
+      const next = isHeld ? undefined : this.#options.reader.next();
       if (next === undefined) {
-        if (this.#error !== undefined && owner.hasBacklog !== true) {
-          throw this.#error;
-        }
-        if (this.#bound?.isReached() === true) {
-          return undefined;
-        }
-        this.#options.onStarved();
-        if (owner.hasEnough === true) {
+        if ((!isHeld && this.#isExhausted(owner)) || owner.hasEnough === true) {
           return undefined;
         }
         await this.#news(signal);
@@ -260,6 +286,21 @@ export class Delivery {
       }
     }
     return undefined;
+  }
+
+  /**
+   * Call it when the buffer has nothing to hand out. Returns whether the bound is reached.
+   * @throws MillraceError what ended the consumer
+   */
+  #isExhausted(owner: LoopOwner): boolean {
+    if (this.#error !== undefined && owner.hasBacklog !== true) {
+      throw this.#error;
+    }
+    this.#isBoundReached = this.#bound?.isReached() === true;
+    if (!this.#isBoundReached) {
+      this.#options.onStarved();
+    }
+    return this.#isBoundReached;
   }
 
   #endIfIdle(): void {

@@ -14,6 +14,8 @@ export interface LoopOptions extends IterationOptions {
   readonly createBound: (() => LoopBound) | undefined;
   /** Called within the first request for a record. */
   readonly onFirstRequest: () => void;
+  /** Called when a `close` ends the loop before its bound. */
+  readonly onCutShort: () => void;
 }
 
 /**
@@ -24,6 +26,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   readonly #delivery: Delivery;
   readonly #signal: AbortSignalLike | undefined;
   readonly #createBound: LoopOptions["createBound"];
+  readonly #onCutShort: () => void;
   #onFirstRequest: (() => void) | undefined;
   /** Calls of `next` that are not answered, and the last of them. */
   #waitingCount = 0;
@@ -35,6 +38,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
     this.#signal = options.signal;
     this.#createBound = options.createBound;
     this.#onFirstRequest = options.onFirstRequest;
+    this.#onCutShort = options.onCutShort;
   }
 
   [Symbol.asyncIterator](): this {
@@ -129,9 +133,13 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
       this.#waitingCount--;
     }
     const wasLeft = this.#isDone || this.#signal?.aborted === true;
+    const isBounded = this.#createBound !== undefined;
+    if (isBounded && !wasLeft && !this.#delivery.isBoundReached) {
+      this.#onCutShort();
+    }
     const end = await this.return();
     if (!wasLeft) {
-      await this.#delivery.work.confirmEnd({ isBounded: this.#createBound !== undefined });
+      await this.#delivery.work.confirmEnd({ isBounded });
     }
     return end;
   }

@@ -33,7 +33,10 @@ export interface PollerOptions {
   readonly runtime: Pick<ClientRuntime, "clock" | "logger">;
   /** A list takes no further batch beyond this size. */
   readonly maxBytes: number;
-  /** Whether a listener such as `onRevoked` runs, which cannot know that the list is done. */
+  /**
+   * Whether a listener such as `onRevoked` runs, which cannot know that the list is done. It runs
+   * beside a list only if it could not wait for it: see rebalance-notifier.ts.
+   */
   isInListener(): boolean;
 }
 
@@ -68,6 +71,8 @@ export class Poller implements LoopOwner {
   #parts: Part[] = [];
   /** The batch in which the last list has ended. */
   #cursor: Cursor | undefined;
+  /** The error that has ended the last list, and the batch in which it arose. */
+  #failure: { readonly error: unknown; readonly open: OpenBatch | undefined } | undefined;
   #isPolling = false;
   #hasEnded = false;
 
@@ -77,6 +82,10 @@ export class Poller implements LoopOwner {
 
   get isIdle(): boolean {
     return !this.#isPolling && this.#parts.length === 0;
+  }
+
+  get hasList(): boolean {
+    return this.#parts.length > 0;
   }
 
   holds(state: PartitionState): boolean {
@@ -139,15 +148,15 @@ export class Poller implements LoopOwner {
     if (!delivery.isOwner(this)) {
       // A loop or a run may have read on meanwhile.
       this.#cursor = undefined;
+      this.#failure = undefined;
       delivery.begin(this);
     }
-    delivery.work.beginReading("loop");
     this.#finishList();
     this.#isPolling = true;
     this.hasEnough = false;
   }
 
-  /** An error comes after the records before it: the position stays, so the next call meets it again. */
+  /** An error comes after the records before it, so the next call may have to throw it. */
   async #gather<Item>(maxRecords: number, decode: Decode<Item> | undefined): Promise<Item[]> {
     const list = (): Item[] => {
       const items = (this.#parts as Part<Item>[]).filter(isCurrent).flatMap((part) => part.items);
@@ -156,15 +165,30 @@ export class Poller implements LoopOwner {
       }
       return items;
     };
+    this.#throwFailure();
     try {
       await this.#fill(maxRecords, decode);
     } catch (error) {
+      const open = this.#cursor?.open;
       this.#cursor = undefined;
       if (list().length === 0) {
         throw error;
       }
+      this.#failure = { error, open };
     }
     return list();
+  }
+
+  /** The error is void if its record is no longer the next one to read. */
+  #throwFailure(): void {
+    const failure = this.#failure;
+    this.#failure = undefined;
+    if (failure !== undefined && !this.#options.delivery.isClosed) {
+      const { error, open } = failure;
+      if (open === undefined || (isCurrent(open) && !open.state.isPaused)) {
+        throw error;
+      }
+    }
   }
 
   async #fill(maxRecords: number, decode: Decode<unknown> | undefined): Promise<void> {
@@ -176,6 +200,11 @@ export class Poller implements LoopOwner {
       const open = this.#cursor?.open ?? (await delivery.next(this, undefined));
       if (open === undefined || delivery.isClosed) {
         return;
+      }
+      if (delivery.areListsHeld) {
+        // The batch comes again, from the partition's position on.
+        this.#cursor = undefined;
+        continue;
       }
       this.#cursor ??= { open, records: open.batch[Symbol.iterator]() };
       delivery.checkSession();

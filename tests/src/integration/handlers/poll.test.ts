@@ -1,5 +1,5 @@
 import { json, Millrace } from "millrace";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { Shop } from "./shop.js";
 
 const alone = { topics: "orders", from: "earliest" };
@@ -146,3 +146,82 @@ it.each([
     expect(rows.length).toBeLessThanOrEqual(mayRepeat ? 1_150 : 1_000);
   }),
 );
+
+describe("an invalid record beside busy partitions", () => {
+  async function pollUpToIt(shop) {
+    await shop.site.write("orders", ["{"]);
+    const client = clientOf(shop);
+    const consumer = client.topic("orders", { value: json() }).consumer({ from: "earliest" });
+    await consumer.ready();
+    while (consumer.position("orders", 0) !== 1) {
+      await consumer.poll(long);
+    }
+    await shop.site.write("orders", ["3", "4"], 1);
+    await shop.site.write("orders", ["5", "6"], 2);
+    await shop.sleep(1_000);
+    return consumer;
+  }
+
+  it("is thrown by the next call", () =>
+    Shop.run({ records: 3, partitions: 3 }, async (shop) => {
+      const consumer = await pollUpToIt(shop);
+      await expect(consumer.poll(long)).rejects.toMatchObject({ code: "INVALID_RECORD" });
+    }));
+
+  it.each([
+    ["a seek", (consumer) => consumer.seek("orders", 0, 2)],
+    ["a pause", (consumer) => consumer.pause([{ topic: "orders", partition: 0 }])],
+  ])("is not thrown after %s", (_, avoid) =>
+    Shop.run({ records: 3, partitions: 3 }, async (shop) => {
+      const consumer = await pollUpToIt(shop);
+      avoid(consumer);
+      expect(await consumer.poll(long)).not.toEqual([]);
+    }),
+  );
+});
+
+describe("a list during a rebalance", () => {
+  const manual = { ...group, autoCommit: false };
+
+  /** The consumer has a list of one partition, and then gains the other. */
+  async function gainBeside(shop, onAssigned) {
+    const leaving = clientOf(shop).consumer(manual);
+    const consumer = clientOf(shop).consumer({ ...manual, onAssigned: () => onAssigned(consumer) });
+    await Promise.all([leaving.ready(), consumer.ready()]);
+    await shop.until(() => leaving.partitions().length === 1);
+    expect(await poll(consumer)).toHaveLength(2);
+    await leaving.close();
+    await shop.sleep(2_000);
+    return consumer;
+  }
+
+  it("is stored by a commit, although another partition's listener is slow", () =>
+    Shop.run({ records: 4, partitions: 2 }, async (shop) => {
+      const consumer = await gainBeside(shop, () => shop.sleep(5_000));
+      await consumer.commit();
+      expect((await committed(shop)).sort()).toEqual([0, 2]);
+      expect(await poll(consumer)).toHaveLength(2);
+    }));
+
+  it("is not stored by the listener's own commit, and its body can ask for the lag", () =>
+    Shop.run({ records: 4, partitions: 2 }, async (shop) => {
+      const consumer = await gainBeside(shop, (own) => own.commit());
+      const sinceMs = shop.simulation.nowMs;
+      expect(await consumer.lag()).toHaveLength(2);
+      expect(shop.simulation.nowMs - sinceMs).toBeLessThan(1_000);
+      await shop.sleep(200_000);
+      expect(await committed(shop)).toEqual([0, 0]);
+    }));
+
+  it("is stored by a commit during a shutdown, beside the listener of an idle partition", () =>
+    Shop.run({ records: 1, partitions: 2 }, async (shop) => {
+      const client = clientOf(shop);
+      const consumer = client.consumer({ ...manual, onRevoked: () => shop.sleep(2_000) });
+      await poll(consumer);
+      const closed = client.close();
+      await shop.sleep(1_000);
+      await consumer.commit();
+      await closed;
+      expect((await committed(shop)).sort()).toEqual([0, 1]);
+    }));
+});
