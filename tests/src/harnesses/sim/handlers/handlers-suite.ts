@@ -2,6 +2,8 @@
 // it, block the event loop, hang, seek, or close their own client. Meanwhile its processes are
 // deployed, frozen and killed, some behind slow lines. Each handler tells the ledger when its work is
 // really complete, and in the end that must be so for every record.
+//
+// That is the odd seeds. The even ones draw a whole service: see service-scenario.ts.
 
 import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
@@ -9,7 +11,16 @@ import { withRequestBug } from "../request-bugs.js";
 import { Site } from "../site.js";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { drawPlan, habits, INPUT, OUTPUT, PARTITIONS, type Plan, pick } from "./plan.js";
+import { STALE_PROGRESS } from "./planted-bugs.js";
 import { type Order, orders, Replica, type Service } from "./replica.js";
+import {
+  drawServicePlan,
+  kinds,
+  needsHandler,
+  type PlannedInput,
+  serviceHabits,
+} from "./service-plan.js";
+import { ServiceScenario, serviceEvents } from "./service-scenario.js";
 import { WorkLedger } from "./work-ledger.js";
 
 const EVENT_COUNT = 10;
@@ -174,41 +185,79 @@ class Scenario {
 const describePlan = ({ concurrency, hasFaults, hasSlowLines, reader }: Plan): string =>
   `${reader}, concurrency ${concurrency}${hasFaults ? ", faults" : ""}${hasSlowLines ? ", slow lines" : ""}`;
 
-async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
+interface Drawn {
+  readonly description: string;
+  readonly nodes: number;
+  /** Returns the number of records that must be finished. A service draws them as it goes. */
+  countRecords(): number;
+  play(site: Site): Promise<void>;
+}
+
+function drawReader(simulation: Simulation, ledger: WorkLedger, number: number): Drawn {
+  const plan = drawPlan(number, simulation.random);
+  return {
+    description: describePlan(plan),
+    nodes: plan.nodes,
+    countRecords: () => plan.records.length,
+    play: (site) =>
+      new Scenario(simulation, site, { plan, ledger, bootstrap: site.host.urls }).run(),
+  };
+}
+
+function drawService(simulation: Simulation, ledger: WorkLedger, bug: string | undefined): Drawn {
+  const plan = drawServicePlan(simulation.random);
+  const names = plan.readers.map(({ name }) => name);
+  const inputs: PlannedInput[] = [];
+  const options = { plan, ledger, inputs, hasStaleProgress: bug === STALE_PROGRESS };
+  return {
+    description: [...names, ...(plan.hasFaults ? ["faults"] : [])].join(", "),
+    nodes: plan.nodes,
+    countRecords: () => inputs.filter(needsHandler).length,
+    play: (site) => new ServiceScenario(simulation, site, options).run(),
+  };
+}
+
+async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
   // Virtual time does not wait for an import.
   await import("@millrace/client-producer/transactions");
   const simulation = new Simulation({ seed, maxVirtualMs: 1_200_000, ...(log && { log }) });
-  const plan = drawPlan(seed, simulation.random);
   const ledger = new WorkLedger();
+  const drawn =
+    seed % 2 === 0
+      ? drawService(simulation, ledger, bug)
+      : drawReader(simulation, ledger, (seed + 1) / 2);
   await simulation
-    .run(async () => {
-      const site = await Site.start(simulation, "eu", { nodes: plan.nodes });
-      await new Scenario(simulation, site, { plan, ledger, bootstrap: site.host.urls }).run();
-    })
+    .run(async () => drawn.play(await Site.start(simulation, "eu", { nodes: drawn.nodes })))
     .catch((error: unknown) => ledger.report("the run did not end", String(error)));
   const problems = Array.from(ledger.problems, ([kind, example]) => `${kind} (${example})`);
   return {
     seed,
-    problem: problems.length === 0 ? undefined : `${describePlan(plan)}: ${problems.join("; ")}`,
-    counts: ledger.startCount >= plan.records.length,
+    problem: problems.length === 0 ? undefined : `${drawn.description}: ${problems.join("; ")}`,
+    counts: ledger.startCount >= drawn.countRecords(),
     virtualMs: simulation.nowMs,
     eventCount: simulation.eventCount,
     traceHash: simulation.traceHash,
     faults: new Map([...simulation.faultCounts, ...ledger.counts]),
-    acknowledged: plan.records.length,
+    acknowledged: drawn.countRecords(),
     read: ledger.startCount,
   };
 }
 
-export const handlersSuite: Suite = withRequestBug("commits-a-running-record", {
+const suite = withRequestBug("commits-a-running-record", {
   name: "handlers",
   unit: "records",
   requiredFaults: [
-    ...habits.map((habit) => `handler ${habit}`),
-    "deploy",
-    ...faults,
+    ...[...habits, ...serviceHabits].map((habit) => `handler ${habit}`),
+    ...kinds.map((kind) => `reader ${kind}`),
+    ...new Set([...faults, ...serviceEvents]),
     "net.slowLine",
   ],
-  faultsSeenWithin: 40,
+  faultsSeenWithin: 80,
   run: runSeed,
 });
+
+export const handlersSuite: Suite = {
+  ...suite,
+  bugs: [...suite.bugs, STALE_PROGRESS],
+  plantedSeedsMax: 40,
+};

@@ -1,6 +1,11 @@
 // What the handlers have really done. The SDK's commits are judged against it.
 
-import type { PlannedRecord } from "./plan.js";
+interface Work {
+  readonly id: number;
+  readonly habit: string;
+  /** Absent in a plan without seeks. */
+  readonly partition?: number;
+}
 
 export class WorkLedger {
   /** The first example of each kind of problem. */
@@ -26,7 +31,7 @@ export class WorkLedger {
   }
 
   /** Notes a handler's start. The handler calls `complete` when all its work is done. */
-  start({ habit, id }: PlannedRecord): { readonly isFirst: boolean; complete(): void } {
+  start({ habit, id }: Work): { readonly isFirst: boolean; complete(): void } {
     const start = ++this.startCount;
     const isFirst = !this.#started.has(id);
     this.#started.add(id);
@@ -43,7 +48,7 @@ export class WorkLedger {
   }
 
   /** Returns what is wrong with the record; undefined if its work is complete. */
-  verdictOn({ id, partition }: PlannedRecord): string | undefined {
+  verdictOn({ id, partition = -1 }: Work): string | undefined {
     const completed = this.#completed.get(id);
     if (completed === undefined) {
       return this.#started.has(id) ? "unfinished work was lost" : "a record was never delivered";
