@@ -48,7 +48,7 @@ export interface Tracing {
     send: (records: RecordsToSend) => Promise<T>,
     about: TracedSend,
   ): Promise<T>;
-  /** Wraps each call of a `consumer.run` handler. */
+  /** Wraps each call of a `consumer.run` handler. For a list of `runBatches`, it gets the first record. */
   traceAttempt<T>(
     record: ConsumerRecord,
     work: () => T | Promise<T>,

@@ -215,7 +215,7 @@ const consumerHints: OptionHints = {
   partitionsConsumedConcurrently: "write run(handler, { concurrency })",
   mode: 'the only mode is "queue", for consumer() of a Millrace or for new QueueConsumer()',
   signal: "that is for records(), batches() and run()",
-  until: "that is for records() and batches()",
+  until: "that is for records(), batches() and runBatches()",
 };
 
 /** The options as they hold; `topics` or `partitions` is empty. */

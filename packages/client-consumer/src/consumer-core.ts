@@ -164,7 +164,7 @@ export class ConsumerCore {
     const { group } = this.config;
     return {
       signal,
-      createBound: until === undefined ? until : () => this.#createBound(until),
+      createBound: until === undefined ? until : () => this.createBound(until),
       onFirstRequest: () => {
         if (group?.autoCommit === true) {
           warnIfStreamed(this.client.runtime.logger, group.id);
@@ -220,8 +220,18 @@ export class ConsumerCore {
       this.#run = undefined;
       await this.delivery.lastCommit;
     }
-    if (!run.isAborted) {
-      await this.#supervisor.work.confirmEnd({ isBounded: false });
+    const { work } = this.#supervisor;
+    const { isAborted, unfinishedError } = run;
+    if (unfinishedError !== undefined) {
+      if (!isAborted) {
+        await work.confirmEnd({ isBounded: true });
+        // The error may end the process, so it waits for the client's other readers and producers.
+        await work.cutOff?.whenOver();
+      }
+      throw unfinishedError;
+    }
+    if (!isAborted && !run.isBounded) {
+      await work.confirmEnd({ isBounded: false });
     }
   }
 
@@ -337,7 +347,7 @@ export class ConsumerCore {
     this.#fetcher.interrupt();
   }
 
-  #createBound(until: EndPosition): ReadBound {
+  createBound(until: EndPosition): ReadBound {
     const { client, config, group, subscription } = this;
     if (until === "end" && !this.#hasStarted && !config.hasChosenStart && group === undefined) {
       client.runtime.logger.warn(
@@ -346,9 +356,12 @@ export class ConsumerCore {
       );
     }
     const unfetch = (state: PartitionState): void => {
-      this.#buffer.discard(state);
-      state.unfetch();
-      this.#fetcher.wake();
+      // It begins a new generation, in which a run's records would no longer count.
+      if (this.#run?.run.hasUnfinished(state) !== true) {
+        this.#buffer.discard(state);
+        state.unfetch();
+        this.#fetcher.wake();
+      }
     };
     const wake = (): void => this.wakeAll();
     return new ReadBound({ client, config, group, subscription, unfetch, wake }, until);
@@ -389,6 +402,9 @@ export class ConsumerCore {
     this.#fetcher.wake();
     // A start may lie at a loop's bound, and a partition may have left.
     this.delivery.notify();
+    if (this.delivery.bound !== undefined) {
+      this.wakeRun();
+    }
   }
 
   #fail(cause: MillraceError): void {

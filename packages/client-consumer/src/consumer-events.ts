@@ -28,6 +28,7 @@ export interface Gap extends TopicPartition {
 
 /** A handler of `run` threw, or took longer than `timeoutMs`. */
 export interface RecordFailure extends TopicPartition {
+  /** For a list of `runBatches`, that of its first record. */
   readonly offset: Offset;
   /** How often the record was tried by now. */
   readonly attempts: number;

@@ -1,14 +1,23 @@
-// The whole consumer: its loops, and `run` for handlers.
+// The whole consumer: its loops, and `run` and `runBatches` for handlers.
 
 import type { Duration } from "@millrace/client-core";
-import type {
-  KeyedRecordTransaction,
-  RecordHandler,
-  TransactionHandler,
+import { warnerOf } from "@millrace/client-core/internal";
+import {
+  handlerOption,
+  type KeyedRecordTransaction,
+  type ListHandler,
+  listHandlerOption,
+  type RecordHandler,
+  type TransactionHandler,
 } from "./attempts/record-handler.js";
+import { type RunBatchesOptions, readBatchOptions } from "./batch-options.js";
 import { LoopConsumer } from "./loop-consumer.js";
 import { Run } from "./processing/run.js";
-import type { RunOptions, TransactionalRunOptions } from "./processing/run-options.js";
+import {
+  type RunOptions,
+  readRunOptions,
+  type TransactionalRunOptions,
+} from "./processing/run-options.js";
 
 /**
  * Reads records as an async iterable, one loop at a time. The consumer prefetches while a loop
@@ -46,8 +55,31 @@ export class Consumer extends LoopConsumer {
     handler: RecordHandler | TransactionHandler<KeyedRecordTransaction>,
     options: RunOptions<Duration> = {},
   ): Promise<void> {
-    await LoopConsumer.coreOf(this).run(
-      (context) => new Run(context, handler as RecordHandler, options),
-    );
+    await LoopConsumer.coreOf(this).run((context) => {
+      const config = readRunOptions(options, warnerOf(context.runtime.logger));
+      return new Run(context, handlerOption(handler, "handler"), config);
+    });
+  }
+
+  /**
+   * Calls `handler` with lists of records, as for an insert in bulk. A list has records of one
+   * partition, in order. It starts when it has `maxRecords`, or after `lingerMs`.
+   *
+   * It has the rules of `run`: a list is done when its handler returns, and a failed one is tried
+   * again as `retry` says. With `deadLetter`, its records then run alone, and only those that fail
+   * alone become dead letters. With `until`, the promise resolves at that bound, after the commit.
+   * @throws MillraceError what `run` throws; with `until`, `CLOSED` or `ABORTED` if it is stopped early
+   * @example
+   * ```ts
+   * await consumer.runBatches((records) => console.log(records.length), { until: "end" });
+   * ```
+   */
+  async runBatches(handler: ListHandler, options: RunBatchesOptions<Duration> = {}): Promise<void> {
+    const core = LoopConsumer.coreOf(this);
+    await core.run((context) => {
+      const { until, ...config } = readBatchOptions(options, warnerOf(context.runtime.logger));
+      const createBound = until && (() => core.createBound(until));
+      return new Run(context, listHandlerOption(handler, "handler"), { ...config, createBound });
+    });
   }
 }

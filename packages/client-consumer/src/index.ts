@@ -6,6 +6,7 @@ export type { ReaderCloseOptions } from "./attempts/close-options.js";
 export type {
   AroundAttempt,
   KeyedRecordTransaction,
+  ListHandler,
   PlatformAbortSignal,
   RecordContext,
   RecordHandler,
@@ -13,6 +14,7 @@ export type {
   RecordTransactionScope,
   TransactionHandler,
 } from "./attempts/record-handler.js";
+export type { RunBatchesOptions } from "./batch-options.js";
 export type { ConsumerIterationOptions, EndPosition } from "./bounds/until.js";
 export type { ClusterPort } from "./cluster-port.js";
 export { Consumer } from "./consumer.js";

@@ -207,9 +207,7 @@ export class KeyLog<Value = Uint8Array | string | null, Record = ConsumerRecord>
       loop.endBody();
       unlink();
     }
-    if (!signals.some((own) => own?.aborted)) {
-      await loop.confirmEnd();
-    }
+    await loop.confirmEnd(signals);
   }
 
   async #decodeAll(

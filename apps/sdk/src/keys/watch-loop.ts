@@ -2,7 +2,7 @@
 
 import type { ReaderCloseOptions } from "@millrace/client-consumer";
 import { Supervisor } from "@millrace/client-consumer/internal";
-import { AbortSource, type Duration } from "@millrace/client-core";
+import { AbortSource, type Duration, linkSignals, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 
 export class WatchLoop {
@@ -30,9 +30,16 @@ export class WatchLoop {
     this.#onBodyEnded?.();
   }
 
-  /** Await it before the loop ends. Work that has opened it can store nothing after that. */
-  async confirmEnd(): Promise<void> {
-    await this.#supervisor.work.cutOff?.whenOver();
+  /**
+   * Await it before the loop ends. Work that has opened it can store nothing after that.
+   * @param own the signals with which the caller ends the loop, and this wait
+   */
+  async confirmEnd(own: readonly (AbortSignalLike | undefined)[]): Promise<void> {
+    const { cutOff } = this.#supervisor.work;
+    if (cutOff !== undefined) {
+      const { signal, unlink } = linkSignals(own);
+      await underSignal(cutOff.whenOver(), signal).then(unlink, unlink);
+    }
   }
 
   close(options: ReaderCloseOptions<Duration>): Promise<void> {

@@ -11,11 +11,13 @@ import type {
   ConsumerRecord,
   EndOffset,
   KeyedRecordTransaction,
+  ListHandler,
   PartitionLag,
   PartitionOffset,
   PollOptions,
   ReaderCloseOptions,
   RecordContext,
+  RunBatchesOptions,
   RunOptions,
   StartPosition,
   TransactionalRunOptions,
@@ -199,6 +201,37 @@ export class TypedConsumer<Key, Value>
       }
     };
     return this.untyped.run(work, options);
+  }
+
+  /**
+   * Calls `handler` with lists of decoded records, as `Consumer.runBatches` does. A record that does
+   * not fit is left out, or fails alone after the records before it, as `onInvalid` says.
+   */
+  runBatches(
+    handler: ListHandler<TypedRecord<Key, Value>>,
+    options?: RunBatchesOptions<Duration>,
+  ): Promise<void> {
+    if (typeof handler !== "function") {
+      // Refused there.
+      return this.untyped.runBatches(handler, options);
+    }
+    // `onInvalid` gets a record once, however often its list is tried.
+    const skipped = new WeakSet<ConsumerRecord>();
+    const work: ListHandler = async (records, context) => {
+      const list: TypedRecord<Key, Value>[] = [];
+      for (const record of records) {
+        const typed = skipped.has(record) ? undefined : await readTyped(record, this.#how);
+        if (typed === undefined) {
+          skipped.add(record);
+        } else {
+          list.push(typed);
+        }
+      }
+      if (list.length > 0) {
+        await handler(list, context);
+      }
+    };
+    return this.untyped.runBatches(work, options);
   }
 
   /**

@@ -63,6 +63,11 @@ export class TypedQueueConsumer<Key, Value>
     }
   }
 
+  /** @internal It tells a program without types why there is no such method. */
+  runBatches(): Promise<never> {
+    return (this.untyped as unknown as TypedQueueConsumer<Key, Value>).runBatches();
+  }
+
   /** Calls `handler` for each decoded record, like `QueueConsumer.run`. A record that does not fit fails, or is accepted, by `onInvalid`. */
   run(
     handler: (record: TypedQueueRecord<Key, Value>, context: RecordContext) => unknown,

@@ -18,6 +18,8 @@ import type {
 
 export interface AttemptOptions {
   readonly record: ConsumerRecord;
+  /** The records that a handler of `runBatches` gets. `record` is the first of them. */
+  readonly list?: readonly ConsumerRecord[] | undefined;
   /** 1 for the record's first attempt. */
   readonly number: number;
   /** Aborts when the right to work on the record ends: its partition moves, or its lock is lost. */
@@ -70,6 +72,7 @@ const copyable: ProxyHandler<HandlerContext> = {
 
 export class Attempt {
   readonly record: ConsumerRecord;
+  readonly list: AttemptOptions["list"];
   readonly context: KeyedRecordTransaction;
   readonly #lease: AbortSignalLike;
   readonly #stopping: AbortSignalLike;
@@ -82,6 +85,7 @@ export class Attempt {
   /** @param stopping aborts when the reader's `close` tells its handlers to stop */
   constructor(options: AttemptOptions, stopping: AbortSignalLike) {
     this.record = options.record;
+    this.list = options.list;
     this.#lease = options.lease;
     this.#stopping = stopping;
     this.context = new Proxy(new HandlerContext(this, options), copyable);

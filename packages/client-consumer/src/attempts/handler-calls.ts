@@ -22,7 +22,7 @@ import { isMillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import { contextsOf, type InContext } from "@millrace/runtime/internal";
 import { Attempt, type AttemptOptions } from "./attempt.js";
-import type { AroundAttempt, RecordHandler } from "./record-handler.js";
+import type { AroundAttempt, ListHandler, RecordHandler } from "./record-handler.js";
 import type { Cohort } from "./running-work.js";
 import { isCausedByClose, stopReasons } from "./stop-reasons.js";
 import type { Supervisor } from "./supervisor.js";
@@ -31,7 +31,8 @@ import type { Supervisor } from "./supervisor.js";
 export class AttemptStopped extends Error {}
 
 export interface HandlerCallsOptions {
-  readonly handler: RecordHandler;
+  /** It is a `ListHandler` exactly if the attempts have lists. */
+  readonly handler: RecordHandler | ListHandler;
   readonly group: string | undefined;
   readonly timeoutMs: number | undefined;
   readonly holdAfterTimeout: boolean;
@@ -189,7 +190,14 @@ export class HandlerCalls {
  * A query builder's `then` starts its query, so it is called once, and in the handler's context.
  * Do not rename: `stackOf` cuts stack traces at this function.
  */
-function callHandler(handler: RecordHandler, { context, record }: Attempt): unknown {
-  const result = handler(record, context);
+function callHandler(
+  handler: HandlerCallsOptions["handler"],
+  { context, list, record }: Attempt,
+): unknown {
+  // A handler may empty its list, and a retry needs all of it.
+  const result =
+    list === undefined
+      ? (handler as RecordHandler)(record, context)
+      : (handler as ListHandler)(list.slice(), context);
   return isThenable(result) ? Promise.resolve(result) : result;
 }

@@ -76,6 +76,12 @@ export type TransactionHandler<Scope = RecordTransaction> = (
 /** Called for each record; what it returns is awaited. */
 export type RecordHandler = (record: ConsumerRecord, context: RecordContext) => unknown;
 
+/** Called for each list of `runBatches`, which is never empty; what it returns is awaited. */
+export type ListHandler<Item = ConsumerRecord> = (
+  records: Item[],
+  context: RecordContext,
+) => unknown;
+
 /**
  * Called for each attempt to process a record. It does `work`, and returns or throws what that
  * does: the place for tracing.
@@ -93,5 +99,10 @@ export type AroundAttempt = (
 
 export const handlerOption = rule<RecordHandler>(
   "a function, as in run(async (record) => { ... })",
+  (value) => typeof value === "function",
+);
+
+export const listHandlerOption = rule<ListHandler>(
+  "a function, as in runBatches(async (records) => { ... })",
   (value) => typeof value === "function",
 );

@@ -241,6 +241,22 @@ export class Positions implements GroupJournal {
     );
   }
 
+  get isBehind(): boolean {
+    return this.#options.config.autoCommit && this.#news(this.#options.states()).length > 0;
+  }
+
+  async catchUp(): Promise<void> {
+    const { backoff, runtime, states } = this.#options;
+    try {
+      await this.#persist(() => this.#news(states()));
+    } catch (error) {
+      if (isHopeless(error)) {
+        throw error;
+      }
+      await runtime.clock.sleep(backoff.delayMs(0));
+    }
+  }
+
   get heldBytes(): number {
     return [...this.#options.states()].reduce((sum, { results }) => sum + results.bytes, 0);
   }

@@ -90,8 +90,14 @@ export class PartitionState {
     this.key = partitionKey(topicId, partition);
   }
 
+  /** Nothing more is handed out. */
   get isPaused(): boolean {
-    return this.isPausedByUser || this.heldBy !== undefined || this.isAtStop;
+    return this.isSuspended || this.isAtStop;
+  }
+
+  /** No handler starts, not even for a record that was handed out to a run. */
+  get isSuspended(): boolean {
+    return this.isPausedByUser || this.heldBy !== undefined;
   }
 
   get wantsRecords(): boolean {

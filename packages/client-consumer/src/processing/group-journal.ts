@@ -22,6 +22,10 @@ export interface GroupJournal {
   found(state: PartitionState): FoundProgress | undefined;
   /** Commits what is known of the partition now. Never rejects. */
   store(state: PartitionState): Promise<void>;
+  /** Whether the background commits have something left to store. */
+  readonly isBehind: boolean;
+  /** Tries for a while to commit everything. @throws MillraceError if trying again will not help */
+  catchUp(): Promise<void>;
   /** Results are held that no commit has taken yet; in memory, by estimate. */
   readonly heldBytes: number;
   /** From now on each commit takes the results of its partitions along. */

@@ -9,8 +9,11 @@ import type { OpenBatch } from "../reading/batch-reader.js";
 import type { GroupJournal } from "./group-journal.js";
 import type { RunSchedule } from "./run-schedule.js";
 
+/** The schedule, or the lists that are gathered for it. */
+export type RecordSink = Pick<RunSchedule, "add" | "hasRoom" | "readTo" | "skip">;
+
 export interface RunIntakeOptions {
-  readonly schedule: RunSchedule;
+  readonly schedule: RecordSink;
   readonly journal: GroupJournal | undefined;
   /** A pattern may match the run's own dead-letter topic, whose records are skipped. */
   readonly deadLetterTopic: string | undefined;
@@ -94,6 +97,7 @@ export class RunIntake {
 
   #takeIn({ batch, generation, records, state }: Cursor): void {
     const { deadLetterTopic, journal, onBatchEnd, schedule } = this.#options;
+    const found = journal?.found(state);
     while (state.generation === generation && !state.isPaused && schedule.hasRoom(state)) {
       const { done, value: record } = records.next();
       if (done === true) {
@@ -104,7 +108,6 @@ export class RunIntake {
         onBatchEnd();
         return;
       }
-      const found = journal?.found(state);
       state.handedOut(record.offset + 1);
       if (state.topic === deadLetterTopic || found?.isDone(record.offset) === true) {
         schedule.skip(state, record);

@@ -18,7 +18,7 @@ import {
 } from "@millrace/client-core";
 import { duration, later, type Warn } from "@millrace/client-core/internal";
 import type { AbortSignalLike, CompressionCodec } from "@millrace/runtime";
-import { signalOption } from "../reading/delivery.js";
+import { type LoopBound, signalOption } from "../reading/delivery.js";
 
 /**
  * The retry policy of `run`, and of a queue's workers. In a queue, other jobs run while a failed one
@@ -175,7 +175,7 @@ export const runOptionHints: OptionHints = {
   ),
 };
 
-const runHints: OptionHints = {
+export const runHints: OptionHints = {
   ...workerHints,
   backoffMs: "write retry: { attempts, backoffMs }",
   from: "that is for consumer({ ... })",
@@ -183,12 +183,20 @@ const runHints: OptionHints = {
   mode: "that is for consumer({ ... })",
   partitionsConsumedConcurrently: "write concurrency",
   timeout: "write timeoutMs",
-  until: "that is for records() and batches(); a run ends by its signal",
+  until: "that is for records(), batches() and runBatches(); a run ends by its signal",
 };
+
+export interface ListLimits {
+  readonly maxRecords: number;
+  readonly lingerMs: number;
+}
 
 export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {
   /** Undefined if the user has set none. */
   readonly retry: RetryConfig | undefined;
+  /** Only `runBatches` has these. */
+  readonly lists?: ListLimits;
+  readonly createBound?: (() => LoopBound) | undefined;
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */

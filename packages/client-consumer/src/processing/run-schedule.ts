@@ -26,6 +26,14 @@ export interface RunScheduleOptions extends RunRoomOptions {
   readonly concurrency: number;
 }
 
+/** `splice` would pass each part as an argument, which overflows the stack for a long list. */
+function replace(tasks: RunTask[], task: RunTask, parts: readonly RunTask[]): void {
+  const later = tasks.splice(tasks.indexOf(task)).slice(1);
+  for (const each of [...parts, ...later]) {
+    tasks.push(each);
+  }
+}
+
 export class RunSchedule {
   readonly #options: RunScheduleOptions;
   readonly #progress = new Map<PartitionState, PartitionProgress>();
@@ -132,20 +140,41 @@ export class RunSchedule {
 
   /** Whether the record is under suspicion. */
   isCareful({ partitionState, record }: RunTask): boolean {
-    return (
-      this.#careful.size > 0 && record.offset < (this.#progress.get(partitionState)?.carefulTo ?? 0)
-    );
+    return this.isSuspect(partitionState, record.offset);
+  }
+
+  isSuspect(state: PartitionState, offset: Offset): boolean {
+    return this.#careful.size > 0 && offset < (this.#progress.get(state)?.carefulTo ?? 0);
   }
 
   /** Takes in the next record of its partition, which was tried `attempts` times before. */
   add(state: PartitionState, record: ConsumerRecord, attempts = 0): void {
-    const bytes = ConsumerRecord.contentBytesOf(record);
+    this.#add(state, record, undefined, attempts, ConsumerRecord.contentBytesOf(record));
+  }
+
+  /** Takes in the next records of their partition as one task. Call `readTo` with their end. */
+  addList(
+    state: PartitionState,
+    list: readonly ConsumerRecord[],
+    { attempts, bytes }: Pick<RunTask, "attempts" | "bytes">,
+  ): void {
+    this.#add(state, list[0] as ConsumerRecord, list, attempts, bytes);
+  }
+
+  #add(
+    state: PartitionState,
+    record: ConsumerRecord,
+    list: RunTask["list"],
+    attempts: number,
+    bytes: number,
+  ): void {
     // First: it may empty lanes, and drops those.
     const progress = this.#progressOf(state);
     const lane = this.#laneOf(state, record);
     const { generation } = state;
     const task: RunTask = {
       record,
+      list,
       partitionState: state,
       generation,
       bytes,
@@ -174,7 +203,13 @@ export class RunSchedule {
   skip(state: PartitionState, record: ConsumerRecord): void {
     const progress = this.#progressOf(state);
     const { generation } = state;
-    const rest = { bytes: 0, lane: newLane(undefined), attempts: 0, startedAtMs: 0 };
+    const rest = {
+      list: undefined,
+      bytes: 0,
+      lane: newLane(undefined),
+      attempts: 0,
+      startedAtMs: 0,
+    };
     progress.tasks.push({ record, partitionState: state, generation, state: "done", ...rest });
     progress.readTo = record.offset + 1;
     this.#advance(state, progress);
@@ -240,6 +275,27 @@ export class RunSchedule {
     this.#shift(task);
   }
 
+  /** Replaces a running list by its parts, which have had no attempt. */
+  split(task: RunTask, lists: readonly (readonly ConsumerRecord[])[]): void {
+    const progress = this.#stop(task);
+    const { lane } = task;
+    if (progress === undefined) {
+      this.#shift(task);
+      return;
+    }
+    const parts = lists.map((list, index): RunTask => {
+      // The memory is free only with the last part.
+      const bytes = index === lists.length - 1 ? task.bytes : 0;
+      const record = list[0] as ConsumerRecord;
+      return { ...task, record, list, bytes, attempts: 0, state: "waiting" };
+    });
+    replace(lane.tasks, task, parts);
+    replace(progress.tasks, task, parts);
+    progress.pendingRecords += parts.length - 1;
+    progress.slowRecords += lane.isSlow ? parts.length - 1 : 0;
+    this.#readyLanes.add(lane);
+  }
+
   /** Schedules a task's retry, not before `untilMs` on the monotonic clock. */
   rest(task: RunTask, untilMs: number): void {
     this.#stop(task);
@@ -276,6 +332,11 @@ export class RunSchedule {
       : [];
   }
 
+  hasUnfinished(state: PartitionState): boolean {
+    const progress = this.#progress.get(state);
+    return progress?.generation === state.generation && progress.tasks.length > 0;
+  }
+
   /** Partitions with records taken in and not done. */
   *unfinished(): Iterable<PartitionState> {
     for (const [state, { tasks, generation }] of this.#progress) {
@@ -303,7 +364,7 @@ export class RunSchedule {
       const { nextReady }: TaskLane = lane;
       const task = this.#head(lane);
       lane = nextReady;
-      if (task !== undefined && !task.partitionState.isPaused && isWanted(task)) {
+      if (task !== undefined && !task.partitionState.isSuspended && isWanted(task)) {
         return task;
       }
     }

@@ -4,9 +4,12 @@ import type { Offset } from "@millrace/protocol";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 
-/** A record taken in. */
+/** A record taken in, or a list of `runBatches`. */
 export interface RunTask {
-  readonly record: ConsumerRecord;
+  /** A list's first record. */
+  record: ConsumerRecord;
+  /** Undefined in a `run`. A list loses the records that expire. */
+  list: readonly ConsumerRecord[] | undefined;
   readonly partitionState: PartitionState;
   readonly generation: number;
   readonly bytes: number;

@@ -1,24 +1,23 @@
-// The shell of `consumer.run`: reads records ahead for the schedule, starts handlers, tries again
+// The shell of `run` and `runBatches`: reads records ahead for the schedule, starts handlers, tries again
 // what failed, and ends when told to, or with the first error that is final, but never before the
 // last handler has returned.
 
-import type { Duration } from "@millrace/client-core";
 import { AbortSource, onAbort, refusal } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
 import { jobClock } from "@millrace/runtime/internal";
 import { AttemptStopped, HandlerCalls } from "../attempts/handler-calls.js";
 import { Pacer } from "../attempts/pacer.js";
-import {
-  type Append,
-  type Cancel,
-  handlerOption,
-  type RecordHandler,
-  type Send,
+import type {
+  Append,
+  Cancel,
+  ListHandler,
+  RecordHandler,
+  Send,
 } from "../attempts/record-handler.js";
 import type { Supervisor } from "../attempts/supervisor.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { RecordFailure } from "../consumer-events.js";
+import type { ConsumerRecord } from "../consumer-record.js";
 import { type Expiry, expiredError } from "../expiry.js";
 import { matchesPattern } from "../group-options.js";
 import { type StalledPartition, stalled, type Work } from "../partitions/consumer-health.js";
@@ -27,12 +26,15 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery, LoopOwner } from "../reading/delivery.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import { deadLetterHeaders, noOutlet } from "./dead-letters.js";
+import { splitFailed } from "./failed-lists.js";
 import { FailureLog } from "./failure-log.js";
 import { fateOf, isUnfit, type RetryPolicy, retryPolicy } from "./fate.js";
 import type { GroupJournal } from "./group-journal.js";
 import { RunAdvice } from "./run-advice.js";
+import { RunEnding } from "./run-ending.js";
 import { RunIntake } from "./run-intake.js";
-import { type RunConfig, type RunOptions, readRunOptions } from "./run-options.js";
+import { RunLists } from "./run-lists.js";
+import type { RunConfig } from "./run-options.js";
 import { markOf, progressOf } from "./run-progress.js";
 import { RunResults } from "./run-results.js";
 import { RunSchedule } from "./run-schedule.js";
@@ -77,6 +79,10 @@ export class Run implements LoopOwner {
   readonly #config: RunConfig;
   readonly #schedule: RunSchedule;
   readonly #intake: RunIntake;
+  /** Undefined in a `run`. */
+  readonly #lists: RunLists | undefined;
+  /** Undefined without `until`. */
+  readonly #ending: RunEnding | undefined;
   readonly #policy: RetryPolicy;
   readonly #failures: FailureLog;
   /** Ends the wait for records. */
@@ -92,12 +98,12 @@ export class Run implements LoopOwner {
   #isOver = false;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(context: RunContext, handler: RecordHandler, options: RunOptions<Duration>) {
+  constructor(context: RunContext, handler: RecordHandler | ListHandler, config: RunConfig) {
     this.#context = context;
-    this.#config = readRunOptions(options, warnerOf(context.runtime.logger));
+    this.#config = config;
     this.#calls = new HandlerCalls(context.supervisor, {
       ...this.#config,
-      handler: handlerOption(handler, "handler"),
+      handler,
       group: context.journal?.groupId,
       around: context.config.aroundAttempt,
     });
@@ -114,16 +120,33 @@ export class Run implements LoopOwner {
     this.#results = transactional
       ? new RunResults(context, { compression, bury, signal: this.#stop.signal })
       : undefined;
-    this.#schedule = new RunSchedule({
-      concurrency,
-      orderBy,
-      maxPendingRecords: concurrency * READ_AHEAD_PER_HANDLER,
+    const room = {
       maxPendingBytes: context.config.maxPartitionBytes ?? PENDING_BYTES,
       maxPrefetchBytes: context.config.maxPrefetchBytes,
-    });
+    };
+    const maxPendingRecords = concurrency * READ_AHEAD_PER_HANDLER;
+    const schedule = new RunSchedule({ ...room, concurrency, orderBy, maxPendingRecords });
+    this.#schedule = schedule;
+    this.#lists =
+      config.lists &&
+      new RunLists({
+        ...config.lists,
+        ...room,
+        clock: context.runtime.clock,
+        schedule,
+        onDue: (state) => this.#refill(state),
+      });
+    this.#ending =
+      config.createBound &&
+      new RunEnding({
+        schedule,
+        journal: context.journal,
+        stop: this.#stop.signal,
+        nextChange: () => this.#nextChange(),
+      });
     this.advice = new RunAdvice(this.#schedule, this.#config);
     this.#intake = new RunIntake({
-      schedule: this.#schedule,
+      schedule: this.#lists ?? schedule,
       journal: context.journal,
       deadLetterTopic: this.#config.deadLetter,
       onBatchEnd: () => context.delivery.notify(),
@@ -150,11 +173,11 @@ export class Run implements LoopOwner {
   /** Resolves when it was ended by the signal or by closing; rejects with what a handler threw. */
   async execute(): Promise<void> {
     const { delivery } = this.#context;
-    const { deadLetter: topic, signal } = this.#config;
+    const { createBound, deadLetter: topic, signal } = this.#config;
     if (signal?.aborted === true) {
       return;
     }
-    delivery.begin(this);
+    delivery.begin(this, createBound);
     const stopListening = onAbort(signal, () => this.end());
     try {
       await this.#results?.begin();
@@ -204,6 +227,11 @@ export class Run implements LoopOwner {
     this.#changed();
   }
 
+  /** Whether records of the partition were taken in, and are not done. */
+  hasUnfinished(state: PartitionState): boolean {
+    return this.#schedule.hasUnfinished(state) || this.#lists?.has(state) === true;
+  }
+
   holds(state: PartitionState): boolean {
     return this.#schedule.isRunning(state);
   }
@@ -211,6 +239,15 @@ export class Run implements LoopOwner {
   /** Whether the caller's signal has aborted. */
   get isAborted(): boolean {
     return this.#config.signal?.aborted === true;
+  }
+
+  get isBounded(): boolean {
+    return this.#ending !== undefined;
+  }
+
+  /** The error of a run with `until` that was stopped before its end; else undefined. */
+  get unfinishedError(): Error | undefined {
+    return this.#ending?.errorOf(this.#config.signal);
   }
 
   get hasBacklog(): boolean {
@@ -263,17 +300,47 @@ export class Run implements LoopOwner {
         await this.#nextChange();
         continue;
       }
-      const open = await delivery.next(this, this.#stop.signal);
+      const open = await delivery.next(this, this.#stop.signal).catch(this.#afterLists);
       if (open === undefined) {
-        return;
+        if (await this.#isAtEnd()) {
+          return;
+        }
+        continue;
       }
       await this.#watch.begin(open.state, this.#stop.signal);
       if (!this.#stop.signal.aborted) {
         this.#intake.open(open);
+        this.#lists?.release(open.state);
         this.#pump();
       }
     }
   }
+
+  /** Call it when there is no further batch, which may change again. */
+  async #isAtEnd(): Promise<boolean> {
+    const { delivery } = this.#context;
+    if (this.#ending === undefined || this.#stop.signal.aborted || delivery.isClosed) {
+      return true;
+    }
+    this.#lists?.flush();
+    this.#pump();
+    return await this.#ending.step();
+  }
+
+  /** The records before a failure of the consumer do not linger, or no restart would ever get past them. */
+  readonly #afterLists = async (error: unknown): Promise<never> => {
+    if (this.#lists !== undefined) {
+      this.#lists.flush();
+      this.#pump();
+      while (
+        !this.#stop.signal.aborted &&
+        (this.#schedule.busyCount > 0 || this.#pacer.isPending)
+      ) {
+        await this.#nextChange();
+      }
+    }
+    throw error;
+  };
 
   /** All partitions share one bound on memory, which only a handler without work may exceed. */
   get #wantsBatch(): boolean {
@@ -303,9 +370,27 @@ export class Run implements LoopOwner {
     }
     task.startedAtMs = nowMs;
     this.#intake.fill(task.partitionState);
-    const isExpired = this.#context.expiry?.hasExpired(task.record) === true;
+    const isExpired =
+      task.list === undefined
+        ? this.#context.expiry?.hasExpired(task.record) === true
+        : this.#dropExpired(task, task.list);
     void (isExpired ? this.#expire(task) : this.#handleRecord(task));
     return task;
+  }
+
+  /** Returns whether all records have expired. The last one then stays, to expire as a single record does. */
+  #dropExpired(task: RunTask, list: readonly ConsumerRecord[]): boolean {
+    const { expiry } = this.#context;
+    const expired = expiry === undefined ? [] : list.filter((record) => expiry.hasExpired(record));
+    if (expired.length > 0) {
+      const dropped = new Set(expired.slice(0, list.length - 1));
+      task.list = list.filter((record) => !dropped.has(record));
+      task.record = task.list[0] as ConsumerRecord;
+      for (const record of dropped) {
+        expiry?.report(record);
+      }
+    }
+    return expired.length === list.length;
   }
 
   /** Never rejects. */
@@ -324,10 +409,10 @@ export class Run implements LoopOwner {
 
   /** Never rejects. Do not rename: `stackOf` cuts stack traces at this function. */
   async #handleRecord(task: RunTask): Promise<void> {
-    const { partitionState, record } = task;
+    const { list, partitionState, record } = task;
     const isCareful = this.#schedule.isCareful(task);
     try {
-      const watched = this.#watch.next(partitionState, record.offset);
+      const watched = this.#watch.next(partitionState, (list?.at(-1) ?? record).offset);
       if (watched !== undefined) {
         await watched;
         await this.#pacer.ownTurn();
@@ -338,7 +423,9 @@ export class Run implements LoopOwner {
       const number = task.attempts + (isCareful ? 0 : 1);
       const lease = partitionState.signal;
       const work = (send?: Send, cancel?: Cancel, append?: Append): unknown =>
-        this.#calls.call(this.#calls.prepare({ record, number, lease, send, cancel, append }));
+        this.#calls.call(
+          this.#calls.prepare({ record, list, number, lease, send, cancel, append }),
+        );
       this.#finish(task, await (this.#results?.collect(task, work) ?? work()));
       if (isCareful) {
         // Otherwise it would run, and be counted, once more when the next one ends the process.
@@ -352,10 +439,23 @@ export class Run implements LoopOwner {
 
   #afterTask(task: RunTask): void {
     this.#context.delivery.checkLeavers();
-    this.#intake.fill(task.partitionState);
-    this.advice.count();
+    if (this.#lists === undefined) {
+      this.#intake.fill(task.partitionState);
+      this.advice.count();
+    } else {
+      this.#lists.release(task.partitionState);
+      this.#intake.fill(task.partitionState);
+    }
     this.#pacer.replace(task);
     this.#afterStarts();
+  }
+
+  /** Starts what may start, after the partition has gained room or its list has lingered. */
+  #refill(state: PartitionState): void {
+    this.#lists?.release(state);
+    this.#intake.fill(state);
+    this.#pump();
+    this.#changed();
   }
 
   #afterStarts(): void {
@@ -412,8 +512,13 @@ export class Run implements LoopOwner {
       holdsPartition: true,
     } as const;
     const fate = this.#calls.inContext(() => fateOf(outcome, attempts, this.#policy));
-    this.#context.onFailed(this.#failures.report({ record, attempts, error, fate }));
-    if (fate.kind === "retry") {
+    const wouldBeBuried = fate.kind === "dead" && topic !== undefined;
+    const parts = task.list && splitFailed(task.list, error, { wouldBeBuried });
+    const told = parts === undefined ? fate : ({ kind: "retry", delayMs: 0 } as const);
+    this.#context.onFailed(this.#failures.report({ record, attempts, error, fate: told }));
+    if (parts !== undefined) {
+      this.#schedule.split(task, parts);
+    } else if (fate.kind === "retry") {
       this.#tryAgain(task, fate.delayMs);
     } else if (topic === undefined) {
       this.#schedule.fail(task);
@@ -428,9 +533,7 @@ export class Run implements LoopOwner {
   async #bury(task: RunTask, topic: string, error: unknown): Promise<void> {
     // The handler serves others meanwhile.
     this.#schedule.setAside(task);
-    this.#intake.fill(task.partitionState);
-    this.#pump();
-    this.#changed();
+    this.#refill(task.partitionState);
     const buried = await this.#deadLetters.bury(topic, task, error);
     if (buried === undefined) {
       return this.#schedule.fail(task);
@@ -501,6 +604,8 @@ export class Run implements LoopOwner {
   end(): void {
     this.#stop.abort("the run has ended");
     this.#intake.close();
+    // None starts, but the schedule must know what is unfinished.
+    this.#lists?.flush();
     this.#changed();
   }
 

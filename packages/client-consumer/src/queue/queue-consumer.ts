@@ -2,7 +2,7 @@
 // loop, and closes them in order.
 
 import type { Duration } from "@millrace/client-core";
-import { readOptions } from "@millrace/client-core";
+import { readOptions, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import { contextsOf, groupBy, settlesWithin } from "@millrace/runtime/internal";
@@ -132,6 +132,13 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
 
   [Symbol.asyncIterator](): AsyncIterableIterator<QueueRecord> {
     return this.records();
+  }
+
+  /** @internal It tells a program without types why there is no such method. */
+  runBatches(): Promise<never> {
+    const message =
+      "mode: runBatches needs a group, because a queue's jobs succeed or fail one by one; use run()";
+    return Promise.reject(refusal(message));
   }
 
   /**

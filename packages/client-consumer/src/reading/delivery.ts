@@ -148,7 +148,8 @@ export class Delivery {
     }
     this.#owner = owner;
     this.#isBoundReached = false;
-    this.work.beginReading(owner.kind);
+    // A run with a bound is no service: a handler may be waiting for its end.
+    this.work.beginReading(createBound === undefined ? owner.kind : "loop");
     this.#bound = this.#isClosed ? undefined : createBound?.();
     this.#options.onDemand();
   }

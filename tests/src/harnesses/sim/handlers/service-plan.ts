@@ -10,7 +10,7 @@ export const HANDLER_MS_MAX = 4_000;
 export const BODY_MS_MAX = 1_000;
 
 /** These share their records with the other processes, and must finish each one. */
-const members = ["run", "sends", "appends", "worker", "loop", "poll"] as const;
+const members = ["run", "lists", "sends", "appends", "worker", "loop", "poll"] as const;
 /** These read for their own process alone. */
 const observers = ["watch", "copy", "stalled visitors"] as const;
 export const kinds = [...members, ...observers];
@@ -54,7 +54,7 @@ export const serviceHabits = ["works", "returns late", "gets an invalid record"]
 
 export const isMember = ({ kind }: PlannedReader): boolean => members.some((each) => each === kind);
 export const hasLetters = ({ kind }: PlannedReader): boolean =>
-  kind === "run" || kind === "sends" || kind === "appends";
+  kind === "run" || kind === "lists" || kind === "sends" || kind === "appends";
 export const isInvalid = ({ habit }: PlannedInput): boolean => habit === "gets an invalid record";
 export const needsHandler = (input: PlannedInput): boolean =>
   isMember(input.reader) && !isInvalid(input);

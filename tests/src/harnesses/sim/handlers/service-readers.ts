@@ -41,6 +41,7 @@ export class ServiceReader {
   async read(): Promise<void> {
     const ways: Record<Kind, () => Promise<unknown>> = {
       run: () => this.#run(),
+      lists: () => this.#runBatches(),
       sends: () => this.#send(),
       appends: () => this.#append(),
       worker: () => this.#work(),
@@ -97,6 +98,14 @@ export class ServiceReader {
 
   #run(): Promise<void> {
     return this.#join().run(({ value }) => this.#process.work([value]), this.#runOptions);
+  }
+
+  #runBatches(): Promise<void> {
+    const { orderBy: _, ...options } = this.#runOptions;
+    return this.#join().runBatches(
+      (records) => this.#process.work(records.map(({ value }) => value)),
+      { ...options, maxRecords: 3, lingerMs: 500 },
+    );
   }
 
   #send(): Promise<void> {

@@ -1,0 +1,168 @@
+// Gathers the records of `runBatches` into lists, between the intake and the schedule. A list is one
+// task of the schedule, so it gets a record's retries, signal and commit, and a record costs little.
+//
+// A partition has one list in the schedule, and gathers the next one meanwhile. That one follows when
+// it is full or has lingered, and grows until then.
+
+import type { Offset } from "@millrace/protocol";
+import type { Clock, Timer } from "@millrace/runtime";
+import { ConsumerRecord } from "../consumer-record.js";
+import type { PartitionState } from "../partitions/partition-state.js";
+import type { RunRoomOptions } from "./run-capacity.js";
+import type { RecordSink } from "./run-intake.js";
+import type { ListLimits } from "./run-options.js";
+import type { RunSchedule } from "./run-schedule.js";
+
+export interface RunListsOptions
+  extends ListLimits,
+    Pick<RunRoomOptions, "maxPendingBytes" | "maxPrefetchBytes"> {
+  readonly clock: Pick<Clock, "setTimer">;
+  readonly schedule: RunSchedule;
+  /** The partition's list has lingered. */
+  onDue(state: PartitionState): void;
+}
+
+/** The list that a partition is gathering. */
+interface OpenList {
+  readonly state: PartitionState;
+  readonly generation: number;
+  readonly records: ConsumerRecord[];
+  readonly maxBytes: number;
+  bytes: number;
+  /** Those of its first record, under which a list's attempts are committed. */
+  attempts: number;
+  /** Behind the empty offsets that follow its records. */
+  readTo: Offset;
+  timer: Timer | undefined;
+  isDue: boolean;
+}
+
+export class RunLists implements RecordSink {
+  readonly #options: RunListsOptions;
+  readonly #lists = new Map<PartitionState, OpenList>();
+  /** Saves a look-up for each record. */
+  #latest: OpenList | undefined;
+
+  constructor(options: RunListsOptions) {
+    this.#options = options;
+  }
+
+  hasRoom(state: PartitionState): boolean {
+    if (this.#isFull(this.#listOf(state))) {
+      this.release(state);
+      return !this.#isFull(this.#listOf(state));
+    }
+    return true;
+  }
+
+  add(state: PartitionState, record: ConsumerRecord, attempts = 0): void {
+    const list = this.#listOf(state);
+    list.bytes += ConsumerRecord.contentBytesOf(record);
+    if (list.records.push(record) === 1) {
+      this.#begin(list, record, attempts);
+    }
+  }
+
+  skip(state: PartitionState, record: ConsumerRecord): void {
+    this.#schedule(this.#listOf(state));
+    this.#options.schedule.skip(state, record);
+  }
+
+  readTo(state: PartitionState, offset: Offset): void {
+    const list = this.#listOf(state);
+    if (list.records.length > 0) {
+      list.readTo = offset;
+    } else {
+      this.#options.schedule.readTo(state, offset);
+    }
+  }
+
+  /** Schedules the partition's list if its time has come, and the one before it is done. */
+  release(state: PartitionState): void {
+    const list = this.#lists.get(state);
+    const isReady = list !== undefined && (list.isDue || state.isAtStop || this.#isFull(list));
+    if (isReady && !this.#options.schedule.hasUnfinished(state)) {
+      this.#schedule(list);
+    }
+  }
+
+  /** Whether the partition has gathered records. */
+  has(state: PartitionState): boolean {
+    const list = this.#lists.get(state);
+    return list?.generation === state.generation && list.records.length > 0;
+  }
+
+  /** Schedules all lists, however short they are. */
+  flush(): void {
+    for (const list of [...this.#lists.values()]) {
+      this.#schedule(list);
+    }
+  }
+
+  #isFull({ bytes, maxBytes, records }: OpenList): boolean {
+    return records.length >= this.#options.maxRecords || bytes >= maxBytes;
+  }
+
+  #begin(list: OpenList, first: ConsumerRecord, attempts: number): void {
+    const { clock, lingerMs, schedule } = this.#options;
+    list.attempts = attempts;
+    if (schedule.isSuspect(list.state, first.offset)) {
+      // It may have ended a process, so it runs alone.
+      this.#schedule(list);
+    } else {
+      list.timer = clock.setTimer(lingerMs, () => {
+        list.isDue = true;
+        this.#options.onDue(list.state);
+      });
+    }
+  }
+
+  #schedule(list: OpenList): void {
+    const { attempts, bytes, generation, readTo, records, state } = list;
+    const last = records.at(-1);
+    list.timer?.cancel();
+    if (last !== undefined && generation === state.generation) {
+      this.#options.schedule.addList(state, records, { attempts, bytes });
+      this.#options.schedule.readTo(state, Math.max(readTo, last.offset + 1));
+      this.#open(state);
+    }
+  }
+
+  #listOf(state: PartitionState): OpenList {
+    const list = this.#latest?.state === state ? this.#latest : this.#lists.get(state);
+    if (list?.generation !== state.generation) {
+      this.#forgetObsolete();
+      return this.#open(state);
+    }
+    this.#latest = list;
+    return list;
+  }
+
+  #open(state: PartitionState): OpenList {
+    const { maxPendingBytes, maxPrefetchBytes } = this.#options;
+    const partitionCount = this.#lists.size + (this.#lists.has(state) ? 0 : 1);
+    this.#latest = {
+      state,
+      generation: state.generation,
+      records: [],
+      maxBytes: Math.max(maxPendingBytes, maxPrefetchBytes / partitionCount),
+      bytes: 0,
+      attempts: 0,
+      readTo: -1,
+      timer: undefined,
+      isDue: false,
+    };
+    this.#lists.set(state, this.#latest);
+    return this.#latest;
+  }
+
+  /** Drops the lists of partitions that were sent elsewhere, or went to other members. */
+  #forgetObsolete(): void {
+    for (const [state, { generation, timer }] of this.#lists) {
+      if (state.generation !== generation) {
+        timer?.cancel();
+        this.#lists.delete(state);
+      }
+    }
+  }
+}
