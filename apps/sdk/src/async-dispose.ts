@@ -1,8 +1,5 @@
-// Defines `Symbol.asyncDispose` where the platform lacks it (Safari, older browsers), so that
-// `await using` works there when a compiler translates it. Must run before any class that uses the
-// symbol is defined: the browser entry imports this first. The same registry symbol as other
-// polyfills use.
+// The entries for browsers import this first. A bundler skips the runtime's entry, which does the same.
 
-if (Symbol.asyncDispose === undefined) {
-  Object.defineProperty(Symbol, "asyncDispose", { value: Symbol.for("Symbol.asyncDispose") });
-}
+import { defineDisposeSymbols } from "@millrace/runtime/internal";
+
+defineDisposeSymbols();

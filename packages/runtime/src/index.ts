@@ -5,6 +5,11 @@
  * @packageDocumentation
  */
 
+import { defineDisposeSymbols } from "./dispose-symbols.js";
+
+// Every other package loads this entry before its own classes.
+defineDisposeSymbols();
+
 export type { Clock, Timer, TimerOptions } from "./clock.js";
 export {
   type CompressionCodec,

@@ -1,5 +1,7 @@
 // The page's entry.
 
+import "./data/async-dispose.js";
+
 import { options, render } from "preact";
 import { App } from "./app.js";
 

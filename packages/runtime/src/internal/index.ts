@@ -2,11 +2,13 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+
 export { contextsOf, type InContext } from "../async-context.js";
 export { Budget, type BudgetOverride, withBudgets } from "../budget.js";
 export { joined, totalBytes } from "../chunks.js";
 export { kafkaFramingProblem } from "../codecs/kafka-framing.js";
 export { joinSnappyStreams } from "../codecs/snappy.js";
+export { defineDisposeSymbols } from "../dispose-symbols.js";
 export { splitPath } from "../files/split-path.js";
 export { assertInvariant } from "../invariant.js";
 export { isWindows } from "../platform.js";

@@ -29,6 +29,7 @@ const timers = new TimerQueue({
     clearTimeout(alarm);
     alarm = background.runInAsyncScope(setTimeout, undefined, ring, delayMs).unref();
   },
+  clearAlarm: () => clearTimeout(alarm),
   keepAlive: (isKept) => void (isKept ? alarm?.ref() : alarm?.unref()),
 });
 

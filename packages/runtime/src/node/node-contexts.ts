@@ -8,19 +8,26 @@ const RESOURCE_TYPE = "Millrace";
 /** Looking up the default trigger is a third of the cost of a call. */
 const NO_TRIGGER = 0;
 
+class Context extends AsyncResource {
+  /** It keeps no process alive. `jest --detectOpenHandles` lists every resource that does not say so. */
+  hasRef(): boolean {
+    return false;
+  }
+}
+
 /**
  * Up to Node 22, `enterWith` changes the current resource. With `AsyncLocalStorage.snapshot()`, one
  * call's store would therefore reach the next call, so each call gets a resource of its own.
  */
 const inOwnResource = <T>(work: () => T): T =>
-  new AsyncResource(RESOURCE_TYPE, NO_TRIGGER).runInAsyncScope(work);
+  new Context(RESOURCE_TYPE, NO_TRIGGER).runInAsyncScope(work);
 
 function capture(): InContext {
-  const captured = new AsyncResource(RESOURCE_TYPE);
+  const captured = new Context(RESOURCE_TYPE);
   return <T>(work: () => T): T => captured.runInAsyncScope(inOwnResource<T>, undefined, work);
 }
 
 /** The context in which Millrace was loaded. Timers and sockets are created in it. */
-export const background: AsyncResource = new AsyncResource(RESOURCE_TYPE);
+export const background: AsyncResource = new Context(RESOURCE_TYPE);
 
 export const nodeContexts: AsyncContexts = { capture, detached: capture() };

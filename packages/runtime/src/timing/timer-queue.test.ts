@@ -13,6 +13,9 @@ function createQueue() {
       state.alarmCount++;
       state.isKept = false;
     },
+    clearAlarm() {
+      state.alarm = undefined;
+    },
     keepAlive(isKept) {
       state.isKept = isKept;
     },
@@ -61,6 +64,17 @@ it("sets one alarm for the timeouts of a thousand requests", () => {
   }
   runTo(60_000);
   expect(state.alarmCount).toBe(1);
+});
+
+it("leaves no alarm behind its last timer, and sets a new one for the next", () => {
+  const { queue, runTo, state } = createQueue();
+  const fired = [];
+  queue.add(30_000, expect.unreachable, false).cancel();
+  state.tasks.shift()();
+  expect(state.alarm).toBeUndefined();
+  queue.add(40_000, () => fired.push(state.nowMs), false);
+  runTo(40_000);
+  expect(fired).toEqual([40_000]);
 });
 
 it("lets a timer cancel another that is due with it", () => {

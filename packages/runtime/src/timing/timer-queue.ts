@@ -5,6 +5,7 @@
 //   1. While timers are pending, the alarm is set for the earliest of them, or before it.
 //   2. Timers fire in the order of their due times, and in that of their creation within one time.
 //   3. Each fires in a task of its own, so the microtasks of one can still cancel the next.
+//   4. Without timers, the alarm ends with the next task. Deno's tests would report it as a leak.
 
 import type { Timer } from "../clock.js";
 import { MAX_PLATFORM_DELAY_MS } from "./long-timer.js";
@@ -14,6 +15,7 @@ export interface TimerPlatform {
   defer(callback: () => void): void;
   /** Replaces the one alarm. It may ring a little early. */
   setAlarm(delayMs: number, ring: () => void): void;
+  clearAlarm(): void;
   /** Sets whether the current alarm keeps the process alive. A new one does not. */
   keepAlive(isKept: boolean): void;
 }
@@ -58,6 +60,7 @@ export class TimerQueue {
   #createdCount = 0;
   #keepAliveCount = 0;
   #alarmAtMs: number | undefined;
+  #isClearingAlarm = false;
 
   constructor(platform: TimerPlatform) {
     this.#platform = platform;
@@ -91,6 +94,18 @@ export class TimerQueue {
     timer.index = NOT_QUEUED;
     if (timer.keepsAlive && --this.#keepAliveCount === 0) {
       this.#platform.keepAlive(false);
+    }
+    if (this.#heap.length === 0 && this.#alarmAtMs !== undefined && !this.#isClearingAlarm) {
+      this.#isClearingAlarm = true;
+      this.#platform.defer(this.#clearIdleAlarm);
+    }
+  };
+
+  readonly #clearIdleAlarm = (): void => {
+    this.#isClearingAlarm = false;
+    if (this.#heap.length === 0) {
+      this.#alarmAtMs = undefined;
+      this.#platform.clearAlarm();
     }
   };
 
