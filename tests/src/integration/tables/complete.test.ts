@@ -9,38 +9,48 @@ import { expect, it } from "vitest";
 import { originOf } from "../http/api.js";
 import { ownRoot } from "../releases/checkout.js";
 import { entriesOf, isPublicMember, programOf } from "../releases/type-surface.js";
+import { table as callbacks } from "./callbacks/index.js";
 import { inNoTable } from "./in-no-table.js";
-import { table as reads } from "./reads/index.js";
+import { neutralHeaders, table as reads } from "./reads/index.js";
 import type { Table } from "./table.js";
 
 const CONTROL_HEADERS = "packages/protocol/src/marks/control-headers.ts";
 /** Internal topics, and JavaScript's own name. */
 const NO_HEADER = /^__(millrace|cluster_metadata|consumer_offsets$|audit$|proto__$)/;
 
-/** Returns the SDK's functions, and the methods of its classes. */
-function sdkCalls(): string[] {
+/** Returns the SDK's functions and the methods of its classes, each with whether it runs users' code. */
+function findSdkCalls(): Map<string, boolean> {
   const entry = entriesOf(ownRoot).get("millrace");
   const program = programOf([entry]);
   const checker = program.getTypeChecker();
-  const isCall = (symbol: ts.Symbol) =>
-    checker.getTypeOfSymbol(symbol).getCallSignatures().length > 0;
-  return checker
+  const signaturesOf = (symbol: ts.Symbol) =>
+    checker.getNonNullableType(checker.getTypeOfSymbol(symbol)).getCallSignatures();
+  const isCall = (symbol: ts.Symbol) => signaturesOf(symbol).length > 0;
+  const isLoop = (type: ts.Type) =>
+    type.getProperties().some(({ name }) => name.startsWith("__@asyncIterator")) &&
+    type.getProperty("next") !== undefined;
+  const runsUsersCode = (symbol: ts.Symbol) =>
+    signaturesOf(symbol).some((it) => it.parameters.some(isCall) || isLoop(it.getReturnType()));
+  const calls = checker
     .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(entry)))
-    .flatMap((exported) => {
+    .flatMap((exported): [string, boolean][] => {
       const { name } = exported;
       const symbol =
         exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
       if (!(symbol.flags & ts.SymbolFlags.Class)) {
-        return isCall(symbol) ? [name] : [];
+        return isCall(symbol) ? [[name, runsUsersCode(symbol)]] : [];
       }
       return checker
         .getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol))
         .filter(
           (member) => isPublicMember(member) && isCall(member) && !member.name.startsWith("__@"),
         )
-        .map((member) => `${name}.${member.name}`);
+        .map((member) => [`${name}.${member.name}`, runsUsersCode(member)]);
     });
+  return new Map(calls);
 }
+
+const sdkCalls = findSdkCalls();
 
 async function httpRoutes(): Promise<string[]> {
   await using broker = await createTestBroker();
@@ -67,7 +77,7 @@ it("each call of the SDK and each HTTP route has a row, or is listed in in-no-ta
   const tables: Table[] = await Promise.all(files.map(async (file) => (await import(file)).table));
   const covered = tables.flatMap(({ rows }) => Object.values(rows).flatMap(({ covers }) => covers));
   const listed = Object.values(inNoTable).flat();
-  const names = [...sdkCalls(), ...(await httpRoutes())];
+  const names = [...sdkCalls.keys(), ...(await httpRoutes())];
   const formsOf = (name: string) => [
     name,
     name.replace(/\.\w+$/, ".*"),
@@ -78,9 +88,16 @@ it("each call of the SDK and each HTTP route has a row, or is listed in in-no-ta
   expect(names.flatMap(formsOf)).toEqual(expect.arrayContaining(listed));
 });
 
-it("each control header is a column of the reads", () => {
+it("each call that takes a function or returns a loop has a row of callbacks", () => {
+  const covered = Object.values(callbacks.rows).flatMap(({ covers }) => covers);
+  const calls = [...sdkCalls].filter(([, runsUsersCode]) => runsUsersCode).map(([name]) => name);
+  expect(calls).toEqual(expect.arrayContaining(["Consumer.run", "KeyLog.watch"]));
+  expect(calls.filter((name) => !covered.includes(name))).toEqual([]);
+});
+
+it("each control header is a column of the reads, or among its neutral headers", () => {
   const columns = reads.columns.filter((name) => name.startsWith("__"));
-  expect(columns.sort()).toEqual(headersIn(CONTROL_HEADERS).sort());
+  expect([...columns, ...neutralHeaders].sort()).toEqual(headersIn(CONTROL_HEADERS).sort());
 });
 
 it("only one module names control headers", () => {

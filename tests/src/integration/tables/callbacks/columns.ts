@@ -21,15 +21,27 @@ export const columns = {
   tick: "starts with the others in one tick",
 } as const;
 
-export type Cells = Partial<Record<keyof typeof columns, Cell>>;
+type Column = keyof typeof columns;
 
-/** @param otherwise why the remaining rules do not apply */
-export const rowOf = (covers: readonly string[], cells: Cells, otherwise: string): Row => ({
+export type Cells = Partial<Record<Column, Cell>>;
+
+/** The rules for running work that a shutdown waits for. */
+export const ofShutdown = ["calls", "reader", "cutOff", "halfDone", "service"] as const;
+export const ofCommit = ["commit", "unshortened"] as const;
+export const ofAttempts = ["unlimited", "failure"] as const;
+export const ofAbort = ["reaction", "earlyAbort"] as const;
+export const ofRebalance = ["repeat", "grace"] as const;
+
+/** Returns the cells that say why these rules do not apply. */
+export const excuse = (keys: readonly Column[], reason: string): Cells =>
+  Object.fromEntries(keys.map((key) => [key, reason]));
+
+export const withoutSignal = excuse([...ofAbort, ...ofRebalance], "It gets no signal.");
+
+/** No cell has a default, so the table's test finds a rule that a row has forgotten. */
+export const rowOf = (covers: readonly string[], cells: Cells): Row => ({
   covers,
   cells: Object.fromEntries(
-    Object.entries(columns).map(([key, column]) => [
-      column,
-      cells[key as keyof Cells] ?? otherwise,
-    ]),
+    Object.entries(cells).map(([key, cell]) => [columns[key as Column], cell]),
   ),
 });

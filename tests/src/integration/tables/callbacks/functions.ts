@@ -5,9 +5,23 @@ import type { Millrace, Serde, Tracing } from "millrace";
 import { avro } from "millrace/avro";
 import { Site } from "../../../harnesses/sim/site.js";
 import type { Check, Row } from "../table.js";
-import { type Cells, rowOf } from "./columns.js";
+import {
+  type Cells,
+  excuse,
+  ofAttempts,
+  ofCommit,
+  ofShutdown,
+  rowOf,
+  withoutSignal,
+} from "./columns.js";
 import { check, never, outcomeOf, type Program } from "./program.js";
-import { shutdownCells } from "./reader-cells.js";
+import {
+  bodyExcuses,
+  committingCells,
+  handlerCells,
+  type Read,
+  sharedCells,
+} from "./reader-cells.js";
 
 /** Makes the SDK call `callback`, for one user or for each of `users` at once. */
 type Use = (program: Program, callback: () => unknown) => Promise<unknown>;
@@ -32,7 +46,7 @@ const codecOf = (serialize: () => unknown, deserialize: () => unknown): Serde<un
   serialize: () => after(serialize, "1"),
   deserialize: () => after(deserialize, 1),
 });
-const refusing = ({ sdk }: Program): Serde<unknown> =>
+const refusing = ({ sdk }: Pick<Program, "sdk">): Serde<unknown> =>
   codecOf(ignore, () => sdk.json().deserialize(Buffer.from("{")));
 
 const traced = (program: Program, methods: Partial<Tracing>): Millrace =>
@@ -80,23 +94,30 @@ const contextOf = (use: Use, expected: string[]): Check =>
     return [...seen].sort();
   });
 
-const NO_RECORD = "It has no record of its own, and no signal.";
+const noHandler: Cells = { ...withoutSignal, tick: "Only a run's handlers start together." };
+const withoutRecord: Cells = {
+  ...noHandler,
+  ...excuse([...ofCommit, ...ofAttempts], "It has no record that could be committed or retried."),
+};
+
+/** For a function that a shutdown does not count as running work. */
+const noWork = (reason: string): Cells => ({
+  ...withoutRecord,
+  ...excuse([...ofShutdown, "shortened"], reason),
+});
 
 /** A function whose result the SDK does not wait for. */
 function unawaited(covers: string[], use: Use, callers = ["ada"]): Row {
   const sentence = "The SDK does not await it.";
-  return rowOf(
-    covers,
-    { context: contextOf(use, callers), hang: sentence, ownCaller: sentence },
-    NO_RECORD,
-  );
+  const context = contextOf(use, callers);
+  return rowOf(covers, { ...noWork(sentence), context, hang: sentence, ownCaller: sentence });
 }
 
 function awaited(
   covers: string[],
   name: string,
   use: Use,
-  { callers = ["ada"], ...cells }: Cells & { callers?: string[] } = {},
+  { callers = ["ada"], ...cells }: Cells & { callers?: string[] },
 ): Row {
   const hang = check({ isNamed: true }, async (program) => {
     void outcomeOf(use(program, never));
@@ -104,8 +125,36 @@ function awaited(
     return { isNamed: program.countWarnings(name) > 0 };
   });
   const ownCaller = "A wait for itself is a hang, which the log names.";
-  return rowOf(covers, { context: contextOf(use, callers), hang, ownCaller, ...cells }, NO_RECORD);
+  return rowOf(covers, { ownCaller, ...cells, context: contextOf(use, callers), hang });
 }
+
+const partOfWrite: Cells & { callers: string[] } = {
+  ...noWork("It is part of a write, which a shutdown finishes after all users' work."),
+  callers: users,
+};
+
+/** The listener begins before the shutdown or in it, and then needs the client. */
+const listenerCells = (name: "onAssigned" | "onRevoked" | "onLost"): Cells => ({
+  ...noWork("A listener opens no reader during a shutdown, and waits as its member's commit does."),
+  calls: check(["send", "transaction"], async (program) => {
+    const client = program.client();
+    const listener = async (): Promise<void> => {
+      void client.close();
+      await program.sleep(500);
+      await client.producer().send({ ...invoice, value: "send" });
+      await client.transaction((tx) => tx.send({ ...invoice, value: "transaction" }));
+    };
+    const consumer = client.consumer({ ...group, [name]: listener, rebalanceTimeoutMs: 500 });
+    // A handler that outlasts the rebalance loses its partition.
+    const handle = (): unknown => {
+      void consumer.close();
+      return name === "onLost" && program.sleep(2_000);
+    };
+    void outcomeOf(consumer.run(handle));
+    await program.shop.sleep(20_000);
+    return (await program.shop.site.records("invoices")).map(({ value }) => value);
+  }),
+});
 
 const nestedUpdates = check(
   {
@@ -150,11 +199,13 @@ const nestedUpdates = check(
 /** The cells of a shutdown, for a callback that runs outside any handler. */
 const outsideHandlers = (
   call: (client: Millrace, callback: () => unknown) => Promise<unknown>,
-): Cells =>
-  shutdownCells(({ client }, handle) => ({
+): Cells => ({
+  ...withoutRecord,
+  ...sharedCells(({ client }, handle) => ({
     reader: client,
     ended: call(client, handle as () => unknown).then(ignore),
-  }));
+  })),
+});
 
 const retrying =
   (mode: { mode?: "queue" }): Use =>
@@ -173,6 +224,24 @@ const piping =
   (program, callback) =>
     program.sdk.pipeRecords(program.client().consumer(group).records(), sinkOf(callback));
 
+/** A sink is the body of its source's loop. */
+const sinkRow = (sinkOf: Parameters<typeof piping>[0]): Row => {
+  const read: Read = ({ client, sdk }, handle) => {
+    const reader = client.consumer(group);
+    return { reader, ended: sdk.pipeRecords(reader.records(), sinkOf(handle as () => unknown)) };
+  };
+  const cells = { ...committingCells(read), ...bodyExcuses };
+  return awaited(["pipeRecords"], "pipeRecords", piping(sinkOf), cells);
+};
+
+/** It runs inside the attempt of its record. */
+const readInvalid: Read = (on, handle) => {
+  const reader = on.client
+    .topic("orders", { value: refusing(on) })
+    .consumer({ group: "billing", from: "earliest", onInvalid: () => (handle as () => unknown)() });
+  return { reader, ended: reader.run(ignore) };
+};
+
 export const functionRows: Record<string, Row> = {
   "the function of table.update": awaited(
     ["Table.update"],
@@ -183,13 +252,13 @@ export const functionRows: Record<string, Row> = {
     },
     {
       callers: users,
-      ownCaller: nestedUpdates,
       ...outsideHandlers(async (client, callback) => {
         await client
           .admin()
           .createTopic("counts", { config: { "key.index": "true", "retention.ms": "-1" } });
         await client.table("counts").update("tea", async () => (await callback()) ?? 1);
       }),
+      ownCaller: nestedUpdates,
     },
   ),
   "a transaction's callback": awaited(
@@ -213,37 +282,35 @@ export const functionRows: Record<string, Row> = {
       }),
     },
   ),
-  "a Node sink": awaited(
-    ["pipeRecords"],
-    "pipeRecords",
-    piping(
-      (callback) =>
-        new Writable({
-          objectMode: true,
-          write: (_record, _encoding, done) => void Promise.resolve(callback()).then(() => done()),
-        }),
-    ),
+  "a Node sink": sinkRow(
+    (callback) =>
+      new Writable({
+        objectMode: true,
+        write: (_record, _encoding, done) =>
+          void Promise.resolve(callback()).then(() => done(), done),
+      }),
   ),
-  "a web sink": awaited(
-    ["pipeRecords"],
-    "pipeRecords",
-    piping((callback) => new WritableStream({ write: async () => void (await callback()) })),
+  "a web sink": sinkRow(
+    (callback) => new WritableStream({ write: async () => void (await callback()) }),
   ),
-  "a sink whose middleware drops callbacks": rowOf(
-    ["pipeRecords"],
-    {
-      hang: check("INVALID_ARGUMENT", (program) =>
-        program.outcome(
-          piping(() => Object.assign(new Writable(), { write: () => true }))(program, ignore),
-        ),
+  "a sink whose middleware drops callbacks": rowOf(["pipeRecords"], {
+    ...noWork("The sink is refused."),
+    ...excuse(["context", "ownCaller"], "The sink is refused."),
+    hang: check("INVALID_ARGUMENT", (program) =>
+      program.outcome(
+        piping(() => Object.assign(new Writable(), { write: () => true }))(program, ignore),
       ),
-    },
-    "The sink is refused.",
-  ),
-  onAssigned: awaited(["Millrace.consumer"], "onAssigned", (program, onAssigned) => {
-    const consumer = program.client().consumer({ ...group, onAssigned });
-    return program.user.run("another", () => consumer.ready());
+    ),
   }),
+  onAssigned: awaited(
+    ["Millrace.consumer"],
+    "onAssigned",
+    (program, onAssigned) => {
+      const consumer = program.client().consumer({ ...group, onAssigned });
+      return program.user.run("another", () => consumer.ready());
+    },
+    listenerCells("onAssigned"),
+  ),
   onRevoked: awaited(
     ["Millrace.consumer"],
     "onRevoked",
@@ -252,6 +319,7 @@ export const functionRows: Record<string, Row> = {
       return program.user.run("another", () => consumer.run(() => void consumer.close()));
     },
     {
+      ...listenerCells("onRevoked"),
       ownCaller: check("ok", async (program) => {
         const consumer = program.client().consumer({ ...group, onRevoked: () => running });
         const running: Promise<void> = consumer.run(ignore);
@@ -260,35 +328,65 @@ export const functionRows: Record<string, Row> = {
       }),
     },
   ),
-  onLost: awaited(["Millrace.consumer"], "onLost", (program, onLost) => {
-    const consumer = program.client().consumer({ ...group, onLost, rebalanceTimeoutMs: 500 });
-    return program.user.run("another", () => consumer.run(() => consumer.close()));
-  }),
-  "a consumer's onInvalid": awaited(["Topic.consumer"], "onInvalid", (program, onInvalid) => {
-    const consumer = program
-      .client()
-      .topic("orders", { value: refusing(program) })
-      .consumer({ from: "earliest", onInvalid });
-    return wokenByOther(program, consumer, consumer.run(ignore));
-  }),
-  "a table's onInvalid": awaited(["Millrace.table"], "onInvalid", (program, onInvalid) =>
-    program
-      .client()
-      .table("orders", { value: refusing(program), onInvalid })
-      .ready(),
+  onLost: awaited(
+    ["Millrace.consumer"],
+    "onLost",
+    (program, onLost) => {
+      const consumer = program.client().consumer({ ...group, onLost, rebalanceTimeoutMs: 500 });
+      return program.user.run("another", () => consumer.run(() => consumer.close()));
+    },
+    listenerCells("onLost"),
   ),
-  "auth.token": awaited([], "auth.token", (program, callback) => {
-    const client = program.client({
-      auth: { token: async () => String((await callback()) ?? fail()) },
-    });
-    return program.user.run("another", () => client.admin().listTopics());
-  }),
-  traceAttempt: awaited([], "traceAttempt", (program, callback) => {
-    const consumer = traced(program, {
-      traceAttempt: (_, work) => Promise.resolve(callback()).then(work),
-    }).consumer(group);
-    return wokenByOther(program, consumer, consumer.run(ignore));
-  }),
+  "a consumer's onInvalid": awaited(
+    ["Topic.consumer"],
+    "onInvalid",
+    (program, onInvalid) => {
+      const consumer = program
+        .client()
+        .topic("orders", { value: refusing(program) })
+        .consumer({ from: "earliest", onInvalid });
+      return wokenByOther(program, consumer, consumer.run(ignore));
+    },
+    { ...handlerCells(readInvalid), ...noHandler },
+  ),
+  "a table's onInvalid": awaited(
+    ["Millrace.table"],
+    "onInvalid",
+    (program, onInvalid) =>
+      program
+        .client()
+        .table("orders", { value: refusing(program), onInvalid })
+        .ready(),
+    noWork("It belongs to a table's reading, which commits nothing."),
+  ),
+  "auth.token": awaited(
+    [],
+    "auth.token",
+    (program, callback) => {
+      const client = program.client({
+        auth: { token: async () => String((await callback()) ?? fail()) },
+      });
+      return program.user.run("another", () => client.admin().listTopics());
+    },
+    noWork("It belongs to a connection, which closes after all work."),
+  ),
+  traceAttempt: awaited(
+    [],
+    "traceAttempt",
+    (program, callback) => {
+      const consumer = traced(program, {
+        traceAttempt: (_, work) => Promise.resolve(callback()).then(work),
+      }).consumer(group);
+      return wokenByOther(program, consumer, consumer.run(ignore));
+    },
+    {
+      ...noHandler,
+      ...excuse(
+        [...ofShutdown, ...ofCommit, ...ofAttempts, "shortened"],
+        "It wraps a handler, and handlers/contract.test.ts closes a traced run.",
+      ),
+    },
+  ),
   "traceSend of a producer": awaited(
     [],
     "traceSend",
@@ -296,7 +394,7 @@ export const functionRows: Record<string, Row> = {
       const producer = tracingSends(program, callback).producer();
       return forEachUser(program, () => producer.send(invoice));
     },
-    { callers: users },
+    partOfWrite,
   ),
   "traceSend of a transaction": awaited(
     [],
@@ -305,7 +403,7 @@ export const functionRows: Record<string, Row> = {
       const client = tracingSends(program, callback);
       return forEachUser(program, () => client.transaction((tx) => tx.send(invoice)));
     },
-    { callers: users },
+    partOfWrite,
   ),
   "traceSend of an append": awaited(
     [],
@@ -314,7 +412,7 @@ export const functionRows: Record<string, Row> = {
       const log = tracingSends(program, callback).key(await createStock(program), "tea");
       await forEachUser(program, () => log.append({ value: "1" }, { expect: "any" }));
     },
-    { callers: users },
+    partOfWrite,
   ),
   "traceSend behind a schema's look-up": awaited(
     [],
@@ -325,7 +423,7 @@ export const functionRows: Record<string, Row> = {
         .producer();
       return forEachUser(program, () => producer.send({ value: "paid" }));
     },
-    { callers: users },
+    partOfWrite,
   ),
   "a partitioner": unawaited(
     ["Millrace.producer"],

@@ -2,7 +2,7 @@
 
 import type { Consumer, Millrace, ReaderCloseOptions, RecordContext } from "millrace";
 import type { Check } from "../table.js";
-import type { Cells } from "./columns.js";
+import { type Cells, excuse, ofAttempts, withoutSignal } from "./columns.js";
 import { check, never, outcomeOf, Program } from "./program.js";
 
 export interface Reading {
@@ -213,6 +213,13 @@ export const committingCells = (read: Read): Cells => ({
     return await leftOver(program, read);
   }),
 });
+
+/** The rules that cannot apply to the body of any loop. */
+export const bodyExcuses: Cells = {
+  ...withoutSignal,
+  ...excuse(ofAttempts, "A loop's body has no attempts, and no close without a limit."),
+  tick: "A loop's body runs alone.",
+};
 
 const reaction = (read: Read, options: ReaderCloseOptions, abortSeconds: number): Check =>
   check(

@@ -1,9 +1,10 @@
 // The rows of handlers and loops.
 
-import type { RecordContext, RunOptions } from "millrace";
+import type { Millrace, RecordContext, RunOptions } from "millrace";
 import type { Row } from "../table.js";
-import { rowOf } from "./columns.js";
+import { excuse, ofCommit, ofRebalance, rowOf } from "./columns.js";
 import {
+  bodyExcuses,
   committingCells,
   groupHandlerCells,
   handlerCells,
@@ -24,7 +25,10 @@ interface Runner {
     options: RunOptions,
   ): Promise<void>;
 }
-type OpenConsumer = Open<Runner & AsyncIterable<unknown>>;
+interface ListRunner {
+  runBatches(handler: Parameters<Runner["run"]>[0], options: object): Promise<void>;
+}
+type OpenConsumer = Open<Runner & ListRunner & AsyncIterable<unknown>>;
 
 const member = { group: "billing", from: "earliest" } as const;
 const worker = { ...member, mode: "queue" } as const;
@@ -63,18 +67,44 @@ const looping =
 const itself = <T>(reader: T): T => reader;
 
 const ofGroup = (covers: string[], open: Open<Runner>, options: RunOptions = {}): Row =>
-  rowOf(covers, groupHandlerCells(running(open, { ...options, orderBy: "key" })), "");
+  rowOf(covers, groupHandlerCells(running(open, { ...options, orderBy: "key" })));
 const ofQueue = (covers: string[], open: Open<Runner>): Row =>
-  rowOf(covers, handlerCells(running(open)), "A job stays with its worker when others join.");
+  rowOf(covers, {
+    ...handlerCells(running(open)),
+    ...excuse(ofRebalance, "A job stays with its worker when others join."),
+  });
 const ofLoop = (covers: string[], read: Read): Row =>
-  rowOf(covers, committingCells(read), "A loop's body runs alone, and has no signal or attempt.");
+  rowOf(covers, { ...committingCells(read), ...bodyExcuses });
 const ofUncommitted = (covers: string[], read: Read): Row =>
-  rowOf(covers, sharedCells(read), "This loop commits nothing, runs alone, and has no signal.");
+  rowOf(covers, {
+    ...sharedCells(read),
+    ...bodyExcuses,
+    ...excuse(ofCommit, "This loop commits nothing."),
+  });
+
+const ofLists = (covers: string[], open: Open<ListRunner>): Row => {
+  const read: Read = (on, handle, { concurrency = 1, group: options } = {}) => {
+    const reader = open(on, options);
+    const ended = reader.runBatches((_, context) => handle(context), { concurrency, lingerMs: 0 });
+    return { reader, ended };
+  };
+  return rowOf(covers, { ...groupHandlerCells(read), tick: "A list's records come in one call." });
+};
+
+async function* watchNewKey(client: Millrace): AsyncGenerator<unknown> {
+  const config = { "key.index": "true", "retention.ms": "-1" };
+  await client.admin().createTopic("accounts", { config });
+  const account = client.key("accounts", "acct-17");
+  await account.append({ value: "opened" }, { expect: "none" });
+  yield* account.watch();
+}
 
 export const readerRows: Record<string, Row> = {
   "a group's run": ofGroup(["Consumer.run", "Consumer.close", "Millrace.close"], group),
   "a transactional run": ofGroup(["Consumer.run"], group, { transactional: true }),
   "a typed run": ofGroup(["TypedConsumer.run", "TypedConsumer.close"], typedGroup),
+  runBatches: ofLists(["Consumer.runBatches"], group),
+  "a typed runBatches": ofLists(["TypedConsumer.runBatches"], typedGroup),
   "a run in queue mode": ofQueue(["QueueConsumer.run", "QueueConsumer.close"], queue),
   "a typed run in queue mode": ofQueue(
     ["TypedQueueConsumer.run", "TypedQueueConsumer.close"],
@@ -85,6 +115,7 @@ export const readerRows: Record<string, Row> = {
     ({ client, sdk }) => client.queue(sdk.defineQueue("orders")).worker(),
   ),
   "a group's loop": ofLoop(["Consumer.records"], looping(group, itself)),
+  "a typed loop": ofLoop(["TypedConsumer.records"], looping(typedGroup, itself)),
   "a typed loop over batches": ofLoop(
     ["Consumer.batches", "TypedConsumer.batches"],
     looping(
@@ -97,6 +128,11 @@ export const readerRows: Record<string, Row> = {
     looping(({ client }) => client.consumer({ ...member, topics: "orders" }), polled),
   ),
   "a queue's loop": ofLoop(["QueueConsumer.records"], looping(queue, itself)),
+  "a typed queue's loop": ofLoop(["TypedQueueConsumer.records"], looping(typedQueue, itself)),
+  "a key's watch": ofUncommitted(
+    ["KeyLog.watch"],
+    looping(({ client }) => client, watchNewKey),
+  ),
   "a loop without a group": ofUncommitted(["Consumer.records"], looping(alone, itself)),
   "a table's changes": ofUncommitted(
     ["Table.changes", "Table.close"],

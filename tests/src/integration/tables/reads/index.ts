@@ -12,15 +12,13 @@ type Values = (string | null)[];
 
 /** Something that happens to the key with the subject's name, after its value 1. */
 interface Subject {
-  /** Default: one column with the subject's name. */
-  readonly columns?: readonly string[];
   write(scene: Scene, key: string): Promise<unknown>;
   /** Returns the values that it adds for a reader. */
   adds(reader: Reader): Values;
 }
 
 /** These headers steer writes and look-ups. Each reader gets their records. */
-const neutralHeaders = [
+export const neutralHeaders = [
   "__append.id",
   "__append.mark",
   "__delay.max",
@@ -71,7 +69,6 @@ function replay(key: string, topic: string, group: string) {
 const subjects: Record<string, Subject> = {
   // One record has them all, because each further key costs several connections and commands.
   "neutral headers": {
-    columns: neutralHeaders,
     write: (scene, key) =>
       scene.send([
         { key, value: "2", headers: Object.fromEntries(neutralHeaders.map((name) => [name, "1"])) },
@@ -194,15 +191,13 @@ function transactionCell(
 
 const columns: Record<string, (reader: Reader) => Cell> = {
   ...Object.fromEntries(
-    Object.entries(subjects).flatMap(([key, { adds, columns: names = [key] }]) =>
-      names.map((name) => [
-        name,
-        (reader: Reader): Cell => ({
-          run: async (sdk) => (await withSubjects(sdk)).valuesOf(reader, key),
-          expected: viewOf(reader, adds(reader)),
-        }),
-      ]),
-    ),
+    Object.entries(subjects).map(([key, { adds }]) => [
+      key,
+      (reader: Reader): Cell => ({
+        run: async (sdk) => (await withSubjects(sdk)).valuesOf(reader, key),
+        expected: viewOf(reader, adds(reader)),
+      }),
+    ]),
   ),
   "an open transaction of the key": (reader) =>
     transactionCell(behindOwnTransaction, reader, ["2", "3"], !endsAtTransaction(reader)),

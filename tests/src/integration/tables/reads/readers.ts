@@ -198,6 +198,16 @@ export const readers: Record<string, Reader> = {
         .consumer({ from: "earliest", group: "run", ...skip })
         .run(seeRecord(it)),
   },
+  runBatches: {
+    covers: ofConsumers("runBatches"),
+    view: "all",
+    skipsExpired: true,
+    ...skip,
+    read: async (it) =>
+      await typed(it)
+        .consumer({ from: "earliest", ...skip })
+        .runBatches((records) => seeAll(it, records), toEnd),
+  },
   "a queue's run": {
     covers: ["QueueConsumer.run", "TypedQueueConsumer.run"],
     view: "live",
