@@ -1,7 +1,7 @@
 // npm run verify -- exactly-once
 //
 // Real processes: orders come in, a service makes an invoice of each, and kill -9 hits the service, the broker or both at a random
-// moment. Exit code 1 when an order has no invoice, or more than one.
+// moment. In every second round, the service gets a `close` that times out instead. Exit code 1 when an order has no invoice, or more than one.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Millrace } from "millrace";
@@ -16,9 +16,10 @@ const ORDERS_PER_ROUND = 300;
 /** After a kill every order has its invoice within this time. */
 const INVOICE_TIMEOUT_MS = 600_000;
 
-const about = "Kills a service that makes an invoice of each order, its broker, or both.";
+const about =
+  "Kills a service that makes an invoice of each order, its broker, or both, or closes it too fast.";
 const { rounds, seed } = commandOptions("exactly-once", about, {
-  rounds: { kind: "count", default: 20, help: "how many kills" },
+  rounds: { kind: "count", default: 20, help: "how many kills and closes" },
   seed: { kind: "seed", help: "the same moments again" },
 });
 const random = randomFrom(seed);
@@ -39,7 +40,7 @@ async function main(): Promise<number> {
   await using rig = await Rig.standalone(scratchFolder("exactly-once"), flags);
   const { client, cluster, url } = rig;
   for (const topic of ["orders", "invoices"]) {
-    await client.admin().createTopic(topic, { partitions: 4 });
+    await client.admin().createTopic(topic, { partitions: 4, config: { "key.index": "true" } });
   }
   const invoices = new Map<string, number>();
   const following = follow(client, invoices);
@@ -60,10 +61,11 @@ async function main(): Promise<number> {
         await producer.send({ topic: "orders", key: String(ordered % 50), value: order });
       });
       const afterMs = Math.round(100 + random() * 500);
-      const victim = ["service", "broker", "both"][Math.floor(random() * 3)];
+      const isClose = round % 2 === 0;
+      const victim = isClose ? "service" : ["service", "broker", "both"][Math.floor(random() * 3)];
       await sleep(afterMs);
       if (victim !== "broker") {
-        await service.kill();
+        await service.kill(isClose ? "SIGTERM" : "SIGKILL");
         service = startService(url);
       }
       if (victim !== "service") {
@@ -75,7 +77,7 @@ async function main(): Promise<number> {
       const missing = ordered - invoices.size;
       const found = problem() ?? (missing > 0 ? `${missing} orders have no invoice` : undefined);
       console.log(
-        `round ${round}/${rounds}: killed ${victim} after ${afterMs} ms; ${ordered} orders, ${found ?? "each with one invoice"}`,
+        `round ${round}/${rounds}: ${isClose ? "closed" : "killed"} ${victim} after ${afterMs} ms; ${ordered} orders, ${found ?? "each with one invoice"}`,
       );
       if (found !== undefined) {
         console.error(

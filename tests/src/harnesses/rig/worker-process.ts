@@ -21,7 +21,7 @@ export class WorkerProcess implements Disposable {
   }
 
   /** @throws Error if it has already ended */
-  async kill(signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<Exit> {
+  async kill(signal: "SIGINT" | "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<Exit> {
     if (!this.child.kill(signal)) {
       throw new Error(
         `a worker ended by itself, with ${this.child.exitCode ?? this.child.signalCode}`,
