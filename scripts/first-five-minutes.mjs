@@ -22,6 +22,7 @@ import { join } from "node:path";
 import { launchChromium } from "../tests/dist/harnesses/browser/chromium.js";
 import { StaticServer } from "../tests/dist/harnesses/browser/static-server.js";
 import { freePort } from "../tests/dist/support/process/ports.js";
+import { writeGuideTests } from "./newcomer/guide-tests.js";
 import { isServing } from "./newcomer/is-serving.js";
 import { Shell } from "./newcomer/shell.js";
 import { packInto, root } from "./packing.js";
@@ -134,6 +135,14 @@ async function useBroker(shell, port) {
 async function useTools(shell, url) {
   await type(shell, "npm install --save-dev jest@30 jest-environment-jsdom@30 esbuild@0 vite@8");
   await type(shell, "npx --no-install jest --runInBand", "7 passed");
+  // The sandbox of Jest 29 lacks `Symbol.asyncDispose` on Node 20.
+  const testCount = writeGuideTests(join(shell.folder, "guide"));
+  await type(shell, "npm install --save-dev jest@29");
+  await type(
+    shell,
+    'npx --no-install jest --detectOpenHandles --testTimeout 60000 guide/ 2>&1 | tee jest.log && ! grep "open handle" jest.log',
+    `${testCount} passed, ${testCount} total`,
+  );
 
   await compileAndBundle(shell, "bundled.mts");
 

@@ -21,7 +21,7 @@ function install() {
   return result.status === 0 && findChromium() !== undefined;
 }
 
-if (findChromium() === undefined && !install()) {
+if (!process.argv.includes("--others") && findChromium() === undefined && !install()) {
   process.stderr.write(
     "browser: no Chromium here. Install it (Debian, Ubuntu: sudo apt-get install chromium), or name one:\n" +
       "  CHROMIUM_PATH=/path/to/chrome npm run verify -- browser\n",

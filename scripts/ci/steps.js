@@ -69,6 +69,7 @@ export const fullSteps = [
   npm("docs-run", "docs:run", "helm", "python"),
   npm("site", "docs -- --check", "chromium"),
   verify("browser", "browser", "chromium"),
+  verify("other-browsers", "browser --others", "firefox", "geckodriver", "webkit", "xvfb"),
   verify("proxies", "browser --proxies", "caddy", "chromium", "curl", "nginx"),
   verify("kafka-clients", "kafka-clients --only java@3.4.1,kafka-go", "maven", "go"),
   // What differs between releases of Node.js lies below the clients.

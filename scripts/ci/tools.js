@@ -82,7 +82,9 @@ export const tools = {
   caddy: debian("caddy", "caddy"),
   chromium: debian("chromium", "chromium"),
   curl: debian("curl", "curl"),
+  firefox: debian("firefox-esr", "firefox-esr"),
   gcc: debian("gcc", "gcc", "libc6-dev"),
+  geckodriver: condaForge("geckodriver", "geckodriver", "0.37.1"),
   go: debian("go", "golang-go"),
   helm: condaForge("helm", "kubernetes-helm", "4.2.0"),
   iproute: debian("tc", "iproute2"),
@@ -93,7 +95,9 @@ export const tools = {
   seaweedfs: condaForge("weed", "seaweedfs", "4.18"),
   "shipped-node": shippedNode,
   strace: debian("strace", "strace"),
+  webkit: debian("WebKitWebDriver", "webkit2gtk-driver"),
   wine: debian("/usr/lib/wine/wine64", "wine64"),
+  xvfb: debian("Xvfb", "xvfb"),
 };
 
 /** The package managers hold locks, so one installation runs at a time. */

@@ -17,17 +17,19 @@ import { exampleScenario } from "./example-scenario.js";
 import { groupScenario } from "./group-scenario.js";
 import { httpScenario } from "./http-scenario.js";
 import { loginScenario } from "./login-scenario.js";
+import { otherBrowsersScenario } from "./other-browsers.js";
 import { pageScenario } from "./page-scenario.js";
 import { proxyScenario } from "./proxy-scenario.js";
 import { queueScenario } from "./queue-scenario.js";
 import { Report } from "./report.js";
 
-const { proxies, quick } = commandOptions(
+const { others, proxies, quick } = commandOptions(
   "browser",
   "Tests the SDK and the dashboard in Chromium.",
   {
     quick: { kind: "flag", help: "only one page that sends and reads through a restart" },
     proxies: { kind: "flag", help: "only the HTTP guide's examples, behind nginx and Caddy" },
+    others: { kind: "flag", help: "only the dashboard and the guide, in Firefox and WebKitGTK" },
   },
 );
 
@@ -69,9 +71,7 @@ async function directScenarios(browser: Browser, report: Report, folder: string)
   }
 }
 
-async function main(): Promise<boolean> {
-  const report = new Report();
-  const folder = await mkdtemp(join(tmpdir(), "millrace-browser-"));
+async function inChromium(report: Report, folder: string): Promise<void> {
   const browser = await launchChromium();
   try {
     console.log(`browser: Chromium ${browser.version()}`);
@@ -80,6 +80,15 @@ async function main(): Promise<boolean> {
       : directScenarios(browser, report, folder));
   } finally {
     await browser.close();
+  }
+}
+
+async function main(): Promise<boolean> {
+  const report = new Report();
+  const folder = await mkdtemp(join(tmpdir(), "millrace-browser-"));
+  try {
+    await (others ? otherBrowsersScenario(report, folder) : inChromium(report, folder));
+  } finally {
     await rm(folder, { recursive: true, force: true });
   }
   console.log(report.summary());
