@@ -5,6 +5,7 @@ import { linkSignals, onAbort } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Clock } from "@millrace/runtime";
 import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
+import { AttemptStopped } from "../attempts/handler-calls.js";
 import type { Append, Cancel, Send } from "../attempts/record-handler.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
@@ -65,6 +66,8 @@ export class RunResults {
   readonly #run: TransactionalRun;
   readonly #letters = new WeakSet<Result>();
   #count = 0;
+  /** The outputs with appends that were stored, or refused for good. */
+  #decidedCount = 0;
   #outlet: ResultsOutlet | undefined;
 
   constructor({ config, journal, runtime }: RunResultsOptions, run: TransactionalRun) {
@@ -109,6 +112,7 @@ export class RunResults {
     }
     const sequence = this.#count++;
     while (task.generation === task.partitionState.generation) {
+      const decidedCount = this.#decidedCount;
       const obstacle = await this.#commitAppends(task, output, sequence);
       if (obstacle === undefined || obstacle === "duplicate") {
         break;
@@ -118,6 +122,13 @@ export class RunResults {
       }
       // The commit without it begins meanwhile.
       await yieldToEventLoop(this.#clock);
+      if (this.#run.signal.aborted || task.partitionState.signal.aborted) {
+        // If the last commits fail, the appends ahead of it stay, and its turn never comes.
+        await this.flush();
+        if (this.#decidedCount === decidedCount) {
+          throw new AttemptStopped();
+        }
+      }
     }
     return NO_RESULT;
   }
@@ -175,12 +186,16 @@ export class RunResults {
         output,
         bytes: output.bytes,
         sequence,
-        onStored: settle,
-        onRefused(obstacle) {
+        onStored: () => {
+          this.#decidedCount += 1;
+          settle();
+        },
+        onRefused: (obstacle) => {
           if (!isAwaited && obstacle !== "duplicate") {
             throw refusedOutput(state, record.offset, obstacle);
           }
           state.results.remove(held);
+          this.#decidedCount += obstacle === "later" ? 0 : 1;
           task.isCommitting = obstacle === "duplicate";
           settle(obstacle);
         },
