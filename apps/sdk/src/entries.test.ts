@@ -22,6 +22,8 @@ describe("the two entries", () => {
     expect(first).toBe('import "./async-dispose.js";');
     const manifest = JSON.parse(source("../package.json"));
     expect(manifest.sideEffects).toContain("./dist/async-dispose.js");
+    // A bundler would skip an entry that only exports, and with it that import.
+    expect(manifest.sideEffects).toContain("./dist/browser.js");
   });
 
   it("never reach for Node in a browser", () => {
