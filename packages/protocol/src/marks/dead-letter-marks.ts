@@ -64,10 +64,27 @@ export function rangesFrom(
   offset: Offset,
   spans: readonly LetterSpan[],
 ): { open: number; done: number }[] {
-  return spans.map(({ from, to }, at) => ({
-    open: from - (spans[at - 1]?.to ?? offset),
-    done: to - from,
-  }));
+  return spans.flatMap(({ from, to }, at) =>
+    inCounts(from - (spans[at - 1]?.to ?? offset), to - from),
+  );
+}
+
+const COUNT_MAX = 0x7fffffff;
+
+/** Splits a range whose lengths exceed the protocol's counts. */
+function inCounts(open: number, done: number): { open: number; done: number }[] {
+  const ranges = [];
+  const left = { open, done };
+  do {
+    const part = {
+      open: Math.min(left.open, COUNT_MAX),
+      done: left.open > COUNT_MAX ? 0 : Math.min(left.done, COUNT_MAX),
+    };
+    ranges.push(part);
+    left.open -= part.open;
+    left.done -= part.done;
+  } while (left.open + left.done > 0);
+  return ranges;
 }
 
 export const TOO_MANY_MARKS =
