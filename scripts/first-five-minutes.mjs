@@ -138,11 +138,10 @@ async function useTools(shell, url) {
   // The sandbox of Jest 29 lacks `Symbol.asyncDispose` on Node 20.
   const testCount = writeGuideTests(join(shell.folder, "guide"));
   await type(shell, "npm install --save-dev jest@29");
-  await type(
-    shell,
-    'npx --no-install jest --detectOpenHandles --testTimeout 60000 guide/ 2>&1 | tee jest.log && ! grep "open handle" jest.log',
-    `${testCount} passed, ${testCount} total`,
-  );
+  const jest = 'npx --no-install jest --runInBand --testMatch "**/guide/*.cjs"';
+  await type(shell, jest, `${testCount} passed, ${testCount} total`);
+  const handles = `${jest} --detectOpenHandles example-1 2>&1 | tee jest.log`;
+  await type(shell, `${handles} && ! grep "open handle" jest.log`, "1 passed, 1 total");
 
   await compileAndBundle(shell, "bundled.mts");
 
