@@ -30,6 +30,7 @@ const harnesses = new Map([
   ["chaos", ["chaos/main.js", "injects random faults into a real cluster"]],
   ["linearizable", ["linearizable/main.js", "lets Porcupine judge the calls of keys under faults"]],
   ["soak", ["soak/main.js", "looks for leaks under a long load"]],
+  ["year", ["soak/year.js", "gives the soak's visitors a year, in jumps of the clocks"]],
   ["fuzz", ["fuzz/main.js", "sends mutated requests to a broker"]],
   ["tour", ["../../../scripts/platforms/tour.mjs", "uses what depends on the operating system"]],
   ["windows", ["../../../scripts/platforms/windows.mjs", "takes that tour under Wine"]],

@@ -93,6 +93,8 @@ export const fullSteps = [
   verify("pauses", "pauses --seconds 15", "iproute", "gcc"),
   verify("fitness", "fitness --minutes 1", "gcc"),
   verify("memory", "memory"),
+  verify("year", "year"),
+  verify("old-cluster", "failover --scenario old-cluster"),
   npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),
   npm("previous-behaviour", "test:behaviour"),
   npm("previous-manual", "docs:run -- --previous", "helm", "python"),

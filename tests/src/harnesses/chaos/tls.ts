@@ -18,8 +18,9 @@ export const tlsArguments = (directory: string): string[] => [
 export function writeCertificates(
   directory: string,
   hosts: readonly string[],
+  days: number = VALID_DAYS,
 ): Record<string, string> {
-  const validity = { days: VALID_DAYS, nowMs: Date.now() - (VALID_DAYS / 2) * DAY_MS };
+  const validity = { days, nowMs: Date.now() - (days / 2) * DAY_MS };
   const issuer = createCertificate({ name: "authority", ...validity });
   const { certificate, key } = createCertificate({ name: "broker", hosts, issuer, ...validity });
   writeFileSync(join(directory, "authority.pem"), issuer.certificate);

@@ -6,17 +6,25 @@
 // record was lost, or the application saw an error.
 //
 // `calm` strikes nobody: all brokers work as fast as producers can send. Exit code 1 when one of them was taken for dead.
+//
+// `old-cluster` fills the internal topics, kills each broker in turn, and then restarts all. Exit code 1 when a group, a queue,
+// a transaction or a delayed record waits too long after a kill, or when a running job is aborted.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
 import { median } from "../../support/figures/statistics.js";
-import type { ClusterProcesses } from "../../support/process/cluster-processes.js";
+import type {
+  ClusterProcesses,
+  ClusterProcessesOptions,
+} from "../../support/process/cluster-processes.js";
+import { until } from "../../support/process/until.js";
 import { countRecords } from "../rig/reading.js";
 import { Rig } from "../rig/rig.js";
 import { SteadyLoad } from "../rig/steady-load.js";
 import { calmArguments, stayCalm } from "./calm.js";
+import { CoordinatedWork, storedMegabytes, writeHistory } from "./old-cluster.js";
 import { type Scenario, scenarios } from "./scenarios.js";
 
 const topic = "failover";
@@ -24,18 +32,24 @@ const SEND_EVERY_MS = 5;
 /** Before each blow, and after each acknowledgement that ends a trial. */
 const QUIET_MS = 1_000;
 const TRIAL_MS_MAX = 60_000;
+/** The longest wait for a coordinator after a kill. */
+const COORDINATED_MS_MAX = 3_000;
+/** The longest time from the start of all brokers until that work goes on. */
+const RESTART_MS_MAX = 10_000;
 
 const about =
   "Three brokers: how long does acks=all wait when one of them is killed, frozen or stopped?";
 const values = commandOptions("failover", about, {
   scenario: {
     kind: "text",
-    of: ["all", "calm", ...Object.keys(scenarios)],
+    of: ["all", "calm", "old-cluster", ...Object.keys(scenarios)],
     default: "all",
     help: "who is struck, and how",
   },
   trials: { kind: "count", default: 10, help: "blows in each scenario" },
   seconds: { kind: "amount", default: 60, help: "how long calm lasts" },
+  history: { kind: "count", default: 1, help: "old-cluster: full segments in each partition" },
+  from: { kind: "text", help: "old-cluster: an earlier checkout, which writes that history" },
   json: { kind: "flag", help: "prints the results as JSON" },
 });
 
@@ -117,10 +131,10 @@ const ascending = (values: readonly number[]): readonly number[] =>
 /** Three brokers that all vote. */
 async function withCluster(
   play: (rig: Rig) => Promise<boolean>,
-  flags: readonly string[] = [],
+  options: Pick<ClusterProcessesOptions, "arguments" | "cli"> = {},
 ): Promise<boolean> {
   const directory = scratchFolder("failover");
-  await using rig = await Rig.start({ brokers: 3, directory, arguments: flags });
+  await using rig = await Rig.start({ brokers: 3, directory, ...options });
   await rig.untilAllVote();
   return await play(rig);
 }
@@ -164,12 +178,62 @@ const run = (name: string, scenario: Scenario, trials: number): Promise<boolean>
   });
 
 const calm = (seconds: number): Promise<boolean> =>
-  withCluster(async (rig) => {
-    const result = await stayCalm(rig, seconds);
-    print({ scenario: "calm", ...result });
-    return result.controllerElections + result.elections + result.fencings === 0;
-  }, calmArguments);
+  withCluster(
+    async (rig) => {
+      const result = await stayCalm(rig, seconds);
+      print({ scenario: "calm", ...result });
+      return result.controllerElections + result.elections + result.fencings === 0;
+    },
+    { arguments: calmArguments },
+  );
 
+async function playOldCluster(rig: Rig): Promise<boolean> {
+  const { client, cluster } = rig;
+  const indexes = [...cluster.urls.keys()];
+  const untilWhole = (): Promise<void> =>
+    until(
+      "a healthy cluster",
+      async () =>
+        (await client.admin().describeCluster()).problems.every((it) => it.severity === "notice"),
+      { pollMs: 200, timeoutMs: 300_000 },
+    );
+  await writeHistory(client, values.history);
+  print({ scenario: "old-cluster", megabytes: await storedMegabytes(client) });
+  for (const index of values.from === undefined ? [] : indexes) {
+    await cluster.restart(index, "SIGTERM");
+    await untilWhole();
+  }
+  const work = new CoordinatedWork();
+  await work.start(rig.connect());
+  let worstMs = 0;
+  for (const index of indexes) {
+    await cluster.broker(index).kill();
+    const longestMs = await work.takeLongest();
+    print({ killed: index + 1, longestMs });
+    worstMs = Math.max(worstMs, ...Object.values(longestMs));
+    await cluster.start(index);
+    await untilWhole();
+    await work.takeLongest();
+  }
+  const { errors, isJobAborted } = work;
+  print({ worstMs, isJobAborted, errors: errors.map(String) });
+  const isFine = worstMs <= COORDINATED_MS_MAX && !isJobAborted && errors.length === 0;
+
+  await cluster.killAll();
+  const startedAtMs = performance.now();
+  await Promise.all(indexes.map((index) => cluster.start(index)));
+  const servingMs = Math.round(performance.now() - startedAtMs);
+  const longestMs = await work.takeLongest();
+  const restartMs = Math.round(performance.now() - startedAtMs);
+  print({ servingMs, restartMs, longestMs, megabytes: await storedMegabytes(client) });
+  await work.stop();
+  return isFine && restartMs <= RESTART_MS_MAX;
+}
+
+if (values.scenario === "old-cluster") {
+  const cli = values.from === undefined ? {} : { cli: `${values.from}/packages/cli/dist/main.cjs` };
+  process.exitCode = (await withCluster(playOldCluster, cli)) ? 0 : 1;
+}
 if (values.scenario === "calm") {
   process.exitCode = (await calm(values.seconds)) ? 0 : 1;
 }

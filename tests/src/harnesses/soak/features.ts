@@ -2,9 +2,8 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { silentLogger } from "@millrace/runtime";
 import { Streams } from "@millrace/streams";
-import { defineQueue, json, Millrace } from "millrace";
+import { defineQueue, json, type Millrace } from "millrace";
 import { avro } from "millrace/avro";
 import { tiered, tieredReadBytes, verifyBackup } from "../rig/object-store.js";
 import { CHECK_TIMEOUT_MS, eventually, readCounts } from "../rig/reading.js";
@@ -17,6 +16,8 @@ export interface FeatureOptions {
   readonly store: string;
   /** The broker that is mirrored. */
   readonly source: { readonly url: string; readonly client: Millrace };
+  /** Visits do not pause between their steps, and so may end before a record has left the disk. */
+  readonly isHurried?: boolean;
 }
 
 const STEPS_PER_VISIT = 50;
@@ -30,13 +31,13 @@ const bounded = {
   "deduplication.window.ms": "1m",
 };
 
-function visitorOf(workload: Workload): Visitor {
+function visitorOf(workload: Workload, stepMs: number): Visitor {
   return {
     restMs: 0,
     async visit({ number }) {
       for (let step = 0; step < STEPS_PER_VISIT; step++) {
         await workload.step(number * STEPS_PER_VISIT + step);
-        await sleep(STEP_MS);
+        await sleep(stepMs);
       }
       await workload.check();
     },
@@ -157,8 +158,8 @@ async function keys({ admin, client }: Context): Promise<Visitor> {
   const tallies = client.table<number>("tallies", { keys: "carts" });
   return {
     restMs: 1_000,
-    async visit({ number, url }) {
-      await using page = new Millrace({ bootstrap: url.href, logger: silentLogger });
+    async visit({ connect, number }) {
+      await using page = await connect();
       const key = `cart-${number}`;
       const loops = [page, client].map((reader) => reader.key("carts", key).watch());
       const watched = Promise.all(loops.map((loop) => loop.next()));
@@ -216,7 +217,7 @@ function clusterSettings({ admin }: Context): Visitor {
   };
 }
 
-function objectStore({ admin }: Context, store: string): Visitor {
+function objectStore({ admin }: Context, { isHurried, store }: FeatureOptions): Visitor {
   let readBytes = 0;
   return {
     restMs: 60_000,
@@ -225,14 +226,14 @@ function objectStore({ admin }: Context, store: string): Visitor {
       await verifyBackup(store);
       const before = readBytes;
       readBytes = await tieredReadBytes(url.href);
-      assert(number === 0 || readBytes > before, "no check has read tiered records");
+      assert(number === 0 || isHurried || readBytes > before, "no check has read tiered records");
     },
   };
 }
 
 /** Creates the features' topics and clients, and returns their visitors. */
 export async function startFeatures(options: FeatureOptions): Promise<Record<string, Visitor>> {
-  const { client, source, store } = options;
+  const { client, isHurried = false, source } = options;
   const context = { client, admin: client.admin(), producer: client.producer() };
   for (const topic of topics) {
     await context.admin.createTopic(topic, { partitions: 2, config: { ...bounded, ...tiered } });
@@ -241,7 +242,7 @@ export async function startFeatures(options: FeatureOptions): Promise<Record<str
     ...Object.fromEntries(
       Object.entries(workloads).map(([name, start]) => [
         `${STEPS_PER_VISIT} ${name}`,
-        visitorOf(start(context)),
+        visitorOf(start(context), isHurried ? 0 : STEP_MS),
       ]),
     ),
     "schemas registered and deleted": await schemas(context),
@@ -251,6 +252,6 @@ export async function startFeatures(options: FeatureOptions): Promise<Record<str
     "jobs with results": await results(context),
     "a mirror": await mirror(context, source),
     "cluster settings": clusterSettings(context),
-    "backups and tiered reads": objectStore(context, store),
+    "backups and tiered reads": objectStore(context, options),
   };
 }

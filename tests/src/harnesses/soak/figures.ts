@@ -40,7 +40,7 @@ export interface Reading {
 }
 
 const MEGABYTE = 1_000_000;
-const METADATA_LOG = "__cluster_metadata-0";
+export const METADATA_LOG = "__cluster_metadata-0";
 /** How often the loop's delay is measured. Node counts this interval as part of the delay. */
 const RESOLUTION_MS = 10;
 
@@ -175,7 +175,7 @@ export async function getText(brokerUrl: string, path: string): Promise<string> 
 }
 
 /** Returns the disk use of a directory, without the subdirectories that have the name `skipped`. */
-function bytesIn(directory: string, skipped?: string): number {
+export function bytesIn(directory: string, skipped?: string): number {
   try {
     const entries = readdirSync(directory, { withFileTypes: true });
     return entries

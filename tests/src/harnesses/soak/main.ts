@@ -8,6 +8,8 @@
 // if a visit fails, or if the producers cannot hold the rate.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { silentLogger } from "@millrace/runtime";
+import { Millrace } from "millrace";
 import { commandOptions } from "../../support/command/options.js";
 import { scratchFolder } from "../../support/command/scratch.js";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
@@ -135,7 +137,10 @@ const gauges = new Gauges(cluster, directory, store);
 const load = new Load(client);
 load.goOnAt(values.rate);
 const features = await startFeatures({ client, store, source });
-const visitors = new Visitors({ client, load, url: new URL(cluster.broker(0).url) }, features);
+const url = new URL(cluster.broker(0).url);
+const connect = async (): Promise<Millrace> =>
+  new Millrace({ bootstrap: url.href, logger: silentLogger });
+const visitors = new Visitors({ client, connect, load, url }, features);
 // The visitors need much of a small machine, so they already run while its limit is measured.
 await visitors.start();
 // With a given rate, this time only lets the group settle.

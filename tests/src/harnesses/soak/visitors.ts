@@ -1,11 +1,10 @@
 // What comes and goes beside the steady load, again and again: each kind of visit takes things of the broker that it has to get back.
 
 import { once, setMaxListeners } from "node:events";
-import { connect } from "node:net";
+import { createConnection } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { silentLogger } from "@millrace/runtime";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
-import { Millrace } from "millrace";
+import type { Millrace } from "millrace";
 import { getText } from "./figures.js";
 import { events, groupId, type Load } from "./load.js";
 
@@ -13,7 +12,9 @@ interface Visit {
   readonly url: URL;
   /** Of a client that stays. */
   readonly client: Millrace;
-  readonly load: Load;
+  /** Opens a client that the visit closes. */
+  readonly connect: () => Promise<Millrace>;
+  readonly load: Pick<Load, "addMember">;
   /** From 0 on, for each kind of visit. */
   readonly number: number;
 }
@@ -34,8 +35,8 @@ const MEMBER_STAYS_MS = 5_000;
 const visitors: Readonly<Record<string, Visitor>> = {
   "clients that come and go": {
     restMs: 500,
-    async visit({ number, url }) {
-      await using client = new Millrace({ bootstrap: url.href, logger: silentLogger });
+    async visit({ connect, number }) {
+      await using client = await connect();
       const idempotent = number % IDEMPOTENT_EVERY === 0;
       await client.producer({ idempotent }).send({ topic: orders, value: `order ${number}` });
       for await (const _ of client.consumer({ topics: orders, from: { last: 1 } })) {
@@ -46,7 +47,7 @@ const visitors: Readonly<Record<string, Visitor>> = {
   "connections that break off": {
     restMs: 500,
     async visit({ url }) {
-      const socket = connect(Number(url.port), url.hostname);
+      const socket = createConnection(Number(url.port), url.hostname);
       await once(socket, "connect");
       socket.write("GET / HTTP/1.1\r\nUpgrade: websocket\r\n");
       socket.destroy();
@@ -134,9 +135,19 @@ export class Visitors {
     );
   }
 
-  async start(): Promise<void> {
+  async prepare(): Promise<void> {
     const config = { "segment.bytes": 65_536, "retention.bytes": 65_536 };
     await this.#target.client.admin().createTopic(orders, { config });
+  }
+
+  /** Makes one visit of each kind, all at once. */
+  async visitOnce(number: number): Promise<void> {
+    await Promise.all([...this.tallies].map(([name, tally]) => this.#visit(name, tally, number)));
+  }
+
+  /** Repeats each kind of visit until `stop`. */
+  async start(): Promise<void> {
+    await this.prepare();
     setMaxListeners(this.tallies.size, this.#stop.signal);
     this.#work = Promise.all([...this.tallies].map(([name, tally]) => this.#repeat(name, tally)));
   }
@@ -147,18 +158,22 @@ export class Visitors {
   }
 
   async #repeat(name: string, tally: VisitTally): Promise<void> {
-    const { restMs, visit } = this.#visitors[name] as Visitor;
+    const { restMs } = this.#visitors[name] as Visitor;
     const { signal } = this.#stop;
     for (let number = 0; !signal.aborted; number++) {
-      try {
-        await visit({ ...this.#target, number });
-        tally.done++;
-      } catch (error) {
-        tally.failed++;
-        tally.failure = String(error);
-        console.error(`${name}, visit ${number}: ${tally.failure}`);
-      }
+      await this.#visit(name, tally, number);
       await sleep(restMs, undefined, { signal }).catch(() => {});
+    }
+  }
+
+  async #visit(name: string, tally: VisitTally, number: number): Promise<void> {
+    try {
+      await (this.#visitors[name] as Visitor).visit({ ...this.#target, number });
+      tally.done++;
+    } catch (error) {
+      tally.failed++;
+      tally.failure = String(error);
+      console.error(`${name}, visit ${number}: ${tally.failure}`);
     }
   }
 }

@@ -1,0 +1,117 @@
+// Counts what the processes and the cluster keep, and compares two such counts.
+
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { writeHeapSnapshot } from "node:v8";
+import type { BrokerProcess } from "../../support/process/broker-process.js";
+import type { Inspector } from "../../support/process/inspector.js";
+import { bytesIn, getText, METADATA_LOG } from "./figures.js";
+
+/** The count of each kind of thing, by the process or place that keeps it. */
+export type Census = ReadonlyMap<string, ReadonlyMap<string, number>>;
+
+export interface CensusOptions {
+  readonly brokers: readonly { readonly process: BrokerProcess; readonly inspector: Inspector }[];
+  /** The directory with the brokers' data directories. */
+  readonly directory: string;
+  readonly store: string;
+  /** A directory for heap snapshots. */
+  readonly scratch: string;
+}
+
+/** Each may grow by a tenth, or by this much. The first five are the totals of a report. */
+const allowances: Readonly<Record<string, number>> = {
+  objects: 2_000,
+  timers: 20,
+  "open files": 20,
+  "metric series": 20,
+  "stored kB": 2_000,
+};
+/** The same for the objects of one class, or the closures of one name. */
+const CLASS_ALLOWANCE = 300;
+/** A broker keeps 512 sealed segments open, and needs a few hundred other files. */
+const OPEN_FILES_MAX = 1_000;
+
+interface HeapSnapshot {
+  readonly snapshot: { readonly meta: { node_fields: string[]; node_types: [string[]] } };
+  readonly nodes: readonly number[];
+  readonly strings: readonly string[];
+}
+
+/** Counts the objects and closures of a heap snapshot by their names, and removes its file. */
+function countObjects(path: string): Map<string, number> {
+  const { nodes, snapshot, strings } = JSON.parse(readFileSync(path, "utf8")) as HeapSnapshot;
+  const { node_fields: fields, node_types: types } = snapshot.meta;
+  rmSync(path);
+  const counts = new Map<string, number>();
+  const add = (name: string): unknown => counts.set(name, (counts.get(name) ?? 0) + 1);
+  const [typeAt, nameAt] = [fields.indexOf("type"), fields.indexOf("name")];
+  for (let at = 0; at < nodes.length; at += fields.length) {
+    const type = types[0][nodes[at + typeAt] ?? 0];
+    const name = strings[nodes[at + nameAt] ?? 0];
+    if (type === "object" || type === "closure") {
+      add("objects");
+      add(name === "QueuedTimer" || name === "Timeout" ? "timers" : `${type} ${name}`);
+    }
+  }
+  return counts;
+}
+
+const openFilesOf = (pid: number): number => readdirSync(`/proc/${pid}/fd`).length;
+
+export async function takeCensus(options: CensusOptions): Promise<Census> {
+  const { brokers, directory, scratch, store } = options;
+  const census = new Map<string, Map<string, number>>();
+  const path = join(scratch, "census.heapsnapshot");
+  const metrics = await Promise.all(
+    brokers.map(({ process }) =>
+      getText(process.url.replace("wss:", "ws:"), "/metrics?detail=partitions"),
+    ),
+  );
+  const openFiles = brokers.map(({ process }) => openFilesOf(process.pid));
+  // Together, so that no broker takes a silent one for dead.
+  await Promise.all(
+    brokers.map(({ inspector }, index) =>
+      inspector.evaluate(
+        `process.getBuiltinModule("node:v8").writeHeapSnapshot(${JSON.stringify(path + index)})`,
+      ),
+    ),
+  );
+  // Leaders move, and their objects with them, so only the brokers' sum is steady.
+  const ofBrokers = new Map<string, number>();
+  for (const [name, count] of brokers.flatMap((_, index) => [...countObjects(path + index)])) {
+    ofBrokers.set(name, (ofBrokers.get(name) ?? 0) + count);
+  }
+  ofBrokers.set("open files", Math.max(...openFiles));
+  ofBrokers.set("metric series", metrics.join("").match(/^[^#\n]/gm)?.length ?? 0);
+  // The metadata log grows until it fills a segment of 32 MiB.
+  ofBrokers.set("stored kB", Math.round(bytesIn(directory, METADATA_LOG) / 1_000));
+  census.set("brokers", ofBrokers);
+  census.set(
+    "clients",
+    countObjects(writeHeapSnapshot(path)).set("open files", openFilesOf(process.pid)),
+  );
+  census.set("object store", new Map([["stored kB", Math.round(bytesIn(store) / 1_000)]]));
+  return census;
+}
+
+export interface Comparison {
+  readonly of: string;
+  readonly what: string;
+  readonly quarter: number;
+  readonly year: number;
+  readonly verdict: "ok" | "GROWS" | "TOO HIGH";
+}
+
+/** Returns the totals, and each other count that has grown too much. */
+export function compare(early: Census, late: Census): Comparison[] {
+  return [...late].flatMap(([of, counts]) =>
+    [...counts].flatMap(([what, year]): Comparison[] => {
+      const quarter = early.get(of)?.get(what) ?? 0;
+      const hasGrown = year - quarter > Math.max(quarter / 10, allowances[what] ?? CLASS_ALLOWANCE);
+      const isTooHigh = what === "open files" && year > OPEN_FILES_MAX;
+      const verdict = hasGrown ? "GROWS" : isTooHigh ? "TOO HIGH" : "ok";
+      return verdict !== "ok" || what in allowances ? [{ of, what, quarter, year, verdict }] : [];
+    }),
+  );
+}
