@@ -285,7 +285,8 @@ function isPassing(error: unknown): boolean {
 
 /**
  * With `max.compaction.lag.ms` the active segment ends in time, also when nothing is written to it
- * any more. It also ends if another replica waits for the cleaning of its records.
+ * any more. It also ends if another replica waits for the cleaning of its records, or if it is
+ * beyond a lowered `segment.bytes`.
  */
 async function rollIfOverdue(log: Log, nowMs: number, forcedOffset: number): Promise<void> {
   const { parts, writer } = log.compacted;
@@ -293,7 +294,8 @@ async function rollIfOverdue(log: Log, nowMs: number, forcedOffset: number): Pro
     const { baseOffset, firstTimestamp, sizeBytes } = parts.segments.active;
     const ageMs = nowMs - firstTimestamp;
     const isOld = firstTimestamp > 0 && ageMs > parts.config.maxCompactionLagMs;
-    return sizeBytes > 0 && (isOld || baseOffset < forcedOffset);
+    const isOversized = sizeBytes > parts.config.segmentBytes;
+    return sizeBytes > 0 && (isOld || isOversized || baseOffset < forcedOffset);
   };
   if (isOverdue()) {
     await writer.exclusively(async () => {
