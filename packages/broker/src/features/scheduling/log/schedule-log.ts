@@ -6,6 +6,7 @@
 // - the last delivery to each target partition, which is written before it is sent;
 // - the pages of the last checkpoint.
 
+import { textBytes } from "@millrace/client-core";
 import {
   array,
   batchHeaders,
@@ -273,6 +274,8 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
     if (value !== null) {
       replayOwnRecord(key, value, listener);
     }
+  } else if (value === null && hasOnlyOffsetHeader(record)) {
+    listener.finished?.(decimalAt(bytes, valueStart + OFFSET_HEADER_START.length + 1, end), key);
   } else if (value === null) {
     const headers = readRecordHeaders({ bytes, start: valueStart, end, offset });
     listener.finished?.(finishedOffsetOf({ headers }), key);
@@ -293,6 +296,28 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
       jobToken: readJobToken(record.bytes, record.valueStart + record.valueLength, end),
     });
   }
+}
+
+/** The count of one header, and that header's key with its length. Both numbers are zigzag varints. */
+const OFFSET_HEADER_START = [2, 2 * OFFSET_HEADER.length, ...textBytes(OFFSET_HEADER)];
+const DIGIT_ZERO = 0x30;
+
+/** A new leader replays a day of such tombstones, so their header is read without making objects. */
+function hasOnlyOffsetHeader({ bytes, valueStart }: RecordWalker): boolean {
+  for (let index = 0; index < OFFSET_HEADER_START.length; index++) {
+    if (bytes[valueStart + index] !== OFFSET_HEADER_START[index]) {
+      return false;
+    }
+  }
+  return true;
+}
+
+function decimalAt(bytes: Uint8Array, start: number, end: number): number {
+  let number = 0;
+  for (let at = start; at < end; at++) {
+    number = 10 * number + ((bytes[at] as number) - DIGIT_ZERO);
+  }
+  return number;
 }
 
 /** Passes on a record that a leader wrote: a delivery or a checkpoint. */
