@@ -32,6 +32,7 @@ import { commit, commitAll } from "./offsets/commit.js";
 import { deleteGroup, deleteOffsets, topicsRemoved } from "./offsets/deletion.js";
 import { expireOffsets } from "./offsets/expiry.js";
 import { fetchOffsets } from "./offsets/fetch.js";
+import { withFirstCommit } from "./offsets/first-commits.js";
 import { commitLater, transactionEnded } from "./offsets/pending.js";
 import { restoreOffsets } from "./offsets/restore.js";
 import { describe, list } from "./operations/describe.js";
@@ -125,7 +126,7 @@ export function createGroupMachine({
         command: GroupCommand,
         at: Moment,
       ) => GroupDecision<CommandKind>;
-      const decision = decide(state, command, at);
+      const decision = withFirstCommits(state, command, decide(state, command, at));
       // The writers of pages delete those that they do not need.
       const keepsPages = command.kind === "queueState" || command.kind === "restoreOffsets";
       return keepsPages || state.pages.size === 0 ? decision : withoutOrphans(state, decision);
@@ -133,6 +134,16 @@ export function createGroupMachine({
     apply: applyRecord,
     lead: (state, at) => ({ answer: undefined, timers: [...firstTimers(state, at, isAlone())] }),
   };
+}
+
+function withFirstCommits(
+  state: GroupState,
+  { kind }: GroupCommand,
+  decision: GroupDecision<CommandKind>,
+): GroupDecision<CommandKind> {
+  return kind === "queueState" || "error" in decision || decision.records === undefined
+    ? decision
+    : { ...decision, records: decision.records.map((record) => withFirstCommit(state, record)) };
 }
 
 /** A queue's pages go with the offset that is reset or deleted, whichever command does that. */

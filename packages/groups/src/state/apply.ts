@@ -162,7 +162,10 @@ const appliers: Appliers = {
       offsets.set(topicId, topic);
     }
     const before = topic.get(partition);
-    const reachedAtMs = before?.offset === body.offset ? before.reachedAtMs : timestampMs;
+    const reachedAtMs =
+      before?.offset === body.offset
+        ? before.reachedAtMs
+        : (body.firstCommittedAtMs ?? timestampMs);
     fill(state, sizeOfOffset(body) - sizeOf(before, sizeOfOffset));
     // Copy `progress`: as a view it would keep the whole buffer alive.
     const progress = body.progress === null ? null : body.progress.slice();

@@ -15,6 +15,7 @@ import {
   text,
   tuple,
   uuid,
+  withOptional,
 } from "../../schema.js";
 import { count, int32, safeInteger } from "../fields.js";
 import {
@@ -34,14 +35,19 @@ export const offsetRecordKey = tuple({
   topicId: uuid,
   partition: count,
 });
-export const offsetRecord = tuple({
-  /** The offset of the next record to process. It was committed at the record's timestamp. */
-  offset: integer(0),
-  leaderEpoch: int32,
-  metadata: optional(nullable(text()), null),
-  /** One `offset-progress` as CBOR. */
-  progress: optional(nullable(bytes(65536)), null),
-});
+export const offsetRecord = withOptional(
+  tuple({
+    /** The offset of the next record to process. It was committed at the record's timestamp. */
+    offset: integer(0),
+    leaderEpoch: int32,
+    metadata: optional(nullable(text()), null),
+    /** One `offset-progress` as CBOR. */
+    progress: optional(nullable(bytes(65536)), null),
+    /** Set if this commit repeats the offset: the time of its first commit. It is only for display. */
+    firstCommittedAtMs: sparse<number | undefined>(safeInteger, undefined),
+  }),
+  "firstCommittedAtMs",
+);
 
 /** The parked jobs among 256 offsets of a queue's partition. */
 export const pageRecordKey = tuple({
