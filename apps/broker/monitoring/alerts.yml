@@ -73,6 +73,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} is more than ten minutes behind in {{ $labels.topic }}"
+      - alert: MillraceQueueFailing
+        expr: max by (group) (millrace_queue_failing_seconds) > 60 unless max by (group) (millrace_queue_paused) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs of {{ $labels.group }} wait for their retries, and none succeeds"
+      # Queues name their dead-letter topics NAME-dead. Add the names of your other ones.
+      - alert: MillraceDeadLetters
+        expr: sum by (topic) (increase(millrace_topic_appended_records_total{topic=~"(?i).*[-._](dead|dlq|dlt)"}[1h])) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.topic }} has got dead letters within the last hour"
       - alert: MillraceBackupFailing
         expr: max(millrace_backup_failing) > 0
         for: 5m

@@ -25,7 +25,7 @@ import { Fetcher } from "./fetching/fetcher.js";
 import { PrefetchBuffer } from "./fetching/prefetch-buffer.js";
 import { Group } from "./groups/group.js";
 import { ChosenPartitions } from "./partitions/assignment.js";
-import { type ConsumerHealth, summarize } from "./partitions/consumer-health.js";
+import { type ConsumerHealth, summarize, type Work } from "./partitions/consumer-health.js";
 import { damagedRange } from "./partitions/damaged-range.js";
 import { isTopicGone, topicDeletedError } from "./partitions/missing-topics.js";
 import { fatalError, mayPass } from "./partitions/partition-failure.js";
@@ -248,7 +248,7 @@ export class ConsumerCore {
   health(): ConsumerHealth {
     const own = this.subscription.health((state) => ({
       ...(this.delivery.bound?.activity(state) ?? this.#fetcher.activity(state)),
-      ...this.#run?.run.activity(state),
+      ...(this.#run?.run.activity(state) ?? this.#loopActivity(state)),
     }));
     const partitions = this.group?.health(own) ?? own;
     return summarize(
@@ -256,6 +256,12 @@ export class ConsumerCore {
       this.#supervisor.overdue.count,
       this.#run?.run.advice.text,
     );
+  }
+
+  #loopActivity(state: PartitionState): Work {
+    const nowMs = this.client.runtime.clock.monotonicMs();
+    const busyMs = Math.round(nowMs - (this.delivery.workIn(state)?.sinceMs ?? nowMs));
+    return busyMs > 0 ? { busyMs } : {};
   }
 
   wakeRun(): void {

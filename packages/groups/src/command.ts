@@ -21,7 +21,7 @@ import type {
 } from "./classic-requests.js";
 import type { TopicPartitions } from "./partitions.js";
 import type { StateRecord } from "./state/apply.js";
-import type { ClientInfo, QueueDefaults } from "./state/group-state.js";
+import type { ClientInfo, QueueDefaults, Session } from "./state/group-state.js";
 
 type Described = ResponseOf<"consumerGroupDescribe">["groups"][number];
 export type GroupDescription = Omit<Described, "errorCode" | "errorMessage"> & {
@@ -55,7 +55,7 @@ interface Exchanges {
    * The member sent a request. Goes before the request itself, which may be refused: it is alive
    * all the same.
    */
-  readonly heard: [MemberName & { readonly client: ClientInfo }, undefined];
+  readonly heard: [MemberName & Pick<Session, "client" | "held">, undefined];
   readonly heartbeat: [
     { readonly request: HeartbeatRequest; readonly client: ClientInfo },
     ResponseOf<"consumerGroupHeartbeat">,

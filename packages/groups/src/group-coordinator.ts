@@ -40,7 +40,7 @@ import { STEP_RECORDS_MAX } from "./offsets/deletion.js";
 import { ExpiryRunner, type FindLogStarts } from "./offsets/expiry-runner.js";
 import { type GroupOverview, overview } from "./operations/describe.js";
 import type { TopicPartitions } from "./partitions.js";
-import type { ClientInfo, GroupState } from "./state/group-state.js";
+import type { ClientInfo, GroupState, Session } from "./state/group-state.js";
 
 /** The connection behind a request. */
 export interface GroupConnection extends ClientInfo {
@@ -378,9 +378,9 @@ export class GroupCoordinator {
     return randomUuid(this.#options.random);
   }
 
-  #hear({ groupId, memberId }: MemberName, client: ClientInfo): void {
+  #hear({ groupId, held, memberId }: MemberName & Pick<Session, "held">, client: ClientInfo): void {
     // When it fails, the request behind it does too, and reports the cause.
-    this.#submit({ kind: "heard", groupId, memberId, client }).catch(() => undefined);
+    this.#submit({ kind: "heard", groupId, memberId, client, held }).catch(() => undefined);
   }
 
   #watch({ connection, whenClosed }: GroupConnection): void {

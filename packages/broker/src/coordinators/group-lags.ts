@@ -60,3 +60,14 @@ export function lagOf(group: GroupOverview, find: FindPartition): GroupLag {
   }
   return { groupId, state, memberCount, epoch, topics, omittedPartitions };
 }
+
+/** Returns the time since the group's last commit. */
+export function idleMsOf({ offsets }: GroupOverview, nowMs: number): number {
+  let lastMs = 0;
+  for (const topic of offsets.values()) {
+    for (const { committedAtMs = 0 } of topic.values()) {
+      lastMs = Math.max(lastMs, committedAtMs);
+    }
+  }
+  return Math.max(0, Math.round(nowMs - lastMs));
+}

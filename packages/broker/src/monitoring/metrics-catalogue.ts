@@ -116,6 +116,9 @@ export const metricsCatalogue = {
   ),
   millrace_queue_records: gauge("Unfinished records of a queue: waiting, running or delayed."),
   millrace_queue_oldest_seconds: gauge("Age of a queue's oldest unfinished record."),
+  millrace_queue_failing_seconds: gauge(
+    "For how long jobs have waited for a retry while no job of the queue has succeeded.",
+  ),
   millrace_queue_full_partitions: gauge(
     "Partitions in which a queue hands out no new record, because too many are running or delayed.",
   ),

@@ -51,6 +51,7 @@ test("every metric of the catalogue is there from the start, each with its help 
     needMore.push(
       "queue_records",
       "queue_oldest_seconds",
+      "queue_failing_seconds",
       "queue_full_partitions",
       "queue_paused",
       "queue_rate_limit",

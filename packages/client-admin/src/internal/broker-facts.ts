@@ -3,8 +3,9 @@
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { AdminContext } from "../calls/call.js";
-import { listCommits } from "../groups/groups.js";
+import { atCoordinator, listCommits } from "../groups/groups.js";
 import { listOffsets } from "../topics/partition-offsets.js";
+import { topicNames } from "../topics/topic-names.js";
 import { type BrokerFacts, mapBounded, nameOf, type OffsetRange } from "./work-sources.js";
 
 /** The signals of the checks usually end a question earlier. */
@@ -15,6 +16,26 @@ export function brokerFactsOf(client: AdminContext["client"]): BrokerFacts {
   return {
     commits: (groupId, signal) =>
       listCommits(context, { groupId, withStandstills: true }, { signal }),
+    reports: (groupId, signal) =>
+      atCoordinator(context, { groupId, options: { signal } }, async (nodeId, attempt) => {
+        const request = { groupId, partitions: [], withProgress: false, withStandstills: true };
+        const { body } = await client.request({ nodeId }, "offsetFetch", request, attempt);
+        const { reports = [] } = body;
+        const held = reports.flatMap((report) => report.held);
+        const names = await topicNames(context, held, attempt);
+        const name = ({ partition, topicId }: (typeof held)[number]): string =>
+          nameOf({ topic: names.get(topicId) ?? "", partition });
+        return {
+          memberIds: new Set(reports.map(({ memberId }) => memberId)),
+          held: new Map(held.map((each) => [name(each), each])),
+        };
+      }),
+    queueActivity: (groupId, signal) =>
+      atCoordinator(context, { groupId, options: { signal } }, async (nodeId, attempt) => {
+        const request = { groupId, partitions: null, withActivity: true };
+        const { body } = await client.request({ nodeId }, "describeQueue", request, attempt);
+        return body.partitions.flatMap(({ activity }) => activity ?? []);
+      }),
     async recordTimes(ranges, signal) {
       const topics = [...new Set(ranges.map(({ topic }) => topic))];
       const times = await mapBounded(topics, (topic) =>

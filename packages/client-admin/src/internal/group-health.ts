@@ -10,22 +10,20 @@ import {
   pastHalfOfDeleteRetention,
   pastHalfOfRetention,
 } from "./expiry-warnings.js";
-import { nameOf, type WorkSources } from "./work-sources.js";
-
-export interface PartitionLag extends GroupLag {
-  /** The age of the first unprocessed record; null if there is none or it cannot be read. */
-  readonly lagMs: number | null;
-  /** How long that record has waited at the committed offset; null if that is unknown, or there is none. */
-  readonly waitedMs: number | null;
-  /** The first unprocessed record with failed attempts that its consumer has committed; null for none. */
-  readonly failedOffset: number | null;
-  /** The number of those attempts. */
-  readonly attempts: number;
-}
+import {
+  hasFailedLong,
+  type PartitionLag,
+  type QueueStandstill,
+  STUCK_AFTER_MS,
+  standstillOf,
+  stuckPartitions,
+  waitsForItsTurn,
+} from "./stuck-work.js";
+import { type MemberReports, nameOf, type WorkSources } from "./work-sources.js";
 
 export type GroupSummary = Pick<GroupListing, "groupId" | "state" | "memberCount">;
 
-export interface GroupHealth extends GroupSummary {
+export interface GroupHealth extends GroupSummary, QueueStandstill {
   /** The topics that the group reads or has offsets for. */
   readonly topics: readonly string[];
   /** The unprocessed records of all partitions; null if `failure` is set. */
@@ -36,8 +34,14 @@ export interface GroupHealth extends GroupSummary {
   readonly lagMs: number | null;
   /** The reason why the group does not process its records; null if the group works or is idle. */
   readonly stall: "no-members" | "no-progress" | "missing-topic" | null;
-  /** The partitions that a group with members is stuck in, the longest first. Absent if there is none. */
+  /** The partitions with failed attempts or a hanging handler, the longest first. Absent if there is none. */
   readonly stuck?: readonly PartitionLag[];
+  /** The partitions that have not moved for a minute, without such a cause. Absent if there is none. */
+  readonly unmoved?: readonly PartitionLag[];
+  /** For a group without members, the partition with the most failed attempts, if there is one. */
+  readonly failed?: PartitionLag;
+  /** For a group without members, the time since its last commit. */
+  readonly idleMs?: number | undefined;
   /** For a group without members, the partition with the oldest waiting record. */
   readonly oldestWaiting?: PartitionLag;
   /** The topics that members subscribe to, and that do not exist. Absent if there is none. */
@@ -56,18 +60,6 @@ export interface GroupHealth extends GroupSummary {
   readonly isUncertain?: true;
 }
 
-/** A group with members has stalled when a record has waited this long at the committed offset. */
-const STALLED_AFTER_MS = 60_000;
-
-/** Returns the partitions whose member does not get past one record, the longest wait first. */
-export const stuckPartitions = (rows: readonly PartitionLag[]): PartitionLag[] =>
-  rows
-    .filter(
-      ({ memberId, queue, waitedMs }) =>
-        memberId !== null && !queue && (waitedMs ?? 0) >= STALLED_AFTER_MS,
-    )
-    .sort((one, other) => (other.waitedMs ?? 0) - (one.waitedMs ?? 0));
-
 const olderOf = <Row extends PartitionLag>(one: Row, other: Row): Row =>
   (other.lagMs ?? 0) > (one.lagMs ?? 0) ? other : one;
 
@@ -85,7 +77,10 @@ interface Measured {
   readonly rows: readonly PartitionLag[];
   readonly times: ReadonlyMap<string, number | null>;
   readonly commits: readonly Commit[];
+  readonly reports: MemberReports;
 }
+
+const noReports: MemberReports = { memberIds: new Set(), held: new Map() };
 
 export interface LagOptions {
   readonly nowMs: number;
@@ -103,6 +98,8 @@ async function measure(
 ): Promise<Measured> {
   const lags = await admin.groupLag(groupId, { signal, allowOffline: true });
   const commits = await brokers.commits(groupId, signal);
+  const isOwed = lags.some(({ lag, memberId, queue }) => lag > 0 && memberId !== null && !queue);
+  const reports = isOwed ? await brokers.reports(groupId, signal) : noReports;
   const waiting = lags
     .filter(({ lag, queue }) => lag > 0 && queue === undefined)
     .map(({ endOffset: end, lag, partition, topic }) => ({
@@ -120,9 +117,19 @@ async function measure(
     // An old record proves no stall while the offset moves: the group is catching up.
     const waitedMs = lagMs === null ? null : Math.min(lagMs, standstillMs(commit, nowMs));
     const { attempts = 0, failedOffset = null } = commit?.standstill ?? {};
-    return { ...row, lagMs, waitedMs, failedOffset: attempts > 0 ? failedOffset : null, attempts };
+    const { busyMs = 0, isPaused = false, offset = -1 } = reports.held.get(nameOf(row)) ?? {};
+    return {
+      ...row,
+      lagMs,
+      waitedMs,
+      failedOffset: attempts > 0 ? failedOffset : null,
+      attempts,
+      ...(busyMs > 0 && { busyMs }),
+      ...(offset >= 0 && { busyOffset: offset }),
+      ...(isPaused && { isPaused }),
+    };
   });
-  return { rows, times, commits };
+  return { rows, times, commits, reports };
 }
 
 /** Without the coordinator's figure, the offset has stood at least since its last commit. */
@@ -180,7 +187,7 @@ function oldestAgeOf(rows: readonly PartitionLag[]): number | null {
 function agesOf(rows: readonly PartitionLag[]): ReadonlyMap<string, number> {
   const ages = new Map<string, number>();
   for (const { lagMs, topic } of rows) {
-    if (lagMs !== null && lagMs >= STALLED_AFTER_MS) {
+    if (lagMs !== null && lagMs >= STUCK_AFTER_MS) {
       ages.set(topic, Math.max(lagMs, ages.get(topic) ?? 0));
     }
   }
@@ -205,6 +212,41 @@ async function expiriesOf(
   };
 }
 
+/** Returns the partition with the most failed attempts, if it has not moved for a minute. */
+export const failedPartition = (rows: readonly PartitionLag[]): PartitionLag | undefined =>
+  rows.filter(hasFailedLong).sort((one, other) => other.attempts - one.attempts)[0];
+
+/** A paused queue is not failing: its retries wait for the user. */
+async function queueStandstill(
+  { admin, brokers }: WorkSources,
+  groupId: string,
+  signal: AbortSignalLike,
+): Promise<QueueStandstill> {
+  const { failingMs, ...rest } = standstillOf(await brokers.queueActivity(groupId, signal));
+  const isFailing =
+    failingMs !== undefined && !(await admin.queues.settings(groupId, { signal })).paused;
+  return isFailing ? { ...rest, failingMs } : rest;
+}
+
+type WaitingPartition = PartitionLag & { readonly waitedMs: number };
+
+/** Returns the partitions that have waited for a minute, and not merely for their turn. */
+function unmovedOf(
+  waiting: readonly WaitingPartition[],
+  { reports, rows }: Measured,
+  commitsByName: ReadonlyMap<string, Commit>,
+  nowMs: number,
+): WaitingPartition[] {
+  const long = waiting.filter(({ waitedMs }) => waitedMs >= STUCK_AFTER_MS);
+  const longNames = new Set(long.map(nameOf));
+  const moving = rows.filter((row) => {
+    const commit = commitsByName.get(nameOf(row));
+    return commit && !longNames.has(nameOf(row)) && standstillMs(commit, nowMs) < STUCK_AFTER_MS;
+  });
+  const progress = { moving, reporting: reports.memberIds };
+  return long.filter((row) => row.queue || !waitsForItsTurn(row, progress));
+}
+
 /** Checks one group repeatedly. Earlier checks reveal stalls that a single check cannot see. */
 export class GroupCheck {
   readonly #sources: WorkSources;
@@ -220,55 +262,40 @@ export class GroupCheck {
   async check(group: GroupSummary, options: LagOptions): Promise<GroupHealth> {
     const { groupId, memberCount, state } = group;
     const { nowMs, signal } = options;
-    const [{ commits, rows, times }, missingTopics] = await Promise.all([
+    const [measured, missingTopics] = await Promise.all([
       measure(this.#sources, groupId, options),
       memberCount === 0
         ? []
         : this.#sources.admin.describeGroup(groupId, { signal }).then(missingTopicsOf),
     ]);
+    const { commits, rows } = measured;
     const offline = rows.find(({ isOffline }) => isOffline);
     if (offline !== undefined) {
       throw new MillraceError("LEADER_NOT_AVAILABLE", `${nameOf(offline)} has no leader`);
     }
-    if (commits.some((each) => each.offset > (this.#committed.get(nameOf(each)) ?? each.offset))) {
-      this.#advancedAtMs = nowMs;
-    }
-    this.#committed = new Map(commits.map((each) => [nameOf(each), each.offset]));
     const commitsByName = new Map(commits.map((each) => [nameOf(each), each]));
-    const waitingSince = new Map<string, number>();
-    const waiting = rows
-      // Transaction markers and rolled-back records count as lag, but they wait for no consumer.
-      .filter((row) => isWaiting(row) && times.get(nameOf(row)) !== null)
-      .map((row) => {
-        // A queue makes progress behind a slow record, so any commit counts there.
-        const mark = row.queue
-          ? commitsByName.get(nameOf(row))?.committedAtMs
-          : row.committedOffset;
-        const place = `${nameOf(row)}@${mark}`;
-        const seenAtMs = this.#waitingSince.get(place) ?? nowMs;
-        waitingSince.set(place, seenAtMs);
-        return { ...row, waitedMs: Math.max(row.waitedMs ?? 0, nowMs - seenAtMs) };
-      });
-    const longestWaitMs = waiting.reduce((most, { waitedMs }) => Math.max(most, waitedMs), 0);
+    const waiting = this.#observe(measured, commitsByName, nowMs);
+    const unmoved = unmovedOf(waiting, measured, commitsByName, nowMs);
+    const longestWaitMs = unmoved.reduce((most, { waitedMs }) => Math.max(most, waitedMs), 0);
     const mayHaveWaitedLong = waiting.some(
       (row) =>
-        row.lagMs === null &&
-        standstillMs(commitsByName.get(nameOf(row)), nowMs) >= STALLED_AFTER_MS,
+        row.lagMs === null && standstillMs(commitsByName.get(nameOf(row)), nowMs) >= STUCK_AFTER_MS,
     );
     const stuck = stuckPartitions(waiting);
-    this.#waitingSince = waitingSince;
     // Consumers that assign partitions themselves commit without being members.
-    const isAbandoned = memberCount === 0 && nowMs - this.#advancedAtMs >= STALLED_AFTER_MS;
+    const isAbandoned = memberCount === 0 && nowMs - this.#advancedAtMs >= STUCK_AFTER_MS;
     const hasWaitedLong =
       !areWorkersBusy(rows, memberCount) &&
-      longestWaitMs >= STALLED_AFTER_MS &&
+      longestWaitMs >= STUCK_AFTER_MS &&
       longestWaitMs >=
-        STALLED_AFTER_MS + (await intendedWaitMs(this.#sources, groupId, waiting, signal));
-    const stall =
-      isAbandoned && waiting.length > 0 ? "no-members" : hasWaitedLong ? "no-progress" : null;
+        STUCK_AFTER_MS + (await intendedWaitMs(this.#sources, groupId, waiting, signal));
+    const isStuck = hasWaitedLong || stuck.length > 0;
+    const stall = isAbandoned && waiting.length > 0 ? "no-members" : isStuck ? "no-progress" : null;
     const expiries = await expiriesOf(this.#sources, rows, signal);
     const lag = rows.reduce((sum, row) => sum + row.lag, 0);
     const isQueue = rows.some(({ queue }) => queue !== undefined);
+    const hasBegunJobs = rows.some(({ queue }) => queue && queue.running + queue.delayed > 0);
+    const failed = stall === "no-members" ? failedPartition(waiting) : undefined;
     const offsetExpiry = await offsetExpiryOf(
       this.#sources,
       { commits, isQueue, lag, memberCount },
@@ -284,7 +311,12 @@ export class GroupCheck {
       stall,
       ...(missingTopics.length > 0 && { stall: stall ?? "missing-topic", missingTopics }),
       ...(stuck.length > 0 && { stuck }),
+      ...(stall === "no-progress" && stuck.length === 0 && !isQueue && { unmoved }),
       ...(stall === "no-members" && { oldestWaiting: waiting.reduce(olderOf) }),
+      ...(failed && { failed }),
+      ...(hasBegunJobs &&
+        memberCount > 0 &&
+        (await queueStandstill(this.#sources, groupId, signal))),
       ...expiries,
       ...offsetExpiry,
       isQueue,
@@ -292,5 +324,33 @@ export class GroupCheck {
       isEstimate: false,
       failure: null,
     };
+  }
+
+  /** Notes what has moved since the last check. Returns the partitions in which records wait. */
+  #observe(
+    { commits, rows, times }: Measured,
+    commitsByName: ReadonlyMap<string, Commit>,
+    nowMs: number,
+  ): WaitingPartition[] {
+    if (commits.some((each) => each.offset > (this.#committed.get(nameOf(each)) ?? each.offset))) {
+      this.#advancedAtMs = nowMs;
+    }
+    this.#committed = new Map(commits.map((each) => [nameOf(each), each.offset]));
+    const waitingSince = new Map<string, number>();
+    const waiting = rows
+      // Transaction markers and rolled-back records count as lag, but they wait for no consumer.
+      .filter((row) => isWaiting(row) && !row.isPaused && times.get(nameOf(row)) !== null)
+      .map((row) => {
+        // A queue makes progress behind a slow record, so any commit counts there.
+        const mark = row.queue
+          ? commitsByName.get(nameOf(row))?.committedAtMs
+          : row.committedOffset;
+        const place = `${nameOf(row)}@${mark}`;
+        const seenAtMs = this.#waitingSince.get(place) ?? nowMs;
+        waitingSince.set(place, seenAtMs);
+        return { ...row, waitedMs: Math.max(row.waitedMs ?? 0, nowMs - seenAtMs) };
+      });
+    this.#waitingSince = waitingSince;
+    return waiting;
   }
 }

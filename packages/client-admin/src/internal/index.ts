@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 
+export type { QueueActivity } from "@millrace/protocol/internal";
 export { findDelayedIds } from "../features/jobs/delayed-ids.js";
 export { countJobs, findJob, resultOf } from "../features/jobs/job-answers.js";
 export type {
@@ -30,16 +31,17 @@ export {
 export { type ConnectedClient, connectedClients } from "./connected-clients.js";
 export type { DeadLetterCount } from "./dead-letter-counts.js";
 export {
+  failedPartition,
   type GroupHealth,
   missingTopicsOf,
   missingTopicsText,
-  type PartitionLag,
-  stuckPartitions,
 } from "./group-health.js";
 export { hasLogin } from "./has-login.js";
 export { readableConfigs } from "./readable-config.js";
 export type { RemovalPlan } from "./removal-losses.js";
 export { planRemoval, type Removal } from "./removal-plan.js";
+export { type PartitionLag, standstillOf, stuckPartitions } from "./stuck-work.js";
 export { stuckText, type WorkProblem } from "./work-problems.js";
 export { mapBounded } from "./work-sources.js";
+export { type ShownProblem, summaryOf } from "./work-summary.js";
 export { type WorkReading, WorkWatch } from "./work-watch.js";

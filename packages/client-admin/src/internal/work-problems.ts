@@ -5,12 +5,16 @@ import { counted } from "@millrace/runtime/internal";
 import type { TopicStats } from "../cluster/stats.js";
 import type { DeadLetterCount } from "./dead-letter-counts.js";
 import type { OffsetExpiry } from "./expiry-warnings.js";
-import { type GroupHealth, missingTopicsText, type PartitionLag } from "./group-health.js";
+import { type GroupHealth, missingTopicsText } from "./group-health.js";
+import { hasFailedLong, type PartitionLag, stuckMsOf } from "./stuck-work.js";
 import { nameOf } from "./work-sources.js";
 
 export interface WorkProblem {
   readonly kind:
     | "stalled-group"
+    | "failing-queue"
+    | "long-jobs"
+    | "left-out"
     | "expiring-history"
     | "expiring-jobs"
     | "expiring-offsets"
@@ -24,7 +28,7 @@ export interface WorkProblem {
   readonly message: string;
 }
 
-function ageText(ms: number): string {
+export function ageText(ms: number): string {
   const minutes = Math.floor(ms / 60_000);
   if (minutes < 120) {
     return minutes < 1 ? `${Math.floor(ms / 1000)} s` : `${minutes} min`;
@@ -32,17 +36,17 @@ function ageText(ms: number): string {
   return minutes < 2_880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} d`;
 }
 
-/** Describes one of `stuckPartitions`. */
+/** Describes one of `stuckPartitions`, or a `failedPartition`. */
 export function stuckText(groupId: string, row: PartitionLag): string {
-  const { attempts, endOffset, failedOffset, lag, lagMs, waitedMs } = row;
+  const { attempts, busyMs = 0, busyOffset, endOffset, failedOffset, lag, lagMs } = row;
+  if (!hasFailedLong(row)) {
+    const subject = busyOffset === undefined ? "one list of records" : `offset ${busyOffset}`;
+    return `Group ${groupId} is stuck: its consumer has been working on ${subject} of ${nameOf(row)} for ${ageText(busyMs)}, and may hang.`;
+  }
   const offset = endOffset - lag;
   const subject = failedOffset === offset ? " and" : `, and offset ${failedOffset}`;
   const age = lagMs === null ? "is of unknown age" : `is ${ageText(lagMs)} old`;
-  const cause =
-    attempts > 0
-      ? `${subject} has failed ${counted(attempts, "time")}. Its consumer's log has the error.`
-      : ". Check whether its consumer hangs, fails or is paused.";
-  return `Group ${groupId} has been stuck at offset ${offset} of ${nameOf(row)} for ${ageText(waitedMs ?? 0)}. That record ${age}${cause}`;
+  return `Group ${groupId} has been stuck at offset ${offset} of ${nameOf(row)} for ${ageText(stuckMsOf(row))}. That record ${age}${subject} has failed ${counted(attempts, "time")}. Its consumer has logged the error.`;
 }
 
 function stallMessage(group: GroupHealth): string {
@@ -58,9 +62,9 @@ function stallMessage(group: GroupHealth): string {
     // A group that was not checked may be a queue.
     const otherwise = isQueue === false ? ", or delete the group if it is no longer needed" : "";
     // A consumer that crashes on a record is outside its group for most of the time.
-    const row = group.oldestWaiting;
+    const row = group.failed;
     const suspect = row
-      ? ` If they keep crashing, look at offset ${row.endOffset - row.lag} of ${nameOf(row)}, the oldest waiting record.`
+      ? ` Offset ${row.failedOffset} of ${nameOf(row)} has failed ${counted(row.attempts, "time")}, and may be what ends them.`
       : "";
     return `Group ${groupId} has no members and is ${behind} behind. Start its consumers${otherwise}.${suspect}`;
   }
@@ -70,9 +74,33 @@ function stallMessage(group: GroupHealth): string {
   const [longest, ...others] = group.stuck ?? [];
   const rest =
     others.length === 0 ? "" : `, and stuck in ${counted(others.length, "other partition")}`;
+  const [first, ...more] = group.unmoved ?? [];
+  const places =
+    first &&
+    ` in ${nameOf(first)}${more.length === 0 ? "" : ` and ${counted(more.length, "other partition")},`}`;
   return longest === undefined
-    ? `Group ${groupId} has stopped committing and is ${behind} behind. Check its consumers.`
+    ? `Group ${groupId} has stopped committing${places ?? ""} and is ${behind} behind. Check its consumers.`
     : `${stuckText(groupId, longest)} The group is ${counted(lag ?? 0, "record")} behind${rest}.`;
+}
+
+function queueProblems({ failingMs, groupId, lag, longestRunMs }: GroupHealth): WorkProblem[] {
+  const unfinished = `${counted(lag ?? 0, "job")} ${lag === 1 ? "is" : "are"} unfinished`;
+  if (failingMs !== undefined) {
+    const message = `Queue ${groupId} has had no successful job for ${ageText(failingMs)}, and failed jobs wait for their retries. ${unfinished}. See the errors: ${pasteable`millrace queues jobs ${groupId} --state retrying`}`;
+    return [{ kind: "failing-queue", name: groupId, message }];
+  }
+  if (longestRunMs !== undefined) {
+    const message = `Queue ${groupId} has a job that has been running for ${ageText(longestRunMs)}, and ${unfinished}. If that is too long, see where it runs: ${pasteable`millrace queues jobs ${groupId} --state running`}`;
+    return [{ kind: "long-jobs", name: groupId, message }];
+  }
+  return [];
+}
+
+/** Says that some groups have only an estimate. Those without members and without lag need no more. */
+export function leftOutProblems(groups: readonly GroupHealth[]): WorkProblem[] {
+  const { length } = groups.filter((it) => it.isEstimate && (it.memberCount > 0 || it.lag !== 0));
+  const message = `Of ${counted(groups.length, "group")}, the ${length} least active ${length === 1 ? "was" : "were"} not checked for failing or hanging records. To check all: millrace groups list`;
+  return length === 0 ? [] : [{ kind: "left-out", name: null, message }];
 }
 
 function expiryMessage(groupId: string, { inMs, isByAge }: OffsetExpiry): string {
@@ -101,6 +129,7 @@ export function problemsOf(
   const problems: WorkProblem[] = groups
     .filter(({ stall }) => stall !== null)
     .map((group) => ({ kind: "stalled-group", name: group.groupId, message: stallMessage(group) }));
+  problems.push(...groups.flatMap(queueProblems));
   for (const { groupId, lag } of groups.filter(({ isUncertain }) => isUncertain)) {
     const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown; with older brokers, reading it requires the permission "read" on their topic.`;
     problems.push({ kind: "unchecked", name: groupId, message });

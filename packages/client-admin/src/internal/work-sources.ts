@@ -1,5 +1,6 @@
 // The sources of the checks on groups and dead letters.
 
+import type { QueueActivity } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Admin } from "../admin.js";
 import type { Commit } from "../groups/groups.js";
@@ -21,9 +22,24 @@ export type RecordTimes = (
   signal: AbortSignalLike,
 ) => Promise<ReadonlyMap<string, number | null>>;
 
+/** What a group's members say of their work in their heartbeats. */
+export interface MemberReports {
+  /** The members that report at all. */
+  readonly memberIds: ReadonlySet<string>;
+  /** The paused and busy partitions by `topic-partition`. `offset` is -1 for a list, or for none. */
+  readonly held: ReadonlyMap<
+    string,
+    { readonly isPaused: boolean; readonly busyMs: number; readonly offset: number }
+  >;
+}
+
 /** The answers that `brokerFactsOf` provides. */
 export interface BrokerFacts {
   commits(groupId: string, signal: AbortSignalLike): Promise<readonly Commit[]>;
+  /** Older brokers give none. */
+  reports(groupId: string, signal: AbortSignalLike): Promise<MemberReports>;
+  /** Returns one entry for each partition that a worker has used lately. Older brokers give none. */
+  queueActivity(groupId: string, signal?: AbortSignalLike): Promise<readonly QueueActivity[]>;
   readonly recordTimes: RecordTimes;
 }
 

@@ -52,6 +52,7 @@ function setUp(change = {}) {
         const queue = state.settings && {
           waiting: 6,
           running: state.running,
+          delayed: 0,
           oldestTimestamp: state.recordAtMs,
         };
         return [
@@ -70,6 +71,8 @@ function setUp(change = {}) {
       commits: async () => [
         { ...place, offset: state.committed, committedAtMs: state.committedAtMs },
       ],
+      reports: async () => ({ memberIds: new Set(), held: new Map() }),
+      queueActivity: async () => [],
       recordTimes: async () => new Map(),
     },
     probe: {

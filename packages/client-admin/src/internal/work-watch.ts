@@ -13,11 +13,11 @@ import {
   type GroupHealth,
   type GroupSummary,
   type LagOptions,
-  type PartitionLag,
   partitionLags,
 } from "./group-health.js";
 import { recordTimesOf } from "./record-times.js";
-import { historyProblems, problemsOf, type WorkProblem } from "./work-problems.js";
+import type { PartitionLag } from "./stuck-work.js";
+import { historyProblems, leftOutProblems, problemsOf, type WorkProblem } from "./work-problems.js";
 import { mapBounded, type WorkSources } from "./work-sources.js";
 
 export interface WorkReading {
@@ -36,7 +36,7 @@ interface ReadOptions {
 
 /** A whole reading ends after this time, and reports what it could not check. */
 const READING_TIMEOUT_MS = 8_000;
-/** A reading checks the groups with the most lag, and estimates the others. */
+/** A reading checks this many groups, the most active first, and estimates the others. */
 const CHECKED_GROUPS_MAX = 200;
 const GROUP_TIMEOUT_MS = 5_000;
 const AGE_TIMEOUT_MS = 3_000;
@@ -55,16 +55,19 @@ export class WorkWatch {
   /** `traffic` must include groups and topics. A check that fails becomes a problem. */
   read(traffic: ClusterTraffic, { signal }: ReadOptions = {}): Promise<WorkReading> {
     return this.#within(READING_TIMEOUT_MS, signal, async (limit) => {
-      const byLag = userGroups(traffic.groups).toSorted((one, other) => other.lag - one.lag);
+      const ranked = userGroups(traffic.groups).toSorted(byActivity);
       const [checked, deadLetters, hidden] = await Promise.all([
-        this.groups(byLag.slice(0, CHECKED_GROUPS_MAX), { signal: limit }),
+        this.groups(ranked.slice(0, CHECKED_GROUPS_MAX), { signal: limit }),
         this.#deadLetters.count(traffic, { nowMs: this.#options.clock.nowMs(), signal: limit }),
         Promise.all([
           this.hidden("group", { signal: limit }),
           this.hidden("topic", { signal: limit }),
         ]),
       ]);
-      const groups = [...checked, ...byLag.slice(CHECKED_GROUPS_MAX).map(estimateOf)];
+      const groups = ranked.map((group, index) => ({
+        ...(checked[index] ?? estimateOf(group)),
+        ...(group.idleMs !== undefined && { idleMs: group.idleMs }),
+      }));
       return {
         groups,
         deadLetters,
@@ -72,6 +75,7 @@ export class WorkWatch {
           ...historyProblems(traffic.topics),
           ...problemsOf(groups, deadLetters),
           ...hidden.flat(),
+          ...leftOutProblems(groups),
         ],
       };
     });
@@ -171,6 +175,13 @@ export class WorkWatch {
       stopListening();
     }
   }
+}
+
+/** Groups with members come first, and then those that have committed last. Abandoned ones lag most. */
+function byActivity(one: GroupStats, other: GroupStats): number {
+  const idleMsOf = ({ idleMs, memberCount }: GroupStats): number =>
+    memberCount > 0 ? -1 : (idleMs ?? Number.MAX_VALUE);
+  return idleMsOf(one) - idleMsOf(other) || other.lag - one.lag;
 }
 
 function estimateOf(group: GroupStats): GroupHealth {

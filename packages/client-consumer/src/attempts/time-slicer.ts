@@ -29,6 +29,11 @@ export class TimeSlicer {
     this.#clock = clock;
   }
 
+  /** The latest step of users' code began within a slice from this time, which costs no reading. */
+  get sliceStartMs(): number {
+    return this.#sliceStartMs;
+  }
+
   /** Call it before each step of users' code. If it returns true, await `next()` first. */
   isSpent(): boolean {
     if (this.#untimedLeft > 0) {

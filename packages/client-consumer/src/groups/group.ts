@@ -16,6 +16,7 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { CoordinatorLink } from "./coordinator-link.js";
 import { Handover } from "./handover.js";
+import { heldPartitions } from "./held-partitions.js";
 import { Member, type OwnedPartition } from "./member.js";
 import { Membership } from "./membership.js";
 import { Positions, type PositionsOptions } from "./positions.js";
@@ -36,7 +37,7 @@ export interface GroupOptions extends Pick<PositionsOptions, "run" | "states"> {
   /** Some partitions may be handed out again, or no longer. */
   onHeld(): void;
   /** Knows which records are being worked on. */
-  readonly delivery: Pick<Delivery, "isBusy" | "settle" | "whenLeft"> & PolledLists;
+  readonly delivery: Pick<Delivery, "isBusy" | "settle" | "whenLeft" | "workIn"> & PolledLists;
   /** Nothing of these is read any more. */
   drop(states: readonly PartitionState[]): void;
   onFatal(error: MillraceError): void;
@@ -129,6 +130,7 @@ export class Group implements PartitionSource {
       member: this.#member,
       retryBackoffMs,
       retryBackoffMaxMs,
+      held: () => heldPartitions(options, client.runtime.clock.monotonicMs()),
       onAnswer: () => this.#answered(),
       onGained: (owned) => void this.#starts.take(owned),
       onRevoked: (owned) => this.#handover.revoke(owned),

@@ -9,6 +9,7 @@ import type { ClusterPort } from "../cluster-port.js";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
+import type { HeldPartitions } from "./held-partitions.js";
 import type { Member, MemberSettings, OwnedPartition } from "./member.js";
 
 /** A response that is this late will not come: the connection is dead. */
@@ -37,6 +38,8 @@ export interface MembershipOptions {
   readonly member: Member;
   readonly retryBackoffMs: number;
   readonly retryBackoffMaxMs: number;
+  /** Returns what the next heartbeat reports for the cluster's health. */
+  held(): HeldPartitions;
   /** The member has taken in a response. */
   onAnswer(): void;
   /** Read these from now on, from where the group is. */
@@ -215,7 +218,7 @@ export class Membership {
 
   async #once(isUrgent: boolean): Promise<void> {
     const { link, member, onAnswer, onGained, onLost, onRevoked } = this.#options;
-    const request = member.heartbeat(isUrgent);
+    const request = { ...member.heartbeat(isUrgent), held: this.#options.held() };
     const timeoutMs = request.maxWaitMs + LATE_MS;
     const sentAt = this.#times();
     this.contact.asked(sentAt.monotonicMs + request.maxWaitMs);

@@ -12,8 +12,8 @@ export interface ConsumerHealth {
    */
   readonly stalledMs: number;
   /**
-   * For how many milliseconds a handler of `run` has been at work on its record, the longest of
-   * all; 0: none is.
+   * For how many milliseconds a handler or a loop's body has been at work on its records, the
+   * longest of all; 0: none is.
    */
   readonly busyMs: number;
   /** The number of handlers that still run after their `timeoutMs`; absent if none does. */
@@ -31,9 +31,9 @@ export type PartitionHealth = {
 } & PartitionActivity &
   Work;
 
-/** The state of the records in `run`. */
+/** The state of the records in `run` or in a loop. */
 export interface Work {
-  /** For how many milliseconds a handler has been at work on one of them; absent: none is. */
+  /** For how many milliseconds a handler or a loop's body has been at work on one of them; absent: none is. */
   readonly busyMs?: number;
   /**
    * Why none of its records runs although some are ready. `"handler"`: other partitions occupy all

@@ -105,12 +105,11 @@ export class RunSchedule {
     return Math.min(this.#options.concurrency - this.#running, this.#readyLanes.size);
   }
 
-  /** For how long a handler has been at work on a record of this partition; undefined: none is. */
-  busyMs(state: PartitionState, nowMs: number): number | undefined {
-    const times = this.tasksOf(state)
+  /** Returns the partition's task whose handler has been at work longest; undefined: none is. */
+  oldestRunning(state: PartitionState): RunTask | undefined {
+    return this.tasksOf(state)
       .filter((task) => task.state === "running")
-      .map(({ startedAtMs }) => nowMs - startedAtMs);
-    return times.length === 0 ? undefined : Math.max(...times);
+      .sort((one, other) => one.startedAtMs - other.startedAtMs)[0];
   }
 
   /** Returns what keeps the partition's records from starting; undefined: none waits. */

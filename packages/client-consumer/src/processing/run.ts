@@ -23,7 +23,7 @@ import { matchesPattern } from "../group-options.js";
 import { type StalledPartition, stalled, type Work } from "../partitions/consumer-health.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
-import type { Delivery, LoopOwner } from "../reading/delivery.js";
+import type { CurrentWork, Delivery, LoopOwner } from "../reading/delivery.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import { deadLetterHeaders, noOutlet } from "./dead-letters.js";
 import { splitFailed } from "./failed-lists.js";
@@ -236,6 +236,12 @@ export class Run implements LoopOwner {
     return this.#schedule.isRunning(state);
   }
 
+  workIn(state: PartitionState): CurrentWork | undefined {
+    const task = this.#schedule.oldestRunning(state);
+    const isList = (task?.list?.length ?? 1) > 1;
+    return task && { sinceMs: task.startedAtMs, offset: isList ? undefined : task.record.offset };
+  }
+
   /** Whether the caller's signal has aborted. */
   get isAborted(): boolean {
     return this.#config.signal?.aborted === true;
@@ -276,9 +282,9 @@ export class Run implements LoopOwner {
     if (trouble !== undefined) {
       return stalled(trouble);
     }
-    const busyMs = this.#schedule.busyMs(state, nowMs);
-    if (busyMs !== undefined) {
-      return { busyMs: Math.round(busyMs) };
+    const work = this.workIn(state);
+    if (work !== undefined) {
+      return { busyMs: Math.round(nowMs - work.sinceMs) };
     }
     const waitsFor = state.isPaused ? undefined : this.#schedule.waitsFor(state);
     if (waitsFor === undefined) {

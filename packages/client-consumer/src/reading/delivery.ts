@@ -26,11 +26,21 @@ export const signalOption = optional(abortSignal);
  */
 const TURN_BYTES = new Budget("consumer.turn.bytes", 1024 * 1024);
 
+/** The call of a handler, or the body of a loop, that is under way. */
+export interface CurrentWork {
+  /** By the monotonic clock. */
+  readonly sinceMs: number;
+  /** The offset of its record; undefined if it has several. */
+  readonly offset?: number | undefined;
+}
+
 /** A loop or a run: what has the records that were handed out. */
 export interface LoopOwner {
   readonly kind: "loop" | "run";
   /** Whether it is at work on a record of this partition. */
   holds(state: PartitionState): boolean;
+  /** Returns its oldest work in a partition that it `holds`. */
+  workIn(state: PartitionState): CurrentWork | undefined;
   /** Marks the current record as processed. Absent: only the owner knows that. */
   settle?(): void;
   /** It works through batches that it has opened. A failure of the consumer waits for that. */
@@ -182,6 +192,11 @@ export class Delivery {
   /** Whether a loop or a run is at work on a record of this partition. */
   isBusy(state: PartitionState): boolean {
     return this.#owner?.holds(state) === true;
+  }
+
+  /** Returns the oldest call or body that is at work on this partition. */
+  workIn(state: PartitionState): CurrentWork | undefined {
+    return this.isBusy(state) ? this.#owner?.workIn(state) : undefined;
   }
 
   /**

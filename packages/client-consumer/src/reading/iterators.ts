@@ -7,7 +7,7 @@ import type { ConsumerBatch } from "../consumer-batch.js";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "./batch-reader.js";
-import type { Delivery, IterationOptions, LoopBound, LoopOwner } from "./delivery.js";
+import type { CurrentWork, Delivery, IterationOptions, LoopBound, LoopOwner } from "./delivery.js";
 
 export interface LoopOptions extends IterationOptions {
   /** Called when the loop starts; undefined for a loop without `until`. */
@@ -71,6 +71,10 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
 
   settle(): void {
     this.processed();
+  }
+
+  workIn(): CurrentWork {
+    return { sinceMs: this.#delivery.slicer.sliceStartMs };
   }
 
   abstract holds(state: PartitionState): boolean;
@@ -163,6 +167,10 @@ export class RecordIteration extends Iteration<ConsumerRecord> {
       this.#open.generation === state.generation &&
       state.processedPosition < this.#handedOut
     );
+  }
+
+  override workIn(): CurrentWork {
+    return { ...super.workIn(), offset: this.#handedOut - 1 };
   }
 
   protected open(batch: OpenBatch): void {

@@ -15,7 +15,7 @@ import type { ClientRuntime } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "./batch-reader.js";
-import type { Delivery, LoopOwner } from "./delivery.js";
+import type { CurrentWork, Delivery, LoopOwner } from "./delivery.js";
 
 /** The options of `poll`. */
 export interface PollOptions<Time = number> {
@@ -73,6 +73,7 @@ export class Poller implements LoopOwner {
   #cursor: Cursor | undefined;
   /** The error that has ended the last list, and the batch in which it arose. */
   #failure: { readonly error: unknown; readonly open: OpenBatch | undefined } | undefined;
+  #returnedAtMs = 0;
   #isPolling = false;
   #hasEnded = false;
 
@@ -92,6 +93,10 @@ export class Poller implements LoopOwner {
     return this.#parts.some(
       (part) => part.state === state && isCurrent(part) && state.processedPosition < part.endOffset,
     );
+  }
+
+  workIn(): CurrentWork | undefined {
+    return this.#isPolling ? undefined : { sinceMs: this.#returnedAtMs };
   }
 
   settle(): void {
@@ -127,6 +132,7 @@ export class Poller implements LoopOwner {
       this.#leaveIfClosed();
     }
     if (items.length > 0) {
+      this.#returnedAtMs = runtime.clock.monotonicMs();
       delivery.work.beginBody();
     } else if (delivery.isClosed) {
       this.#hasEnded = true;

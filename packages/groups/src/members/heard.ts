@@ -3,13 +3,13 @@
 import type { Effects, Moment } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision, MemberName } from "../command.js";
 import type { StateRecord } from "../state/apply.js";
-import type { ClientInfo, GroupState } from "../state/group-state.js";
+import type { ClientInfo, GroupState, Session } from "../state/group-state.js";
 import { sessionTimer } from "../timers.js";
 import { connectionProblem, membershipOf, sessionTimeoutMs } from "./membership.js";
 
 export function heard(
   state: GroupState,
-  { groupId, memberId, client }: CommandOf<"heard">,
+  { groupId, memberId, client, held }: CommandOf<"heard">,
   at: Moment,
 ): GroupDecision<"heard"> {
   const membership = membershipOf(state, { groupId, memberId });
@@ -17,19 +17,21 @@ export function heard(
     return { answer: undefined };
   }
   const endMs = at.submittedMs + sessionTimeoutMs(membership.member, state.config);
-  return { answer: undefined, ...renewSession(state, membership, client, endMs) };
+  return { answer: undefined, ...renewSession(state, { groupId, memberId, held }, client, endMs) };
 }
 
 /** Writes nothing: a full disk ends no session. */
 export function renewSession(
   { groups }: GroupState,
-  { groupId, memberId }: MemberName,
+  { groupId, held, memberId }: MemberName & Pick<Session, "held">,
   client: ClientInfo,
   endMs: number,
 ): Effects<StateRecord, GroupCommand> {
   const known = groups.get(groupId)?.sessions.get(memberId);
-  const isNews = known?.isConnected !== true || known.client.connection !== client.connection;
-  const session = { client, isConnected: true };
+  const isSameReport = held === undefined || (held.length === 0 && known?.held?.length === 0);
+  const isNews =
+    known?.isConnected !== true || known.client.connection !== client.connection || !isSameReport;
+  const session = { client, isConnected: true, held: held ?? known?.held };
   return {
     volatile: isNews ? [{ kind: "session", groupId, memberId, session }] : [],
     timers: [sessionTimer({ groupId, memberId }, endMs)],

@@ -1,6 +1,6 @@
 // Committed offsets, read.
 
-import { decodeOffsetProgress, errorCode } from "@millrace/protocol";
+import { decodeOffsetProgress, errorCode, type ResponseOf } from "@millrace/protocol";
 import { withoutFailurePages } from "@millrace/protocol/internal";
 import type { CommandOf, GroupDecision } from "../command.js";
 import { pagesOf } from "../queues/queue-pages.js";
@@ -54,7 +54,10 @@ export function fetchOffsets(
       ...(request.withProgress && group?.share && { queueDefaults: group.share }),
       ...(request.withStandstills &&
         group &&
-        !group.share && { standstills: standstillsOf(group, partitions) }),
+        !group.share && {
+          standstills: standstillsOf(group, partitions),
+          reports: reportsOf(group),
+        }),
     },
   };
 }
@@ -71,6 +74,9 @@ const standstillsOf = ({ offsets }: Group, partitions: readonly PartitionRespons
           ...firstFailureOf(committed),
         };
   });
+
+const reportsOf = ({ sessions }: Group): NonNullable<ResponseOf<"offsetFetch">["reports"]> =>
+  [...sessions].flatMap(([memberId, { held }]) => (held === undefined ? [] : { memberId, held }));
 
 const NO_FAILURE = { failedOffset: -1, attempts: 0 };
 

@@ -41,7 +41,14 @@ export interface GroupOverview {
   readonly epoch: number;
   readonly offsets: ReadonlyMap<
     TopicId,
-    ReadonlyMap<number, { readonly offset: Offset; readonly progress?: Uint8Array | null }>
+    ReadonlyMap<
+      number,
+      {
+        readonly offset: Offset;
+        readonly progress?: Uint8Array | null;
+        readonly committedAtMs?: number;
+      }
+    >
   >;
 }
 

@@ -6,6 +6,7 @@ import type {
   GroupRecordBody,
   ProducerEpoch,
   ProducerId,
+  RequestOf,
   TimestampMs,
   TopicId,
 } from "@millrace/protocol";
@@ -16,7 +17,7 @@ export type Member = GroupRecordBody<"member">;
 export type QueueDefaults = NonNullable<GroupRecordBody<"group">["share"]>;
 export type CommittedOffset = GroupRecordBody<"offset"> & {
   readonly committedAtMs: TimestampMs;
-  /** The first commit of this offset. It is only for display, because compaction can remove that commit. */
+  /** The first commit of this offset. It is only for display. */
   readonly reachedAtMs: TimestampMs;
 };
 
@@ -94,7 +95,11 @@ export interface Session {
   readonly client: ClientInfo;
   /** Whether that connection stands. */
   readonly isConnected: boolean;
+  /** What its last heartbeat has said of paused and busy partitions; absent if it reports none. */
+  readonly held?: HeldPartitions;
 }
+
+export type HeldPartitions = RequestOf<"consumerGroupHeartbeat">["held"];
 
 export interface Group {
   /** Grows with every change of members and holdings. */

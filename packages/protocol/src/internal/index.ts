@@ -125,6 +125,11 @@ export {
 export { GROUP_ID_LENGTH_MAX, type QueuePage } from "../messages/groups/groups.js";
 export { REPLACED_NOTE } from "../messages/keys.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
+export {
+  failingMsOf,
+  type QueueActivity,
+  timeSinceSuccessMs,
+} from "../messages/queues/failing-queue.js";
 export { JOB_WAITS_MAX, READ_JOBS_MAX, WATCHED_JOBS_MAX } from "../messages/queues/jobs.js";
 export {
   changeResults,

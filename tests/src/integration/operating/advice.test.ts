@@ -57,14 +57,16 @@ describe("a group", () => {
       expect(await workOf(scene)).toEqual([]);
     }));
 
-  it("whose consumers have crashed is named with its offset", () =>
+  it("without members is named, and its waiting record is not blamed", () =>
     withCluster(1, async (scene) => {
       await scene.run("topics create payments --partitions 1");
       await scene.fill("payments");
       const position = { topic: "payments", partition: 0, offset: 5 };
       await scene.client.admin().alterGroupOffsets("ledger", [position]);
       await scene.simulation.sleep(70_000);
-      expect((await workOf(scene))[0].message).toMatch(/no members.*offset 5 of payments-0/);
+      const [{ message }] = await workOf(scene);
+      expect(message).toContain("no members");
+      expect(message).not.toContain("payments-0");
     }));
 
   it("that catches up with old records is not stuck", () =>

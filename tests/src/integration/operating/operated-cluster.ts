@@ -75,5 +75,17 @@ export async function cluster(
         value: "x".repeat(5_000),
       })),
     );
-  return { client, fill, healthUntil, machines, run, runtime, simulation, start, type, warnings };
+  return {
+    client,
+    fill,
+    healthUntil,
+    machines,
+    run,
+    runtime,
+    shell,
+    simulation,
+    start,
+    type,
+    warnings,
+  };
 }

@@ -1,5 +1,6 @@
 // Queues (share groups): their operations, their metrics and their shutdown.
 
+import { failingMsOf } from "@millrace/protocol/internal";
 import { groupBy } from "@millrace/runtime/internal";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { inParallel } from "../../partitions/in-parallel.js";
@@ -53,6 +54,11 @@ export function queues(
         name: "forgetting deleted queues",
         intervalMs: FORGET_MS,
         run: () => forgetDeletedQueues(broker, new Set(coordinatedQueues(broker))),
+      },
+      {
+        name: "forgetting the attempts of idle queues",
+        intervalMs: FORGET_MS,
+        run: () => broker.queues.forgetIdleAttempts(),
       },
       {
         name: "closing idle waits for results",
@@ -130,7 +136,8 @@ async function figuresOf(broker: QueueBroker): Promise<TopicFigures[]> {
 }
 
 async function groupFigures(broker: QueueBroker, group: string): Promise<TopicFigures[]> {
-  const described = within(broker.runtime.clock, SCRAPE_MS, describeGroupQueues(broker, group));
+  const describing = describeGroupQueues(broker, group, { withActivity: true });
+  const described = within(broker.runtime.clock, SCRAPE_MS, describing);
   const all = (await described.catch(() => [])).filter(({ errorCode }) => errorCode === 0);
   return [...groupBy(all, ({ topic }) => topic)].map(([topic, partitions]) => ({
     labels: { group, topic },
@@ -148,5 +155,7 @@ function addQueues(text: MetricsText, topics: readonly TopicFigures[], nowMs: nu
     text.add("millrace_queue_oldest_seconds", (nowMs - Math.min(nowMs, ...times)) / 1000, labels);
     const fullCount = partitions.filter(({ isFull }) => isFull).length;
     text.add("millrace_queue_full_partitions", fullCount, labels);
+    const failingMs = failingMsOf(partitions.flatMap(({ activity }) => activity ?? []));
+    text.add("millrace_queue_failing_seconds", failingMs / 1000, labels);
   }
 }

@@ -4,6 +4,7 @@ import type { Offset } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import type { QueueGate } from "./control/queue-gate.js";
+import type { AttemptHistory } from "./figures/attempt-history.js";
 import type { QueueNotes } from "./notes/job-notes.js";
 import type { QueueStore } from "./progress/queue-store.js";
 import type { QueueHolder } from "./queue-holder.js";
@@ -31,6 +32,7 @@ export interface OpenQueue {
   readonly gate: QueueGate;
   readonly store: QueueStore;
   readonly counts: QueueCounts;
+  readonly attempts: AttemptHistory;
   readonly notes: QueueNotes;
   readonly window: QueueWindow<QueueHolder>;
   isolation(): Isolation;

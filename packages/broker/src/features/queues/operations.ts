@@ -198,12 +198,12 @@ export const describeQueue: NativeOperation<"describeQueue", QueueBroker> = {
   authorize: { group: "describe", topic: "describe", whole: ofGroup },
   audit: "none",
   quota: "time",
-  async handle(broker, { groupId, partitions: partitionNames }, { access, caller }) {
+  async handle(broker, { partitions: partitionNames, ...query }, { access, caller }) {
     refuseRepeats(partitionNames ?? []);
     access.demand(partitionNames ?? []);
     const all = await (partitionNames === null
-      ? describeGroupQueues(broker, groupId)
-      : describeLedQueues(broker, groupId, partitionNames, caller));
+      ? describeGroupQueues(broker, query.groupId, { withActivity: query.withActivity === true })
+      : describeLedQueues(broker, query, partitionNames, caller));
     const partitions = all.filter(({ topicId }) => access.topicProblem(topicId) === undefined);
     return { body: { partitions } };
   },

@@ -31,6 +31,7 @@ import type { QueueGate } from "./control/queue-gate.js";
 import { type PartitionLimits, QueueDelivery } from "./delivery/queue-delivery.js";
 import { QueueLocks } from "./delivery/queue-locks.js";
 import type { TakenRecords } from "./delivery/taken-records.js";
+import type { AttemptHistory } from "./figures/attempt-history.js";
 import { KeyLimit } from "./limits/key-limit.js";
 import type { QueueNotes } from "./notes/job-notes.js";
 import type { OpenQueue, QueueCounts } from "./open-queue.js";
@@ -55,6 +56,7 @@ export interface QueuePartitionOptions {
   readonly capacity: number;
   readonly store: QueueStore;
   readonly counts: QueueCounts;
+  readonly attempts: AttemptHistory;
   readonly notes: QueueNotes;
   onClosed(): void;
 }
@@ -85,6 +87,7 @@ export class QueuePartition implements HeldQueue {
   readonly partition: Partition;
   readonly gate: QueueGate;
   readonly notes: QueueNotes;
+  readonly attempts: AttemptHistory;
   /** The parked fetches and their members, longest wait first. */
   readonly waiters = new Map<() => void, QueueHolder>();
   /** The held renewals, which end when the queue closes, or a running job is removed. */
@@ -105,6 +108,7 @@ export class QueuePartition implements HeldQueue {
     this.partition = partition;
     this.gate = options.gate;
     this.notes = options.notes;
+    this.attempts = options.attempts;
     this.#options = options;
     this.#unwatch = partition.watch(() => {
       if (partition.isRemoved || !partition.isLeading || partition.leaderEpoch !== leaderEpoch) {
@@ -368,6 +372,7 @@ export class QueuePartition implements HeldQueue {
       gate,
       store,
       counts,
+      attempts: this.attempts,
       notes: this.notes,
       window,
       isolation: () => settings.isolation(defaults),

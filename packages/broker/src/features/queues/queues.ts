@@ -7,6 +7,7 @@ import type { WorkLimits } from "../../config/work-limits.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { PartitionName } from "../../util/partition-map.js";
 import { QueueGate } from "./control/queue-gate.js";
+import { AttemptHistories } from "./figures/attempt-history.js";
 import { JobNotes } from "./notes/job-notes.js";
 import type { QueueCounts } from "./open-queue.js";
 import { PagePermit, type PagePermits } from "./parking/page-permit.js";
@@ -64,6 +65,7 @@ export class Queues {
     removed: 0,
   };
   readonly notes: JobNotes = new JobNotes();
+  readonly attempts: AttemptHistories;
   readonly #services: QueueServices;
   /** By partition, then by group. */
   readonly #open = new Map<Partition, Map<string, QueuePartition>>();
@@ -77,6 +79,7 @@ export class Queues {
 
   constructor(services: QueueServices) {
     this.#services = services;
+    this.attempts = new AttemptHistories(services.runtime.clock);
     this.#permits = {
       parkedJobs: new PagePermit(services, "parkedJobs"),
       failurePages: new PagePermit(services, "failurePages"),
@@ -168,6 +171,10 @@ export class Queues {
     return found.ok ? this.find(groupId, found.partition) : undefined;
   }
 
+  forgetIdleAttempts(): void {
+    this.attempts.forgetIdle(new Set(Array.from(this.#all(), ({ attempts }) => attempts)));
+  }
+
   close(): void {
     this.#unsubscribe();
     for (const timer of this.#graceTimers) {
@@ -209,6 +216,7 @@ export class Queues {
       capacity: this.#services.limits.queuePlaces ?? UNFINISHED_MAX,
       store: new QueueStore(this.#services, groupId, partition),
       counts: this.counts,
+      attempts: this.attempts.of(groupId, partition),
       notes: this.notes.of(groupId, partition),
       onClosed: () => {
         gate.remove(queue);

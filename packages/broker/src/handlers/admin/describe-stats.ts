@@ -4,7 +4,7 @@ import type { TopicImage } from "@millrace/controller";
 import { encodeCbor, MillraceError, type ResponseOf, topicStats } from "@millrace/protocol";
 import type { LogStatus } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
-import { lagOf } from "../../coordinators/group-lags.js";
+import { idleMsOf, lagOf } from "../../coordinators/group-lags.js";
 import { statsSeriesNames } from "../../monitoring/node-stats.js";
 import { isStatsInterval } from "../../monitoring/stats-history.js";
 import type { Partition } from "../../partitions/partition.js";
@@ -108,7 +108,10 @@ function describeGroups(broker: Services, access: Access): StatsResponse["groups
       const lag = topics.reduce((sum, { records }) => sum + records, 0);
       const names = topics.map(({ topic }) => topic);
       const visible = names.filter((name) => access.shows("topic", name));
-      return { groupId, state, memberCount, lag, topics: visible };
+      const stats = { groupId, state, memberCount, lag, topics: visible };
+      return memberCount === 0 && lag > 0
+        ? { ...stats, idleMs: idleMsOf(group, broker.runtime.clock.nowMs()) }
+        : stats;
     }),
   );
 }

@@ -228,7 +228,11 @@ export const offsetFetch: NativeOperation<"offsetFetch", Services> = {
         const standstills = found.standstills?.filter(
           ({ topicId }) => !access.topicProblem(topicId),
         );
-        return { body: { partitions, ...(standstills && { standstills }) } };
+        const reports = found.reports?.map(({ held, memberId }) => ({
+          memberId,
+          held: held.filter(({ topicId }) => !access.topicProblem(topicId)),
+        }));
+        return { body: { partitions, ...(standstills && { standstills, reports }) } };
       }
       const startOnlyFor =
         defaults.startOnlyFor?.filter(({ topicId }) => !access.topicProblem(topicId)) ?? null;

@@ -7,7 +7,12 @@ import {
   type ClusterProblem,
   ClusterWatch,
 } from "@millrace/client-admin";
-import { nodeProblems, type WorkProblem } from "@millrace/client-admin/internal";
+import {
+  nodeProblems,
+  summaryOf,
+  type WorkProblem,
+  type WorkReading,
+} from "@millrace/client-admin/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { quoteInput, zoneDoubt } from "@millrace/client-core/internal";
 import { isMillraceError, reasonOf } from "@millrace/protocol";
@@ -77,12 +82,22 @@ async function describeCluster(
   );
 }
 
+type Findings = Pick<WorkReading, "groups" | "problems">;
+
+/** `--strict` does not fail for these. */
+const informational: readonly WorkProblem["kind"][] = [
+  "expiring-history",
+  "failing-queue",
+  "left-out",
+  "long-jobs",
+];
+
 /** A failure of these checks is reported like their findings: it must not fail the command. */
 async function workProblems(
   client: ClusterClient,
   cluster: ClusterDescription,
   signal: AbortSignal,
-): Promise<readonly WorkProblem[]> {
+): Promise<Findings> {
   try {
     const admin = new Admin({ client });
     // The command does not wait for brokers that are known to be down.
@@ -92,14 +107,14 @@ async function workProblems(
       describeStats: (options) => admin.describeStats(options),
     });
     const traffic = await watch.read({ include: ["groups", "topics"], signal });
-    const { problems } = await workWatchOf(client).read(traffic, { signal });
+    const { groups, problems } = await workWatchOf(client).read(traffic, { signal });
     const ofNodes = nodeProblems(traffic).map(
       ({ message }): WorkProblem => ({ kind: "node", name: null, message }),
     );
-    return [...ofNodes, ...problems];
+    return { groups, problems: [...ofNodes, ...problems] };
   } catch (error) {
     const message = `Groups and dead letters could not be checked: ${reasonOf(error)}`;
-    return [{ kind: "unchecked", name: null, message }];
+    return { groups: [], problems: [{ kind: "unchecked", name: null, message }] };
   }
 }
 
@@ -145,19 +160,19 @@ async function showHealth(context: CommandContext, options: HealthOptions): Prom
     const described = await describeCluster(client, signal);
     const checks =
       options.brokersOnly === true
-        ? []
-        : [workProblems(client, described, signal), scheduleProblems(client, signal)];
-    return { cluster: described, findings: await Promise.all(checks) };
+        ? undefined
+        : Promise.all([workProblems(client, described, signal), scheduleProblems(client, signal)]);
+    return { cluster: described, findings: await checks };
   });
   signal.throwIfAborted();
-  const [trouble = [], doubts = []] = findings;
+  const [{ groups = [], problems: trouble = [] } = {}, doubts = []] = findings ?? [];
   const work = [...trouble, ...doubts];
   const { problems } = cluster;
   const isHealthy = problems.every(({ severity }) => severity === "notice");
   // A stalled consumer is no reason to stop a rolling update of the brokers.
   const hasFailed =
     !isHealthy ||
-    (options.strict === true && trouble.some(({ kind }) => kind !== "expiring-history"));
+    (options.strict === true && trouble.some(({ kind }) => !informational.includes(kind)));
   context.exitCode = hasFailed ? exitCodes.FAILURE : exitCodes.OK;
   if (options.json) {
     terminal.out(jsonText({ isHealthy, problems, work }));
@@ -166,8 +181,10 @@ async function showHealth(context: CommandContext, options: HealthOptions): Prom
   for (const line of healthLines(context, cluster)) {
     terminal.out(line);
   }
-  for (const { message } of work) {
-    terminal.out(`${terminal.colors.yellow("attention:")} ${escapeControls(message)}`);
+  for (const { message, severity } of summaryOf(work, groups)) {
+    const { dim, yellow } = terminal.colors;
+    const label = severity === "notice" ? dim("notice:") : yellow("attention:");
+    terminal.out(`${label} ${escapeControls(message)}`);
   }
 }
 

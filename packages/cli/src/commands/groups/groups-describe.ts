@@ -2,6 +2,7 @@
 
 import type { GroupDescription, GroupMember } from "@millrace/client-admin";
 import {
+  failedPartition,
   missingTopicsOf,
   missingTopicsText,
   type PartitionLag,
@@ -132,7 +133,9 @@ function print(
   if (rows.some(({ queue }) => queue?.unreadWaiting)) {
     terminal.note(UPPER_BOUND);
   }
-  for (const row of stuckPartitions(rows)) {
+  // A consumer that crashes on a record is outside its group for most of the time.
+  const failed = group.members.length === 0 ? failedPartition(rows) : undefined;
+  for (const row of failed === undefined ? stuckPartitions(rows) : [failed]) {
     terminal.note(escapeControls(stuckText(group.groupId, row)));
   }
   const missingTopics = missingTopicsOf(group);

@@ -18,9 +18,9 @@ const LAG_TIMEOUT_MS = 20_000;
 
 type Row = GroupListing & GroupHealth;
 
-function healthOf({ failure, isUncertain, stall }: Row): string {
-  if (stall !== null) {
-    return "stalled";
+function healthOf({ failingMs, failure, isUncertain, stall }: Row): string {
+  if (stall !== null || failingMs !== undefined) {
+    return stall === null ? "failing" : "stalled";
   }
   return failure !== null || isUncertain ? "?" : "ok";
 }
@@ -38,7 +38,8 @@ const columnsOf = (colors: Colors): readonly Column<Row>[] => [
   {
     title: "Health",
     value: healthOf,
-    paint: (text, { stall }) => (stall === null ? text : colors.yellow(text)),
+    paint: (text, { failingMs, stall }) =>
+      stall === null && failingMs === undefined ? text : colors.yellow(text),
   },
   { title: "Lag", value: ({ lag }) => (lag === null ? "?" : formatCount(lag)), align: "right" },
   {

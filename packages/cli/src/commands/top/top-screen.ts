@@ -1,7 +1,13 @@
 // The screen of `millrace top`, as lines of text. Readable at 80 columns and 24 rows. Pure.
 
 import type { ClusterTraffic } from "@millrace/client-admin";
-import { clusterFigures, recentValue, trafficProblems } from "@millrace/client-admin/internal";
+import {
+  clusterFigures,
+  recentValue,
+  type ShownProblem,
+  summaryOf,
+  trafficProblems,
+} from "@millrace/client-admin/internal";
 import { counted } from "@millrace/runtime/internal";
 import { sparkline } from "../../terminal/bar.js";
 import { formatBytes } from "../../terminal/numbers.js";
@@ -73,11 +79,14 @@ export function screenOf(traffic: TopReading, view: ScreenView): readonly string
 
 const keys = "q quit   arrows scroll   tab next list   s sort   / filter   space hold";
 
+const workProblems = ({ work }: TopReading): ShownProblem[] =>
+  summaryOf(work.problems, work.groups).filter(({ severity }) => severity !== "notice");
+
 /** Returns one line for each of the first problems, the cluster's before those of the work. */
 function problemLines(traffic: TopReading, { colors, columns }: ScreenView): string[] {
   const lines = [
     ...trafficProblems(traffic).map(({ message }) => ({ message, paint: colors.red })),
-    ...traffic.work.problems.map(({ message }) => ({ message, paint: colors.yellow })),
+    ...workProblems(traffic).map(({ message }) => ({ message, paint: colors.yellow })),
   ];
   return lines
     .slice(0, PROBLEMS_SHOWN)
@@ -87,11 +96,11 @@ function problemLines(traffic: TopReading, { colors, columns }: ScreenView): str
 }
 
 function headOf(traffic: TopReading, { colors, columns, time, url }: ScreenView): string[] {
-  const { nodes, work } = traffic;
+  const { nodes } = traffic;
   const { clientCount, diskFreeBytes, groupCount, partitionCount, topicCount } =
     clusterFigures(traffic);
   const ofCluster = trafficProblems(traffic).length;
-  const problemCount = ofCluster + work.problems.length;
+  const problemCount = ofCluster + workProblems(traffic).length;
   const paint = ofCluster > 0 ? colors.red : colors.yellow;
   const health =
     problemCount === 0 ? colors.green("healthy") : paint(counted(problemCount, "problem"));

@@ -1,7 +1,8 @@
 // The figures of the queue views: each queue's jobs by state, and its settings.
 
+import { brokerFactsOf, type QueueActivity } from "@millrace/client-admin/internal";
 import type { DeadLetterTopic, QueueSettings, ScheduledRecords } from "millrace";
-import { admin, reason } from "./cluster.js";
+import { admin, cluster, reason } from "./cluster.js";
 import { client } from "./records.js";
 import { readWork } from "./work.js";
 
@@ -55,12 +56,18 @@ export async function readQueues(page: number): Promise<QueuePage> {
   return { queues: await Promise.all(queues), queueCount: shareGroups.length, scheduled };
 }
 
-export async function readQueue(groupId: string): Promise<QueueRow & QueueFigures> {
-  const [{ members }, scheduled] = await Promise.all([
+export interface QueueDetails extends QueueFigures {
+  readonly workers: number;
+  readonly activity: readonly QueueActivity[];
+}
+
+export async function readQueue(groupId: string): Promise<QueueDetails> {
+  const [{ members }, scheduled, activity] = await Promise.all([
     admin.describeGroup(groupId),
     admin.scheduled.list({ limit: 0 }),
+    brokerFactsOf(cluster()).queueActivity(groupId),
   ]);
-  return { groupId, workers: members.length, ...(await readFigures(groupId, scheduled)) };
+  return { workers: members.length, activity, ...(await readFigures(groupId, scheduled)) };
 }
 
 async function readFigures(groupId: string, { counts }: ScheduledRecords): Promise<QueueFigures> {

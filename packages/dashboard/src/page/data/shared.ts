@@ -7,9 +7,11 @@ export {
   type GroupHealth,
   hasLogin,
   type PartitionLag,
+  type QueueActivity,
   type Removal,
   type RemovalPlan,
   recentValue,
+  standstillOf,
   topicState,
   trafficProblems,
 } from "@millrace/client-admin/internal";

@@ -2,7 +2,8 @@
 
 import {
   brokerFactsOf,
-  type WorkProblem,
+  type ShownProblem,
+  summaryOf,
   type WorkReading,
   WorkWatch,
 } from "@millrace/client-admin/internal";
@@ -34,13 +35,13 @@ export function workWatch(): WorkWatch {
 
 export interface Work extends WorkReading {
   readonly traffic: ClusterTraffic;
-  /** The problems with their pages, stalled groups last. */
-  readonly links: readonly { readonly message: string; readonly href: string }[];
+  /** The problems with their pages, the worst first. */
+  readonly links: readonly (ShownProblem & { readonly href: string })[];
 }
 
-function linkOf({ kind, name }: WorkProblem, { groups }: WorkReading): string {
+function linkOf({ kind, name }: ShownProblem, { groups }: WorkReading): string {
   if (name === null) {
-    return link(["cluster"]);
+    return link([kind === "abandoned-groups" || kind === "left-out" ? "groups" : "cluster"]);
   }
   if (kind === "dead-letters" || kind === "expiring-history") {
     return link([kind === "dead-letters" ? kind : "topics", name]);
@@ -53,10 +54,9 @@ export async function readWork(): Promise<Work> {
   const traffic = await clusterWatch.read({ include: ["groups", "topics"] });
   const reading = await workWatch().read(traffic);
   lagHistory.add(reading.groups, Date.now());
-  const links = reading.problems
-    .toSorted(
-      (one, other) => Number(one.kind === "stalled-group") - Number(other.kind === "stalled-group"),
-    )
-    .map((problem) => ({ message: problem.message, href: linkOf(problem, reading) }));
+  const links = summaryOf(reading.problems, reading.groups).map((problem) => ({
+    ...problem,
+    href: linkOf(problem, reading),
+  }));
   return { ...reading, links, traffic };
 }

@@ -5,12 +5,11 @@ import type { JSX } from "preact";
 import { admin } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import type { QueueFigures } from "../data/queues.js";
+import type { QueueDetails as Queue } from "../data/queues.js";
 import { link } from "../data/router.js";
+import { standstillOf } from "../data/shared.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { Problem } from "../ui/bits.js";
-
-type Queue = QueueFigures & { readonly workers: number };
 
 const SHOWN_KEYS_MAX = 5;
 /** Jobs that wait for less are the normal course of a queue. */
@@ -26,6 +25,10 @@ function reasonOf(queue: Queue, keys: readonly LimitedKey[]): string {
   }
   if (workers === 0) {
     return "The queue has no worker.";
+  }
+  const { longestRunMs } = standstillOf(queue.activity);
+  if (longestRunMs !== undefined) {
+    return `No job has succeeded for a minute or more, and one has been running for ${duration(longestRunMs)}. If the jobs are shorter, their handlers hang.`;
   }
   if (maxRunning !== undefined && running >= maxRunning) {
     return `The queue is at its limit of ${plural(maxRunning, "running job")}.`;
@@ -58,6 +61,18 @@ export function Bottleneck({
   );
   const { oldestTimestamp, waiting } = queue;
   const isOld = oldestTimestamp !== null && Date.now() - oldestTimestamp >= NOTED_WAIT_MS;
+  const { failingMs } = standstillOf(queue.activity);
+  if (failingMs !== undefined && !queue.paused) {
+    const retrying = link(["queues", groupId], { state: "retrying" });
+    return (
+      <section class="bottleneck" aria-label="Why jobs are waiting">
+        <p>
+          <b>No job has succeeded for {duration(failingMs)}.</b> The{" "}
+          <a href={retrying}>jobs that wait for a retry</a> show their errors.
+        </p>
+      </section>
+    );
+  }
   if (waiting === 0 || (!isOld && keys.length === 0)) {
     return <Problem error={error} />;
   }

@@ -10,6 +10,7 @@ import { type DeadCounts, type QueueFigures, readDeadCounts, readQueue } from ".
 import { link, route } from "../data/router.js";
 import { Button, notify, Pending, Problem, State } from "../ui/bits.js";
 import { LetterActions } from "../views/dead-letters/letter-actions.js";
+import { AttemptsChart } from "./attempts-chart.js";
 import { Bottleneck } from "./bottleneck.js";
 import { JobList, JobSearch, searchText } from "./job-list.js";
 import { type DelayedJob, hasText, type JobSource } from "./job-pages.js";
@@ -81,6 +82,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
       <Head groupId={groupId} queue={queue} onChange={reload} />
       <Problem error={error} />
       <Bottleneck groupId={groupId} queue={queue} />
+      <AttemptsChart activity={queue.activity} />
       <nav class="tabs job-states" aria-label="States">
         {states.map((each) => (
           <a

@@ -43,14 +43,19 @@ export const clientStats = tuple({
 });
 
 /** A group that this node coordinates. */
-export const groupStats = tuple({
-  groupId: text(),
-  state: text(64),
-  memberCount: count,
-  /** Records that are not processed yet, over partitions that this node has a replica of. */
-  lag: safeInteger,
-  topics: array(text(249)),
-});
+export const groupStats = withOptional(
+  tuple({
+    groupId: text(),
+    state: text(64),
+    memberCount: count,
+    /** Records that are not processed yet, over partitions that this node has a replica of. */
+    lag: safeInteger,
+    topics: array(text(249)),
+    /** For a group without members that is behind: the time since its last commit. */
+    idleMs: sparse<number | undefined>(safeInteger, undefined),
+  }),
+  "idleMs",
+);
 
 /**
  * This node's statistics of a topic: sums over the partitions that it leads, and counts since its

@@ -81,21 +81,40 @@ export const findCoordinatorResponse = map({
   ),
 });
 
-export const consumerGroupHeartbeatRequest = map({
-  groupId,
-  memberId,
-  /** 0 to join, then that of the last response. */
-  memberEpoch: groupEpoch,
-  /**
-   * All that the member has at this moment, including what it is still giving up. A partition that
-   * it was told to release and omits here goes to another member.
-   */
-  partitions: array(topicPartitions),
-  /** How long the response may wait for news; 0: not at all. */
-  maxWaitMs: milliseconds,
-  /** Needed to join; later null: as before. */
-  settings: optional(nullable(memberSettings), null),
+/** A partition that its member has paused, or in which a handler or a loop's body has run for long. */
+const heldPartition = tuple({
+  topicId,
+  partition: count,
+  isPaused: boolean,
+  /** For how long the handler or body has been at work; 0 if none is. */
+  busyMs: integer(0),
+  /** The record that it works on; -1 for a list, or for none. */
+  offset: safeInteger,
 });
+
+export const consumerGroupHeartbeatRequest = withOptional(
+  map({
+    groupId,
+    memberId,
+    /** 0 to join, then that of the last response. */
+    memberEpoch: groupEpoch,
+    /**
+     * All that the member has at this moment, including what it is still giving up. A partition that
+     * it was told to release and omits here goes to another member.
+     */
+    partitions: array(topicPartitions),
+    /** How long the response may wait for news; 0: not at all. */
+    maxWaitMs: milliseconds,
+    /** Needed to join; later null: as before. */
+    settings: optional(nullable(memberSettings), null),
+    /** For health. A member that leaves it out does not report such partitions. */
+    held: sparse<readonly Infer<typeof heldPartition>[] | undefined>(
+      array(heldPartition),
+      undefined,
+    ),
+  }),
+  "held",
+);
 
 export const consumerGroupHeartbeatResponse = map({
   memberEpoch: groupEpoch,
@@ -231,13 +250,15 @@ export const queuePages = sparse<readonly QueuePage[] | undefined>(
 const standstill = tuple({
   topicId,
   partition: count,
-  /** The first commit of the present offset. A new coordinator knows only the commits that compaction has left. */
+  /** The first commit of the present offset. */
   sinceMs: safeInteger,
   /** The first record that was tried without success; -1 if the consumer has committed no attempts. */
   failedOffset: safeInteger,
   /** The attempts at that record. */
   attempts: count,
 });
+
+const memberReport = tuple({ memberId, held: array(heldPartition) });
 
 export const offsetFetchResponse = withOptional(
   map({
@@ -269,9 +290,15 @@ export const offsetFetchResponse = withOptional(
       array(standstill),
       undefined,
     ),
+    /** With `withStandstills`: what the members have said in their last heartbeats. */
+    reports: sparse<readonly Infer<typeof memberReport>[] | undefined>(
+      array(memberReport),
+      undefined,
+    ),
   }),
   "queueDefaults",
   "standstills",
+  "reports",
 );
 
 /** "empty", "assigning" (members changed), "reconciling" (partitions move) or "stable". */

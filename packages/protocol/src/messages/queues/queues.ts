@@ -244,13 +244,30 @@ export const createQueueRequest = map({
 
 export const createQueueResponse = map({});
 
-export const describeQueueRequest = map({
-  groupId,
-  /**
-   * null, to the group's coordinator: all that the group has started. Else partitions that this
-   * node leads.
-   */
-  partitions: optional(nullable(array(topicIdPartition, PARTITIONS_MAX)), null),
+export const describeQueueRequest = withOptional(
+  map({
+    groupId,
+    /**
+     * null, to the group's coordinator: all that the group has started. Else partitions that this
+     * node leads.
+     */
+    partitions: optional(nullable(array(topicIdPartition, PARTITIONS_MAX)), null),
+    /** The response has `activity`. */
+    withActivity: sparse<boolean | undefined>(boolean, undefined),
+  }),
+  "withActivity",
+);
+
+/** How a queue's jobs have fared in a partition, since its leader was elected. */
+const queueActivity = map({
+  /** The time since the last job has succeeded; null if none has. */
+  succeededAgoMs: nullable(integer(0)),
+  /** While a failed job waits for its retry: for how long no job has succeeded. Else 0. */
+  retryingForMs: integer(0),
+  /** The running time of the oldest running job; 0 for none. */
+  longestRunMs: integer(0),
+  /** The attempts that ended in each minute of the last hour. Minutes count from 1970. */
+  minutes: array(tuple({ minute: safeInteger, succeeded: offset, failed: offset })),
 });
 
 export const describeQueueResponse = map({
@@ -276,8 +293,11 @@ export const describeQueueResponse = map({
         isFull: boolean,
         /** The offsets in `waiting` that were not read, and may have no job. */
         unreadWaiting: sparse<number | undefined>(integer(0), undefined),
+        /** With `withActivity`, if a worker has used the partition lately. */
+        activity: sparse<Infer<typeof queueActivity> | undefined>(queueActivity, undefined),
       }),
       "unreadWaiting",
+      "activity",
     ),
   ),
 });

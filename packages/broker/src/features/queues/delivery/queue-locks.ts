@@ -67,11 +67,16 @@ export class QueueLocks {
       });
     } else if (action === queueActions.accept) {
       counts.accepted += lengthOf(span);
+      this.#queue.attempts.succeeded(lengthOf(span));
     } else {
       counts.rejected += lengthOf(span);
+      this.#queue.attempts.failed(lengthOf(span));
       window.outcomes.fail({ ...span, attempts });
     }
     window.set(span, state);
+    if (window.ranges.length === 0 && window.parked.count === 0) {
+      this.#queue.attempts.emptied();
+    }
     if (action !== queueActions.renew) {
       notes.endAttempt(span, state === undefined);
     }
@@ -122,7 +127,8 @@ export class QueueLocks {
 
   /** Returns the range without its lock; undefined if it is dropped at the delivery limit. */
   #released(range: QueueRange<QueueHolder>): QueueRange<QueueHolder> | undefined {
-    const { counts, settings, window } = this.#queue;
+    const { attempts, counts, settings, window } = this.#queue;
+    attempts.failed(lengthOf(range));
     if (range.holder?.isKafkaClient === true && range.attempts >= settings.deliveryLimit) {
       counts.dropped += lengthOf(range);
       window.outcomes.fail(range);

@@ -1,7 +1,13 @@
 // The waiting, running and delayed records of a share group. The group's coordinator knows its
 // partitions, and each partition's leader counts them.
 
-import { errorCode, MillraceError, NO_TIMESTAMP, type ResponseOf } from "@millrace/protocol";
+import {
+  errorCode,
+  MillraceError,
+  NO_TIMESTAMP,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import { groupBy, jobClock } from "@millrace/runtime/internal";
 import { openRecords } from "../../../coordinators/group-lags.js";
@@ -24,6 +30,8 @@ import { countBacklogGaps, type GapCount } from "./backlog-gaps.js";
 import { FigureReads } from "./figure-reads.js";
 
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
+
+type FigureQuery = Omit<RequestOf<"describeQueue">, "partitions">;
 
 const LEADER_TIMEOUT_MS = 2_000;
 /** The longest wait for a tiered record's timestamp; less than any caller waits for the figures. */
@@ -68,7 +76,7 @@ function failed(broker: QueueBroker, partitionName: PartitionName, cause: unknow
 export async function describeGroupQueues(
   broker: QueueBroker,
   groupId: string,
-  { onlyStarted = false } = {},
+  { onlyStarted = false, withActivity = false } = {},
 ): Promise<QueueFigures[]> {
   const started = await broker.groups.of(groupId).queuePartitions(groupId);
   const { image } = broker.controller;
@@ -89,15 +97,14 @@ export async function describeGroupQueues(
   ];
   const lists = byLeader.map(async ([leaderId, partitionNames]) => {
     const options = { channel: "control", timeoutMs: LEADER_TIMEOUT_MS } as const;
-    return await broker.nodes
-      .request(leaderId, "describeQueue", { groupId, partitions: partitionNames }, options)
-      .then(
-        ({ body }) => body.partitions,
-        (error: unknown) => {
-          const cause = new MillraceError("LEADER_NOT_AVAILABLE", String(error));
-          return partitionNames.map((partitionName) => failed(broker, partitionName, cause));
-        },
-      );
+    const request = { groupId, partitions: partitionNames, ...(withActivity && { withActivity }) };
+    return await broker.nodes.request(leaderId, "describeQueue", request, options).then(
+      ({ body }) => body.partitions,
+      (error: unknown) => {
+        const cause = new MillraceError("LEADER_NOT_AVAILABLE", String(error));
+        return partitionNames.map((partitionName) => failed(broker, partitionName, cause));
+      },
+    );
   });
   return (await Promise.all(lists)).flat();
 }
@@ -105,7 +112,7 @@ export async function describeGroupQueues(
 /** Describes partitions that this node leads. */
 export function describeLedQueues(
   broker: QueueBroker,
-  groupId: string,
+  query: FigureQuery,
   partitionNames: readonly PartitionName[],
   caller: Pick<Caller, "steps">,
 ): Promise<QueueFigures[]> {
@@ -113,7 +120,7 @@ export function describeLedQueues(
     // Nothing is thrown for an unknown partition: a request can name very many of them.
     const lookup = broker.partitions.find(partitionName.topicId, partitionName.partition);
     return lookup.ok
-      ? await describe(broker, groupId, partitionName, lookup.partition).catch((error: unknown) =>
+      ? await describe(broker, query, partitionName, lookup.partition).catch((error: unknown) =>
           failed(broker, partitionName, error),
         )
       : { ...nameOf(broker, partitionName), ...nothing, errorCode: errorCode(lookup.error) };
@@ -122,7 +129,7 @@ export function describeLedQueues(
 
 async function describe(
   broker: QueueBroker,
-  groupId: string,
+  { groupId, withActivity }: FigureQuery,
   partitionName: PartitionName,
   partition: Partition,
 ): Promise<QueueFigures> {
@@ -156,6 +163,35 @@ async function describe(
     delayed: delayed - removed.delayed,
     isFull: isFull || (arePagesFull && parked.heldBackKeys.size > 0),
     oldestTimestamp: await oldestTimestamp(broker, partition, oldest),
+    activity: withActivity ? activityOf(broker, groupId, partition, window) : undefined,
+  };
+}
+
+function activityOf(
+  { queues, runtime }: QueueBroker,
+  groupId: string,
+  partition: Partition,
+  { parked, ranges }: QueueWindow<QueueHolder>,
+): QueueFigures["activity"] {
+  const history = queues.attempts.find(groupId, partition);
+  if (history === undefined) {
+    return undefined;
+  }
+  const clock = jobClock(runtime.clock);
+  const [monotonicMs, nowMs] = [clock.monotonicMs(), Math.floor(clock.nowMs())];
+  // A postponed job gets its attempt back. Parked jobs are too many to look at each.
+  const isRetrying =
+    ranges.some((it) => it.holder === undefined && it.attempts > 0 && it.untilMs > monotonicMs) ||
+    (history.isFailing && parked.count > parked.countDue(monotonicMs));
+  const firstStart = ranges.reduce(
+    (first, { holder, startedAt = nowMs }) => (holder ? Math.min(first, startedAt) : first),
+    nowMs,
+  );
+  return {
+    succeededAgoMs: history.succeededAgoMs,
+    retryingForMs: isRetrying ? history.unsuccessfulMs : 0,
+    longestRunMs: nowMs - firstStart,
+    minutes: history.minutes,
   };
 }
 

@@ -66,6 +66,7 @@ function openLeader(world) {
     ...{ partition, gate, window, runtime: { clock, compute }, counts: world.counts },
     settings: { lockMs: 1e9, locksMax: 40, deliveryLimit: 1_000 },
     store: { confirmedAtMs: Number.POSITIVE_INFINITY, arePagesFull: false },
+    attempts: { succeeded: nothing, failed: nothing, emptied: nothing },
     notes: new JobNotes().of("group", partition),
     ...{ isolation: () => 1, awaitsClaims: () => false, nowMs: clock.monotonicMs },
     ...{ wake: nothing, wakeAt: nothing, storeLater: nothing, assertOpen: nothing },

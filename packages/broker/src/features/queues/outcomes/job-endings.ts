@@ -49,6 +49,7 @@ export class JobEndings {
     window.set(span, undefined);
     notes.endAttempt(span, true);
     counts.accepted += 1;
+    this.#queue.attempts.succeeded(1);
     if (holder === undefined) {
       this.#queue.storeLater();
     } else {

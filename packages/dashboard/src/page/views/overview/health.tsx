@@ -8,8 +8,30 @@ import type { Polled } from "../../data/polling.js";
 import { link } from "../../data/router.js";
 import { clusterFigures, trafficProblems } from "../../data/shared.js";
 import type { Work } from "../../data/work.js";
+import { State } from "../../ui/bits.js";
+import "../../cluster/problems.css";
 
 const PROBLEMS_SHOWN = 8;
+
+const tones = { error: "bad", warning: "warn", notice: "plain" } as const;
+const severities = Object.keys(tones);
+
+type Shown = Pick<Work["links"][number], "href" | "message" | "severity" | "title">;
+
+function ProblemList({ problems }: { readonly problems: readonly Shown[] }): JSX.Element | null {
+  return problems.length === 0 ? null : (
+    <ul class="problems">
+      {problems.slice(0, PROBLEMS_SHOWN).map(({ href, message, severity, title }) => (
+        <li key={message}>
+          <State tone={tones[severity]}>{severity}</State>
+          <span>
+            <b>{title}.</b> <a href={href}>{message}</a>
+          </span>
+        </li>
+      ))}
+    </ul>
+  );
+}
 
 export function Health({
   stats,
@@ -18,17 +40,22 @@ export function Health({
   readonly stats: ClusterTraffic;
   readonly work: Polled<Work>;
 }): JSX.Element {
-  const ofCluster = trafficProblems(stats).map(({ message, topic }) => ({
+  const ofCluster = trafficProblems(stats).map(({ message, severity, topic }) => ({
     message,
+    severity,
+    title: topic === undefined ? "Brokers" : "Partitions",
     href: link(topic === undefined ? ["cluster"] : ["topics", topic, "partitions"]),
   }));
-  const ofWork = [...(work.data?.links ?? [])];
+  const ofWork: Shown[] = [...(work.data?.links ?? [])];
   if (work.error !== undefined) {
     const message = `Groups and dead letters could not be checked: ${reason(work.error)}`;
-    ofWork.unshift({ message, href: link(["cluster"]) });
+    ofWork.unshift({ message, severity: "warning", title: "Not checked", href: link(["cluster"]) });
   }
-  const problems = [...ofCluster, ...ofWork];
-  if (problems.length === 0) {
+  const problems = [...ofCluster, ...ofWork].sort(
+    (one, other) => severities.indexOf(one.severity) - severities.indexOf(other.severity),
+  );
+  const problemCount = problems.filter(({ severity }) => severity !== "notice").length;
+  if (problemCount === 0) {
     const { groupCount, topicCount } = clusterFigures(stats);
     const isChecked = work.data !== undefined;
     return (
@@ -38,19 +65,16 @@ export function Health({
           {plural(topicCount, "topic")}, {plural(groupCount, "group")},{" "}
           {plural(stats.cluster.brokers.length, "node")}
         </p>
+        <ProblemList problems={problems} />
       </section>
     );
   }
   return (
-    <section class={`health ${ofCluster.length > 0 ? "bad" : "warn"}`}>
-      <h1>{plural(problems.length, "problem")}</h1>
-      <ul>
-        {problems.slice(0, PROBLEMS_SHOWN).map(({ href, message }) => (
-          <li key={message}>
-            <a href={href}>{message}</a>
-          </li>
-        ))}
-      </ul>
+    <section
+      class={`health ${ofCluster.length > 0 || problems[0]?.severity === "error" ? "bad" : "warn"}`}
+    >
+      <h1>{plural(problemCount, "problem")}</h1>
+      <ProblemList problems={problems} />
       {problems.length > PROBLEMS_SHOWN ? (
         <p>
           and {count(problems.length - PROBLEMS_SHOWN)} more: see{" "}

@@ -1,0 +1,119 @@
+// The successes and failed attempts of queues, for health and the dashboard. They are only in the
+// leader's memory. They outlast a queue's workers, but not the leader's epoch.
+
+import type { Clock } from "@millrace/runtime";
+import type { Partition } from "../../../partitions/partition.js";
+
+const MINUTE_MS = 60_000;
+const MINUTES_KEPT = 60;
+
+/** The attempts that ended within one minute. */
+export interface MinuteCounts {
+  /** Since 1970. */
+  readonly minute: number;
+  succeeded: number;
+  failed: number;
+}
+
+/** The attempts of one queue in one partition. */
+export class AttemptHistory {
+  readonly #clock: Pick<Clock, "monotonicMs" | "nowMs">;
+  /** Oldest first. A minute without attempts has no entry. */
+  #minutes: MinuteCounts[] = [];
+  #succeededAtMs: number | undefined;
+  /** The first failure since the last success, or since the queue was empty. */
+  #failingSinceMs: number | undefined;
+  readonly #createdAtMs: number;
+
+  constructor(clock: Pick<Clock, "monotonicMs" | "nowMs">) {
+    this.#clock = clock;
+    this.#createdAtMs = clock.monotonicMs();
+  }
+
+  succeeded(count: number): void {
+    this.#currentMinute().succeeded += count;
+    this.#succeededAtMs = this.#clock.monotonicMs();
+    this.#failingSinceMs = undefined;
+  }
+
+  failed(count: number): void {
+    this.#currentMinute().failed += count;
+    this.#failingSinceMs ??= this.#clock.monotonicMs();
+  }
+
+  /** The last unfinished job has failed finally, so the next failure begins a new series. */
+  emptied(): void {
+    this.#failingSinceMs = undefined;
+  }
+
+  get isFailing(): boolean {
+    return this.#failingSinceMs !== undefined;
+  }
+
+  /** Null if no job has succeeded here. */
+  get succeededAgoMs(): number | null {
+    return this.#succeededAtMs === undefined ? null : this.#msSince(this.#succeededAtMs);
+  }
+
+  /** For how long a job that now waits for a retry has seen no success, as far as this leader knows. */
+  get unsuccessfulMs(): number {
+    return this.#msSince(this.#failingSinceMs ?? this.#succeededAtMs ?? this.#createdAtMs);
+  }
+
+  /** The counts of the last hour. */
+  get minutes(): readonly MinuteCounts[] {
+    const first = this.#minute() - MINUTES_KEPT;
+    return this.#minutes.filter(({ minute }) => minute > first);
+  }
+
+  #currentMinute(): MinuteCounts {
+    const minute = this.#minute();
+    const last = this.#minutes.at(-1);
+    if (last !== undefined && last.minute >= minute) {
+      return last;
+    }
+    const next = { minute, succeeded: 0, failed: 0 };
+    this.#minutes = [...this.minutes, next];
+    return next;
+  }
+
+  #minute(): number {
+    return Math.floor(this.#clock.nowMs() / MINUTE_MS);
+  }
+
+  #msSince(atMs: number): number {
+    return Math.round(this.#clock.monotonicMs() - atMs);
+  }
+}
+
+const keyOf = (groupId: string, { leaderEpoch, partition, topicId }: Partition): string =>
+  `${topicId}/${partition}/${leaderEpoch}/${groupId}`;
+
+export class AttemptHistories {
+  readonly #clock: Pick<Clock, "monotonicMs" | "nowMs">;
+  readonly #histories = new Map<string, AttemptHistory>();
+
+  constructor(clock: Pick<Clock, "monotonicMs" | "nowMs">) {
+    this.#clock = clock;
+  }
+
+  find(groupId: string, partition: Partition): AttemptHistory | undefined {
+    return this.#histories.get(keyOf(groupId, partition));
+  }
+
+  /** Creates the history if it is missing. */
+  of(groupId: string, partition: Partition): AttemptHistory {
+    const history = this.find(groupId, partition) ?? new AttemptHistory(this.#clock);
+    this.#histories.set(keyOf(groupId, partition), history);
+    return history;
+  }
+
+  /** Forgets the histories that are not in use, and have had no attempt for an hour. */
+  forgetIdle(inUse: ReadonlySet<AttemptHistory>): void {
+    for (const [key, history] of this.#histories) {
+      if (!inUse.has(history) && history.minutes.length === 0) {
+        this.#histories.delete(key);
+      }
+    }
+  }
+}
