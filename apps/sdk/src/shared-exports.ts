@@ -276,6 +276,7 @@ export type {
   JobState,
   Queue,
   QueueCallOptions,
+  JobLookupOptions,
   ResultOptions,
   RetryFailedOptions,
 } from "./queue/queue.js";

@@ -1,6 +1,7 @@
-// Gives a job's state its decoded data. A broker's answer has only the first bytes of the stored value.
+// Gives a job's state its decoded data.
 
 import type { JobStatus, QueueJob } from "@millrace/client-admin";
+import { findJob, type JobOutcome, type JobQuery } from "@millrace/client-admin/internal";
 import { firstRecords } from "@millrace/client-consumer/internal";
 import { type ClusterClient, throwIfAborted } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
@@ -8,13 +9,18 @@ import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { withDeadline } from "../keys/requests/key-leader.js";
 import { shownBytes } from "../typed/shown-bytes.js";
-import { type Decoding, readTyped } from "../typed/typed-consumer.js";
+import { SchemaNeeded } from "../typed/registered-serde.js";
+import { InvalidDataError } from "../typed/serde.js";
+import type { Decoding } from "../typed/typed-consumer.js";
 
 /** The state is known already, so the call waits no longer for the data. */
 const FETCH_TIMEOUT_MS = 5_000;
 
+type Content = NonNullable<JobOutcome["content"]>;
+
 interface DataSource<Data> {
   readonly cluster: ClusterClient;
+  readonly query: JobQuery;
   readonly serdes: Decoding<unknown, Data>["serdes"];
   readonly signal: AbortSignalLike | undefined;
 }
@@ -53,10 +59,15 @@ const shownForms: PropertyDescriptorMap = {
   },
 };
 
+/** Returns the state without `data`. Its JSON also leaves out the stored value. */
+export function withoutData<State extends JobStatus>(state: State): State {
+  return "value" in state ? Object.defineProperties({ ...state }, shownForms) : state;
+}
+
 export async function withData<State extends JobStatus, Data>(
   state: State,
   source: DataSource<Data>,
-  delayedValue: Uint8Array | null | undefined,
+  { content, delayedValue }: Pick<JobOutcome, "content" | "delayedValue">,
 ): Promise<State & { readonly data?: Data }> {
   const job: JobStatus = state;
   if (!("value" in job)) {
@@ -66,7 +77,7 @@ export async function withData<State extends JobStatus, Data>(
   }
   const isWhole = (job.value?.length ?? 0) >= job.valueBytes;
   const found =
-    (isWhole ? decoded(job.value, source) : undefined) ?? (await fromTopic(job, source));
+    (isWhole ? decoded(job.value, source) : undefined) ?? (await fromRecord(job, content, source));
   return Object.defineProperties({ ...state, ...found }, shownForms);
 }
 
@@ -88,26 +99,61 @@ function decoded<Data>(
 }
 
 /** Resolves to undefined if the record is gone, or does not fit the queue's type. */
-async function fromTopic<Data>(
-  { offset, partition, timestamp, topic }: QueueJob,
-  { cluster, serdes, signal }: DataSource<Data>,
+async function fromRecord<Data>(
+  job: QueueJob,
+  given: Content | undefined,
+  source: DataSource<Data>,
 ): Promise<{ data: Data } | undefined> {
-  const place = { topic, partition, offset, end: offset + 1 };
+  const { cluster, serdes, signal } = source;
   try {
-    return await withDeadline(cluster, { signal, timeoutMs: FETCH_TIMEOUT_MS }, async (limit) => {
-      const [record] = (await firstRecords(cluster, [place], limit, "uncommitted")).values();
-      throwIfAborted(limit);
-      const typed =
-        record?.timestamp === timestamp
-          ? await readTyped(record, { serdes, onInvalid: "skip" })
-          : undefined;
-      return typed && { data: typed.value };
-    });
+    const content = given ?? (await readContent(job, source));
+    return content && { data: await deserialize(content, serdes) };
   } catch (error) {
     throwIfAborted(signal);
-    const cause = isMillraceError(error) ? error.code : "its codec has failed";
-    const message = `the state of a job of queue ${topic} has no data, because its record cannot be read: ${cause}`;
-    warnerOf(cluster.runtime.logger)(message, "continuing");
+    if (!(error instanceof InvalidDataError)) {
+      const cause = isMillraceError(error) ? error.code : "its codec has failed";
+      const message = `the state of a job of queue ${job.topic} has no data, because its record cannot be read: ${cause}`;
+      warnerOf(cluster.runtime.logger)(message, "continuing");
+    }
     return undefined;
   }
+}
+
+async function deserialize<Data>(
+  content: Content,
+  serdes: DataSource<Data>["serdes"],
+): Promise<Data> {
+  for (;;) {
+    try {
+      return serdes.value.deserialize(content.value, content);
+    } catch (error) {
+      if (!(error instanceof SchemaNeeded)) {
+        throw error;
+      }
+      await error.load(serdes.registry);
+    }
+  }
+}
+
+/** A broker adds the headers of a short value only on request. An older broker gives no content at all. */
+async function readContent<Data>(
+  { offset, partition, timestamp, topic, value, valueBytes }: QueueJob,
+  { cluster, query, signal }: DataSource<Data>,
+): Promise<Content | undefined> {
+  if ((value?.length ?? 0) >= valueBytes) {
+    const { content, status } = await findJob(
+      query,
+      { topic, partition, offset },
+      { withValue: true },
+    );
+    if (content !== undefined) {
+      return "timestamp" in status && status.timestamp === timestamp ? content : undefined;
+    }
+  }
+  const place = { topic, partition, offset, end: offset + 1 };
+  return await withDeadline(cluster, { signal, timeoutMs: FETCH_TIMEOUT_MS }, async (limit) => {
+    const [record] = (await firstRecords(cluster, [place], limit, "uncommitted")).values();
+    throwIfAborted(limit);
+    return record?.timestamp === timestamp ? record : undefined;
+  });
 }

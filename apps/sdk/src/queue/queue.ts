@@ -19,6 +19,7 @@ import {
   readArgument,
   readOptions,
   refusal,
+  trueOrFalse,
   rule,
   textOf,
   underSignal,
@@ -39,7 +40,7 @@ import {
   retryOne,
 } from "./job-control.js";
 import { type QueueCounts, queueCountsOf } from "./job-counts.js";
-import { withData } from "./job-data.js";
+import { withData, withoutData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
 import { type JobKey, JobRecords } from "./job-records.js";
 import { type JobHandler, JobWorker, type WorkOptions } from "./job-worker.js";
@@ -87,6 +88,12 @@ export interface QueueCallOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
+/** The options of `job`. */
+export interface JobLookupOptions extends QueueCallOptions {
+  /** With false, the state has no `data`, and a large job costs no more than a small one. Default true. */
+  readonly data?: boolean | undefined;
+}
+
 /** The options of `retryFailed`. */
 export interface RetryFailedOptions extends QueueCallOptions {
   /** Only the failed jobs with these ids. Default: all. */
@@ -115,6 +122,7 @@ const scheduleId = rule<string>(
   (id) => typeof id === "string" && id !== "",
 );
 const callOptions = { signal: optional(abortSignal) };
+const lookupOptions = { ...callOptions, data: optional(trueOrFalse) };
 const retryFailedOptions = { ...callOptions, jobIds: optional(listOf(jobId)) };
 const clearOptions = { ...callOptions, states: optional(listOf(oneOf(...clearedStates))) };
 const resultOptions = { ...callOptions, timeoutMs: optional(duration(integerFrom(0, 0x7fffffff))) };
@@ -310,14 +318,15 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
    * data, start time, progress, last error and result. It is `unknown` for a job that never existed, or
    * that finished long ago. If several jobs have the id, an unfinished one is shown first.
    */
-  async job(id: string, options: QueueCallOptions = {}): Promise<JobState<ResultOut, Out>> {
+  async job(id: string, options: JobLookupOptions = {}): Promise<JobState<ResultOut, Out>> {
     const name = { topic: this.name, jobId: readArgument(id, "id", jobId) };
     const results = this.#results;
-    const { delayedValue, result, status } = await this.#call(options, async (given) => {
+    const { data = true, signal } = readOptions(options, lookupOptions, {}, refuseUnknown);
+    const { result, status, ...stored } = await this.#call({ signal }, async (given) => {
       const look = (): Promise<JobOutcome> =>
         findJob(this.#parts.queryOf(given), name, {
           withResult: results !== undefined,
-          withValue: true,
+          withValue: data,
         });
       const outcome = await look();
       const mayBeMissed = outcome.status.state === "unknown" && this.#creation.hasNewPartitions();
@@ -328,8 +337,9 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
         ? { ...status, result: results.decode(id, result.value) }
         : status;
     const { cluster } = this.#parts;
-    const source = { cluster, serdes: Topic.serdesOf(this.#topic), signal: options.signal };
-    return await withData(state, source, delayedValue);
+    const query = this.#parts.queryOf({ signal });
+    const source = { cluster, query, serdes: Topic.serdesOf(this.#topic), signal };
+    return data ? await withData(state, source, stored) : withoutData(state);
   }
 
   /**

@@ -34,6 +34,26 @@ it.each([10, 10_000])(
     }),
 );
 
+it("the states of jobs that share a batch cost their own data, or none of it", () =>
+  simulated(async ({ client }) => {
+    const queue = client.queue(defineQueue("pages", { data: json() }));
+    const texts = Array.from({ length: 100 }, (_, at) => String(at).padEnd(1_000, "x"));
+    const added = await Promise.all(texts.map((text) => queue.add(text)));
+    const fetchedBytes = async () => {
+      const { topics } = await client.admin().describeStats({ include: ["topics"] });
+      return topics.find(({ name }) => name === "pages").fetchedBytes;
+    };
+    const statesWith = (options) =>
+      Promise.all(added.map(({ jobId }) => queue.job(jobId, options)));
+    expect((await statesWith({})).map(({ data }) => data)).toEqual(texts);
+    expect(await fetchedBytes()).toBe(0);
+    for (const state of await statesWith({ data: false })) {
+      expect(state).toMatchObject({ state: "waiting", valueBytes: 1_002 });
+      expect(state).not.toHaveProperty("data");
+    }
+    await expect(queue.job("a", { data: "no" })).rejects.toThrow("data");
+  }));
+
 it("a corrected job keeps its id, and a job with its forwarded headers does not take it", () =>
   simulated(async ({ client, sleep }) => {
     const queue = client.queue(defineQueue("invoices", { result: json(), retry: { attempts: 1 } }));

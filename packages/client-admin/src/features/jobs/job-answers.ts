@@ -58,6 +58,7 @@ async function ask(
     status: statusOf(question, answer),
     result: answer.result ?? undefined,
     delayedValue: answer.delayedValue,
+    content: answer.content,
   };
 }
 
@@ -73,7 +74,8 @@ export async function findJob(
   const { topic } = name;
   if ("offset" in name) {
     const place = { partition: name.partition, offset: name.offset, timestamp: null };
-    return await answerOr(query, topic, ask(query, { topic, place }), async () => ({
+    const answer = ask(query, { topic, place, ...(withValue && { withContent: true }) });
+    return await answerOr(query, topic, answer, async () => ({
       status: await statusAt(query, name),
     }));
   }
@@ -83,7 +85,8 @@ export async function findJob(
   if (problem !== undefined) {
     throw new MillraceError("INVALID_ARGUMENT", `recordId: ${problem}`);
   }
-  return await answerOr(query, topic, ask(query, { topic, ...id, withResult, withValue }), () =>
+  const question = { topic, ...id, withResult, withValue, ...(withValue && { withContent: true }) };
+  return await answerOr(query, topic, ask(query, question), () =>
     currentOutcome(query, name, { withResult }),
   );
 }

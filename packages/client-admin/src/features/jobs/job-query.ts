@@ -24,6 +24,8 @@ export interface JobOutcome {
   readonly result?: StoredResult | undefined;
   /** The whole value of a delayed job. Brokers up to 0.7.0 do not send it. */
   readonly delayedValue?: Uint8Array | null | undefined;
+  /** The whole value and the headers of a job in its topic. Brokers up to 0.8.0 do not send them. */
+  readonly content?: ResponseOf<"findJob">["content"];
 }
 
 export type JobWait = RequestOf<"awaitJobs">["added"][number];

@@ -5,6 +5,7 @@ import {
   array,
   boolean,
   bytes,
+  type Infer,
   integer,
   map,
   nullable,
@@ -37,6 +38,13 @@ const jobId = text(RECORD_ID_BYTES_MAX);
 const offset = integer(0);
 const resultValue = nullable(bytes(0x7fffffff));
 
+/** The whole value of a job's record, and the headers that may name its schema. */
+const jobContent = map({
+  value: resultValue,
+  headers: array(tuple({ key: text(0x7fffffff), value: resultValue })),
+});
+const optionalContent = sparse<Infer<typeof jobContent> | undefined>(jobContent, undefined);
+
 export const findJobRequest = withOptional(
   map({
     groupId,
@@ -53,8 +61,11 @@ export const findJobRequest = withOptional(
     withResult: boolean,
     /** Asks for `delayedValue`. */
     withValue: sparse<boolean | undefined>(boolean, undefined),
+    /** Asks for `content`. Without `place`, it comes only if `job` lacks a part of the value. */
+    withContent: sparse<boolean | undefined>(boolean, undefined),
   }),
   "withValue",
+  "withContent",
 );
 
 export const findJobResponse = withOptional(
@@ -75,8 +86,11 @@ export const findJobResponse = withOptional(
     result: nullable(tuple({ value: resultValue, timestamp: safeInteger })),
     /** The whole value of a delayed job. */
     delayedValue: sparse<Uint8Array | null | undefined>(resultValue, undefined),
+    /** The content of `job`. It is left out if it has more than 1 MiB. */
+    content: optionalContent,
   }),
   "delayedValue",
+  "content",
 );
 
 /** A wait for a result, with all that another broker needs to take it over. */
@@ -280,24 +294,31 @@ export const leaderJob = withOptional(
     checksum: integer(0),
     /** The place of the failed record that this one says it replays, as `PARTITION@OFFSET`. */
     replayOf: sparse<string | undefined>(text(32), undefined),
+    /** With `withContent`, for the jobs of `places`. */
+    content: optionalContent,
   }),
   "replayOf",
+  "content",
 );
 
-export const readJobsRequest = map({
-  groupId,
-  topicId,
-  /** A partition that this node leads. */
-  partition: count,
-  /** `[name, isThorough]`: asks for the unfinished jobs with this id or token, and for the newest that has ended lately. `isThorough` adds earlier ones of any age. */
-  names: array(tuple({ name: jobId, isThorough: boolean }), READ_JOBS_MAX),
-  /** `[offset, timestamp, hasResult]`. With `hasResult`, the leader finishes a delivered job that was not removed. */
-  places: array(
-    tuple({ offset, timestamp: nullable(safeInteger), hasResult: boolean }),
-    READ_JOBS_MAX,
-  ),
-  watched: array(offset, WATCHED_JOBS_MAX),
-});
+export const readJobsRequest = withOptional(
+  map({
+    groupId,
+    topicId,
+    /** A partition that this node leads. */
+    partition: count,
+    /** `[name, isThorough]`: asks for the unfinished jobs with this id or token, and for the newest that has ended lately. `isThorough` adds earlier ones of any age. */
+    names: array(tuple({ name: jobId, isThorough: boolean }), READ_JOBS_MAX),
+    /** `[offset, timestamp, hasResult]`. With `hasResult`, the leader finishes a delivered job that was not removed. */
+    places: array(
+      tuple({ offset, timestamp: nullable(safeInteger), hasResult: boolean }),
+      READ_JOBS_MAX,
+    ),
+    watched: array(offset, WATCHED_JOBS_MAX),
+    withContent: sparse<boolean | undefined>(boolean, undefined),
+  }),
+  "withContent",
+);
 
 export const readJobsResponse = map({
   /** For each of `names`, newest first. */

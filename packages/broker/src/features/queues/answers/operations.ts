@@ -1,6 +1,6 @@
 // The requests about a queue's jobs that any broker answers whole (ADR 49).
 
-import { MillraceError, type RequestOf } from "@millrace/protocol";
+import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { jobChanges, recordIdProblem } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { groupText } from "../../../requests/audit-texts.js";
@@ -50,22 +50,36 @@ function checkedId(jobId: string | null): string {
   return jobId;
 }
 
+/** The search may meet many records of an id, so only the one that it has chosen is read whole. */
+async function addContent(
+  reader: QueueReader,
+  answer: ResponseOf<"findJob">,
+): Promise<ResponseOf<"findJob">> {
+  const { job, record } = answer;
+  return job === null || record === null
+    ? answer
+    : { ...answer, content: await reader.contentAt(record) };
+}
+
 export const findJob: NativeOperation<"findJob", QueueBroker> = {
   authorize: readerRights,
   audit: "none",
   quota: "time",
   async handle(broker, request, { access }) {
     await prepare(broker);
-    const { jobId, place, topic } = request;
+    const { jobId, place, topic, withContent = false } = request;
     const reader = new QueueReader(broker, request, access);
     if (place === null) {
-      return { body: await answerForId(reader, { ...request, jobId: checkedId(jobId) }) };
+      const answer = await answerForId(reader, { ...request, jobId: checkedId(jobId) });
+      const isCut = (answer.job?.valueBytes ?? 0) > (answer.job?.value?.length ?? 0);
+      return { body: withContent && isCut ? await addContent(reader, answer) : answer };
     }
     if (jobId === null && place.partition >= reader.topic.partitions.length) {
       const message = `topic ${topic} has no partition ${place.partition}`;
       throw new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", message);
     }
-    return { body: await answerForPlace(reader, place, request) };
+    const answer = await answerForPlace(reader, place, request);
+    return { body: withContent ? await addContent(reader, answer) : answer };
   },
 };
 

@@ -72,6 +72,13 @@ export class QueueReader {
     return job ? { ...job, partition } : undefined;
   }
 
+  /** Resolves to the whole value and the headers of a job's record, if its leader gives them. */
+  async contentAt({ offset, partition, timestamp }: JobPlace): Promise<FoundJob["content"]> {
+    const places = [{ offset, timestamp, hasResult: false }];
+    const questions = { names: [], places, watched: [], withContent: true };
+    return (await this.#ask(partition, questions)).placed[0]?.content;
+  }
+
   /** Resolves to those of the offsets that have no unfinished job. The leader reads no record for it. */
   async ended(partition: number, watched: readonly Offset[]): Promise<readonly Offset[]> {
     return (await this.#ask(partition, { names: [], places: [], watched })).ended;
@@ -104,7 +111,7 @@ export class QueueReader {
 
   #ask(
     partition: number,
-    questions: Pick<Request, "names" | "places" | "watched">,
+    questions: Pick<Request, "names" | "places" | "watched" | "withContent">,
   ): Promise<Response> {
     const { broker, groupId, topic } = this;
     const request = { groupId, topicId: topic.topicId, partition, ...questions };

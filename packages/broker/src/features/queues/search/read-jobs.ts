@@ -36,6 +36,9 @@ export type LeaderJob = Response["named"][number][number];
 
 /** A search reads at most this many finished jobs of a name, besides its first one. */
 const FINISHED_MAX = 256;
+/** A larger record has its batch nearly to itself, so a client fetches it as cheaply. */
+const CONTENT_BYTES_MAX = 1024 * 1024;
+const CONTENT_HEADERS_MAX = 1_000;
 const STORE_WAIT_MS = 4_000;
 const DONE = jobStates.indexOf("done");
 
@@ -86,7 +89,7 @@ async function readLed(
   }
   const placed: (LeaderJob | null)[] = [];
   for (const place of places) {
-    placed.push(await reading.jobAt(place));
+    placed.push(await reading.jobAt(place, request.withContent === true));
   }
   // A failover must not take back an end that was reported. A stored result is durable by itself.
   const reportsEnd =
@@ -132,6 +135,21 @@ async function offsetOfRecordId(
   return (await nodes.request(nodeId, "findRecord", request, { channel: "clients" })).body.offset;
 }
 
+/** The copies free the batch. */
+function contentOf({ headers, value }: DecodedRecord): LeaderJob["content"] {
+  const bytes = headers.reduce(
+    (sum, header) => sum + header.key.length + (header.value?.length ?? 0),
+    value?.length ?? 0,
+  );
+  const copy = (part: Uint8Array | null): Uint8Array | null => part && new Uint8Array(part);
+  return bytes > CONTENT_BYTES_MAX || headers.length > CONTENT_HEADERS_MAX
+    ? undefined
+    : {
+        value: copy(value),
+        headers: headers.map((it) => ({ key: it.key, value: copy(it.value) })),
+      };
+}
+
 interface LeaderView extends QueueView {
   readonly groupId: string;
   readonly partition: Partition;
@@ -151,11 +169,10 @@ class Reading {
     this.#cursor = new BatchCursor(view.partition, broker.runtime.compute, 1);
   }
 
-  async jobAt({
-    hasResult,
-    offset,
-    timestamp,
-  }: Request["places"][number]): Promise<LeaderJob | null> {
+  async jobAt(
+    { hasResult, offset, timestamp }: Request["places"][number],
+    withContent: boolean,
+  ): Promise<LeaderJob | null> {
     const { groupId, partition } = this.#view;
     const batch = await this.#batchAt(offset);
     const record = batch?.record(offset);
@@ -165,7 +182,8 @@ class Reading {
     if (hasResult) {
       this.#broker.queues.find(groupId, partition)?.adoptResult(record);
     }
-    return this.#jobOf(batch, record, false);
+    const job = this.#jobOf(batch, record, false);
+    return withContent ? { ...job, content: contentOf(record) } : job;
   }
 
   async named({ isThorough, name }: Request["names"][number]): Promise<LeaderJob[]> {
