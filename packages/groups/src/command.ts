@@ -33,10 +33,12 @@ export type GroupDescription = Omit<Described, "errorCode" | "errorMessage"> & {
  * `instanceId`: of a member of a classic group, so that a former one is told from its successor.
  * `keptJobs`: the positions of a queue that moves forward, by `TOPICID PARTITION`.
  * `isCopy`: the offsets are another cluster's, so they replace the marks of dead letters.
+ * `isMarkWriter`: the client finishes dead letters, so none of its offsets is a reset of their marks.
  */
 export type CommitRequest = RequestOf<"offsetCommit"> & {
   readonly instanceId?: string | null;
   readonly isCopy?: boolean;
+  readonly isMarkWriter?: boolean;
   readonly keptJobs?: ReadonlyMap<string, NonNullable<RequestOf<"queueState">["position"]>>;
 };
 

@@ -68,7 +68,7 @@ export interface GroupMove {
   readonly newOffset: Offset;
   /** The log does not have what was asked for: becomes the log's start or end. */
   readonly isCut: boolean;
-  /** The offsets that the group passes over without having finished them. */
+  /** The offsets that the group passes over without having finished them. It can be too high for a move that ends among a queue's parked jobs. */
   readonly skipped?: number;
   /** The finished offsets that it processes again, also those beyond its old offset. */
   readonly repeated?: number;
@@ -145,7 +145,9 @@ export async function planGroupMove(
 ): Promise<readonly GroupMove[]> {
   const { partitions, topic: onlyTopic } = options;
   const offsets = await listGroupOffsets(context, groupId, options);
-  const commits = await listCommits(context, { groupId, withProgress: true }, options);
+  const query = { groupId, withProgress: true, withStandstills: true };
+  const commits = await listCommits(context, query, options);
+  const keepsFinished = !commits.some(({ forgetsFinished }) => forgetsFinished);
   const progress = new Map(
     commits.map((it) => [`${it.topic}-${it.partition}@${it.offset}`, it.progress]),
   );
@@ -166,6 +168,7 @@ export async function planGroupMove(
       const counts = countMove(
         { offset, progress: progress.get(`${topic}-${partition}@${offset}`) ?? null },
         newOffset,
+        { keepsFinished },
       );
       moves.push({ topic, partition, oldOffset: old?.offset ?? null, newOffset, isCut, ...counts });
     }

@@ -153,6 +153,8 @@ export function listGroupOffsets(
 /** A committed offset. Queues and brokers up to 0.7.0 give no standstill. */
 export interface Commit extends GroupOffset {
   readonly progress?: Uint8Array | null;
+  /** With progress and standstills: set for a queue whose coordinator forgets finished jobs in a move forward. */
+  readonly forgetsFinished?: true;
   readonly standstill?: {
     readonly sinceMs: TimestampMs;
     readonly failedOffset: Offset;
@@ -176,6 +178,7 @@ export function listCommits(
     const standstills = new Map(
       body.standstills?.map((it) => [`${it.topicId} ${it.partition}`, it]),
     );
+    const forgetsFinished = body.queueDefaults !== undefined && body.reports === undefined;
     return body.partitions
       .flatMap(({ committedAtMs, metadata, offset, partition, progress, topicId }) => {
         const topic = names.get(topicId);
@@ -186,6 +189,7 @@ export function listCommits(
           metadata,
           committedAtMs,
           ...(query.withProgress && { progress }),
+          ...(forgetsFinished && { forgetsFinished }),
           ...(standstill && { standstill }),
         };
         return topic === undefined ? [] : [{ topic, ...commit }];

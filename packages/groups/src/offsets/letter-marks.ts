@@ -17,18 +17,21 @@ type Committed = CommitRequest["partitions"][number];
 
 /**
  * Returns what to store for an entry of a commit. An offset without progress that does not move
- * forward is an operator's reset, which opens letters again.
+ * forward is an operator's reset, which opens letters again, unless a writer of marks has sent it.
  */
 export function withStoredMarks(
   { groups }: GroupState,
-  { groupId, isCopy, memberId }: CommitRequest,
+  { groupId, isCopy, isMarkWriter, memberId }: CommitRequest,
   entry: Committed,
 ): Committed | Refusal {
   const addsMarks = memberId === null && !isCopy && groupId.startsWith(DEAD_LETTER_MARKS_PREFIX);
   const stored = addsMarks
     ? groups.get(groupId)?.offsets.get(entry.topicId)?.get(entry.partition)
     : undefined;
-  if (stored === undefined || (entry.progress === null && entry.offset <= stored.offset)) {
+  if (
+    stored === undefined ||
+    (!isMarkWriter && entry.progress === null && entry.offset <= stored.offset)
+  ) {
     return entry;
   }
   try {

@@ -41,20 +41,46 @@ export function progressAfterMove(committed: Committed, offset: number): Uint8Ar
   return done.length + attempts.length === 0 ? null : encodeOffsetProgress(kept);
 }
 
-/** Counts the offsets that a move to `offset` passes over unprocessed, and the finished ones that it repeats. */
-export function countMove(
+/** A queue's progress extends that of a consumer group. */
+const readProgress = (progress: Uint8Array | null) =>
+  progress && ifReadable(() => checkedItem(progress).as(queueProgress, "progress"));
+
+/** Counts the finished offsets beyond the committed one: all, and those before `offset`. */
+function countFinished(
   { offset: start, progress }: Committed,
   offset: number,
-): { readonly skipped: number; readonly repeated: number } {
-  // A queue's progress extends that of a consumer group.
-  const stored = progress && ifReadable(() => checkedItem(progress).as(queueProgress, "progress"));
+): { readonly finished: number; readonly passed: number } {
+  const stored = readProgress(progress);
+  if (stored?.paged) {
+    // The inner progress counts parked jobs as finished, and only their pages say where they lie.
+    const { finished, offset: inner } = stored.paged;
+    const counts = countFinished(stored.paged, offset);
+    const parked = inner - start + counts.finished - finished;
+    const passed = Math.min(inner, offset) - start + counts.passed - parked;
+    return { finished, passed: Math.max(0, passed) };
+  }
   let [at, passed, finished] = [start, 0, 0];
   for (const { done, open } of stored?.done ?? []) {
     passed += Math.min(done, Math.max(0, offset - at - open));
     finished += done;
     at += open + done;
   }
-  return offset > start
-    ? { skipped: offset - start - passed, repeated: 0 }
-    : { skipped: 0, repeated: start - offset + (stored?.paged?.finished ?? finished) };
+  return { finished, passed };
+}
+
+/**
+ * Counts the offsets that a move to `offset` passes over unprocessed, and the finished ones that it repeats.
+ * Both can be too high for a move that ends among parked jobs.
+ * @param keepsFinished false for a queue whose coordinator runs 0.8.0 or an earlier release
+ */
+export function countMove(
+  committed: Committed,
+  offset: number,
+  { keepsFinished }: { readonly keepsFinished: boolean },
+): { readonly skipped: number; readonly repeated: number } {
+  const { finished, passed } = countFinished(committed, offset);
+  const by = offset - committed.offset;
+  return by > 0
+    ? { skipped: by - passed, repeated: keepsFinished ? 0 : finished - passed }
+    : { skipped: 0, repeated: finished - by };
 }

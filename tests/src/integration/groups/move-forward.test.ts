@@ -89,3 +89,39 @@ it("keeps the outcomes of a queue", () =>
       "removed",
     ]);
   }));
+
+it("plans the repeats of a queue whose coordinator is older", () =>
+  simulated(async (scene) => {
+    await stuckAt2And5(scene, "queue");
+    const cluster = Client.clusterOf(scene.client);
+    const request = cluster.request.bind(cluster);
+    cluster.request = async (...parameters) => {
+      const response = await request(...parameters);
+      return { ...response, body: { ...response.body, reports: undefined } };
+    };
+    const [move] = await scene.client.admin().planGroupMove("orders", { by: 2 });
+    expect(move).toMatchObject({ skipped: 1, repeated: 3 });
+  }));
+
+it("counts no finished job as skipped beside parked ones", () =>
+  simulated(async ({ client, connect, sleep }) => {
+    await client.admin().createTopic("orders", { partitions: 1 });
+    const jobs = Array.from({ length: 8_000 }, () => ({ topic: "orders", value: "1" }));
+    await client.producer().send(jobs);
+    const worker = connect();
+    const slow = defineQueue("orders", {
+      retry: { ...retry, backoffMs: "1h", backoffMaxMs: "1h" },
+    });
+    const running = worker
+      .queue(slow)
+      .work(({ offset }) => (offset % 4 === 3 ? undefined : Promise.reject(new Error("down"))), {
+        concurrency: 500,
+      });
+    await sleep(60_000);
+    await worker.close();
+    await running;
+    await sleep(2_000);
+    const plan = async (to) => (await client.admin().planGroupMove("orders", to))[0];
+    expect(await plan("latest")).toMatchObject({ skipped: 6_000, repeated: 0 });
+    expect(await plan({ by: 1 })).toMatchObject({ skipped: 1, repeated: 0 });
+  }));

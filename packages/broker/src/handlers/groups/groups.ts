@@ -30,6 +30,7 @@ import { inParts } from "../base/in-parts.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { brokerEntries } from "../cluster/metadata.js";
 import { withClassicPartitions } from "./classic-partitions.js";
+import { isMarkWriter, noteOffsetFetch } from "./mark-writers.js";
 
 type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
 
@@ -106,7 +107,11 @@ export const offsetCommit: ConnectionOperation<"offsetCommit", Services & Needs<
   handle: (broker, request, call) =>
     request.memberId === null && !call.caller.isNode
       ? keptJobsOf(broker, request).then((keptJobs) =>
-          commitOffsets(broker, { ...request, keptJobs }, call),
+          commitOffsets(
+            broker,
+            { ...request, keptJobs, isMarkWriter: isMarkWriter(call.caller) },
+            call,
+          ),
         )
       : commitOffsets(broker, request, call),
 };
@@ -207,6 +212,7 @@ export const offsetFetch: NativeOperation<"offsetFetch", Services> = {
   quota: "exempt",
   handle(broker, request, { access, caller }) {
     refuseRepeats(request.partitions ?? []);
+    noteOffsetFetch(caller, request);
     return caller.inTurn(async () => {
       const found = await broker.groups.of(request.groupId).fetchOffsets(request);
       const checked = await mapSliced(found.partitions, caller, (entry) => {
@@ -236,7 +242,9 @@ export const offsetFetch: NativeOperation<"offsetFetch", Services> = {
       }
       const startOnlyFor =
         defaults.startOnlyFor?.filter(({ topicId }) => !access.topicProblem(topicId)) ?? null;
-      return { body: { partitions, queueDefaults: { ...defaults, startOnlyFor } } };
+      // A queue's workers report nothing. The list tells a plan that a move forward keeps jobs here.
+      const reports = request.withStandstills && { reports: [] };
+      return { body: { partitions, queueDefaults: { ...defaults, startOnlyFor }, ...reports } };
     });
   },
 };

@@ -30,10 +30,17 @@ const columns: readonly Column<GroupMove>[] = [
   {
     title: "Records",
     value: ({ repeated, skipped }) =>
-      skipped ? `skips ${skipped}` : repeated ? `again ${repeated}` : "-",
+      [skipped && `skips ${skipped}`, repeated && `again ${repeated}`].filter(Boolean).join(", ") ||
+      "-",
     align: "right",
   },
 ];
+
+const OLDER_COORDINATOR =
+  "This queue's coordinator runs an older release, which repeats the finished jobs beyond the new offset. To avoid that, upgrade it first, or remove jobs with `millrace queues remove`.";
+
+const repeatsInMoveForward = ({ newOffset, oldOffset, repeated = 0 }: GroupMove): boolean =>
+  repeated > 0 && newOffset > (oldOffset ?? newOffset);
 
 function parseTarget(text: string): GroupTarget {
   // No unit, since `-10m` is a time.
@@ -72,6 +79,9 @@ async function resetOffsets(
     const isAsked = !isDryRun && options.yes !== true;
     if (isAsked && terminal.isInteractive) {
       noteTable(terminal, moves, columns);
+    }
+    if (moves.some(repeatsInMoveForward) && (!options.json || terminal.isInteractive)) {
+      terminal.note(OLDER_COORDINATOR);
     }
     const question = `Move ${group} in ${counted(moves.length, "partition")}?`;
     if (isAsked && !(await isConfirmed(context, options, question, "changed"))) {

@@ -138,7 +138,8 @@ export function MoveGroup({
 
 function effect({ newOffset, oldOffset, repeated, skipped = 0 }: GroupMove): string {
   const isForward = newOffset > (oldOffset ?? newOffset);
-  return isForward ? `skips ${count(skipped)}` : repeated ? `${count(repeated)} again` : "stays";
+  const effects = [isForward && `skips ${count(skipped)}`, repeated && `${count(repeated)} again`];
+  return effects.filter(Boolean).join(", ") || "stays";
 }
 
 function Plan({ moves }: { readonly moves: readonly GroupMove[] }): JSX.Element | null {
