@@ -6,6 +6,8 @@
 // For a reader that has asked for it, the index's highest bit says that the duplicate differs.
 
 import { readInt32, readInt64, writeInt32, writeInt64 } from "./bytes/big-endian.js";
+import { murmur2 } from "./bytes/murmur2.js";
+import { utf8Of } from "./bytes/utf8.js";
 import type { Offset, TimestampMs } from "./ids.js";
 import { BATCH_RECORD_IDS_MAX } from "./marks/record-id.js";
 
@@ -61,3 +63,11 @@ export function decodeDuplicates(bytes: Uint8Array): Duplicates {
 /** Returns the warning about a duplicate that differs. It names no record, so a client logs it once. */
 export const differingDuplicateWarning = (topic: string): string =>
   `topic ${topic} dropped a record as a duplicate, although its key or value differs from the first record with its recordId: give each record its own id, or debounce with replace: true`;
+
+/** Returns the warning about an append whose id its key has with another value. A client logs it once. */
+export const differingAppendWarning = (topic: string): string =>
+  `topic ${topic} dropped an append as a duplicate, although its last value differs from that of the first append with its appendId: give each command its own id`;
+
+/** Returns the number by which a repeated append's last value is compared with the stored one. */
+export const valueChecksum = (value: Uint8Array | string | null): number =>
+  value === null ? -1 : murmur2(typeof value === "string" ? utf8Of(value) : value) >>> 0;

@@ -73,7 +73,7 @@ export class ConflictScreen {
       timeoutMs,
     });
     const [entry] = body.response.partitions;
-    const causes = conditions.causesIn(body);
+    const causes = conditions.causesIn(body, this.#client.runtime.logger);
     return entry && causes
       ? [{ error: errorFromItem(entry, { topic: name, partition }), ...causes }]
       : [];

@@ -2,8 +2,16 @@
 // its leader, which checks it before it stores that record's batch.
 
 import type { Duration, TransactionAppendOptions } from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
-import { ANY_VERSION, keyLimits, keyName } from "@millrace/protocol/internal";
+import {
+  ANY_VERSION,
+  differingAppendWarning,
+  keyLimits,
+  keyName,
+  valueChecksum,
+} from "@millrace/protocol/internal";
+import type { Logger } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { TakenRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
@@ -48,8 +56,8 @@ interface Causes {
 /** The conditions of one batch. */
 export interface Conditions {
   readonly fields: Pick<RequestOf<"produceExpecting">, "appendIds" | "expectations">;
-  /** Returns the appends for which the leader has refused the batch, if it names any. */
-  causesIn(response: ResponseOf<"produceExpecting">): Causes | undefined;
+  /** Returns the appends for which the leader has refused the batch, if it names any. It warns of a repeat with another value. */
+  causesIn(response: ResponseOf<"produceExpecting">, logger: Logger): Causes | undefined;
 }
 
 /** Each batch asks for the ids of `all` records of its partition, because a refused batch is the last. */
@@ -77,9 +85,15 @@ export function conditionsOf(
     expect: own.has(first) ? (first.expect as string) : ANY_VERSION,
   }));
   const ids = asked.map(({ named }) => named?.appendId ?? null);
-  const causesIn: Conditions["causesIn"] = (response) => {
+  const causesIn: Conditions["causesIn"] = (response, logger) => {
     const records = response.refused?.flatMap((index) => asked[index]?.first ?? []) ?? [];
     const repeated = response.repeated?.flatMap((index) => asked[index]?.named ?? []) ?? [];
+    for (const [at, checksum] of response.checksums?.entries() ?? []) {
+      const record = repeated[at];
+      if (record !== undefined && valueChecksum(record.value) !== checksum) {
+        warnerOf(logger)(differingAppendWarning(record.topic), "continuing");
+      }
+    }
     return records.length + repeated.length > 0 ? { records, repeated, isExact: true } : undefined;
   };
   const appendIds = ids.some((id) => id !== null) ? ids : undefined;

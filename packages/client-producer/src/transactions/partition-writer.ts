@@ -186,7 +186,8 @@ export class PartitionWriter {
     if (!isMillraceError(result)) {
       return result;
     }
-    return { ...(await this.#refusal(result, batch, options)), ...conditions?.causesIn(body) };
+    const causes = conditions?.causesIn(body, runtime.logger);
+    return { ...(await this.#refusal(result, batch, options)), ...causes };
   }
 
   /** Returns the failure if the error ends this attempt of the transaction, and throws otherwise. */

@@ -14,9 +14,11 @@ export { provesNotAppended } from "../definite-errors.js";
 export {
   type Duplicates,
   decodeDuplicates,
+  differingAppendWarning,
   differingDuplicateWarning,
   encodeDuplicates,
   type FirstRecord,
+  valueChecksum,
 } from "../duplicates.js";
 export { checkRequestSliced, encodeResponseSliced, readRequestSliced } from "../frame.js";
 export {

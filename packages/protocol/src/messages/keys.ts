@@ -157,9 +157,15 @@ export const produceExpectingResponse = withOptional(
     refused: expectationIndexes,
     /** The indexes of the expectations whose ids are committed; the error is then `VERSION_CONFLICT`. Absent if the request has no ids, or the broker ignores them. */
     repeated: expectationIndexes,
+    /** For each of `repeated`, the unsigned murmur2 hash of the stored append's last value; -1 for null. */
+    checksums: sparse<readonly number[] | undefined>(
+      array(integer(-1, 0xffffffff), keyLimits.entriesPerRequest),
+      undefined,
+    ),
   }),
   "refused",
   "repeated",
+  "checksums",
 );
 
 export const fetchKeysRequest = map({

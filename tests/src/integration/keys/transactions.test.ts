@@ -321,3 +321,21 @@ it("validates a text key, and warns once of keys that are JSON", () =>
       expect.stringContaining("another order"),
     ]);
   }));
+
+it.each([
+  ["an append", (_, key, value) => key.append({ value }, { expect: "any", appendId: "pay-1" })],
+  [
+    "a transaction",
+    (client, key, value) =>
+      client.transaction((tx) => tx.append(key, { value }, { expect: "any", appendId: "pay-1" })),
+  ],
+])("warns once of %s that repeats an id with another value", (_, append) =>
+  inBank(async ({ account, client, history, warnings }) => {
+    const counts = [];
+    for (const value of ["zahlt €5", "zahlt €5", "refund", null]) {
+      await append(client, account("ada"), value);
+      counts.push(warnings.filter((text) => text.includes("its own id")).length);
+    }
+    expect([counts, await history("ada")]).toEqual([[0, 0, 1, 1], ["zahlt €5"]]);
+  }),
+);

@@ -10,7 +10,7 @@ import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget } from "../log/key-target.js";
 import { KEY_WAIT_TIMEOUT_MS } from "../log/leader-log.js";
 import type { AppendServices } from "./append-request.js";
-import { demandNeverStored, findCommitted } from "./earlier-append.js";
+import { checksumOf, demandNeverStored, findCommitted } from "./earlier-append.js";
 import {
   type CheckOptions,
   checkVersion,
@@ -32,6 +32,8 @@ export interface Condition extends Expectation {
 export interface Causes {
   refused: number[] | undefined;
   repeated: number[] | undefined;
+  /** Those of the stored values of `repeated`. */
+  checksums?: number[];
 }
 
 interface CheckedBatch {
@@ -40,7 +42,8 @@ interface CheckedBatch {
   readonly header: Pick<BatchHeader, "maxTimestamp" | "producerId">;
 }
 
-type Outcome = Verdict | "repeated";
+/** An object stands for a committed append with the same id. */
+type Outcome = Verdict | { readonly checksum: number };
 
 /**
  * Resolves to false if the check must begin again.
@@ -57,10 +60,11 @@ export async function checkConditions(
     return outcomes !== undefined;
   }
   await confirmLeader(broker, target.log);
-  const indexesOf = (wanted: Outcome): number[] =>
-    outcomes.flatMap((outcome, index) => (outcome === wanted ? index : []));
-  causes.refused = indexesOf("mismatch");
-  causes.repeated &&= indexesOf("repeated");
+  causes.refused = outcomes.flatMap((it, index) => (it === "mismatch" ? index : []));
+  if (causes.repeated !== undefined) {
+    causes.repeated = outcomes.flatMap((it, index) => (typeof it === "object" ? index : []));
+    causes.checksums = outcomes.flatMap((it) => (typeof it === "object" ? it.checksum : []));
+  }
   broker.keyFigures.appends.conflict += causes.refused.length;
   broker.keyFigures.appends.repeated += causes.repeated?.length ?? 0;
   const first = conditions[outcomes.indexOf("mismatch")];
@@ -113,7 +117,7 @@ async function checkId(
   const search = new KeySearch(target.log, new KeySet([key]), checkOptions.indexTimeoutMs);
   const first = await findCommitted(target, search, { appendId, key }, checkOptions);
   if (first !== undefined) {
-    return first === "changed" ? first : "repeated";
+    return first === "changed" ? first : { checksum: checksumOf(first) };
   }
   if (verdict === "mismatch") {
     const attempt = { expect, isRepeat: false, timestamp: header.maxTimestamp };

@@ -1,7 +1,7 @@
 // Finds the stored append that a new one repeats, inside a transaction or outside.
 
 import { MillraceError, type Offset } from "@millrace/protocol";
-import { NO_VERSION, parseVersion } from "@millrace/protocol/internal";
+import { NO_VERSION, parseVersion, valueChecksum } from "@millrace/protocol/internal";
 import { isCompacted } from "@millrace/storage";
 import type { PlacedRecord } from "../log/key-records.js";
 import type { KeySearch } from "../log/key-search.js";
@@ -49,6 +49,9 @@ export async function findCommitted(
   }
   return record;
 }
+
+export const checksumOf = ({ bytes, valueLength, valueStart }: PlacedRecord): number =>
+  valueChecksum(valueLength < 0 ? null : bytes.subarray(valueStart, valueStart + valueLength));
 
 /** @throws MillraceError `APPEND_OUTCOME_UNKNOWN` if the search can have missed the append's id */
 export async function demandNeverStored(

@@ -13,8 +13,10 @@ import type { RecordInput } from "@millrace/protocol";
 import {
   ANY_VERSION,
   appendName,
+  differingAppendWarning,
   NO_VERSION,
   nameKinds,
+  valueChecksum,
   versionOfRecord,
 } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/runtime/internal";
@@ -22,7 +24,7 @@ import { KeySet } from "../log/key-records.js";
 import { KeySearch } from "../log/key-search.js";
 import { confirmLeader, type KeyTarget, type TargetServices } from "../log/key-target.js";
 import type { AppendWriter, StoredAppend } from "./append-writer.js";
-import { demandNeverStored, findCommitted } from "./earlier-append.js";
+import { checksumOf, demandNeverStored, findCommitted } from "./earlier-append.js";
 import { type CheckOptions, checkVersion, mismatchError, type Verdict } from "./version-check.js";
 
 export interface SentAppend {
@@ -108,7 +110,9 @@ async function decide(
     return "check again";
   }
   if (first !== undefined) {
-    return { version: versionOfRecord(first, origin), warning: null, isDuplicate: true };
+    const differs = checksumOf(first) !== valueChecksum(records.at(-1)?.value ?? null);
+    const warning = differs ? differingAppendWarning(log.partition.topic) : null;
+    return { version: versionOfRecord(first, origin), warning, isDuplicate: true };
   }
   if (verdict === "mismatch") {
     await confirmLeader(broker, log);
