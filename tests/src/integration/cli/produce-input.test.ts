@@ -161,6 +161,19 @@ describe("a failed produce", () => {
     expect(malformed.error?.hint).toContain("No record after that of item 2 was sent.");
   });
 
+  it("takes the keys of a JSON array from a field, and stops at an item without one", async () => {
+    const items = ['{"by":{"id":"Köln"}}', '{"by":{"id":7}}'];
+    for (const unfit of ["{}", "null", '{"by":{"id":null}}', '{"by":{"id":9007199254740993}}']) {
+      const { error, pairs } = await produce(`[${items},${unfit}]`, "-i json --key-field by.id");
+      expect(error?.message).toContain("Item 3 has no usable field");
+      expect(pairs).toEqual([
+        ["Köln", items[0]],
+        ["7", items[1]],
+      ]);
+    }
+    expect((await produce("[]", "-i json --key-column id")).error?.hint).toContain("--key-field");
+  });
+
   it("lists the lines that the broker refused", async () => {
     const { error, pairs } = await produce("a\nb\n", "", { "cleanup.policy": "compact" });
     expect(pairs).toEqual([]);

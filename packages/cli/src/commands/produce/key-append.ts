@@ -23,6 +23,7 @@ export const addKeyOptions = (command: Command): Command =>
       new Option("--key <key>", "the key of every record").conflicts([
         "keySeparator",
         "keyColumn",
+        "keyField",
         "stream",
       ]),
     )

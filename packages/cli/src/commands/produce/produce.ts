@@ -335,7 +335,7 @@ export const produceCommand: Definition = (command) =>
         "for records without a key: sticky fills one batch after the other (default), round-robin takes turns",
       )
         .choices(["sticky", "round-robin"])
-        .conflicts(["partition", "key", "recordId"]),
+        .conflicts(["partition", "key", "keyField", "recordId"]),
     )
     .addOption(compressionOption())
     .addOption(recordIdOption())
@@ -359,7 +359,7 @@ export const produceCommand: Definition = (command) =>
       "echo 'hello' | millrace produce greetings",
       "echo '42:paid' | millrace produce orders -k : --compression gzip",
       "millrace produce orders --file orders.csv -i csv --key-column id",
-      "millrace produce orders --file orders.json -i json",
+      "millrace produce orders --file orders.json -i json --key-field id",
       "millrace consume orders --json | millrace produce copy -i records",
       "millrace produce orders --file orders.jsonl --record-id 'order-{value.id}'",
       "echo 'opened' | millrace produce accounts --key acct-17 --expect none",

@@ -4,6 +4,7 @@ import { isUtf8 } from "node:buffer";
 import { recordIdProblem } from "@millrace/protocol/internal";
 import { InvalidArgumentError, Option } from "commander";
 import { type InputRecord, lineError } from "./input/input-line.js";
+import { FIELD_HINT, fieldOf } from "./input/json-field.js";
 
 const PLACEHOLDER = /\{([^{}]*)\}/g;
 const KNOWN = /^(item|line|key|value|(value|header)\..+)$/;
@@ -28,20 +29,6 @@ export const recordIdOption = (): Option =>
 
 const textOf = (bytes: Uint8Array | null | undefined): string | undefined =>
   bytes && isUtf8(bytes) ? Buffer.from(bytes).toString() : undefined;
-
-function fieldOf(json: string, path: readonly string[]): string | undefined {
-  let field: unknown;
-  try {
-    field = JSON.parse(json);
-  } catch {
-    return undefined;
-  }
-  for (const name of path) {
-    field = typeof field === "object" && field !== null ? Reflect.get(field, name) : undefined;
-  }
-  // Parsing rounds larger numbers, which would give different records one id.
-  return typeof field === "string" || Number.isSafeInteger(field) ? String(field) : undefined;
-}
 
 function partOf({ line, record }: InputRecord, item: number, name: string): string | undefined {
   const [part, ...path] = name.split(".");
@@ -79,8 +66,7 @@ export async function* withRecordIds(
     const recordId = template.replace(PLACEHOLDER, (placeholder, name: string) => {
       const part = partOf(input, item, name);
       if (part === undefined || part === "") {
-        const hint = "It must be text in UTF-8, or a whole number of at most 15 digits.";
-        throw lineError(line, `The record has no ${placeholder} for its id.`, hint);
+        throw lineError(line, `The record has no ${placeholder} for its id.`, FIELD_HINT);
       }
       return part;
     });

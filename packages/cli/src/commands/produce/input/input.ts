@@ -6,14 +6,14 @@ import { parseSeparator } from "../../../parse.js";
 import { type CsvOptions, readCsv } from "./csv-input.js";
 import { decodeInput, parseEncoding } from "./input-encoding.js";
 import type { InputRecord, Note } from "./input-line.js";
-import { readJsonArray } from "./json-input.js";
+import { type JsonOptions, readJsonArray } from "./json-input.js";
 import { type LinesOptions, readLines } from "./lines-input.js";
 import { type RecordsOptions, readRecordLines } from "./records-input.js";
 
 const formats = ["lines", "records", "csv", "tsv", "json"] as const;
 type InputFormat = (typeof formats)[number];
 
-export interface InputOptions extends LinesOptions, RecordsOptions, CsvOptions {
+export interface InputOptions extends LinesOptions, RecordsOptions, CsvOptions, JsonOptions {
   readonly inputFormat?: InputFormat | undefined;
 }
 
@@ -24,11 +24,19 @@ const formatsByOption: Partial<Record<keyof InputOptions, readonly InputFormat[]
   delimiter: ["lines"],
   nullValue: ["lines", "csv", "tsv"],
   repartition: ["records"],
+  keyField: ["json"],
   separator: ["csv"],
   headerRow: ["csv", "tsv"],
   keyColumn: ["csv", "tsv"],
   valueColumn: ["csv", "tsv"],
   decimalMark: ["csv", "tsv"],
+};
+
+const ROW_KEY = "--key-column names the key of a row.";
+const keyHints: Partial<Record<InputFormat, string>> = {
+  csv: ROW_KEY,
+  tsv: ROW_KEY,
+  json: "--key-field names the key of an item.",
 };
 
 /** @throws CliError for an option that the format would ignore */
@@ -37,10 +45,9 @@ export function checkInputOptions(options: InputOptions): void {
   for (const [name, fitting] of Object.entries(formatsByOption)) {
     if (options[name as keyof InputOptions] !== undefined && !fitting.includes(inputFormat)) {
       const flag = `--${name.replace(/[A-Z]/g, "-$&").toLowerCase()}`;
-      const isKeyOfTable = name === "keySeparator" && inputFormat.endsWith("sv");
       throw usageError(
         `${flag} needs --input-format ${fitting.join(" or ")}.`,
-        isKeyOfTable ? "--key-column names the key of a row." : undefined,
+        name.startsWith("key") ? keyHints[inputFormat] : undefined,
       );
     }
   }
@@ -81,6 +88,7 @@ export function addFormatOptions(command: Command): Command {
       parseEncoding,
     )
     .option("--repartition", "records: choose partitions by key instead of keeping them")
+    .option("--key-field <field>", "json: the field that has the key, such as id or customer.id")
     .option("--separator <text>", "csv: between fields (default: detected)", parseSeparator)
     .option("--header-row", "csv, tsv: the first row names the columns; values are JSON objects")
     .option("--key-column <column>", "csv, tsv: the key, by number from 1 or by header name")

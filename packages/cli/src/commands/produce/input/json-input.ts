@@ -2,7 +2,9 @@
 // white space and keeps all else, so large numbers stay exact. Only one item is in memory at a time.
 
 import { isUtf8 } from "node:buffer";
+import { quoteInput } from "@millrace/client-core/internal";
 import { encodingError, type InputRecord, lineError } from "./input-line.js";
+import { FIELD_HINT, fieldOf } from "./json-field.js";
 import { type LineRecordOptions, lineToRecord } from "./line-record.js";
 
 /** A record may have 64 MiB, and its indentation as much again. */
@@ -138,10 +140,25 @@ class ArrayScanner {
   }
 }
 
+export interface JsonOptions extends LineRecordOptions {
+  /** The field that has each item's key. Dots lead into nested objects. */
+  readonly keyField?: string | undefined;
+}
+
+function keyOf(value: Buffer, field: string, line: number, number: number): Buffer {
+  const key = fieldOf(value.toString(), field.split("."));
+  if (key === undefined) {
+    const problem = `Item ${number} has no usable field ${quoteInput(field)} for its key.`;
+    throw lineError(line, problem, FIELD_HINT);
+  }
+  return Buffer.from(key);
+}
+
 export async function* readJsonArray(
   chunks: AsyncIterable<Buffer>,
-  options: LineRecordOptions,
+  options: JsonOptions,
 ): AsyncGenerator<InputRecord> {
+  const { keyField } = options;
   const toRecord = lineToRecord(options);
   const scanner = new ArrayScanner();
   let count = 0;
@@ -149,7 +166,9 @@ export async function* readJsonArray(
     for (const byte of chunk) {
       const item = scanner.push(byte);
       if (item !== undefined) {
-        yield { line: item.line, record: toRecord(item.value(++count)) };
+        const value = item.value(++count);
+        const key = keyField === undefined ? null : keyOf(value, keyField, item.line, count);
+        yield { line: item.line, record: { ...toRecord(value), key } };
       }
     }
   }
