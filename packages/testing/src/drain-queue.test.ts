@@ -30,3 +30,34 @@ it("takes settings that are no text, and reads a typed topic", async () => {
     .append({ value: { amount: 5 } }, { expect: "none" });
   expect(await broker.records(accounts)).toMatchObject([{ value: { amount: 5 } }]);
 });
+
+it("drains a queue with a slow limit, and keeps that limit", async () => {
+  await using broker = await createTestBroker();
+  const limit = { max: 1, perMs: 3_600_000 };
+  const slow = defineQueue("slow", { limit: "1/1h" });
+  const client = broker.client();
+  const queue = client.queue(slow);
+  await Promise.all([1, 2, 3].map((data) => queue.add(data)));
+  const done = [];
+  void queue.work(({ data }) => void done.push(data));
+  await broker.drain(slow, { timeoutMs: "20s" });
+  expect(done.sort()).toEqual([1, 2, 3]);
+  expect((await client.admin().queues.settings("slow")).rateLimit).toEqual(limit);
+});
+
+it.each(["2020-02-02", "2040-02-02"])("delivers at a time after a start on %s", async (day) => {
+  const startAt = new Date(day);
+  await using broker = await createTestBroker({ startAt });
+  const queue = broker.client().queue(mails);
+  await queue.add(1, { deliverAt: startAt.getTime() + 86_400_000 });
+  await broker.advance("23h");
+  expect(await queue.counts()).toMatchObject({ delayed: 1, waiting: 0 });
+  await broker.advance("1h");
+  await expect.poll(() => broker.jobs(mails)).toEqual([1]);
+});
+
+it("refuses a start that is no time", async () => {
+  await expect(async () => createTestBroker({ startAt: new Date("soon") })).rejects.toThrow(
+    "startAt",
+  );
+});

@@ -4,7 +4,7 @@ import { integerFrom, readOptions, withDefault } from "@millrace/client-core";
 import { duration } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import { nodeClock } from "@millrace/runtime/node";
-import type { Duration, Millrace, QueueDefinition } from "millrace";
+import type { Duration, Millrace, QueueDefinition, RateLimit } from "millrace";
 
 /** The options of `drain`. */
 export interface DrainOptions {
@@ -24,19 +24,33 @@ export async function drainQueue<In, Out>(
   const queue = client.queue(definition);
   const { queues } = client.admin();
   const deadlineMs = nodeClock.monotonicMs() + timeoutMs;
-  // A count is no snapshot, so it can miss a job that a finishing handler adds.
-  for (let emptyCounts = 0; emptyCounts < 2; ) {
-    const { retrying, running, waiting } = await queue.counts();
-    emptyCounts = retrying + running + waiting === 0 ? emptyCounts + 1 : 0;
-    if (emptyCounts === 0 && nodeClock.monotonicMs() >= deadlineMs) {
-      throw new MillraceError(
-        "REQUEST_TIMED_OUT",
-        `after ${timeoutMs} ms, queue ${queue.name} has ${waiting} waiting, ${running} running and ${retrying} retrying jobs; check that it has a worker and is neither paused nor limited, or raise timeoutMs`,
-      );
+  let lifted: RateLimit | undefined;
+  try {
+    // A count is no snapshot, so it can miss a job that a finishing handler adds.
+    for (let emptyCounts = 0; emptyCounts < 2; ) {
+      const { retrying, running, waiting } = await queue.counts();
+      const leftMs = deadlineMs - nodeClock.monotonicMs();
+      emptyCounts = retrying + running + waiting === 0 ? emptyCounts + 1 : 0;
+      if (emptyCounts === 0 && leftMs <= 0) {
+        throw new MillraceError(
+          "REQUEST_TIMED_OUT",
+          `after ${timeoutMs} ms, queue ${queue.name} has ${waiting} waiting, ${running} running and ${retrying} retrying jobs; check that it has a worker and is not paused, or raise timeoutMs`,
+        );
+      }
+      if (retrying > 0) {
+        await queues.retryAll(queue.name);
+      }
+      // A worker that starts meanwhile sets its definition's limit again.
+      const limit = waiting > 0 ? (await queues.settings(queue.name)).rateLimit : null;
+      if (limit !== null && (waiting * limit.perMs) / limit.max > leftMs) {
+        lifted = limit;
+        await queues.setRateLimit(queue.name, null);
+      }
+      await nodeClock.sleep(POLL_MS);
     }
-    if (retrying > 0) {
-      await queues.retryAll(queue.name);
+  } finally {
+    if (lifted !== undefined) {
+      await queues.setRateLimit(queue.name, lifted);
     }
-    await nodeClock.sleep(POLL_MS);
   }
 }

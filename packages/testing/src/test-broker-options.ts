@@ -39,6 +39,8 @@ export interface TestBrokerOptions<Setting = string> {
   readonly logger?: Logger;
   /** The faults that are present from the start. */
   readonly faults?: LastingFaults;
+  /** The time at which the clocks of the broker and its clients start. A test that fakes the date passes `new Date()`. Default: the real time. */
+  readonly startAt?: Date | number | undefined;
 }
 
 const names: readonly (keyof TestBrokerOptions)[] = [
@@ -49,6 +51,7 @@ const names: readonly (keyof TestBrokerOptions)[] = [
   "allowedOrigins",
   "logger",
   "faults",
+  "startAt",
 ];
 const topicNames: readonly (keyof TestTopic)[] = ["name", "partitions", "config"];
 

@@ -95,7 +95,7 @@ export class TestBroker implements AsyncDisposable {
   static async start(
     options: TestBrokerOptions<ConfigValue>,
     member: ClusterMember = {},
-    time: TestTime = new TestTime(),
+    time: TestTime = new TestTime(options.startAt),
   ): Promise<TestBroker> {
     const runtime = createNodeRuntime({ logger: options.logger ?? silentLogger });
     const files =
@@ -172,7 +172,8 @@ export class TestBroker implements AsyncDisposable {
 
   /**
    * Resolves when the queue has no waiting, running or retrying job. It skips each backoff, so a
-   * failing job uses all its attempts. Delayed jobs stay, and the time does not move.
+   * failing job uses all its attempts. It suspends a rate limit that is too slow for its timeout.
+   * Delayed jobs stay, and the time does not move.
    * @throws MillraceError `REQUEST_TIMED_OUT`
    */
   async drain<In, Out>(

@@ -22,7 +22,10 @@ import { TestTime } from "./test-time.js";
 
 /** The options of a test cluster; all are optional. */
 export interface TestClusterOptions<Setting = string>
-  extends Pick<TestBrokerOptions<Setting>, "topics" | "config" | "logger" | "dataDirectory"> {
+  extends Pick<
+    TestBrokerOptions<Setting>,
+    "topics" | "config" | "logger" | "dataDirectory" | "startAt"
+  > {
   /**
    * How many. Default 3: new topics then have a replica on each, and records survive the loss of
    * any of them.
@@ -70,7 +73,7 @@ export class TestCluster implements AsyncDisposable {
     // The cluster gives each of them its id.
     const member = { clusterSecret: SECRET, clampReplication: false, nodeId: undefined, join };
     const store = await defaultObjectStore(options);
-    const time = new TestTime();
+    const time = new TestTime(options.startAt);
     const start = (): Promise<TestBroker> =>
       TestBroker.start({ ...rest, config: store.config }, member, time);
     const first = await start().catch(async (error: unknown) => {
@@ -139,7 +142,8 @@ export class TestCluster implements AsyncDisposable {
 
   /**
    * Resolves when the queue has no waiting, running or retrying job. It skips each backoff, so a
-   * failing job uses all its attempts. Delayed jobs stay, and the time does not move.
+   * failing job uses all its attempts. It suspends a rate limit that is too slow for its timeout.
+   * Delayed jobs stay, and the time does not move.
    * @throws MillraceError `REQUEST_TIMED_OUT`
    */
   async drain<In, Out>(

@@ -1,7 +1,7 @@
 // The time that the brokers and clients of a test share. An advance moves their wall clocks and
 // their job clocks.
 
-import { type Duration, integerFrom, readArgument } from "@millrace/client-core";
+import { type Duration, integerFrom, readArgument, rule } from "@millrace/client-core";
 import { duration } from "@millrace/client-core/internal";
 import type { Clock, Timer, TimerOptions } from "@millrace/runtime";
 import { silentLogger } from "@millrace/runtime";
@@ -16,16 +16,30 @@ const TICKS_MAX = 1_000;
 /** Ten years. A larger number is probably a point in time. */
 const ADVANCE_MS_MAX = 3_653 * 86_400_000;
 
+const startTime = rule<Date | number>(
+  "a Date, or milliseconds since 1970",
+  (time) => typeof time !== "string" && Number.isSafeInteger(Number(time)) && Number(time) >= 0,
+);
+
 export class TestTime {
+  /** The distance of the start from the real time. */
+  readonly #shiftMs: number;
   #advancedMs = 0;
   #workCount = 0;
   /** One function for each pending timer of a job clock, which sets it for its remaining time. */
   readonly #timers = new Set<() => void>();
 
+  constructor(startAt?: Date | number) {
+    this.#shiftMs =
+      startAt === undefined
+        ? 0
+        : Number(readArgument(startAt, "startAt", startTime)) - nodeClock.nowMs();
+  }
+
   /** Returns a clock that follows `real`, and the advances. */
   clockOver(real: Clock): ClockWithJobs {
     const clock: Clock = {
-      nowMs: () => real.nowMs() + this.#advancedMs,
+      nowMs: () => real.nowMs() + this.#shiftMs + this.#advancedMs,
       monotonicMs: () => real.monotonicMs(),
       setTimer: (delayMs, callback, options) => real.setTimer(delayMs, callback, options),
       sleep: (delayMs, signal) => real.sleep(delayMs, signal),
