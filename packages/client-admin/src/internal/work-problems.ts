@@ -113,9 +113,11 @@ function expiryMessage(groupId: string, { inMs, isByAge }: OffsetExpiry): string
 function lettersMessage(count: DeadLetterCount, open: number): string {
   const { deleted, isExpiring, isUpperBound, topic } = count;
   const letters = `${isUpperBound ? "up to " : ""}${counted(open, "open dead letter")}`;
+  // The verbs are those of the dashboard's buttons.
+  const remedies = "Retry them (millrace dead replay), or remove them (millrace dead drop)";
   const advice = isExpiring
-    ? "The oldest is past half the topic's retention.ms, which will delete it. Replay or drop them, or raise that setting."
-    : "Replay or drop them.";
+    ? `The oldest is past half the topic's retention.ms, which will delete it. ${remedies}, or raise that setting.`
+    : `${remedies}.`;
   const lost = deleted
     ? ` Retention or a trim has deleted up to ${counted(deleted, "open letter")}.`
     : "";

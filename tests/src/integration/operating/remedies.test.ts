@@ -4,6 +4,7 @@
 import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createTestCluster } from "@millrace/testing";
 import { Kafka, logLevel } from "kafkajs";
 import { defineQueue } from "millrace";
 import { expect, it, onTestFinished } from "vitest";
@@ -161,4 +162,52 @@ it("the deletion of a group or a queue is refused while it is in use, and spares
   expect(await remove("billing", "charges")).toEqual([false, false]);
   expect(await remove("former", "unused")).toEqual([true, true]);
   await shop.audit(orders);
+});
+
+it("an unclean election loses only the unread orders that the replica lacks", async () => {
+  const config = { "min.insync.replicas": "1" };
+  const topics = [{ name: "orders", partitions: 2, replicationFactor: 2, config }, "invoices"];
+  await using cluster = await createTestCluster({ topics });
+  const { replicas } = (await cluster.client().admin().describeTopic("orders")).partitions[0];
+  const leader = await cluster.leader("orders");
+  const [follower, other] = [true, false].map((isReplica) =>
+    cluster.brokers.find((it) => it !== leader && replicas.includes(it.nodeId) === isReplica),
+  );
+  await using shop = new Shop(other);
+  const served = await shop.order(3);
+  shop.start();
+  await shop.hasServed(served);
+  await cluster.inSync("orders");
+  await follower.kill();
+  served.push(...(await shop.order(3)));
+  await shop.hasServed(served);
+  await shop.stop();
+  await shop.order(1);
+  await leader.kill();
+  await follower.restart();
+  await expect
+    .poll(async () => (await shop.type("elect orders --unclean")).stdout, { timeout: 60_000 })
+    .toContain(`orders-0 is led by broker ${follower.nodeId}`);
+  // These take the offsets of lost orders, which the group has committed.
+  served.push(...(await shop.order(5)));
+  shop.start();
+  await shop.audit(served);
+}, 180_000);
+
+it("a shorter window makes room for ids, and keeps the recent ones", async () => {
+  await using shop = await Shop.open({ "deduplication.ids.max": "4" });
+  await using client = shop.broker.client();
+  await client
+    .admin()
+    .alterConfig({ topic: "orders" }, { set: { "deduplication.window.ms": "1d" } });
+  const send = (order) =>
+    client.producer().send({ topic: "orders", value: `${order}`, recordId: `order-${order}` });
+  await Promise.all([101, 102, 103].map(send));
+  await shop.broker.advance("1h");
+  await send(104);
+  await expect(send(105)).rejects.toMatchObject({ code: "TOO_MANY_RECORD_IDS" });
+  expect(await shop.type("deduplication.window.ms")).toMatchObject(succeeded());
+  expect([(await send(105)).duplicate, (await send(104)).duplicate]).toEqual([false, true]);
+  shop.start();
+  await shop.audit([101, 102, 103, 104, 105]);
 });

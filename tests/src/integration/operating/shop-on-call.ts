@@ -36,13 +36,14 @@ export class Shop {
   #service: { client: Millrace; ended: Promise<unknown> } | undefined;
   #orderCount = 0;
 
-  private constructor(broker: TestBroker) {
+  /** The broker needs the topics `orders`, with two partitions, and `invoices`. */
+  constructor(broker: TestBroker) {
     this.broker = broker;
   }
 
-  static async open(): Promise<Shop> {
+  static async open(config = {}): Promise<Shop> {
     const topics = [{ name: "orders", partitions: 2 }, "invoices"];
-    return new Shop(await createTestBroker({ dataDirectory: "temporary", topics }));
+    return new Shop(await createTestBroker({ dataDirectory: "temporary", topics, config }));
   }
 
   /** Each order is a batch of its own. Resolves to their numbers. */
