@@ -260,6 +260,7 @@ export { type NodeSink, type PipeOptions, pipeRecords, type WebSink } from "./pi
 export type { AddOptions } from "./queue/add-options.js";
 export type { ClearedState } from "./queue/job-control.js";
 export type { JobCounts, QueueCounts } from "./queue/job-counts.js";
+export type { JobFailure } from "./queue/job-failures.js";
 export type {
   Job,
   JobHandler,

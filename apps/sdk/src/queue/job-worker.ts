@@ -27,6 +27,7 @@ import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import type { Decoding } from "../typed/typed-consumer.js";
 import { readQueueRecord, type TypedQueueRecord } from "../typed/typed-queue.js";
+import { type JobFailure, JobFailures } from "./job-failures.js";
 import { checkedJobId } from "./job-id.js";
 import type { LocalWorkers } from "./local-workers.js";
 import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
@@ -110,10 +111,12 @@ interface Parts<Data, Result> {
 export class JobWorker<Data, Result = unknown> {
   readonly #parts: Parts<Data, Result>;
   readonly #closed = new AbortSource();
+  readonly #failures: JobFailures<Data>;
 
   /** @internal */
   constructor(parts: Parts<Data, Result>) {
     this.#parts = parts;
+    this.#failures = new JobFailures(parts.decoding.serdes);
     if (parts.results !== undefined) {
       QueueConsumer.keepResults(parts.consumer, parts.results);
     }
@@ -134,7 +137,8 @@ export class JobWorker<Data, Result = unknown> {
       }
       const id = typed.recordId;
       const checked = checkedJobId(query, record, id);
-      const jobId = typeof checked === "string" ? checked : await checked;
+      const jobId =
+        typeof checked === "string" ? checked : this.#failures.noteCheckedId(record, await checked);
       const job = Object.assign(typed, { data: typed.value, id, jobId });
       if (results !== undefined) {
         job.accept = results.accept.bind(results, QueueRecord.jobOf(record)) as typeof job.accept;
@@ -155,12 +159,19 @@ export class JobWorker<Data, Result = unknown> {
     return this.#parts.consumer.health();
   }
 
-  /** Subscribes to an event, such as `failed` for each failed attempt. Returns the unsubscribe function. */
+  /** Subscribes to each failed attempt. Returns the unsubscribe function. */
+  on(name: "failed", listener: (event: JobFailure<Data>) => void): () => void;
+  /** Subscribes to another event, such as `stalled`. Returns the unsubscribe function. */
   on<Name extends Exclude<keyof ConsumerEvents, "gap">>(
     name: Name,
     listener: (event: ConsumerEvents[Name]) => void,
-  ): () => void {
-    return this.#parts.consumer.on(name, listener);
+  ): () => void;
+  on(name: Exclude<keyof ConsumerEvents, "gap">, listener: (event: never) => void): () => void {
+    const { consumer } = this.#parts;
+    const given = listener as (event: unknown) => void;
+    return name === "failed" && typeof given === "function"
+      ? consumer.on(name, this.#failures.adapt(given))
+      : consumer.on(name, given);
   }
 
   /**

@@ -36,6 +36,7 @@ export {
   retryTable,
 } from "../processing/run-options.js";
 export { createQueueGroup } from "../queue/create-queue-group.js";
+export { failedRecords } from "../queue/failed-records.js";
 export { jobIdOf } from "../queue/job-names.js";
 export type { Job as HeldJob } from "../queue/queue-record.js";
 export type { ResultKeeper } from "../queue/queue-run.js";

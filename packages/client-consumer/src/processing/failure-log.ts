@@ -9,6 +9,7 @@ import type { Fate } from "./fate.js";
 
 const PERIOD_MS = 60_000;
 const WARNINGS_PER_PERIOD = 20;
+const RETRIED_RECORDS_MAX = 1_000;
 
 export interface Failure {
   readonly record: ConsumerRecord;
@@ -25,6 +26,8 @@ export class FailureLog {
   #warnings = 0;
   #omitted = 0;
   #omittedFinal = 0;
+  /** When each retried record was last worth a warning, in that order. */
+  readonly #notedAtMs = new Map<string, number>();
 
   constructor(
     runtime: Pick<ClientRuntime, "clock" | "logger">,
@@ -40,8 +43,9 @@ export class FailureLog {
     const isFinal = fate.kind === "dead";
     const problem = fate.kind === "retry" ? fate.problem : undefined;
     const failure = { topic, partition, offset, attempts, isFinal };
-    // Retries are routine: only the first failure and the last are warnings.
-    const isNews = attempts === 1 || isFinal || problem !== undefined;
+    // Retries are routine: the first failure and the last are warnings, and one a minute between them.
+    const isDue = this.#isReminderDue(`${topic}-${partition}@${offset}`, isFinal);
+    const isNews = attempts === 1 || isFinal || problem !== undefined || isDue;
     const level = isNews && this.#mayWarn(isFinal) ? "warn" : "debug";
     const message = problem === undefined ? "a record failed" : `a record failed, and ${problem}`;
     const job = this.#jobIdOf && { jobId: this.#jobIdOf(record) };
@@ -62,6 +66,22 @@ export class FailureLog {
     this.#warnings = 0;
     this.#omitted = 0;
     this.#omittedFinal = 0;
+  }
+
+  #isReminderDue(place: string, isFinal: boolean): boolean {
+    const noted = this.#notedAtMs;
+    const nowMs = this.#runtime.clock.monotonicMs();
+    const isDue = nowMs - (noted.get(place) ?? nowMs) >= PERIOD_MS;
+    if (isDue || isFinal) {
+      noted.delete(place);
+    }
+    if (!isFinal && !noted.has(place)) {
+      noted.set(place, nowMs);
+    }
+    if (noted.size > RETRIED_RECORDS_MAX) {
+      noted.delete(noted.keys().next().value ?? place);
+    }
+    return isDue;
   }
 
   #mayWarn(isFinal: boolean): boolean {

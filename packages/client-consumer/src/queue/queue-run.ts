@@ -19,6 +19,7 @@ import { deadLetterHeaders, noOutlet } from "../processing/dead-letters.js";
 import type { FailureLog } from "../processing/failure-log.js";
 import { type Fate, fateOf, isUnfit, type RetryPolicy, retryPolicy } from "../processing/fate.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "../processing/run-options.js";
+import { failedRecords } from "./failed-records.js";
 import { errorNote } from "./job-notes.js";
 import type { JobSink, QueueFetcher } from "./queue-fetcher.js";
 import type { QueueLink } from "./queue-link.js";
@@ -78,7 +79,9 @@ export function reportJob(
   if (fate.kind === "dead") {
     results?.noteFailure(job);
   }
-  events.tell("failed", failures.report({ record, attempts, error, fate }));
+  const failure = failures.report({ record, attempts, error, fate });
+  failedRecords.set(failure, record);
+  events.tell("failed", failure);
 }
 
 export class QueueRun implements JobSink {
