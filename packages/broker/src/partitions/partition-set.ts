@@ -158,7 +158,7 @@ export class PartitionSet {
     this.#confirmed = new ConfirmedLogs(
       options.controller,
       options.runtime.stalls,
-      (topicId, partition) => this.hosted(topicId, partition)?.mayBeStale === false,
+      (topicId, partition) => this.hosted(topicId, partition),
     );
     this.#unsubscribe = options.controller.subscribe((records) => this.#follow(records));
   }

@@ -1,7 +1,7 @@
 // Tombstones and transaction markers in a partition whose replicas clean at different times.
 
-import { batchHeaders, RecordBatchBuilder, readBatch } from "@millrace/protocol";
-import { expect, it } from "vitest";
+import { batchHeaders, MillraceError, RecordBatchBuilder, readBatch } from "@millrace/protocol";
+import { expect, it, vi } from "vitest";
 import { createTopic, produce } from "../testing/simulated-broker.js";
 import { SimulatedCluster } from "../testing/simulated-cluster.js";
 
@@ -135,6 +135,65 @@ it("copies a log again that was taken from its broker and given back while it wa
     await move(ALL);
     await cluster.start(2);
     await cluster.simulation.sleep(15_000);
+    expect(state()).toMatchObject({ isr: ALL, replicasWithLog: expect.arrayContaining([2]) });
+    expect(await stored(2)).toEqual(["bob=x"]);
+  }));
+
+/** Broker 2 can confirm no log. After `cutOff` it learns nothing until a command gets through. */
+function unconfirmed(cluster: SimulatedCluster) {
+  const link = { isOpen: false, missed: undefined };
+  cluster.views.set(2, (usual) => ({
+    ...usual,
+    subscribe: (listener) =>
+      usual.subscribe((...change) =>
+        link.missed ? link.missed.push(() => listener(...change)) : listener(...change),
+      ),
+    async submit(name, request) {
+      if (!link.isOpen && (link.missed || name === "confirmLogs")) {
+        throw new MillraceError("NOT_CONTROLLER");
+      }
+      const response = await usual.submit(name, request);
+      if (name !== "brokerHeartbeat") {
+        const missed = link.missed ?? [];
+        link.missed = undefined;
+        missed.forEach((tell) => void tell());
+      }
+      return response;
+    },
+  }));
+  return link;
+}
+
+it("copies a new log again that was given back while its broker was cut off", () =>
+  simulate(async ({ clean, move, send, state, stored }, cluster) => {
+    const { controller, simulation } = cluster;
+    await move([0, 1]);
+    await cluster.kill(2);
+    const link = unconfirmed(cluster);
+    await cluster.start(2);
+    const submit = controller.submit.bind(controller);
+    const withoutJoins = vi
+      .spyOn(controller, "submit")
+      .mockImplementation((name, request) =>
+        name === "alterPartition"
+          ? Promise.reject(new MillraceError("NOT_CONTROLLER"))
+          : submit(name, request),
+      );
+    await move(ALL);
+    expect(await stored(2)).toContain("ada=secret");
+    link.missed = [];
+    await move([0, 1]);
+    // This answers the fetch that the leader still holds.
+    await send("bob", "x");
+    await simulation.sleep(1_000);
+    await send("ada", null);
+    await clean(0, 1);
+    await simulation.sleep(RETENTION_MS + 4_000);
+    expect(await stored(0)).toEqual(["bob=x"]);
+    await move(ALL);
+    withoutJoins.mockRestore();
+    link.isOpen = true;
+    await simulation.sleep(20_000);
     expect(state()).toMatchObject({ isr: ALL, replicasWithLog: expect.arrayContaining([2]) });
     expect(await stored(2)).toEqual(["bob=x"]);
   }));

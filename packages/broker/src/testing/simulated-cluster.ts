@@ -30,6 +30,8 @@ export class SimulatedCluster {
   readonly nodes = new Map<NodeId, ClusterNode>();
   readonly #config: Record<string, string>;
   readonly #withheld = new Set<string>();
+  /** Changes a broker's view of the controller from its next start on, to let it fall behind. */
+  readonly views = new Map<NodeId, (usual: ClusterMetadata) => ClusterMetadata>();
   #controller: Controller | undefined;
 
   private constructor(config: Record<string, string>, seed: number) {
@@ -118,10 +120,11 @@ export class SimulatedCluster {
         },
       });
     }
+    const usual = this.#metadataOn(nodeId);
     const broker = await Broker.start({
       runtime,
       logs,
-      controller: this.#metadataOn(nodeId),
+      controller: this.views.get(nodeId)?.(usual) ?? usual,
       config,
       listener,
       figures,

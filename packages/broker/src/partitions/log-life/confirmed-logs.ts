@@ -2,27 +2,27 @@
 // replica must not pass for one that has everything.
 
 import type { ClusterMetadata, PartitionsOfTopic } from "@millrace/controller";
+import { readBarrier } from "@millrace/controller/internal";
 import type { StallMonitor } from "@millrace/runtime/internal";
+import type { Partition } from "../partition.js";
 
 const CONFIRMING = { operation: "confirming new logs to the controller" };
+
+type Hosted = (topicId: string, partition: number) => Partition | undefined;
 
 export class ConfirmedLogs {
   readonly #controller: ClusterMetadata;
   readonly #stalls: StallMonitor | undefined;
-  readonly #hasLog: (topicId: string, partition: number) => boolean;
+  readonly #hosted: Hosted;
   readonly #stopListening: () => void;
   #isConfirming = false;
   /** Other logs may have come meanwhile. */
   #isDueAgain = false;
 
-  constructor(
-    controller: ClusterMetadata,
-    stalls: StallMonitor | undefined,
-    hasLog: (topicId: string, partition: number) => boolean,
-  ) {
+  constructor(controller: ClusterMetadata, stalls: StallMonitor | undefined, hosted: Hosted) {
     this.#controller = controller;
     this.#stalls = stalls;
-    this.#hasLog = hasLog;
+    this.#hosted = hosted;
     // New topics wait for that. A command that the former controller left unanswered may never have
     // been written.
     this.#stopListening = controller.onController(() => this.confirm());
@@ -53,8 +53,7 @@ export class ConfirmedLogs {
       return;
     }
     this.#isConfirming = true;
-    this.#controller
-      .submit("confirmLogs", { nodeId, brokerEpoch, topics })
+    this.#submit(topics, brokerEpoch)
       .catch((error: unknown) => this.#stalls?.retrying(CONFIRMING, error))
       .finally(() => {
         this.#isConfirming = false;
@@ -65,6 +64,21 @@ export class ConfirmedLogs {
       });
   }
 
+  /** A log with records may have been taken away and given back, which only current metadata shows. */
+  async #submit(known: readonly PartitionsOfTopic[], brokerEpoch: number): Promise<void> {
+    const controller = this.#controller;
+    const hasRecords = known.some(({ partitions, topicId }) =>
+      partitions.some((number) => (this.#hosted(topicId, number)?.log.logEndOffset ?? 0) > 0),
+    );
+    if (hasRecords) {
+      await readBarrier(controller);
+    }
+    const topics = hasRecords ? [...this.#unconfirmed()] : known;
+    if (topics.length > 0) {
+      await controller.submit("confirmLogs", { nodeId: controller.nodeId, brokerEpoch, topics });
+    }
+  }
+
   *#unconfirmed(): Generator<PartitionsOfTopic, void, undefined> {
     const { nodeId, image } = this.#controller;
     for (const { topicId, partitions: all } of image.topicsById.values()) {
@@ -73,7 +87,7 @@ export class ConfirmedLogs {
           ({ partition, replicas, replicasWithLog }) =>
             replicas.includes(nodeId) &&
             !replicasWithLog.includes(nodeId) &&
-            this.#hasLog(topicId, partition),
+            this.#hosted(topicId, partition)?.mayBeStale === false,
         )
         .map(({ partition }) => partition);
       if (partitions.length > 0) {
