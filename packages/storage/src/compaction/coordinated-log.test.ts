@@ -1,6 +1,8 @@
 import { batchHeaders } from "@millrace/protocol";
+import { silentLogger } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { replaceFile } from "../files/files.js";
 import { decodeRemovalCheckpoint } from "../files/text-checkpoints.js";
 import { createLog, openManager } from "../testdata/harness.js";
 import { batchFor, nextEntry } from "../testdata/transactional-log.js";
@@ -13,7 +15,10 @@ function simulate(test: (scene) => Promise<void>): Promise<void> {
   const simulation = new Simulation({ seed: 1 });
   const node = simulation.node("broker");
   return simulation.run(async () => {
-    const manager = await openManager({ runtime: node.runtime() });
+    const warn = vi.fn();
+    const logger = { ...silentLogger, warn, child: () => logger };
+    const runtime = { ...node.runtime(), logger };
+    const manager = await openManager({ runtime });
     const log = await createLog(manager, config);
     const entries = [];
     for (const value of ["old", "new"]) {
@@ -39,7 +44,10 @@ function simulate(test: (scene) => Promise<void>): Promise<void> {
     const overdue = (nowMs: number) => manager.cleaner.overdueOffset(log, nowMs);
     const file = () =>
       new TextDecoder().decode(node.disk.peek(`${log.directory}/tombstone-removal-checkpoint`));
-    await test({ clean, file, markers, overdue });
+    const name = "tombstone-removal-checkpoint";
+    const save = (content: string) =>
+      replaceFile(runtime.fileSystem, { directory: log.directory, name, content });
+    await test({ clean, file, markers, overdue, save, warn });
     await manager.close();
   });
 }
@@ -72,3 +80,20 @@ it("stores its schedule as text, and notices damage", () =>
     expect(decodeRemovalCheckpoint(file())).toHaveLength(1);
     expect(decodeRemovalCheckpoint(file().replace("11000", "10000"))).toBeUndefined();
   }));
+
+it.each([
+  ["without its checksum", "0\n1\n4 11000 1\n"],
+  ["with other line ends", "0\r\n1\r\n4 11000 1\r\n"],
+  ["that is empty", ""],
+])("warns of a file %s, and begins the wait again", (_, content) =>
+  simulate(async ({ clean, file, markers, save, warn }) => {
+    await clean(10_000);
+    await save(content);
+    await clean(20_000, 4);
+    expect(await markers()).toEqual([1, 3]);
+    expect(warn).toHaveBeenCalledOnce();
+    expect(decodeRemovalCheckpoint(file())).toHaveLength(1);
+    await clean(20_000 + RETENTION_MS, 4);
+    expect(await markers()).toEqual([3]);
+  }),
+);

@@ -118,14 +118,20 @@ export class CoordinatedLog {
 
   /**
    * A cleaned log without the file was cleaned by an earlier release, which did not wait for the
-   * other replicas. Its entry is overdue at once, so that they catch up.
+   * other replicas. Its entry is overdue at once, so that they catch up. A damaged file is replaced
+   * in the same way.
    */
   async #load({ nowMs }: Round): Promise<void> {
     const { compaction, directory, marks, runtime } = this.#log.parts;
     const path = `${directory}/${REMOVAL_CHECKPOINT_FILE}`;
     const text = await readTextIfPresent(runtime.fileSystem, path);
     const stored = text === undefined ? undefined : decodeRemovalCheckpoint(text);
-    if (stored !== undefined || compaction.cleanedTo === 0) {
+    if (text !== undefined && stored === undefined) {
+      runtime.logger.warn(
+        { path },
+        "checkpoint file is damaged; tombstones begin their wait again",
+      );
+    } else if (stored !== undefined || compaction.cleanedTo === 0) {
       this.#entries = stored ?? [];
       return;
     }

@@ -94,6 +94,7 @@ export function encodeRemovalCheckpoint(entries: readonly PendingRemoval[]): str
   return encodeLines(entries.map((it) => `${it.offset} ${it.horizonMs} ${it.confirmedMs}`));
 }
 
+/** Kafka never writes this file, so it must have its checksum: a wrong number could remove too much. */
 export function decodeRemovalCheckpoint(text: string): PendingRemoval[] | undefined {
   const entries: PendingRemoval[] = [];
   for (const fields of decodeLines(text, 3) ?? [[]]) {
@@ -103,7 +104,7 @@ export function decodeRemovalCheckpoint(text: string): PendingRemoval[] | undefi
     }
     entries.push({ offset, horizonMs, confirmedMs });
   }
-  return entries;
+  return encodeRemovalCheckpoint(entries) === text ? entries : undefined;
 }
 
 export function encodePartitionMetadata(topicId: string): string {

@@ -8,10 +8,15 @@ import {
   EPOCH_CHECKPOINT_FILE,
   LOG_SUFFIX,
   PARTITION_METADATA_FILE,
+  REMOVAL_CHECKPOINT_FILE,
   SWAP_SUFFIX,
   segmentFileName,
 } from "../files/segment-name.js";
-import { decodeEpochCheckpoint, decodePartitionMetadata } from "../files/text-checkpoints.js";
+import {
+  decodeEpochCheckpoint,
+  decodePartitionMetadata,
+  decodeRemovalCheckpoint,
+} from "../files/text-checkpoints.js";
 import type { ScannedBatch } from "../segment/batch-scanner.js";
 import { SegmentIndexes } from "../segment/segment-indexes.js";
 import { IndexCheck } from "./index-check.js";
@@ -26,6 +31,11 @@ import {
 } from "./log-at-rest.js";
 import { NamesCheck } from "./verify-names.js";
 import { verifySnapshots } from "./verify-snapshots.js";
+
+const checkpoints = [
+  [EPOCH_CHECKPOINT_FILE, decodeEpochCheckpoint],
+  [REMOVAL_CHECKPOINT_FILE, decodeRemovalCheckpoint],
+] as const;
 
 const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -152,10 +162,11 @@ export class LogVerifier {
     if (metadata === undefined || decodePartitionMetadata(metadata) === undefined) {
       this.#add("hint", metadataPath, "missing or damaged");
     }
-    const epochPath = `${directory}/${EPOCH_CHECKPOINT_FILE}`;
-    const epochs = await readTextIfPresent(fileSystem, epochPath);
-    if (epochs !== undefined && decodeEpochCheckpoint(epochs) === undefined) {
-      this.#add("hint", epochPath, "damaged");
+    for (const [name, decode] of checkpoints) {
+      const text = await readTextIfPresent(fileSystem, `${directory}/${name}`);
+      if (text !== undefined && decode(text) === undefined) {
+        this.#add("hint", `${directory}/${name}`, "damaged");
+      }
     }
     for (const { file, severity, problem } of await verifySnapshots(runtime, directory)) {
       this.#add(severity, `${directory}/${file}`, problem);
