@@ -17,7 +17,7 @@ import type { Store } from "./store.js";
  * The shard calls `decide` for each command, applies the records of the decision at once, and
  * releases the response when the log has committed them. The shard undoes the records that the log
  * rolls back. After a failover the next leader replays the log with the same `apply` and gets the
- * same state.
+ * same state. A compacted log has only the newest record of each key, which must be enough for that.
  */
 export interface StateMachine<State, Command, Answer, Rec> {
   /** The error for callers when this node stops leading the log. */

@@ -13,7 +13,7 @@ import type { Partition } from "../partitions/partition.js";
 import { InternalProducer } from "../partitions/producers/internal-producer.js";
 
 export class PartitionLog implements ReplicatedLog {
-  readonly isCompacted = true;
+  readonly isCompacted: boolean;
   readonly epoch: LeaderEpoch;
   readonly #partition: Partition;
   readonly #listeners = new Set<ReplicatedLogEvents>();
@@ -24,7 +24,8 @@ export class PartitionLog implements ReplicatedLog {
   /** Where the log ends as far as the listeners know. */
   #endOffset: Offset;
 
-  constructor(partition: Partition) {
+  constructor(partition: Partition, { replaysAll }: { readonly replaysAll?: boolean } = {}) {
+    this.isCompacted = replaysAll !== true;
     this.epoch = partition.leaderEpoch;
     this.#partition = partition;
     this.#endOffset = this.endOffset;

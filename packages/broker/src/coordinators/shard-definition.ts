@@ -36,6 +36,8 @@ export interface ShardDefinition<Machines extends HostedMachines, Request, Respo
   readonly partitions: number;
   /** Topic settings that replace the defaults of the host. */
   readonly config?: Readonly<Record<string, string>>;
+  /** A new leader also applies superseded records. Default: only the newest record of each key. */
+  readonly replaysAll?: boolean;
   /** Adds the machines to the shard of a partition that this node has begun to lead. */
   machines(shard: Shard, leaderEpoch: LeaderEpoch): Machines;
   /** The last step of loading. A rejection stops the machines. */

@@ -226,7 +226,7 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
   }
 
   #lead(partition: Partition): Led<Machines> {
-    const log = new PartitionLog(partition);
+    const log = new PartitionLog(partition, this.#definition);
     const shard = new Shard({
       runtime: this.#services.runtime,
       log,

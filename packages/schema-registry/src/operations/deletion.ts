@@ -39,7 +39,7 @@ function deletionOf(call: Call, versions: readonly Version[]): RegistryRecord[] 
     return versions.toReversed().map((version) => versionRecord({ ...version, deleted: true }));
   }
   return [
-    { kind: "maxId", value: state.maxId },
+    { kind: "maxId", value: state.maxId, range: state.idRange },
     ...versions
       .toReversed()
       .map(({ version }): RegistryRecord => ({ kind: "schema", subject, version, value: null })),

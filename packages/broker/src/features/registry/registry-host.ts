@@ -74,6 +74,8 @@ export class RegistryHost {
       topic: SCHEMAS_TOPIC,
       partitions: 1,
       config: { "max.message.bytes": String(BATCH_BYTES_MAX) },
+      // Up to 0.8.0, a deletion superseded the record with the range of ids, and did not repeat it.
+      replaysAll: true,
       machines: (shard) => ({ registry: new Registry(shard, broker.runtime) }),
       commands: {
         request: command,

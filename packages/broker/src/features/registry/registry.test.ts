@@ -1,6 +1,6 @@
 import { toBase64 } from "@millrace/client-core";
 import { RecordBatchBuilder, TOKEN_BYTES, tokenFrom } from "@millrace/protocol";
-import { answerWithoutLog } from "@millrace/schema-registry";
+import { answerWithoutLog, Registry } from "@millrace/schema-registry";
 import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { RouteTable } from "../../http/route-table.js";
 import { BrokerListener } from "../../network/listener.js";
@@ -35,16 +35,16 @@ const basic = (name: string, password = PASSWORD) =>
 function withRegistry(test: (all) => Promise<void>) {
   const served = vi.spyOn(BrokerListener.prototype, "serve");
   return World.run(async (all) => {
-    const [[{ guards: broker, routes }]] = served.mock.calls;
-    const table = new RouteTable(routes);
+    const [[{ guards: broker }]] = served.mock.calls;
     const raw = (line: string, body?: unknown, authorization?: string) => {
       const [method, path] = line.split(" ");
       const readBody = () =>
         Promise.resolve(encoder.encode(typeof body === "string" ? body : JSON.stringify(body)));
       const headers = authorization === undefined ? {} : { authorization };
-      return table.serve(
+      const [{ guards, routes }] = served.mock.lastCall;
+      return new RouteTable(routes).serve(
         { method, path, headers, remoteAddress: "127.0.0.1", readBody },
-        { broker },
+        { broker: guards },
       );
     };
     const send = async (...given: Parameters<typeof raw>) => {
@@ -188,6 +188,26 @@ describe("the schema registry", () => {
       ]).toEqual(["42205", "42205"]);
       await send("DELETE /mode");
       expect(await send("POST /subjects/t/versions", avro([b]))).toEqual({ id: 41 });
+    }));
+
+  it("keeps its own range of ids after a permanent deletion and a restart", () =>
+    withRegistry(async ({ send, running, world }) => {
+      const execute = Registry.prototype.execute;
+      vi.spyOn(Registry.prototype, "execute").mockImplementation(function (request) {
+        return execute.call(this, { ...request, idRange: "restored" });
+      });
+      const { id } = await send("POST /subjects/s/versions", avro([a]));
+      await send("DELETE /subjects/s");
+      expect(await send("DELETE /subjects/s?permanent=true")).toEqual([1]);
+      const range = { offset: 0, maxBytes: 2 ** 20, minOneBatch: true };
+      const { chunks } = await running.logs.getLog(TOPIC, 0).read(range);
+      // Compaction keeps only this one.
+      expect(String(Buffer.concat(chunks)).split("NOOP").at(-1)).toContain(`"lastId":${id}`);
+      await running.stop();
+      const again = await world.start();
+      await world.simulation.sleep(1_000);
+      expect(await send("POST /subjects/t/versions", avro([b]))).toEqual({ id: id + 1 });
+      await again.stop();
     }));
 
   it("imports a user's _schemas topic with its ids, and leaves it writable", () =>
