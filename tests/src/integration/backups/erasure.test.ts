@@ -1,9 +1,14 @@
-// Each row of docs/operate/erasing-records.md: a planted text must leave all files in time.
+// The copies of docs/operate/erasing-records.md that Millrace keeps: a planted text must leave all
+// files in time.
 
-import { Millrace } from "millrace";
+import { loadMirrors } from "@millrace/broker/internal";
+import { Millrace, originalOf } from "millrace";
 import { expect, it } from "vitest";
 import { Site } from "../../harnesses/sim/site.js";
 import { World } from "./world.js";
+
+// Virtual time does not wait for an import.
+await loadMirrors();
 
 const SECRET = "the-address-of-customer-17";
 const HOUR_MS = 3_600_000;
@@ -89,6 +94,55 @@ it.each([
     { broker },
   ),
 );
+
+it("a replay for one group outlasts an older tombstone, and leaves by another", () =>
+  World.run(
+    async (world) => {
+      const { prod, simulation } = world;
+      await prod.admin.createTopic("profiles", { config: compacted });
+      await prod.admin.createTopic("dead", { config: { "retention.ms": 300_000 } });
+      await prod.write("profiles", [`c17=${SECRET}`]);
+      const client = clientOf(world);
+      const failing = client.consumer({ group: "mail", topics: "profiles", from: "earliest" });
+      const run = failing.run(() => Promise.reject(new Error("refused")), {
+        retry: { attempts: 1 },
+        deadLetter: "dead",
+      });
+      await prod.until(async () => (await prod.records("dead")).length > 0);
+      await failing.close();
+      await run;
+      const erase = async (): Promise<string> => {
+        await client.producer().send({ topic: "profiles", key: "c17", value: null });
+        await simulation.sleep(120_000);
+        return onDisks(prod).join();
+      };
+      const [letter] = (await client.deadLetters("dead")).open;
+      // The dead letter is a topic of its own.
+      expect(await erase()).toMatch(/^(?!.*profiles-0).*dead-0/);
+      await client.producer().send(originalOf(letter, "profiles", { group: "mail" }));
+      await simulation.sleep(120_000);
+      expect(onDisks(prod).join()).toContain("profiles-0");
+      expect(await erase()).not.toContain("profiles-0");
+      await prod.until(() => !onDisks(prod).join().includes("dead-0"));
+    },
+    { broker },
+  ));
+
+it("a mirror keeps its copy of a deleted topic, until that is deleted too", () =>
+  World.run(async ({ prod, simulation }) => {
+    const standby = await Site.start(simulation, "standby");
+    await prod.admin.createTopic("profiles");
+    await prod.write("profiles", [SECRET]);
+    await standby.admin.mirrors.create("profiles", { from: prod.address });
+    await standby.caughtUp();
+    await prod.admin.deleteTopic("profiles");
+    await simulation.sleep(120_000);
+    expect(onDisks(prod).join()).not.toContain("profiles-0");
+    expect(onDisks(standby).join()).toContain("profiles-0");
+    await standby.admin.mirrors.delete("profiles");
+    await standby.admin.deleteTopic("profiles");
+    await standby.until(() => !onDisks(standby).join().includes("profiles-0"));
+  }));
 
 it("a delivered record leaves the schedule within a day", () =>
   World.run(

@@ -60,21 +60,26 @@ async function rebuild(
   let { endOffset } = page ?? copy;
   let missingBytes = page?.chunkBytes ?? copy.sizeBytes;
   const lastCommit = commitOf((page ?? copy.manifest)?.name ?? "");
-  const all = await candidates(archive, copy, lastCommit);
-  const described = new Map<string, Chunk | undefined>();
-  // Each search begins with the newest, because a trimmed first chunk is newer than its successors.
+  const unread = (await candidates(archive, copy, lastCommit)).reverse();
+  /** A trimmed first chunk is newer than its successors, so it is read before its turn. */
+  const early: Chunk[] = [];
+  const fits = (chunk: Chunk): boolean =>
+    chunk.endOffset === endOffset &&
+    chunk.sizeBytes <= missingBytes &&
+    // An unclean election leaves chunks of another history, whose leader epochs differ.
+    (endOffset !== copy.endOffset || chunk.lastEpoch === copy.lastEpoch);
   const findPrevious = async (): Promise<Chunk | undefined> => {
-    for (const { name, sizeBytes, startOffset } of all) {
-      const mayFit = startOffset < endOffset && sizeBytes <= missingBytes;
-      if (mayFit && !described.has(name)) {
-        described.set(name, await describeChunk(archive, copy, name));
-      }
-      const chunk = mayFit ? described.get(name) : undefined;
-      // An unclean election leaves chunks of another history, whose leader epochs differ.
-      const isLast = endOffset === copy.endOffset;
-      if (chunk?.endOffset === endOffset && (!isLast || chunk.lastEpoch === copy.lastEpoch)) {
+    const known = early.find(fits);
+    if (known !== undefined) {
+      return known;
+    }
+    for (let next = unread.pop(); next !== undefined; next = unread.pop()) {
+      const mayFit = next.startOffset < endOffset && next.sizeBytes <= missingBytes;
+      const chunk = mayFit ? await describeChunk(archive, copy, next.name) : undefined;
+      if (chunk !== undefined && fits(chunk)) {
         return chunk;
       }
+      early.push(...(chunk ? [chunk] : []));
     }
     return undefined;
   };
