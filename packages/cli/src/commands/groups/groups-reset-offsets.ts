@@ -42,6 +42,16 @@ const OLDER_COORDINATOR =
 const repeatsInMoveForward = ({ newOffset, oldOffset, repeated = 0 }: GroupMove): boolean =>
   repeated > 0 && newOffset > (oldOffset ?? newOffset);
 
+function noteRepeats(
+  { terminal }: CommandContext,
+  moves: readonly GroupMove[],
+  { json }: ResetOptions,
+): void {
+  if (moves.some(repeatsInMoveForward) && (!json || terminal.isInteractive)) {
+    terminal.note(OLDER_COORDINATOR);
+  }
+}
+
 function parseTarget(text: string): GroupTarget {
   // No unit, since `-10m` is a time.
   if (/^[+-]\d[\d_.,]*$/.test(text)) {
@@ -80,9 +90,7 @@ async function resetOffsets(
     if (isAsked && terminal.isInteractive) {
       noteTable(terminal, moves, columns);
     }
-    if (moves.some(repeatsInMoveForward) && (!options.json || terminal.isInteractive)) {
-      terminal.note(OLDER_COORDINATOR);
-    }
+    noteRepeats(context, moves, options);
     const question = `Move ${group} in ${counted(moves.length, "partition")}?`;
     if (isAsked && !(await isConfirmed(context, options, question, "changed"))) {
       return;
