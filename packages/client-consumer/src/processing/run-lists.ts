@@ -7,11 +7,13 @@
 import type { Offset } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
 import { ConsumerRecord } from "../consumer-record.js";
+import type { Expiry } from "../expiry.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { RunRoomOptions } from "./run-capacity.js";
 import type { RecordSink } from "./run-intake.js";
 import type { ListLimits } from "./run-options.js";
 import type { RunSchedule } from "./run-schedule.js";
+import type { RunTask } from "./run-task.js";
 
 export interface RunListsOptions
   extends ListLimits,
@@ -35,6 +37,24 @@ interface OpenList {
   readTo: Offset;
   timer: Timer | undefined;
   isDue: boolean;
+}
+
+/** Returns whether all records have expired. The last one then stays, to expire as a single record does. */
+export function dropExpired(
+  task: RunTask,
+  list: readonly ConsumerRecord[],
+  expiry: Expiry | undefined,
+): boolean {
+  const expired = expiry === undefined ? [] : list.filter((record) => expiry.hasExpired(record));
+  if (expired.length > 0) {
+    const dropped = new Set(expired.slice(0, list.length - 1));
+    task.list = list.filter((record) => !dropped.has(record));
+    task.record = task.list[0] as ConsumerRecord;
+    for (const record of dropped) {
+      expiry?.report(record);
+    }
+  }
+  return expired.length === list.length;
 }
 
 export class RunLists implements RecordSink {

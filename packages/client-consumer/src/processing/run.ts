@@ -1,11 +1,8 @@
-// The shell of `run` and `runBatches`: reads records ahead for the schedule, starts handlers, tries again
-// what failed, and ends when told to, or with the first error that is final, but never before the
-// last handler has returned.
+// The shell of `run` and `runBatches`: reads records ahead for the schedule, and starts handlers. It ends
+// when told to, or with the first error that is final, but never before the last handler has returned.
 
 import { AbortSource, onAbort, refusal } from "@millrace/client-core";
-import type { ClientRuntime, Timer } from "@millrace/runtime";
-import { jobClock } from "@millrace/runtime/internal";
-import { AttemptStopped, HandlerCalls } from "../attempts/handler-calls.js";
+import { HandlerCalls } from "../attempts/handler-calls.js";
 import { Pacer } from "../attempts/pacer.js";
 import type {
   Append,
@@ -14,47 +11,25 @@ import type {
   RecordHandler,
   Send,
 } from "../attempts/record-handler.js";
-import type { Supervisor } from "../attempts/supervisor.js";
 import type { ConsumerConfig } from "../consumer-config.js";
-import type { RecordFailure } from "../consumer-events.js";
-import type { ConsumerRecord } from "../consumer-record.js";
-import { type Expiry, expiredError } from "../expiry.js";
-import { matchesPattern } from "../group-options.js";
+import { expiredError } from "../expiry.js";
 import { type StalledPartition, stalled, type Work } from "../partitions/consumer-health.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
-import type { CurrentWork, Delivery, LoopOwner } from "../reading/delivery.js";
-import { DeadLetterWriter } from "./dead-letter-writer.js";
-import { deadLetterHeaders, noOutlet } from "./dead-letters.js";
-import { splitFailed } from "./failed-lists.js";
-import { FailureLog } from "./failure-log.js";
-import { fateOf, isUnfit, type RetryPolicy, retryPolicy } from "./fate.js";
-import type { GroupJournal } from "./group-journal.js";
+import type { CurrentWork, LoopOwner } from "../reading/delivery.js";
+import { noOutlet } from "./dead-letters.js";
 import { RunAdvice } from "./run-advice.js";
+import type { RunContext } from "./run-context.js";
 import { RunEnding } from "./run-ending.js";
+import { RunFailures } from "./run-failures.js";
 import { RunIntake } from "./run-intake.js";
-import { RunLists } from "./run-lists.js";
+import { dropExpired, RunLists } from "./run-lists.js";
 import type { RunConfig } from "./run-options.js";
 import { markOf, progressOf } from "./run-progress.js";
 import { RunResults } from "./run-results.js";
 import { RunSchedule } from "./run-schedule.js";
 import type { RunTask } from "./run-task.js";
 import { RunWatch } from "./run-watch.js";
-
-export interface RunContext {
-  readonly runtime: Pick<ClientRuntime, "clock" | "logger" | "random">;
-  readonly supervisor: Supervisor;
-  readonly delivery: Delivery;
-  readonly journal: GroupJournal | undefined;
-  readonly config: ConsumerConfig;
-  readonly expiry?: Expiry | undefined;
-  /** A handler threw, or took too long. */
-  onFailed(failure: RecordFailure): void;
-  /** The run rejects. */
-  onRejected(): void;
-  /** Goes back to what is not processed: the next loop or run begins there. */
-  rewind(state: PartitionState): void;
-}
 
 /**
  * Records taken in for each handler. With more than one, a slow key does not hold up the others.
@@ -83,17 +58,14 @@ export class Run implements LoopOwner {
   readonly #lists: RunLists | undefined;
   /** Undefined without `until`. */
   readonly #ending: RunEnding | undefined;
-  readonly #policy: RetryPolicy;
-  readonly #failures: FailureLog;
+  readonly #failures: RunFailures;
   /** Ends the wait for records. */
   readonly #stop = new AbortSource();
   readonly #watch: RunWatch;
-  readonly #deadLetters: DeadLetterWriter;
   /** The output of a transactional run. */
   readonly #results: RunResults | undefined;
   #failure: { readonly error: unknown } | undefined;
   #notify: (() => void) | undefined;
-  #timer: Timer | undefined;
   #hasCutAttempts = false;
   #isOver = false;
 
@@ -115,8 +87,11 @@ export class Run implements LoopOwner {
     if (namedTopics(context.config).includes(this.#config.deadLetter ?? "")) {
       throw refusal("deadLetter: expected another topic than those that are read");
     }
-    const { compression, concurrency, deadLetter, orderBy, retry, transactional } = this.#config;
-    const bury = deadLetter === undefined ? undefined : this.#buryRefused.bind(this, deadLetter);
+    const { compression, concurrency, deadLetter, orderBy, transactional } = this.#config;
+    const bury =
+      deadLetter === undefined
+        ? undefined
+        : (task: RunTask, error: unknown) => this.#failures.buryRefused(deadLetter, task, error);
     this.#results = transactional
       ? new RunResults(context, { compression, bury, signal: this.#stop.signal })
       : undefined;
@@ -158,15 +133,20 @@ export class Run implements LoopOwner {
       schedule: this.#schedule,
       isCounting: this.countsAttempts,
     });
-    this.#policy = retryPolicy(retry, context.runtime.random);
-    this.#failures = new FailureLog(context.runtime);
-    this.#deadLetters = new DeadLetterWriter({
-      runtime: context.runtime,
-      delivery: context.delivery,
-      outlet: this.#results ?? context.config.outlet ?? noOutlet,
-      groupId: context.journal?.groupId,
-      backoff: this.#policy.backoff,
-      signal: this.#stop.signal,
+    this.#failures = this.#createFailures();
+  }
+
+  #createFailures(): RunFailures {
+    return new RunFailures(this.#context, {
+      config: this.#config,
+      schedule: this.#schedule,
+      outlet: this.#results ?? this.#context.config.outlet ?? noOutlet,
+      inContext: this.#calls.inContext,
+      stop: this.#stop.signal,
+      finish: (task, result) => this.#finish(task, result),
+      onRoom: (state) => this.#refill(state),
+      onRested: () => this.wake(),
+      onFinal: (error) => this.fail(error),
     });
   }
 
@@ -182,7 +162,7 @@ export class Run implements LoopOwner {
     try {
       await this.#results?.begin();
       if (topic !== undefined) {
-        await this.#deadLetters.prepare(topic, namedTopics(this.#context.config));
+        await this.#failures.deadLetters.prepare(topic, namedTopics(this.#context.config));
       }
       await this.#read();
     } catch (error) {
@@ -192,9 +172,9 @@ export class Run implements LoopOwner {
     } finally {
       stopListening();
       this.end();
-      this.#timer?.cancel();
+      this.#failures.cancelRetries();
       await this.#handlersDone();
-      this.#failures.flush();
+      this.#failures.log.flush();
       await this.#results?.flush();
       this.#handOver();
       delivery.end(this);
@@ -278,7 +258,7 @@ export class Run implements LoopOwner {
 
   activity(state: PartitionState): Work | StalledPartition {
     const nowMs = this.#context.runtime.clock.monotonicMs();
-    const trouble = this.#deadLetters.trouble(nowMs);
+    const trouble = this.#failures.deadLetters.trouble(nowMs);
     if (trouble !== undefined) {
       return stalled(trouble);
     }
@@ -379,24 +359,9 @@ export class Run implements LoopOwner {
     const isExpired =
       task.list === undefined
         ? this.#context.expiry?.hasExpired(task.record) === true
-        : this.#dropExpired(task, task.list);
+        : dropExpired(task, task.list, this.#context.expiry);
     void (isExpired ? this.#expire(task) : this.#handleRecord(task));
     return task;
-  }
-
-  /** Returns whether all records have expired. The last one then stays, to expire as a single record does. */
-  #dropExpired(task: RunTask, list: readonly ConsumerRecord[]): boolean {
-    const { expiry } = this.#context;
-    const expired = expiry === undefined ? [] : list.filter((record) => expiry.hasExpired(record));
-    if (expired.length > 0) {
-      const dropped = new Set(expired.slice(0, list.length - 1));
-      task.list = list.filter((record) => !dropped.has(record));
-      task.record = task.list[0] as ConsumerRecord;
-      for (const record of dropped) {
-        expiry?.report(record);
-      }
-    }
-    return expired.length === list.length;
   }
 
   /** Never rejects. */
@@ -406,7 +371,7 @@ export class Run implements LoopOwner {
     await Promise.resolve();
     this.#context.expiry?.report(task.record);
     if (deadLetterExpired && topic !== undefined) {
-      await this.#bury(task, topic, expiredError(task.record));
+      await this.#failures.bury(task, topic, expiredError(task.record));
     } else {
       this.#finish(task, NO_RESULT);
     }
@@ -438,7 +403,7 @@ export class Run implements LoopOwner {
         await this.#context.journal?.store(partitionState);
       }
     } catch (error) {
-      await this.#unfinished(task, error, isCareful);
+      await this.#failures.handle(task, error, isCareful);
     }
     this.#afterTask(task);
   }
@@ -491,110 +456,6 @@ export class Run implements LoopOwner {
     }
     task.attempts++;
     await this.#context.journal?.store(task.partitionState);
-  }
-
-  /** @param isCounted whether the attempt was counted before it began */
-  async #unfinished(task: RunTask, error: unknown, isCounted: boolean): Promise<void> {
-    const { generation, partitionState } = task;
-    if (error instanceof AttemptStopped) {
-      task.attempts -= isCounted ? 1 : 0;
-      this.#schedule.fail(task);
-    } else if (partitionState.generation !== generation || partitionState.isLeaving) {
-      // Another member gets the record, or the consumer was sent elsewhere.
-      this.#schedule.fail(task);
-    } else {
-      task.attempts += isCounted ? 0 : 1;
-      await this.#failed(task, error);
-    }
-  }
-
-  async #failed(task: RunTask, error: unknown): Promise<void> {
-    const { attempts, record } = task;
-    const topic = this.#config.deadLetter;
-    const outcome = {
-      kind: "threw",
-      error,
-      isUnfit: isUnfit(error, record),
-      holdsPartition: true,
-    } as const;
-    const fate = this.#calls.inContext(() => fateOf(outcome, attempts, this.#policy));
-    const wouldBeBuried = fate.kind === "dead" && topic !== undefined;
-    const parts = task.list && splitFailed(task.list, error, { wouldBeBuried });
-    const told = parts === undefined ? fate : ({ kind: "retry", delayMs: 0 } as const);
-    this.#context.onFailed(this.#failures.report({ record, attempts, error, fate: told }));
-    if (parts !== undefined) {
-      this.#schedule.split(task, parts);
-    } else if (fate.kind === "retry") {
-      this.#tryAgain(task, fate.delayMs);
-    } else if (topic === undefined) {
-      this.#schedule.fail(task);
-      this.fail(error);
-    } else if (this.#isBuriedElsewhere(task, topic)) {
-      this.#finish(task, NO_RESULT);
-    } else {
-      await this.#bury(task, topic, error);
-    }
-  }
-
-  async #bury(task: RunTask, topic: string, error: unknown): Promise<void> {
-    // The handler serves others meanwhile.
-    this.#schedule.setAside(task);
-    this.#refill(task.partitionState);
-    const buried = await this.#deadLetters.bury(topic, task, error);
-    if (buried === undefined) {
-      return this.#schedule.fail(task);
-    }
-    this.#finish(task, buried.sent);
-    // At once: otherwise the record would fail again after a crash, and have two dead letters.
-    await this.#context.journal?.store(task.partitionState);
-  }
-
-  /** A broker has refused the output of a finished record. Later records have run, so it gets no retry. */
-  async #buryRefused(topic: string, task: RunTask, error: unknown): Promise<Result | undefined> {
-    const { record } = task;
-    const fate = { kind: "dead", cause: error } as const;
-    this.#context.onFailed(
-      this.#failures.report({ record, attempts: ++task.attempts, error, fate }),
-    );
-    // The commit is fenced, so the letter can also join the last one of a partition that is leaving.
-    const partitionState = { deadLetters: task.partitionState.deadLetters, isLeaving: false };
-    const failed = { ...task, partitionState };
-    return this.#isBuriedElsewhere(task, topic)
-      ? NO_RESULT
-      : ((await this.#deadLetters.bury(topic, failed, error))?.sent as Result | undefined);
-  }
-
-  /**
-   * Groups whose patterns match each other's dead-letter topics would pass a record around without
-   * end. A failing record that already is a dead letter therefore stays where it is.
-   */
-  #isBuriedElsewhere({ record }: RunTask, deadLetterTopic: string): boolean {
-    const { group, topics } = this.#context.config;
-    return (
-      matchesPattern(group, deadLetterTopic) &&
-      !topics.includes(record.topic) &&
-      record.header(deadLetterHeaders.topic) !== null
-    );
-  }
-
-  #tryAgain(task: RunTask, delayMs: number): void {
-    const nowMs = jobClock(this.#context.runtime.clock).monotonicMs();
-    this.#schedule.rest(task, nowMs + delayMs);
-    this.#wakeResting();
-  }
-
-  #wakeResting(): void {
-    const clock = jobClock(this.#context.runtime.clock);
-    const nowMs = clock.monotonicMs();
-    const nextMs = this.#schedule.wake(nowMs);
-    this.#timer?.cancel();
-    if (nextMs !== undefined && !this.#stop.signal.aborted) {
-      const onTime = (): void => {
-        this.#wakeResting();
-        this.wake();
-      };
-      this.#timer = clock.setTimer(nextMs - nowMs, onTime, { keepsAlive: true });
-    }
   }
 
   /** The run ends with this error, once the running handlers are done. */
