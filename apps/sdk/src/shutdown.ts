@@ -110,21 +110,28 @@ export class Shutdown {
 
   /**
    * Each round closes at least the reader with the oldest running work. The next one does not wait for
-   * its listeners and its commit, whose times would otherwise add up.
+   * its listeners and its commit, whose times would otherwise add up. Only a reader that was opened
+   * during the shutdown waits for them, because a listener may be using it.
    */
   async #closeReaders(): Promise<void> {
     const closed = new Set<Child>();
     const cutOff = { work: new Set<RunningWork>(), whenOver: () => this.#whenOver() };
     const commits: Promise<void>[] = [];
     const listOpen = (): Child[] => this.#listReaders().filter((reader) => !closed.has(reader));
-    let open = listOpen();
-    for (const reader of open) {
+    const early = new Set(listOpen());
+    for (const reader of early) {
       Supervisor.workOf(reader).noteShutdown(this.#cluster.runtime.clock);
     }
-    while (open.length > 0) {
+    for (let open = [...early]; open.length > 0 || commits.length > 0; open = listOpen()) {
       const busy = busyWorkOf(open);
       const busySince = oldestStartOf(busy);
-      const round = open.filter((reader) => !Supervisor.workOf(reader).mayBelongTo(busySince));
+      const round = open
+        .filter((reader) => commits.length === 0 || early.has(reader))
+        .filter((reader) => !Supervisor.workOf(reader).mayBelongTo(busySince));
+      if (round.length === 0) {
+        await Promise.all(commits.splice(0));
+        continue;
+      }
       for (const work of busy) {
         cutOff.work.add(work);
       }
@@ -136,10 +143,6 @@ export class Shutdown {
       const workEnded = Promise.all(round.map((reader) => Supervisor.workOf(reader).whenClosed()));
       commits.push(committed);
       await Promise.race([workEnded, committed]);
-      if (listOpen().length === 0) {
-        await Promise.all(commits);
-      }
-      open = listOpen();
     }
   }
 

@@ -41,7 +41,8 @@ export class ReadBound implements LoopBound {
   readonly #checked = new WeakMap<PartitionState, number>();
   readonly #share = new ShareCheck((key) => this.#ends.probes?.get(key)?.position ?? 0);
   #isBusy = false;
-  #isConfirmed = false;
+  /** The partitions that the group has confirmed as this member's whole share. */
+  #confirmed: readonly PartitionState[] | undefined;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(options: ReadBoundOptions, until: EndPosition) {
@@ -54,7 +55,7 @@ export class ReadBound implements LoopBound {
 
   apply(state: PartitionState): void {
     state.stopOffset = this.#ends.boundOf(state) ?? -1;
-    this.#isConfirmed = false;
+    this.#confirmed = undefined;
   }
 
   /** Returns the activity of a partition that the bound holds back; else undefined. */
@@ -107,6 +108,11 @@ export class ReadBound implements LoopBound {
     }
   }
 
+  /** A run's last lists are at work after the confirmation, and may lose their partitions. */
+  get #isConfirmed(): boolean {
+    return this.#confirmed?.every(({ heldBy }) => heldBy !== "lost") === true;
+  }
+
   #applyToAll(): void {
     if (!this.#closed.signal.aborted) {
       for (const state of this.#options.subscription.states()) {
@@ -140,7 +146,8 @@ export class ReadBound implements LoopBound {
       await subscription.look();
       return this.#holdsAll();
     }
-    this.#isConfirmed = await group.hasWholeShare(this.#share);
+    const isWhole = await group.hasWholeShare(this.#share);
+    this.#confirmed = isWhole ? [...subscription.states()] : undefined;
     return this.#isConfirmed;
   }
 

@@ -54,12 +54,11 @@ export class Handover {
   async #giveUp(revoked: readonly OwnedPartition[]): Promise<void> {
     const { drop, onChanged } = this.#options;
     const states = this.#statesOf(revoked);
-    if (!(await this.#areLeft(states))) {
+    if (!(await this.#options.news.tellRevoked(states, this.#areLeft(states)))) {
       this.#options.release(revoked);
       this.lose(revoked);
       return;
     }
-    await this.#options.news.tell("onRevoked", states);
     await this.#options.positions.end(states);
     const still = states.filter((state) => state.heldBy === "revoked");
     this.#options.taken.remove(revoked);

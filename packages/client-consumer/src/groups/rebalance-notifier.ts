@@ -28,6 +28,7 @@ export class RebalanceNotifier {
   readonly #lists: PolledLists;
   /** The calls of `tell` that cannot wait for a list, and have not ended. */
   #urgentCount = 0;
+  #holdCount = 0;
   #endWait: (() => void) | undefined;
 
   constructor(config: GroupConfig, runtime: ClientRuntime, lists: PolledLists) {
@@ -46,8 +47,34 @@ export class RebalanceNotifier {
     });
   }
 
-  /** Resolves when the listener is done. Never rejects. */
-  tell(name: ListenerName, states: readonly PartitionState[]): Promise<void> {
+  /**
+   * Calls `onRevoked` if `areLeft` resolves to true, and resolves to that. No list begins meanwhile,
+   * because the listener would have to wait for it too.
+   */
+  async tellRevoked(
+    states: readonly PartitionState[],
+    areLeft: Promise<boolean>,
+  ): Promise<boolean> {
+    const sinceMs = this.#runtime.clock.monotonicMs();
+    const hold = this.#config.onRevoked === undefined ? 0 : 1;
+    this.#addHolds(hold);
+    const isTold = await areLeft;
+    if (isTold) {
+      await this.tell("onRevoked", states, sinceMs);
+    }
+    this.#addHolds(-hold);
+    return isTold;
+  }
+
+  /**
+   * Resolves when the listener is done. Never rejects.
+   * @param sinceMs when the rebalance began, by the monotonic clock
+   */
+  tell(
+    name: ListenerName,
+    states: readonly PartitionState[],
+    sinceMs: number = this.#runtime.clock.monotonicMs(),
+  ): Promise<void> {
     const turn = this.#mutex.run(async () => {
       const isComing = name === "onAssigned";
       const news = states.filter((state) =>
@@ -59,7 +86,7 @@ export class RebalanceNotifier {
         this.#announced.add(state);
       }
       if (news.length > 0 && this.#config[name] !== undefined) {
-        await this.#call(name, news);
+        await this.#call(name, news, sinceMs);
       }
     });
     return turn.catch((error: unknown) => {
@@ -70,29 +97,40 @@ export class RebalanceNotifier {
     });
   }
 
-  async #call(name: ListenerName, states: readonly PartitionState[]): Promise<void> {
+  async #call(
+    name: ListenerName,
+    states: readonly PartitionState[],
+    sinceMs: number,
+  ): Promise<void> {
     const partitions = states.map(({ partition, topic }) => ({ topic, partition }));
     const consequence = `the member of group ${this.#config.id} takes and hands over no partition`;
-    this.#lists.areListsHeld = true;
+    this.#addHolds(1);
     try {
       if (this.#lists.hasList && this.#urgentCount === 0) {
-        await this.#awaitList();
+        await this.#awaitList(sinceMs);
       }
       this.isInListener = true;
       const result = this.#inContext(() => this.#config[name]?.(partitions));
       await watchCallback(result, this.#runtime, { name, consequence });
     } finally {
       this.isInListener = false;
-      this.#lists.areListsHeld = false;
+      this.#addHolds(-1);
     }
   }
 
+  #addHolds(count: number): void {
+    this.#holdCount += count;
+    this.#lists.areListsHeld = this.#holdCount > 0;
+  }
+
   /** The other half of the rebalance's time is left for the listener and the commit. */
-  async #awaitList(): Promise<void> {
+  async #awaitList(sinceMs: number): Promise<void> {
     const ended = new Promise<void>((resolve) => {
       this.#endWait = resolve;
       void this.#lists.whenListIsDone().then(resolve);
     });
-    await settlesWithin(ended, this.#runtime.clock, this.#config.rebalanceTimeoutMs / 2);
+    const { clock } = this.#runtime;
+    const leftMs = sinceMs + this.#config.rebalanceTimeoutMs / 2 - clock.monotonicMs();
+    await settlesWithin(ended, clock, Math.max(leftMs, 0));
   }
 }

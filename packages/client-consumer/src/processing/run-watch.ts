@@ -14,8 +14,8 @@ import type { RunSchedule } from "./run-schedule.js";
  */
 const WATCHED_RECORDS = 10;
 /**
- * And for this long. A record that ends its process later is near the committed offset the next
- * time.
+ * And for this long after the first of them, which may have lingered in a list. A record that ends
+ * its process later is near the committed offset the next time.
  */
 const WATCHED_MS = 10_000;
 
@@ -24,7 +24,7 @@ interface Begun {
   readonly generation: number;
   /** No handler has begun a record from this offset on; infinite: the partition is not watched. */
   begunTo: Offset;
-  readonly watchedUntilMs: number;
+  watchedUntilMs?: number;
   /** The commit that records it is under way. */
   stored: Promise<void> | undefined;
 }
@@ -52,15 +52,14 @@ export class RunWatch {
 
   /** Call it before the first record of a partition is taken in. */
   async begin(state: PartitionState, signal: AbortSignalLike): Promise<void> {
-    const { clock, isCounting, journal, schedule } = this.#options;
+    const { isCounting, journal, schedule } = this.#options;
     const { generation } = state;
     if (journal === undefined || this.#begun.get(state)?.generation === generation) {
       return;
     }
     const { suspectsTo = 0, wasRunning = false } = journal.found(state) ?? {};
-    const watchedUntilMs = clock.monotonicMs() + WATCHED_MS;
     const begunTo = wasRunning ? suspectsTo : Number.POSITIVE_INFINITY;
-    this.#begun.set(state, { generation, begunTo, watchedUntilMs, stored: undefined });
+    this.#begun.set(state, { generation, begunTo, stored: undefined });
     if (isCounting) {
       schedule.beCareful(state, suspectsTo);
       await underSignal(journal.store(state), signal);
@@ -77,7 +76,9 @@ export class RunWatch {
       return begun?.stored;
     }
     const { clock, isCounting, journal } = this.#options;
-    const isOver = clock.monotonicMs() > begun.watchedUntilMs;
+    const nowMs = clock.monotonicMs();
+    begun.watchedUntilMs ??= nowMs + WATCHED_MS;
+    const isOver = nowMs > begun.watchedUntilMs;
     begun.begunTo = isOver ? Number.POSITIVE_INFINITY : offset + WATCHED_RECORDS;
     if (isCounting) {
       const stored = journal?.store(state).then(() => {

@@ -58,6 +58,11 @@ const pollOptions = {
   maxRecords: withDefault(integerFrom(1, 0x7fffffff), 500),
 } satisfies OptionTable<PollOptions<Duration>>;
 
+const BESIDE_LISTENER =
+  "commit() leaves out the list of the last poll, because a listener such as onRevoked runs and may be its caller; the list counts as processed at the next poll, or is delivered again";
+const PARTITION_LOST =
+  "commit() leaves out records of the last poll, because this member has lost their partition; they are delivered again";
+
 /** False after a seek, and for a partition that another member has. */
 const isCurrent = ({ generation, state }: Pick<Part, "generation" | "state">): boolean =>
   generation === state.generation && state.heldBy !== "lost";
@@ -100,7 +105,21 @@ export class Poller implements LoopOwner {
   }
 
   settle(): void {
-    if (!this.#isPolling && !this.#options.isInListener()) {
+    if (this.#isPolling) {
+      return;
+    }
+    const isInListener = this.#options.isInListener();
+    const leftOut = this.#parts.find(
+      ({ endOffset, state }) =>
+        state.processedPosition < endOffset &&
+        (state.heldBy === "lost" || (isInListener && this.holds(state))),
+    );
+    if (leftOut !== undefined) {
+      const { heldBy, partition, topic } = leftOut.state;
+      const message = heldBy === "lost" ? PARTITION_LOST : BESIDE_LISTENER;
+      this.#options.runtime.logger.warn({ topic, partition }, message);
+    }
+    if (!isInListener) {
       this.#finishList();
       this.#leaveIfClosed();
     }

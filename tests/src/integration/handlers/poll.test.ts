@@ -213,6 +213,66 @@ describe("a list during a rebalance", () => {
       expect(await committed(shop)).toEqual([0, 0]);
     }));
 
+  it("holds up onRevoked for one list, and not for the next one too", () =>
+    Shop.run({ records: 2, partitions: 2 }, async (shop) => {
+      const events = [];
+      const consumer = clientOf(shop).consumer({
+        ...group,
+        onRevoked: () => events.push("revoked"),
+      });
+      await poll(consumer);
+      await shop.sleep(1_000);
+      await shop.site.write("orders", ["2"], 0);
+      await shop.site.write("orders", ["3"], 1);
+      void clientOf(shop).consumer(group).ready();
+      await shop.sleep(10_000);
+      events.push((await poll(consumer)).length);
+      expect(events).toEqual(["revoked", 1]);
+    }));
+
+  it("holds up queued listeners for half of rebalanceTimeoutMs in all", () =>
+    Shop.run({ records: 1, partitions: 4 }, async (shop) => {
+      const times = [];
+      const onRevoked = () => times.push(shop.simulation.nowMs);
+      await poll(clientOf(shop).consumer({ ...group, onRevoked, rebalanceTimeoutMs: "60s" }));
+      for (const _ of [1, 2, 3]) {
+        void clientOf(shop).consumer(group).ready();
+        await shop.sleep(4_000);
+      }
+      await shop.sleep(35_000);
+      expect(times).toHaveLength(2);
+    }));
+
+  it.each([
+    ["a slow onLost", { onLost: () => new Promise(() => undefined) }],
+    ["no listener", {}],
+  ])("is left out by a commit with a warning if its partition is lost, with %s", (_, listeners) =>
+    Shop.run({ records: 1 }, async (shop) => {
+      const { options, process } = shop.app();
+      const consumer = new Millrace(options).consumer({ ...manual, ...listeners });
+      await poll(consumer);
+      process.machine.pause(60_000);
+      await shop.sleep(65_000);
+      await consumer.commit();
+      expect(await committed(shop)).toEqual([0]);
+      expect(process.warnings.filter((text) => text.startsWith("commit()"))).toHaveLength(1);
+    }),
+  );
+
+  it("is left out by a commit with a warning if a listener could not wait for it", () =>
+    Shop.run({ records: 1 }, async (shop) => {
+      const { options, process } = shop.app();
+      const onRevoked = () => shop.sleep(2_000);
+      const consumer = new Millrace(options).consumer({ ...manual, onRevoked });
+      await poll(consumer);
+      const closed = consumer.close();
+      await shop.sleep(4_000);
+      await Promise.all([consumer.commit(), closed]);
+      expect(await committed(shop)).toEqual([0]);
+      expect(process.warnings.filter((text) => text.startsWith("commit()"))).toHaveLength(1);
+      await expect(consumer.commit()).rejects.toThrow();
+    }));
+
   it("is stored by a commit during a shutdown, beside the listener of an idle partition", () =>
     Shop.run({ records: 1, partitions: 2 }, async (shop) => {
       const client = clientOf(shop);

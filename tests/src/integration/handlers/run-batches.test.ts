@@ -139,7 +139,7 @@ describe("a failed list", () => {
       expect(await buried(shop)).toEqual(["1"]);
     }));
 
-  it("finds the record that ends its process", () =>
+  it.each(["1s", "15s"])("finds the record that ends its process, after lingering %s", (lingerMs) =>
     Shop.run({ records: 6 }, async (shop) => {
       const rows = new Set();
       for (let starts = 0; starts < 6 && rows.size < 5; starts++) {
@@ -153,11 +153,12 @@ describe("a failed list", () => {
             rows.add(number);
           }
         };
-        void new Millrace(app.options).consumer(group).runBatches(insert, letters);
-        await shop.sleep(40_000);
+        void new Millrace(app.options).consumer(group).runBatches(insert, { ...letters, lingerMs });
+        await shop.sleep(60_000);
       }
       expect([[...rows], await buried(shop)]).toEqual([[0, 1, 2, 4, 5], ["3"]]);
-    }));
+    }),
+  );
 });
 
 describe("a typed topic's invalid record", () => {
@@ -231,6 +232,27 @@ describe("until", () => {
       expect(await committed(shop)).toEqual([2]);
     }),
   );
+
+  it("does not resolve because it has lost the partition of its last list", () =>
+    Shop.run({ records: 2, partitions: 2 }, async (shop) => {
+      const app = shop.app();
+      const other = clientOf(shop).consumer(group);
+      const consumer = new Millrace(app.options).consumer(group);
+      other.pause();
+      void other.run(() => undefined);
+      await Promise.all([other.ready(), consumer.ready()]);
+      await shop.until(() => [other, consumer].every((each) => each.partitions().length === 1));
+      let freezes = 1;
+      const rows = [];
+      const insert = async (records, { signal }) => {
+        await app.process.sleep(2_000);
+        app.process.machine.pause(freezes-- > 0 ? 60_000 : 0);
+        await app.process.sleep(100_000, signal);
+        rows.push(...numbersOf(records));
+      };
+      await consumer.runBatches(insert, untilEnd);
+      expect(rows).toHaveLength(1);
+    }));
 
   it("stays open in a shutdown for the handler that awaits it", () =>
     Shop.run({ records: 1 }, async (shop) => {

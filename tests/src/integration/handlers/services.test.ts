@@ -85,6 +85,23 @@ it("hands over the partitions of a poll while a later job still runs", () =>
     expect(await secondsOf(shop, handedOver)).toBe(0);
   }));
 
+it("keeps the reader of an onRevoked open, although a job ends meanwhile", () =>
+  Shop.run({ records: 3 }, async (shop) => {
+    const client = new Millrace(shop.app().options);
+    const offsets = [];
+    const onRevoked = async () => {
+      for await (const { offset } of client.consumer(alone).records({ until: "end" })) {
+        offsets.push(offset);
+        await shop.sleep(1_000);
+      }
+    };
+    await client.consumer({ topics: "invoices", group: "warehouse", onRevoked }).ready();
+    await startJob(shop, client);
+    await shop.sleep(18_500);
+    await client.close();
+    expect(offsets).toEqual([0, 1, 2]);
+  }));
+
 it("keeps an earlier watch going for a running job", () =>
   Shop.run({ records: 1 }, async (shop) => {
     await shop.site.admin.createTopic("stock", { config: { "key.index": "true" } });
