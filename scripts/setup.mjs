@@ -14,6 +14,8 @@ const nodeWanted = [20, 19];
 // .ci/run names its checkout here after the first step has built it.
 // biome-ignore lint/suspicious/noUndeclaredEnvVars: this script does not run through turbo.
 const isReady = process.env.MILLRACE_READY_CHECKOUT === root;
+/** The folder after `--package=`. */
+const onlyPackage = process.argv.find((each) => each.startsWith("--package="))?.split("=")[1];
 
 function fail(message) {
   process.stderr.write(`setup: ${message}\n`);
@@ -137,6 +139,15 @@ if (process.argv.includes("--packages-only")) {
       "--filter=./apps/*",
     ],
     "building the packages",
+  );
+} else if (process.argv.includes("--install-only")) {
+  installDependencies();
+} else if (onlyPackage !== undefined) {
+  installDependencies();
+  run(
+    process.execPath,
+    [turbo, "run", "build", "--output-logs=errors-only", `--filter=./${onlyPackage}`],
+    `building ${onlyPackage} and what it imports`,
   );
 } else if (!isReady) {
   installDependencies();

@@ -15,7 +15,10 @@ const tests = find("{packages/*/src,apps/*/src,tests/src,scripts}/**/*.test.ts")
 const hasTests = (prefix: string) => tests.some((test) => test.startsWith(prefix));
 
 it.each(find("{packages,apps}/*/package.json"))("%s has a test command that fits", (path) => {
-  expect(JSON.parse(read(path)).scripts.test).toBe("node ../../scripts/test-package.mjs");
+  expect(JSON.parse(read(path)).scripts).toMatchObject({
+    test: "node ../../scripts/test-package.mjs",
+    "test:all": "node ../../scripts/test-package.mjs --all",
+  });
   expect(testsOfPackage(`${dirname(path)}/`).some(hasTests)).toBe(true);
 });
 
