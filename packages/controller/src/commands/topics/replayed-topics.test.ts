@@ -28,7 +28,7 @@ it("gives the internal topics of 0.8.0 small segments once, and keeps an operato
         rack: null,
         softwareVersion: "1.0.0",
       });
-    const before = { __consumer_offsets: 100, __millrace_scheduled: 32, __millrace_schemas: 50 };
+    const before = { __consumer_offsets: 100, __millrace_scheduled: 50, __millrace_schemas: 100 };
     const sizes = () =>
       Object.keys(before).map(
         (name) => Number(topicConfig(controller.image, name).get("segment.bytes")) / MIB,
@@ -42,15 +42,15 @@ it("gives the internal topics of 0.8.0 small segments once, and keeps an operato
       config: { "cleanup.policy": "compact", "segment.bytes": String(size * MIB) },
     }));
     await controller.submit("createTopics", { topics, validateOnly: false });
-    expect(sizes()).toEqual([100, 32, 50]);
+    expect(sizes()).toEqual([100, 50, 100]);
     await start(2);
-    expect(sizes()).toEqual([2, 8, 50]);
+    expect(sizes()).toEqual([2, 50, 100]);
 
     const operations = [{ key: "segment.bytes", operation: "set", value: String(100 * MIB) }];
     const resources = [{ type: "topic", name: "__consumer_offsets", operations }];
     await controller.submit("alterConfigs", { resources, validateOnly: false });
     await start(3);
-    expect(sizes()).toEqual([100, 8, 50]);
+    expect(sizes()).toEqual([100, 50, 100]);
     await controller.close();
     await logs.close();
   });

@@ -18,13 +18,16 @@ const SEGMENT_KEY = "segment.bytes";
  */
 const LAG_KEY = "min.compaction.lag.ms";
 
-/** A segment holds at least one of the topic's largest batches. `former` is the size up to 0.8.0. */
-const segmentBytes: ReadonlyMap<string, { readonly now: number; readonly former: number }> =
+/**
+ * A segment holds at least one of the topic's largest batches. `former` is the size up to 0.8.0, which an
+ * upgrade replaces. The schemas of 0.8.0 keep theirs: their range of ids can lie in a superseded record.
+ */
+const segmentBytes: ReadonlyMap<string, { readonly now: number; readonly former?: number }> =
   new Map([
     [CONSUMER_OFFSETS_TOPIC, { now: 2 * MIB, former: 100 * MIB }],
     [SCHEDULED_TOPIC, { now: 8 * MIB, former: 32 * MIB }],
-    [SCHEMAS_TOPIC, { now: 8 * MIB, former: 100 * MIB }],
-    [MIRROR_CUTS_TOPIC, { now: 8 * MIB, former: 8 * MIB }],
+    [SCHEMAS_TOPIC, { now: 8 * MIB }],
+    [MIRROR_CUTS_TOPIC, { now: 8 * MIB }],
   ]);
 
 /** Returns the settings that bound the replay of a new internal topic; none for other topics. */
@@ -38,7 +41,7 @@ export function* missingReplayBounds(image: MetadataImage): Iterable<MetadataRec
   for (const [topic, { former, now }] of segmentBytes) {
     const config = topicConfig(image, topic);
     if (image.topicsByName.get(topic)?.isInternal === true && !config.has(LAG_KEY)) {
-      if (former !== now && config.get(SEGMENT_KEY) === String(former)) {
+      if (former !== undefined && config.get(SEGMENT_KEY) === String(former)) {
         yield topicConfigRecord(topic, SEGMENT_KEY, String(now));
       }
       yield topicConfigRecord(topic, LAG_KEY, "0");
