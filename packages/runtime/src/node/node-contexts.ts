@@ -9,7 +9,7 @@ const RESOURCE_TYPE = "Millrace";
 const NO_TRIGGER = 0;
 
 class Context extends AsyncResource {
-  /** It keeps no process alive. `jest --detectOpenHandles` lists every resource that does not say so. */
+  /** It keeps no process alive. Jest's search for open handles lists every resource that does not say so. */
   hasRef(): boolean {
     return false;
   }

@@ -11,7 +11,6 @@ export {
   type Removal,
   type RemovalPlan,
   recentValue,
-  standstillOf,
   topicState,
   trafficProblems,
 } from "@millrace/client-admin/internal";

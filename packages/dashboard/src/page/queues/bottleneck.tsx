@@ -7,7 +7,7 @@ import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import type { QueueDetails as Queue } from "../data/queues.js";
 import { link } from "../data/router.js";
-import { standstillOf } from "../data/shared.js";
+import { standstillOf } from "../data/work.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { Problem } from "../ui/bits.js";
 
