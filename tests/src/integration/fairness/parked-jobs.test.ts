@@ -74,9 +74,10 @@ it("forgets parked jobs at a reset", () =>
     await prod.admin.createTopic("orders");
     await fail(prod);
     await prod.admin.alterGroupOffsets("packers", [
-      { topic: "orders", partition: 0, offset: JOBS - 1 },
+      { topic: "orders", partition: 0, offset: JOBS },
     ]);
-    expect(await work(prod, 1)).toEqual([`v${JOBS - 1}:1`]);
+    await prod.write("orders", ["new"]);
+    expect(await work(prod, 1)).toEqual(["new:1"]);
     expect(await pagesAt(prod)).toBeUndefined();
   }, small));
 
