@@ -273,11 +273,11 @@ export type {
   AddedJob,
   ClearOptions,
   JobInTransaction,
+  JobLookupOptions,
   JobSchedule,
   JobState,
   Queue,
   QueueCallOptions,
-  JobLookupOptions,
   ResultOptions,
   RetryFailedOptions,
 } from "./queue/queue.js";

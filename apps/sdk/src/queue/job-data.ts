@@ -8,9 +8,9 @@ import { warnerOf } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { withDeadline } from "../keys/requests/key-leader.js";
-import { shownBytes } from "../typed/shown-bytes.js";
 import { SchemaNeeded } from "../typed/registered-serde.js";
 import { InvalidDataError } from "../typed/serde.js";
+import { shownBytes } from "../typed/shown-bytes.js";
 import type { Decoding } from "../typed/typed-consumer.js";
 
 /** The state is known already, so the call waits no longer for the data. */

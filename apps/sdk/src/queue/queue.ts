@@ -19,9 +19,9 @@ import {
   readArgument,
   readOptions,
   refusal,
-  trueOrFalse,
   rule,
   textOf,
+  trueOrFalse,
   underSignal,
 } from "@millrace/client-core";
 import { duration } from "@millrace/client-core/internal";
