@@ -65,11 +65,11 @@ it("keeps a marker until no replica has a record of its transaction", () =>
     expect(await markers()).toEqual([3]);
   }));
 
-it("asks the other replicas at once for a log that an earlier release has cleaned", () =>
+it("asks the other replicas soon for a log that an earlier release has cleaned", () =>
   simulate(async ({ clean, markers, overdue }) => {
     await clean(10_000);
     await clean(20_000, 0);
-    expect(overdue(20_000)).toBe(4);
+    expect([overdue(20_000), overdue(20_000 + RETENTION_MS / 8)]).toEqual([0, 4]);
     expect(await markers()).toEqual([1, 3]);
   }));
 

@@ -20,6 +20,8 @@ import {
 
 /** After a pass, requests wait at least this many times its duration. */
 const REST_FACTOR = 20;
+/** Brokers that have just been upgraded catch up first, before all their compacted logs get a pass. */
+const UPGRADE_GRACE_MS = 600_000;
 
 /** What a broker has learned from the other replicas of a log. */
 export interface OtherReplicas {
@@ -118,11 +120,11 @@ export class CoordinatedLog {
 
   /**
    * A cleaned log without the file was cleaned by an earlier release, which did not wait for the
-   * other replicas. Its entry is overdue at once, so that they catch up. A damaged file is replaced
-   * in the same way.
+   * other replicas. Its entry is soon overdue, so that they catch up. A damaged file is replaced in
+   * the same way.
    */
   async #load({ nowMs }: Round): Promise<void> {
-    const { compaction, directory, marks, runtime } = this.#log.parts;
+    const { compaction, config, directory, marks, runtime } = this.#log.parts;
     const path = `${directory}/${REMOVAL_CHECKPOINT_FILE}`;
     const text = await readTextIfPresent(runtime.fileSystem, path);
     const stored = text === undefined ? undefined : decodeRemovalCheckpoint(text);
@@ -135,7 +137,7 @@ export class CoordinatedLog {
       this.#entries = stored ?? [];
       return;
     }
-    const horizonMs = Math.floor(nowMs);
+    const horizonMs = Math.floor(nowMs + Math.min(UPGRADE_GRACE_MS, config.deleteRetentionMs / 8));
     await this.#write([{ offset: marks.end, horizonMs, confirmedMs: UNCONFIRMED }]);
   }
 
