@@ -21,6 +21,13 @@ describe("an append", () => {
     },
   );
 
+  it("keeps its id and version in a copy of the record", async () => {
+    const log = keyed.client.key(await keyed.create(), "a");
+    const { version } = await log.append({ value: "1" }, { expect: "none", appendId: "order-1" });
+    const copy = (await log.latest()).record.copy();
+    expect([copy.appendId, copy.version]).toEqual(["order-1", version]);
+  });
+
   it("wins alone among those with the same version, and fails no other key's", async () => {
     const topic = await keyed.create({}, 1);
     const clients = [keyed.client, keyed.broker.client()];

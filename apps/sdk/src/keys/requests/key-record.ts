@@ -31,6 +31,11 @@ export class KeyRecord extends ConsumerRecord {
     return super.headers.filter((header) => !isAppendHeader(header));
   }
 
+  override copy(): ConsumerRecord & Pick<KeyRecord, "appendId" | "version"> {
+    const kept = { appendId: { value: this.appendId }, version: { value: this.version } };
+    return Object.defineProperties(super.copy(), kept) as ReturnType<KeyRecord["copy"]>;
+  }
+
   override toJSON(): object {
     return { ...super.toJSON(), version: this.version };
   }
