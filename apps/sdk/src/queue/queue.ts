@@ -415,7 +415,12 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
    * @throws MillraceError with the number of retried jobs in `details.changed`, if others could not be sent
    */
   async retryFailed(options: RetryFailedOptions = {}): Promise<number> {
-    const { jobIds, signal } = readOptions(options, retryFailedOptions, {}, refuseUnknown);
+    const { jobIds, signal } = readOptions(
+      options,
+      retryFailedOptions,
+      { 0: "pass { jobIds: [...] }" },
+      refuseUnknown,
+    );
     return await this.#call({ signal }, (given) =>
       retryMany(this.#parts, this.#parts.queryOf(given), jobIds),
     );
@@ -455,7 +460,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     const { signal, states = ["delayed", "waiting", "retrying"] as const } = readOptions(
       options,
       clearOptions,
-      {},
+      { 0: "pass { states: [...] }" },
       refuseUnknown,
     );
     return await this.#call({ signal }, (given) =>

@@ -28,3 +28,14 @@ it.each([
   await worker.close();
   expect(done.sort()).toEqual(ids);
 });
+
+it("fails for an id that no failed job has, and refuses a bare list of ids", async () => {
+  const queue = keyed.client.queue(defineQueue("unknown-ids"));
+  await queue.add(1, { id: "waits" });
+  const command = "queues retry unknown-ids --failed waits --bootstrap".split(" ");
+  expect(await millrace([...command, keyed.broker.url])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("has the id waits"),
+  });
+  await expect(queue.retryFailed(["waits"])).rejects.toThrow("{ jobIds: [...] }");
+});

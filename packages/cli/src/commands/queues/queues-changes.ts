@@ -157,6 +157,11 @@ async function retry(
     const jobs = { queue, topic, jobIds: jobIds.length > 0 ? jobIds : undefined };
     const count = failed ? await retryFailed(context, admin, client, jobs) : undefined;
     reportRetried(context, options, due, count);
+    if (count === 0) {
+      refuseUnchanged(jobIds, "failed job that can be retried");
+    } else if (count !== undefined && count < new Set(jobIds).size) {
+      context.terminal.note("The other ids have no failed job that can be retried.");
+    }
   });
 }
 

@@ -36,6 +36,8 @@ const ROW_KEY = "--key-column names the key of a row.";
 const keyHints: Partial<Record<InputFormat, string>> = {
   csv: ROW_KEY,
   tsv: ROW_KEY,
+  lines:
+    "Lines take their keys from --key-separator. --key-field reads one JSON array, which jq -s makes of JSON lines.",
   json: "--key-field names the key of an item.",
 };
 

@@ -1,6 +1,7 @@
 // One field of a JSON value, as the text of a key or an id.
 
-export const FIELD_HINT = "It must be text in UTF-8, or a whole number of at most 15 digits.";
+export const FIELD_HINT =
+  "It must be text in UTF-8, or a whole number below 2^53. Put a larger one in quotes.";
 
 /** Returns undefined for a field that is missing, or neither text nor a whole number. */
 export function fieldOf(json: string, path: readonly string[]): string | undefined {
