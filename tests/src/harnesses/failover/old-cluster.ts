@@ -60,8 +60,9 @@ export async function writeHistory(client: Millrace, history: number): Promise<v
   const offsets = range(COMMITTED_PARTITIONS).map((partition) => ({ topic, partition, offset: 0 }));
   const commit = (): Promise<unknown> =>
     Promise.all(groups.map((group) => admin.alterGroupOffsets(group, offsets)));
-  await commit();
-  await each(await countFor(OFFSETS_TOPIC, OFFSETS_BYTES), commit);
+  // A repeated commit is larger than the first one.
+  await each(LANES, commit);
+  await each(LANES * (await countFor(OFFSETS_TOPIC, OFFSETS_BYTES)), commit);
 
   await using producer = client.producer();
   const records = range(DELAYED_PER_SEND).map(() => ({
