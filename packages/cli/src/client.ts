@@ -119,7 +119,12 @@ export async function withSuggestion(client: ClusterClient, error: unknown): Pro
   const names = isGroup
     ? admin.listGroups().then((groups) => groups.map(({ groupId }) => groupId))
     : admin.listTopics().then((topics) => topics.map((topic) => topic.name));
-  const meant = nearestOf(name, await names.catch(() => []));
+  const known = await names.catch((): string[] => []);
+  if (!isGroup && known.includes(name)) {
+    // It is the partition that is unknown.
+    return error;
+  }
+  const meant = nearestOf(name, known);
   const create = String(details["createCommand"] ?? pasteable`millrace topics create ${name}`);
   const next = isGroup
     ? "`millrace groups list` shows what there is."

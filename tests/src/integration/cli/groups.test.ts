@@ -115,6 +115,13 @@ describe("millrace groups reset-offsets", () => {
     expect(offset?.offset).toBe(0);
   });
 
+  it("tells a mistyped group from a mistyped partition", async () => {
+    await send("invoices", "a", "b");
+    const skip = "groups reset-offsets biling --topic invoices --to +1 --dry-run".split(" ");
+    expect((await run(...skip)).stderr).toContain("has no offset there");
+    expect((await run(...skip, "--partition", "9")).stderr).toContain("there is no partition 9");
+  });
+
   it("names the places that it takes", async () => {
     const { code, stderr } = await run("groups", "reset-offsets", "billing", "--to", "last:5");
     expect([code, stderr]).toEqual([64, expect.stringContaining("-N or +N records")]);

@@ -42,13 +42,22 @@ const OLDER_COORDINATOR =
 const repeatsInMoveForward = ({ newOffset, oldOffset, repeated = 0 }: GroupMove): boolean =>
   repeated > 0 && newOffset > (oldOffset ?? newOffset);
 
-function noteRepeats(
+const NO_OFFSET =
+  "This group has no offset there, so the move counts from the log's start. Check its name with `millrace groups list`.";
+
+function noteSurprises(
   { terminal }: CommandContext,
   moves: readonly GroupMove[],
-  { json }: ResetOptions,
+  { json, to }: ResetOptions,
 ): void {
-  if (moves.some(repeatsInMoveForward) && (!json || terminal.isInteractive)) {
+  if (json && !terminal.isInteractive) {
+    return;
+  }
+  if (moves.some(repeatsInMoveForward)) {
     terminal.note(OLDER_COORDINATOR);
+  }
+  if (typeof to === "object" && "by" in to && moves.every(({ oldOffset }) => oldOffset === null)) {
+    terminal.note(NO_OFFSET);
   }
 }
 
@@ -90,7 +99,7 @@ async function resetOffsets(
     if (isAsked && terminal.isInteractive) {
       noteTable(terminal, moves, columns);
     }
-    noteRepeats(context, moves, options);
+    noteSurprises(context, moves, options);
     const question = `Move ${group} in ${counted(moves.length, "partition")}?`;
     if (isAsked && !(await isConfirmed(context, options, question, "changed"))) {
       return;
