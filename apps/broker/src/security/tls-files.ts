@@ -16,7 +16,7 @@ const DAY_MS = 86_400_000;
 const WARN_MS = 14 * DAY_MS;
 /** Tools renew a short-lived certificate after two thirds of its life, so health waits for longer. */
 const OVERDUE_SHARE = 1 / 4;
-const RENEWAL = { operation: "renewing the TLS certificate" };
+const RENEWAL = { operation: "finding a renewed TLS certificate" };
 const CRL = /-----BEGIN X509 CRL-----.*?-----END X509 CRL-----/gs;
 
 export interface TlsPaths {

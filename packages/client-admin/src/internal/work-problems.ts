@@ -36,17 +36,20 @@ export function ageText(ms: number): string {
   return minutes < 2_880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} d`;
 }
 
-/** Describes one of `stuckPartitions`, or a `failedPartition`. */
-export function stuckText(groupId: string, row: PartitionLag): string {
+/**
+ * Describes one of `stuckPartitions`, or a `failedPartition`.
+ * @param more further sentences, which come before the remedy
+ */
+export function stuckText(groupId: string, row: PartitionLag, more = ""): string {
   const { attempts, busyMs = 0, busyOffset, endOffset, failedOffset, lag, lagMs } = row;
   if (!hasFailedLong(row)) {
     const subject = busyOffset === undefined ? "one list of records" : `offset ${busyOffset}`;
-    return `Group ${groupId} is stuck: its consumer has been working on ${subject} of ${nameOf(row)} for ${ageText(busyMs)}, and may hang.`;
+    return `Group ${groupId} is stuck: its consumer has been working on ${subject} of ${nameOf(row)} for ${ageText(busyMs)}, and may hang.${more} Restart the consumer, and give its handler a timeoutMs.`;
   }
   const offset = endOffset - lag;
   const subject = failedOffset === offset ? " and" : `, and offset ${failedOffset}`;
   const age = lagMs === null ? "is of unknown age" : `is ${ageText(lagMs)} old`;
-  return `Group ${groupId} has been stuck at offset ${offset} of ${nameOf(row)} for ${ageText(stuckMsOf(row))}. That record ${age}${subject} has failed ${counted(attempts, "time")}. Its consumer has logged the error.`;
+  return `Group ${groupId} has been stuck at offset ${offset} of ${nameOf(row)} for ${ageText(stuckMsOf(row))}. That record ${age}${subject} has failed ${counted(attempts, "time")}. Its consumer has logged the error.${more} Fix its cause, or give the handler a deadLetter topic.`;
 }
 
 function stallMessage(group: GroupHealth): string {
@@ -80,7 +83,7 @@ function stallMessage(group: GroupHealth): string {
     ` in ${nameOf(first)}${more.length === 0 ? "" : ` and ${counted(more.length, "other partition")},`}`;
   return longest === undefined
     ? `Group ${groupId} has stopped committing${places ?? ""} and is ${behind} behind. Check its consumers.`
-    : `${stuckText(groupId, longest)} The group is ${counted(lag ?? 0, "record")} behind${rest}.`;
+    : stuckText(groupId, longest, ` The group is ${counted(lag ?? 0, "record")} behind${rest}.`);
 }
 
 function queueProblems({ failingMs, groupId, lag, longestRunMs }: GroupHealth): WorkProblem[] {
@@ -114,7 +117,7 @@ function lettersMessage(count: DeadLetterCount, open: number): string {
   const { deleted, isExpiring, isUpperBound, topic } = count;
   const letters = `${isUpperBound ? "up to " : ""}${counted(open, "open dead letter")}`;
   // The verbs are those of the dashboard's buttons.
-  const remedies = "Retry them (millrace dead replay), or remove them (millrace dead drop)";
+  const remedies = `Retry them (${pasteable`millrace dead replay ${topic}`}), or remove them (${pasteable`millrace dead drop ${topic}`})`;
   const advice = isExpiring
     ? `The oldest is past half the topic's retention.ms, which will delete it. ${remedies}, or raise that setting.`
     : `${remedies}.`;
