@@ -268,7 +268,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
    * `set` would resolve. The topic needs `key.index`.
    * @throws what `change` throws
    * @throws MillraceError `INVALID_RECORD`, `ABORTED`, and what `KeyLog.append` throws; `VERSION_LOST` if
-   *   the table holds a value whose record the topic has deleted. Under `compact,delete` the row has expired, and starts anew
+   *   the table holds a value whose record the topic has deleted. Under `compact,delete` the row has expired, and counts as missing
    * @example
    * ```ts
    * const counters = client.table<number>("counters");

@@ -1,5 +1,5 @@
 // A replica can be taken from a broker that is down, and given back before the broker learns of it.
-// Nobody has kept tombstones for its log meanwhile. The same holds for a disk that was set back.
+// No replica has kept tombstones for its log meanwhile. The same holds for a disk that was set back.
 // In both cases the metadata no longer lists the log, although it has records. A new log that was
 // never listed shows no such change, so there it counts whether the broker has seen every state.
 

@@ -22,7 +22,7 @@ export type RecordTimes = (
   signal: AbortSignalLike,
 ) => Promise<ReadonlyMap<string, number | null>>;
 
-/** What a group's members say of their work in their heartbeats. */
+/** The work that a group's members report in their heartbeats. */
 export interface MemberReports {
   /** The members that report at all. */
   readonly memberIds: ReadonlySet<string>;
