@@ -19,12 +19,16 @@ export interface RunIntakeOptions {
   readonly deadLetterTopic: string | undefined;
   /** A partition is ready for its next batch. */
   onBatchEnd(): void;
-  /** A record cannot be read. */
+  /** Whether records of the partition were taken in, and are not done. */
+  hasUnfinished(state: PartitionState): boolean;
+  /** A record cannot be read. The records before it are done, so a seek past it skips no other. */
   onError(error: unknown): void;
 }
 
 interface Cursor extends OpenBatch {
   readonly records: Iterator<ConsumerRecord>;
+  /** Its next record cannot be read. The batch stays open, so that no later one overtakes the error. */
+  failure?: { readonly error: unknown };
 }
 
 export class RunIntake {
@@ -72,11 +76,17 @@ export class RunIntake {
       return;
     }
     try {
-      this.#takeIn(cursor);
+      if (cursor.failure === undefined) {
+        this.#takeIn(cursor);
+      }
     } catch (error) {
+      cursor.failure = { error };
+    }
+    const { failure, generation } = cursor;
+    if (failure && generation === state.generation && !this.#options.hasUnfinished(state)) {
       this.#cursors.delete(state);
       state.hasOpenBatch = false;
-      this.#options.onError(error);
+      this.#options.onError(failure.error);
     }
   }
 

@@ -125,6 +125,7 @@ export class Run implements LoopOwner {
       journal: context.journal,
       deadLetterTopic: this.#config.deadLetter,
       onBatchEnd: () => context.delivery.notify(),
+      hasUnfinished: (state) => this.hasUnfinished(state),
       onError: (error) => this.fail(error),
     });
     this.#watch = new RunWatch({

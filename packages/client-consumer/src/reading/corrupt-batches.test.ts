@@ -106,6 +106,23 @@ describe("a compressed batch that cannot be read", () => {
       expect(await read(consumer, 1)).toEqual(["d"]);
     }));
 
+  it.each(["run", "runBatches"])("ends %s only after the records before it", (method) =>
+    inTime({}, async ({ consumer, log }) => {
+      log.append(["a", "b", "c"]);
+      appendLie(log, ["d", "e"], lies["more records than there are"]!);
+      log.append(["f"]);
+      const values: string[] = [];
+      const running = consumer[method]((taken) => {
+        values.push(...[taken].flat().map((record) => record.text()));
+      });
+      await expect(running).rejects.toMatchObject({
+        code: "CORRUPT_RECORD",
+        details: { offset: 4 },
+      });
+      expect(values).toEqual(["a", "b", "c", "d"]);
+    }),
+  );
+
   it("is not skipped when only this platform cannot read it", () =>
     inTime({ onCorrupt: "skip" }, async ({ cluster, consumer, gaps, log }) => {
       Object.assign(cluster.runtime.compute, {
