@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
 import { defineConfig, mergeConfig, type ViteUserConfig } from "vitest/config";
@@ -140,15 +141,18 @@ export const common = {
 /** `npm run test:behaviour` names a built checkout. Its SDK then meets its own broker. */
 // biome-ignore lint/suspicious/noUndeclaredEnvVars: turbo does not run these tests.
 const checkout = process.env["MILLRACE_TABLES_SDK"];
-const brokerOfCheckout = Object.entries({
-  server: "apps/broker",
-  broker: "packages/broker",
-  simulation: "packages/simulation",
-  testing: "packages/testing",
-}).flatMap(([name, folder]) =>
+const brokerOfCheckout = [
+  "@millrace/server",
+  "@millrace/broker",
+  "@millrace/simulation",
+  "@millrace/testing",
+  // Through these two, the tables load the broker's lazy modules before virtual time runs.
+  "@millrace/broker/internal",
+  "@millrace/schema-registry",
+].flatMap((name) =>
   checkout === undefined
     ? []
-    : { find: new RegExp(`^@millrace/${name}$`), replacement: `${checkout}/${folder}` },
+    : { find: new RegExp(`^${name}$`), replacement: createRequire(`${checkout}/`).resolve(name) },
 );
 
 /** Node loads the build itself, which is faster than vitest's modules and is what users get. */
