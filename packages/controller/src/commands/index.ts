@@ -24,6 +24,7 @@ import {
   enableQueuesAndStreams,
   enableRemovedJobs,
   enableSchedules,
+  enableUniqueJobs,
 } from "./enable-features.js";
 import { alterMirror } from "./features/alter-mirror.js";
 import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./features/backups.js";
@@ -80,6 +81,7 @@ export const commands = {
   enableQueuesAndStreams,
   enableRecordIds,
   enableAppendIds,
+  enableUniqueJobs,
   indexTopic,
   endKeyCheck,
   alterQueue,

@@ -24,6 +24,7 @@ const raisingCommands: ReadonlySet<CommandName> = new Set([
   "enableQueuesAndStreams",
   "enableRecordIds",
   "enableRemovedJobs",
+  "enableUniqueJobs",
   "requestBackup",
 ]);
 

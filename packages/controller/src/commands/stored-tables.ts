@@ -12,6 +12,7 @@ import {
   removedJobsMark,
   replacementsMark,
   schedulesMark,
+  uniqueJobsMark,
 } from "../image/feature-marks.js";
 import { groupConfigs } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -60,6 +61,7 @@ const tables: readonly DeclaredTable[] = [
   removedJobsMark,
   failurePagesMark,
   appendIdsMark,
+  uniqueJobsMark,
   schemaIds,
   strandedReplicas,
   tightDisks,

@@ -82,11 +82,15 @@ export const versionOf = {
   keys: 16,
   /** The appends of a transaction may have ids. */
   transactionalAppendIds: 17,
+  /** A job's id may be unique among the unfinished jobs of its queue. */
+  uniqueJobs: 18,
+  /** A queue may start its jobs by their priorities. */
+  jobPriorities: 18,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;
 
-export const NEWEST_KNOWN = 17;
+export const NEWEST_KNOWN = 18;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.

@@ -63,6 +63,7 @@ export {
   removedJobsMark,
   replacementsMark,
   schedulesMark,
+  uniqueJobsMark,
 } from "../image/feature-marks.js";
 export {
   configuredGroups,
