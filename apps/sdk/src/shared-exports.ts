@@ -259,8 +259,8 @@ export { type NodeSink, type PipeOptions, pipeRecords, type WebSink } from "./pi
 // Queues with one definition
 export type { AddOptions } from "./queue/add-options.js";
 export type { ClearedState } from "./queue/job-control.js";
-export type { JobCounts, QueueCounts } from "./queue/job-counts.js";
-export type { JobFailure } from "./queue/job-failures.js";
+export type { CountedState, JobCounts, QueueCounts } from "./queue/job-counts.js";
+export type { JobCompletion, JobFailure } from "./queue/job-events.js";
 export type {
   Job,
   JobHandler,
@@ -272,6 +272,7 @@ export type {
 export type {
   AddedJob,
   ClearOptions,
+  CountOptions,
   JobInTransaction,
   JobLookupOptions,
   JobSchedule,
@@ -281,7 +282,13 @@ export type {
   ResultOptions,
   RetryFailedOptions,
 } from "./queue/queue.js";
-export { defineQueue, type QueueDefinition, type QueueOptions } from "./queue/queue-definition.js";
+export {
+  defineQueue,
+  type JobToRetry,
+  type QueueDefinition,
+  type QueueOptions,
+  type RetryFor,
+} from "./queue/queue-definition.js";
 export type { TableChange } from "./table/rows.js";
 export type { Table, TableEvents, TableOptions, TableWaitOptions } from "./table/table.js";
 // Tracing

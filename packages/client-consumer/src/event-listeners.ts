@@ -25,6 +25,44 @@ interface HealthEvents {
   readonly recovered: { readonly stalledMs: number };
 }
 
+/** The listeners of one event. Each runs in the async context in which it was added. */
+export class Listeners<Event> {
+  readonly #runtime: ClientRuntime;
+  readonly #name: string;
+  readonly #added = new Map<(event: Event) => unknown, InContext>();
+
+  constructor(runtime: ClientRuntime, name: string) {
+    this.#runtime = runtime;
+    this.#name = name;
+  }
+
+  get size(): number {
+    return this.#added.size;
+  }
+
+  /** Returns the unsubscribe function. */
+  add(listener: (event: Event) => unknown): () => void {
+    this.#added.set(listener, contextsOf(this.#runtime).capture());
+    return () => this.#added.delete(listener);
+  }
+
+  /** A listener that throws or rejects harms neither the reader nor the other listeners. */
+  tell(event: Event): void {
+    const report = (error: unknown): void =>
+      this.#runtime.logger.error(
+        { event: this.#name, error: describeError(error) },
+        "a listener of the consumer threw",
+      );
+    for (const [listener, inContext] of this.#added) {
+      try {
+        Promise.resolve(inContext(() => listener(event))).catch(report);
+      } catch (error) {
+        report(error);
+      }
+    }
+  }
+}
+
 export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
   readonly #logger: Logger;
   readonly #clock: ClientRuntime["clock"];
@@ -32,35 +70,34 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
   #timer: Timer | undefined;
   #isStalled = false;
   #isClosed = false;
-  readonly #contexts: ReturnType<typeof contextsOf>;
-  /** Each listener runs in the async context in which it was added. */
-  readonly #listeners = new Map<keyof Events, Map<(event: never) => void, InContext>>();
+  readonly #runtime: ClientRuntime;
+  readonly #listeners = new Map<keyof Events, Listeners<never>>();
 
-  constructor(
-    { clock, contexts, logger }: ClientRuntime,
-    health: () => Events["stalled"] & Events["recovered"],
-  ) {
-    this.#logger = logger;
-    this.#clock = clock;
-    this.#contexts = contextsOf({ contexts });
+  constructor(runtime: ClientRuntime, health: () => Events["stalled"] & Events["recovered"]) {
+    this.#logger = runtime.logger;
+    this.#clock = runtime.clock;
+    this.#runtime = runtime;
     this.#health = health;
   }
 
   /** Returns the unsubscribe function. */
   add<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void {
     if (!EVENT_NAMES.includes(String(name))) {
+      const hint =
+        name === "completed" ? "; a worker of a defined queue has onCompleted(listener)" : "";
       this.#logger.warn(
         {},
-        `on: ${String(name)} is no event, so its listener is never called; readers emit ${EVENT_NAMES.join(", ")}`,
+        `on: ${String(name)} is no event, so its listener is never called; readers emit ${EVENT_NAMES.join(", ")}${hint}`,
       );
     }
-    const listeners = this.#listeners.get(name) ?? new Map();
+    const listeners =
+      this.#listeners.get(name) ?? new Listeners<never>(this.#runtime, String(name));
     this.#listeners.set(name, listeners);
-    listeners.set(listener, this.#contexts.capture());
+    const unsubscribe = listeners.add(listener);
     if ((name === "stalled" || name === "recovered") && this.#timer === undefined) {
       this.#lookLater();
     }
-    return () => listeners.delete(listener);
+    return unsubscribe;
   }
 
   close(): void {
@@ -97,20 +134,7 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
     this.tell("gap", gap);
   }
 
-  /** A listener that throws or rejects harms neither the reader nor the other listeners. */
   tell<Name extends keyof Events>(name: Name, event: Events[Name]): void {
-    const report = (error: unknown): void =>
-      this.#logger.error(
-        { event: name, error: describeError(error) },
-        "a listener of the consumer threw",
-      );
-    for (const [listener, inContext] of this.#listeners.get(name) ?? []) {
-      try {
-        const result = inContext(() => (listener as (event: Events[Name]) => unknown)(event));
-        Promise.resolve(result).catch(report);
-      } catch (error) {
-        report(error);
-      }
-    }
+    this.#listeners.get(name)?.tell(event as never);
   }
 }

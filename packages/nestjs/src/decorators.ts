@@ -6,6 +6,7 @@ import type {
   ConsumerOptions,
   Duration,
   JobHandler,
+  JobWorker,
   Millrace,
   QueueConsumerOptions,
   QueueDefinition,
@@ -33,11 +34,17 @@ export interface Started {
   readonly running: Promise<void>;
 }
 
-export type StartHandler = (client: Millrace, method: Method) => Started;
+/** Hears of a defined queue's worker before it runs. */
+export type WorkerHook = (queue: string, worker: JobWorker<unknown>) => void;
+
+/** What a decorator asks for: a consumer's start, or the workers of a queue. */
+export type StartHandler =
+  | ((client: Millrace, method: Method, onWorker: WorkerHook) => Started)
+  | { readonly workersOf: string };
 
 const HANDLERS = "millrace:handlers";
 
-/** Returns one function for each of the method's decorators. */
+/** Returns one entry for each of the method's decorators. */
 export const startsOf = (method: object): readonly StartHandler[] =>
   Reflect.getMetadata(HANDLERS, method) ?? [];
 
@@ -89,12 +96,26 @@ export function QueueHandler(
   queue: QueueDefinition | QueueHandlerOptions,
   run?: QueueRunOptions<Duration>,
 ): MethodDecorator {
-  return mark((client, method) => {
-    const consumer = isDefinition(queue)
-      ? client.queue(queue).worker()
-      : client.consumer({ ...queue, mode: "queue" });
-    return { consumer, running: consumer.run(method, run) };
+  return mark((client, method, onWorker) => {
+    if (!isDefinition(queue)) {
+      const consumer = client.consumer({ ...queue, mode: "queue" });
+      return { consumer, running: consumer.run(method, run) };
+    }
+    const worker = client.queue(queue).worker();
+    onWorker(queue.name, worker);
+    return { consumer: worker, running: worker.run(method, run) };
   });
+}
+
+/**
+ * Calls the method with the worker of each `@QueueHandler` of this queue, before its first job. The
+ * method can subscribe to the worker's events, and keep it for `pause` and `resume`. It is not awaited.
+ */
+export function OnWorker(queue: Pick<QueueDefinition, "deadLetter" | "name">): MethodDecorator {
+  if (typeof queue?.deadLetter !== "string") {
+    throw new TypeError('@OnWorker needs a queue of defineQueue, such as defineQueue("emails")');
+  }
+  return mark({ workersOf: queue.name });
 }
 
 const isDefinition = (queue: QueueDefinition | QueueHandlerOptions): queue is QueueDefinition =>

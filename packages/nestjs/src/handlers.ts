@@ -4,6 +4,7 @@ import type { OnApplicationBootstrap, OnApplicationShutdown } from "@nestjs/comm
 import { LazyModuleLoader, type ModulesContainer, NestApplicationContext } from "@nestjs/core";
 import type { Millrace, ReaderCloseOptions } from "millrace";
 import { logger } from "./create-client.js";
+import type { WorkerHook } from "./decorators.js";
 import { type FoundHandler, findHandlers, warnOfUnfound } from "./discovery.js";
 import { type Application, type HandlerStart, lifetimeOf, type Member } from "./lifetime.js";
 import { RunningHandler } from "./running-handler.js";
@@ -47,9 +48,26 @@ export class Handlers implements Member, OnApplicationBootstrap, OnApplicationSh
     }
     this.#isStarted = true;
     this.running.length = 0;
-    for (const handler of this.#found) {
-      this.running.push(
-        new RunningHandler(handler.name, handler.start(this.#client, handler.method)),
+    const hooks = this.#found.flatMap(({ start, ...hook }) =>
+      typeof start === "function" ? [] : [{ ...hook, ...start }],
+    );
+    const queues = new Set<string>();
+    const onWorker: WorkerHook = (queue, worker) => {
+      queues.add(queue);
+      for (const { method, name } of hooks.filter(({ workersOf }) => workersOf === queue)) {
+        new Promise((resolve) => resolve(method(worker))).catch((error: unknown) =>
+          logger.error(`${name} has failed: ${String(error)}`),
+        );
+      }
+    };
+    for (const { method, name, start } of this.#found) {
+      if (typeof start === "function") {
+        this.running.push(new RunningHandler(name, start(this.#client, method, onWorker)));
+      }
+    }
+    for (const { name, workersOf } of hooks.filter((hook) => !queues.has(hook.workersOf))) {
+      logger.warn(
+        `${name} is never called, because its client has no @QueueHandler of ${workersOf}`,
       );
     }
   }

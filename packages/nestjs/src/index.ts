@@ -9,6 +9,7 @@ export {
   GroupHandler,
   type GroupHandlerOptions,
   type JobMethodDecorator,
+  OnWorker,
   QueueHandler,
   type QueueHandlerOptions,
 } from "./decorators.js";

@@ -27,17 +27,19 @@ export async function cancelDelayed(query: JobQuery, jobId: string): Promise<boo
 export async function retryOne(parts: QueueParts, query: JobQuery, id: string): Promise<boolean> {
   const { groupId, options } = query;
   const { cluster: client } = parts;
-  const outcome = retryJob(
-    {
-      client,
-      groupId,
-      signal: options.signal,
-      find: async (jobId) => (await findJob(query, { topic: groupId, jobId })).status,
-      send: (record) => parts.retryProducer.send(record),
-      warn: (text) => client.runtime.logger.warn({ queue: groupId, jobId: id }, text),
-    },
-    id,
-  );
+  const retry = (): Promise<string> =>
+    retryJob(
+      {
+        client,
+        groupId,
+        signal: options.signal,
+        find: async (jobId) => (await findJob(query, { topic: groupId, jobId })).status,
+        send: (record) => parts.retryProducer.send(record),
+        warn: (text) => client.runtime.logger.warn({ queue: groupId, jobId: id }, text),
+      },
+      id,
+    );
+  const outcome = parts.workers.whenFailuresStored([id]).then(retry);
   return (await beforeClose(parts, query, outcome)) === "retried";
 }
 
@@ -50,22 +52,23 @@ export function retryMany(
   const { groupId, options } = query;
   const { cluster: client } = parts;
   const topic = groupId;
-  const count = retryFailedJobs(
-    {
-      client,
-      groupId,
-      topic,
-      signal: options.signal,
-      jobAt: async (place) => (await findJob(query, { ...place, topic })).status,
-      findDelayed: (ids) => findDelayedIds(query, topic, ids),
-    },
-    {
-      jobIds,
-      send: (record) => parts.retryProducer.send(record),
-      warn: (text) => client.runtime.logger.warn({ queue: groupId }, text),
-    },
-  );
-  return beforeClose(parts, query, count);
+  const retry = (): Promise<number> =>
+    retryFailedJobs(
+      {
+        client,
+        groupId,
+        topic,
+        signal: options.signal,
+        jobAt: async (place) => (await findJob(query, { ...place, topic })).status,
+        findDelayed: (ids) => findDelayedIds(query, topic, ids),
+      },
+      {
+        jobIds,
+        send: (record) => parts.retryProducer.send(record),
+        warn: (text) => client.runtime.logger.warn({ queue: groupId }, text),
+      },
+    );
+  return beforeClose(parts, query, parts.workers.whenFailuresStored(jobIds).then(retry));
 }
 
 /** A close must not come between a job's record and the mark of its letter. */

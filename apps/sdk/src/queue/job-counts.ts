@@ -1,5 +1,17 @@
 // The result of `queue.counts()`.
 
+import { listOf, oneOf, type Rule, refusal } from "@millrace/client-core";
+
+/** A state whose jobs `counts` can count. */
+export type CountedState = "delayed" | "waiting" | "running" | "retrying" | "failed";
+
+export const countedStates: Rule<readonly CountedState[]> = listOf((value, name) => {
+  if (value === "done" || value === "completed") {
+    throw refusal(`${name}: done jobs are not counted; list them with jobs({ state: "done" })`);
+  }
+  return oneOf("delayed", "waiting", "running", "retrying", "failed")(value, name);
+});
+
 /** The unfinished jobs of a queue, by state. */
 export type JobCounts = Readonly<Record<"delayed" | "retrying" | "running" | "waiting", number>>;
 

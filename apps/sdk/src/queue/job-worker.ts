@@ -10,6 +10,7 @@ import {
   type QueueRunOptions,
   type RecordContext,
 } from "@millrace/client-consumer";
+import { type HeldJob, Listeners } from "@millrace/client-consumer/internal";
 import {
   AbortSource,
   abortSignal,
@@ -27,7 +28,7 @@ import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import type { Decoding } from "../typed/typed-consumer.js";
 import { readQueueRecord, type TypedQueueRecord } from "../typed/typed-queue.js";
-import { type JobFailure, JobFailures } from "./job-failures.js";
+import { type JobCompletion, type JobFailure, JobFailures } from "./job-events.js";
 import { checkedJobId } from "./job-id.js";
 import type { LocalWorkers } from "./local-workers.js";
 import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
@@ -91,11 +92,12 @@ const hints = {
   attempts: inDefinition,
   limiter: inDefinition,
   retry: inDefinition,
+  retryFor: "that is for defineQueue(name, { retryFor })",
 };
 const aFunction = rule<unknown>("a function", (value) => typeof value === "function");
 
 interface Parts<Data, Result> {
-  readonly definition: Pick<QueueDefinition, "deadLetter" | "retry">;
+  readonly definition: Pick<QueueDefinition, "deadLetter" | "retry" | "retryFor">;
   readonly consumer: QueueConsumer;
   readonly decoding: Decoding<Uint8Array | null, Data>;
   readonly runtime: ClientRuntime;
@@ -112,11 +114,20 @@ export class JobWorker<Data, Result = unknown> {
   readonly #parts: Parts<Data, Result>;
   readonly #closed = new AbortSource();
   readonly #failures: JobFailures<Data>;
+  readonly #completed: Listeners<JobCompletion<Data, Result>>;
 
   /** @internal */
   constructor(parts: Parts<Data, Result>) {
     this.#parts = parts;
-    this.#failures = new JobFailures(parts.decoding.serdes);
+    this.#failures = new JobFailures(parts.decoding.serdes, parts.workers);
+    this.#completed = new Listeners(parts.runtime, "completed");
+    const { retryFor } = parts.definition;
+    if (retryFor !== undefined) {
+      QueueConsumer.chooseRetries(parts.consumer, (record) => {
+        const job = this.#failures.jobToRetry(record);
+        return job && retryFor(job);
+      });
+    }
     if (parts.results !== undefined) {
       QueueConsumer.keepResults(parts.consumer, parts.results);
     }
@@ -129,7 +140,7 @@ export class JobWorker<Data, Result = unknown> {
   async run(handler: JobHandler<Data, Result>, options: WorkOptions = {}): Promise<void> {
     readArgument(handler, "handler", aFunction);
     readOptions(options, workOptions, hints, refuseUnknown);
-    const { consumer, decoding, definition, query, results, workers } = this.#parts;
+    const { consumer, decoding, definition, query, workers } = this.#parts;
     const work = async (record: QueueRecord, context: RecordContext): Promise<unknown> => {
       const typed = await readQueueRecord(record, decoding);
       if (typed === undefined) {
@@ -140,10 +151,9 @@ export class JobWorker<Data, Result = unknown> {
       const jobId =
         typeof checked === "string" ? checked : this.#failures.noteCheckedId(record, await checked);
       const job = Object.assign(typed, { data: typed.value, id, jobId });
-      if (results !== undefined) {
-        job.accept = results.accept.bind(results, QueueRecord.jobOf(record)) as typeof job.accept;
-      }
-      return await handler(job as unknown as JobOf<Data, Result>, context);
+      const typedJob = job as unknown as JobOf<Data, Result>;
+      const noteResult = this.#watch(QueueRecord.jobOf(record), typedJob);
+      return noteResult(await handler(typedJob, context));
     };
     await this.#prepare(options.signal);
     const running = consumer.run(work, {
@@ -175,12 +185,53 @@ export class JobWorker<Data, Result = unknown> {
   }
 
   /**
+   * Subscribes to each job that this worker has done, once the broker has stored that. A crash in
+   * between loses the call, so work that must follow a job belongs in its handler. Returns the
+   * unsubscribe function.
+   */
+  onCompleted(listener: (event: JobCompletion<Data, Result>) => unknown): () => void {
+    readArgument(listener, "listener", aFunction);
+    return this.#completed.add(listener);
+  }
+
+  /** Starts no more jobs until `resume`. Running jobs finish, and other workers get the rest. */
+  pause(): void {
+    this.#parts.consumer.pause();
+  }
+
+  /** Ends this worker's pause. A pause of the whole queue stays. */
+  resume(): void {
+    this.#parts.consumer.resume();
+  }
+
+  /**
    * Takes no more jobs, waits for the running ones, and stores their outcomes. After `timeoutMs`
    * (default: no limit) it aborts their signals, and gives them to other workers.
    */
   close(options: ReaderCloseOptions<Duration> = {}): Promise<void> {
     this.#closed.abort("the worker is closed");
     return this.#parts.consumer.close(options);
+  }
+
+  /** Gives the job its `accept`, and reports its completion. The first result that is noted counts. */
+  #watch(held: HeldJob, job: JobOf<Data, Result>): (value: unknown) => Result {
+    const { results } = this.#parts;
+    const { data, jobId } = job;
+    let completion: JobCompletion<Data, Result> | undefined;
+    const noteResult = (value: unknown): Result => {
+      completion ??= { jobId, data, result: value as Result };
+      return value as Result;
+    };
+    job.accept = ((value: unknown) => {
+      const result = noteResult(value);
+      return results === undefined ? held.record.accept() : results.accept(held, result);
+    }) as typeof job.accept;
+    held.onSettled((isAccepted) => {
+      if (isAccepted && this.#completed.size > 0) {
+        this.#completed.tell(completion ?? { jobId, data, result: undefined as Result });
+      }
+    });
+    return noteResult;
   }
 
   /** Waits for a broker that is down, as the consumer would, but not beyond the worker's end. */

@@ -2,19 +2,24 @@
 // run, and `close` must not wait for that handler after it has stopped them.
 
 import { QueueConsumer } from "@millrace/client-consumer";
-import { jobIdOf } from "@millrace/client-consumer/internal";
+import { type HeldJob, jobIdOf } from "@millrace/client-consumer/internal";
 import { GRACE_MS } from "@millrace/client-core/internal";
 import type { Clock } from "@millrace/runtime";
+import { settlesWithin } from "@millrace/runtime/internal";
 import { Children } from "../children.js";
 
 /** The time in which the result of a worker's last job reaches the callers that wait for it. */
 const LAST_RESULT_MS = GRACE_MS / 2;
+/** A job whose dead letter takes longer is still running, and its worker logs why. */
+const FAILING_MS = 30_000;
 
 export class LocalWorkers {
   readonly #clock: Clock;
   readonly #running = new Map<Promise<void>, QueueConsumer>();
   /** A worker stays a member after its run, until it closes. */
   readonly #members = new Children<QueueConsumer>();
+  /** The ids of the jobs whose final failure a listener has heard of, until it is stored. */
+  readonly #failing = new Map<HeldJob, string>();
   /** When a worker's run last ended, by the monotonic clock. */
   #endedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -33,6 +38,22 @@ export class LocalWorkers {
     } finally {
       this.#running.delete(run);
       this.#endedAtMs = this.#clock.monotonicMs();
+    }
+  }
+
+  noteFailing(job: HeldJob, jobId: string): void {
+    this.#failing.set(job, jobId);
+    job.onSettled(() => this.#failing.delete(job));
+  }
+
+  /** Resolves when the brokers know of those failures, so that a listener's retry finds them. */
+  async whenFailuresStored(jobIds: readonly string[] | undefined): Promise<void> {
+    const wanted = jobIds && new Set(jobIds);
+    const stored = [...this.#failing]
+      .filter(([, jobId]) => wanted?.has(jobId) ?? true)
+      .map(([job]) => new Promise((resolve) => job.onSettled(resolve)));
+    if (stored.length > 0) {
+      await settlesWithin(Promise.all(stored), this.#clock, FAILING_MS);
     }
   }
 

@@ -26,6 +26,29 @@ import {
 import { json, type Serde, serdeLike } from "../typed/serde.js";
 import type { StandardSchema } from "../typed/standard-schema.js";
 
+/** A job as `retryFor` gets it. */
+export interface JobToRetry<Data> {
+  /** The id that its `add` has returned. */
+  readonly jobId: string;
+  /** The `id` of its `add`. */
+  readonly id: string | undefined;
+  readonly key: Uint8Array | null;
+  /** The checked data of its `add`. */
+  readonly data: Data;
+  /** The number of this delivery, from 1. */
+  readonly attempt: number;
+}
+
+// The type of a method keeps a typed definition assignable to a plain `QueueDefinition`.
+/** Returns the retry options that differ for a job, or undefined for none. */
+export type RetryFor<Data> = {
+  choose(
+    job: JobToRetry<Data>,
+  ):
+    | { readonly [Name in keyof RetryOptions]?: RetryOptions<Duration>[Name] | undefined }
+    | undefined;
+}["choose"];
+
 /** The options of `defineQueue`. */
 export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn> {
   /** A Standard Schema validator, or a serde such as `json<Email>()`. Default: any JSON. */
@@ -44,6 +67,11 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
   readonly retentionMs?: Duration | undefined;
   /** The retries before a job becomes a dead letter. Default: 5 attempts. */
   readonly retry?: RetryOptions<Duration> | undefined;
+  /**
+   * Overrides options of `retry` for one job, such as `(job) => ({ attempts: job.data.attempts })`.
+   * Workers call it at each failure and each repeated delivery. It must be synchronous.
+   */
+  readonly retryFor?: RetryFor<Out> | undefined;
   /**
    * The most jobs that all workers together start, such as `"10/s"` or `"100/15m"`. A starting
    * worker sets it, and null removes it. Default: the queue keeps its limit.
@@ -74,6 +102,7 @@ export interface QueueDefinition<In = unknown, Out = In, ResultIn = unknown, Res
   readonly keepMs?: number | undefined;
   readonly retentionMs?: number | undefined;
   readonly retry: RetryOptions<Duration>;
+  readonly retryFor?: RetryFor<Out> | undefined;
   readonly limit: RateLimit | null | undefined;
   readonly maxRunning?: number | null | undefined;
   readonly maxRunningPerKey?: number | null | undefined;
@@ -121,6 +150,9 @@ const queueOptions = {
   keepMs: optional(retention),
   retentionMs: optional(retention),
   retry: withDefault(retryOption<Duration>(), { attempts: 5 }),
+  retryFor: optional(
+    rule<unknown>("a function of the job", (value) => typeof value === "function"),
+  ),
   limit: optional(limit),
   maxRunning: optional(runningLimit),
   maxRunningPerKey: optional(runningLimit),

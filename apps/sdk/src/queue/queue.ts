@@ -3,6 +3,7 @@
 import type { Admin, JobStatus, NewSchedule, ScheduleListing } from "@millrace/client-admin";
 import {
   countJobs,
+  countStates,
   findJob,
   hasMetOlderBrokers,
   type JobOutcome,
@@ -39,7 +40,7 @@ import {
   retryMany,
   retryOne,
 } from "./job-control.js";
-import { type QueueCounts, queueCountsOf } from "./job-counts.js";
+import { type CountedState, countedStates, type QueueCounts, queueCountsOf } from "./job-counts.js";
 import { withData, withoutData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
 import { type JobKey, JobRecords } from "./job-records.js";
@@ -100,6 +101,12 @@ export interface RetryFailedOptions extends QueueCallOptions {
   readonly jobIds?: readonly string[] | undefined;
 }
 
+/** The options of `counts` for chosen states. */
+export interface CountOptions<State extends CountedState = CountedState> extends QueueCallOptions {
+  /** The states whose jobs are counted. */
+  readonly states: readonly State[];
+}
+
 /** The options of `clear`. */
 export interface ClearOptions extends QueueCallOptions {
   /** The states of the jobs to remove. Default: delayed, waiting and retrying. */
@@ -124,6 +131,7 @@ const scheduleId = rule<string>(
 const callOptions = { signal: optional(abortSignal) };
 const lookupOptions = { ...callOptions, data: optional(trueOrFalse) };
 const retryFailedOptions = { ...callOptions, jobIds: optional(listOf(jobId)) };
+const countOptions = { ...callOptions, states: optional(countedStates) };
 const clearOptions = { ...callOptions, states: optional(listOf(oneOf(...clearedStates))) };
 const resultOptions = { ...callOptions, timeoutMs: optional(duration(integerFrom(0, 0x7fffffff))) };
 const scheduleOptions = {
@@ -468,11 +476,22 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     );
   }
 
+  /**
+   * Counts the jobs in these states, and resolves to a plain object with one number for each.
+   * @throws MillraceError `UNSUPPORTED_VERSION` for `"failed"` with a broker up to 0.7.0
+   */
+  counts<State extends CountedState>(options: CountOptions<State>): Promise<Record<State, number>>;
   /** Counts the unfinished jobs, and the failed ones. */
-  async counts(options: QueueCallOptions = {}): Promise<QueueCounts> {
-    return queueCountsOf(
-      await this.#call(options, (given) => countJobs(this.#parts.queryOf(given), this.name)),
-    );
+  counts(options?: QueueCallOptions): Promise<QueueCounts>;
+  async counts(options: Partial<CountOptions> = {}): Promise<object> {
+    const hints = { 0: "pass { states: [...] }" };
+    const { signal, states } = readOptions(options, countOptions, hints, refuseUnknown);
+    return await this.#call({ signal }, async (given) => {
+      const query = this.#parts.queryOf(given);
+      return states === undefined
+        ? queueCountsOf(await countJobs(query, this.name))
+        : await countStates(query, this.name, states);
+    });
   }
 
   /** Stops the delivery of jobs to all workers. Running jobs finish. */

@@ -5,7 +5,7 @@
 
 export type { QueueActivity } from "@millrace/protocol/internal";
 export { findDelayedIds } from "../features/jobs/delayed-ids.js";
-export { countJobs, findJob, resultOf } from "../features/jobs/job-answers.js";
+export { countJobs, countStates, findJob, resultOf } from "../features/jobs/job-answers.js";
 export type {
   JobOutcome,
   JobQuery,

@@ -22,7 +22,7 @@ export {
   replayOf,
 } from "../dead-letters/replay-plan.js";
 export { retryJob } from "../dead-letters/retry-job.js";
-export { EventListeners } from "../event-listeners.js";
+export { EventListeners, Listeners } from "../event-listeners.js";
 export { firstRecords } from "../first-records.js";
 export { keyRule } from "../key-option.js";
 export { LoopConsumer } from "../loop-consumer.js";

@@ -16,6 +16,8 @@ export interface Failure {
   readonly attempts: number;
   readonly error: unknown;
   readonly fate: Fate;
+  /** What has gone wrong before the fate was decided. */
+  readonly problem?: string | undefined;
 }
 
 export class FailureLog {
@@ -38,10 +40,10 @@ export class FailureLog {
   }
 
   /** Logs a failure, and returns it as an event. */
-  report({ attempts, error, fate, record }: Failure): RecordFailure {
+  report({ attempts, error, fate, problem: earlier, record }: Failure): RecordFailure {
     const { offset, partition, topic } = record;
     const isFinal = fate.kind === "dead";
-    const problem = fate.kind === "retry" ? fate.problem : undefined;
+    const problem = earlier ?? (fate.kind === "retry" ? fate.problem : undefined);
     const failure = { topic, partition, offset, attempts, isFinal };
     // Retries are routine: the first failure and the last are warnings, and one a minute between them.
     const isDue = this.#isReminderDue(`${topic}-${partition}@${offset}`, isFinal);

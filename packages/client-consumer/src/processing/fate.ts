@@ -126,7 +126,7 @@ type Delay = Omit<Extract<Fate, { kind: "retry" }>, "kind">;
 
 const dead = (cause: unknown): Fate => ({ kind: "dead", cause });
 
-const NOT_SYNCHRONOUS = "the function must be synchronous, but it returned a promise";
+export const NOT_SYNCHRONOUS = "the function must be synchronous, but it returned a promise";
 
 function afterError(
   { error, isUnfit }: { readonly error: unknown; readonly isUnfit: boolean },

@@ -129,7 +129,11 @@ export const retryOption = <Time>(): Rule<RetryOptions<Time>> =>
   }) as Rule<RetryOptions<Time>>;
 
 /** Returns a warning if `backoffMaxMs` cancels the doubling of `backoffMs`, against all intent. */
-function backoffWarning({ attempts, backoffMaxMs, backoffMs }: RetryConfig): string | undefined {
+export function backoffWarning({
+  attempts,
+  backoffMaxMs,
+  backoffMs,
+}: RetryConfig): string | undefined {
   if (typeof backoffMs === "function" || attempts <= 2) {
     return undefined;
   }

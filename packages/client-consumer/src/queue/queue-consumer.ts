@@ -27,6 +27,7 @@ import { FailureLog } from "../processing/failure-log.js";
 import { Readiness } from "../readiness.js";
 import { type IterationOptions, signalOption } from "../reading/delivery.js";
 import { jobIdOf } from "./job-names.js";
+import type { RetryChooser } from "./job-retry.js";
 import { QueueFetcher } from "./queue-fetcher.js";
 import { QueueLink } from "./queue-link.js";
 import { QueueLocks } from "./queue-locks.js";
@@ -111,6 +112,11 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
   /** @internal */
   static keepResults(consumer: QueueConsumer, results: ResultKeeper): void {
     consumer.#context.results = results;
+  }
+
+  /** @internal */
+  static chooseRetries(consumer: QueueConsumer, retryFor: RetryChooser): void {
+    consumer.#context.retryFor = retryFor;
   }
 
   /** @internal */

@@ -76,6 +76,8 @@ export class Job {
   progress: string | null = null;
   /** The text of this attempt's error, which goes to the leader with the outcome. */
   errorText: string | null = null;
+  /** Why the job's own retry options could not be used. */
+  retryProblem: string | undefined;
   /** The call of its handler; undefined in a loop, and while it waits for its turn. */
   attempt: Attempt | undefined;
   /** The worker's share of the event loop; undefined until the job is handed to user code. */
@@ -95,6 +97,7 @@ export class Job {
   byHand: Promise<void> | undefined;
   readonly #settle: Settle;
   readonly #lost = new AbortSource();
+  #onSettled: ((isAccepted: boolean) => void) | undefined;
 
   constructor(
     at: RecordWalker,
@@ -166,8 +169,23 @@ export class Job {
   settle(action: number, delayMs = 0, done?: Parameters<Settle>[2]): void {
     if (!this.isSettled) {
       this.isSettled = true;
-      this.#settle(this, { action, delayMs }, done);
+      this.#settle(this, { action, delayMs }, (error) => {
+        this.#onSettled?.(error === undefined && action === queueActions.accept && !this.isRemoved);
+        done?.(error);
+      });
     }
+  }
+
+  /** Calls back when the outcome is stored or given up. The callback must not throw. */
+  onSettled(callback: (isAccepted: boolean) => void): void {
+    const earlier = this.#onSettled;
+    this.#onSettled =
+      earlier === undefined
+        ? callback
+        : (isAccepted) => {
+            earlier(isAccepted);
+            callback(isAccepted);
+          };
   }
 
   settleByHand(action: number, delayMs = 0, failure?: FailureByHand): Promise<void> {

@@ -4,7 +4,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import { AbortSource, onAbort, refusal, underSignal } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { describeError, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import { AttemptStopped, HandlerCalls } from "../attempts/handler-calls.js";
@@ -21,6 +21,7 @@ import { type Fate, fateOf, isUnfit, type RetryPolicy, retryPolicy } from "../pr
 import { type RunConfig, type RunOptions, readRunOptions } from "../processing/run-options.js";
 import { failedRecords } from "./failed-records.js";
 import { errorNote } from "./job-notes.js";
+import { type RetryChooser, retryOfJob } from "./job-retry.js";
 import type { JobSink, QueueFetcher } from "./queue-fetcher.js";
 import type { QueueLink } from "./queue-link.js";
 import type { QueueLocks } from "./queue-locks.js";
@@ -51,6 +52,7 @@ export interface QueueContext {
   /** Undefined: expired records are delivered. */
   readonly expiry: Expiry | undefined;
   results?: ResultKeeper | undefined;
+  retryFor?: RetryChooser | undefined;
 }
 
 const NOT_BURIED =
@@ -79,7 +81,7 @@ export function reportJob(
   if (fate.kind === "dead") {
     results?.noteFailure(job);
   }
-  const failure = failures.report({ record, attempts, error, fate });
+  const failure = failures.report({ record, attempts, error, fate, problem: job.retryProblem });
   failedRecords.set(failure, record);
   events.tell("failed", failure);
 }
@@ -273,7 +275,8 @@ export class QueueRun implements JobSink {
    * again. Its first two interruptions use no attempts, because another job may have caused them.
    * Once it has crashed a worker alone, they count towards the broker's delivery limit.
    */
-  #fateOnArrival({ chargedAttempts, interruptions, record }: Job): Fate | undefined {
+  #fateOnArrival(job: Job): Fate | undefined {
+    const { chargedAttempts, interruptions, record } = job;
     if (record.attempt === 1 || this.#config.deadLetter === undefined) {
       return undefined;
     }
@@ -283,8 +286,23 @@ export class QueueRun implements JobSink {
     return fateOf(
       { kind: "interrupted", deliveries, deliveryLimit },
       chargedAttempts - 1,
-      this.#policy,
+      this.#policyOf(job),
     );
+  }
+
+  #policyOf(job: Job): RetryPolicy {
+    const { link, retryFor } = this.#context;
+    if (retryFor === undefined) {
+      return this.#policy;
+    }
+    const { logger, random } = link.client.runtime;
+    try {
+      const chosen = this.#calls.inContext(() => retryFor(job.record));
+      return retryPolicy(retryOfJob(this.#config.retry, chosen, warnerOf(logger)), random);
+    } catch (error) {
+      job.retryProblem = `retryFor failed, so the queue's retry applies: ${describeError(error)}`;
+      return this.#policy;
+    }
   }
 
   async #failed(job: Job, error: unknown): Promise<void> {
@@ -298,7 +316,7 @@ export class QueueRun implements JobSink {
     // A handler that has settled its job by hand has chosen its fate.
     const fate: Fate = job.isSettled
       ? { kind: "done" }
-      : this.#calls.inContext(() => fateOf(outcome, chargedAttempts, this.#policy));
+      : this.#calls.inContext(() => fateOf(outcome, chargedAttempts, this.#policyOf(job)));
     reportJob(this.#context, job, error, fate);
     if (fate.kind === "retry") {
       job.settle(queueActions.release, Math.ceil(fate.delayMs));
@@ -317,7 +335,7 @@ export class QueueRun implements JobSink {
     if (isRelease && (job.isLost || !hasDeadLetters)) {
       return queueActions.release;
     }
-    const fate = fateOf(failure, job.chargedAttempts, this.#policy);
+    const fate = fateOf(failure, job.chargedAttempts, this.#policyOf(job));
     const error = isRelease && fate.kind === "dead" ? fate.cause : failure.error;
     if (error !== undefined) {
       reportJob(this.#context, job, error, fate);

@@ -7,6 +7,7 @@ import {
   healthToken,
   MillraceHealth,
   MillraceModule,
+  OnWorker,
   QueueHandler,
   UseClient,
 } from "@millrace/nestjs";
@@ -115,6 +116,31 @@ describe("MillraceModule", () => {
     await start([classWith([QueueHandler(doubles)], ({ data }) => 2 * data)]);
     const queue = app.get(Millrace).queue(doubles);
     expect(await queue.result((await queue.add(21)).jobId)).toBe(42);
+  });
+
+  it("hands a queue's worker to @OnWorker before its first job", async () => {
+    const doubles = defineQueue("doubles");
+    const queue = broker.client().queue(doubles);
+    await queue.add(21, { id: "a" });
+    const workers = [];
+    const completed = [];
+    const warn = vi.spyOn(Logger.prototype, "warn");
+    await start([
+      classWith([QueueHandler(doubles)], ({ data }) => 2 * data),
+      classWith([OnWorker(doubles), OnWorker(defineQueue("other"))], (worker) => {
+        workers.push(worker);
+        worker.onCompleted((event) => completed.push(event));
+        worker.pause();
+      }),
+    ]);
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("no @QueueHandler of other"));
+    warn.mockRestore();
+    expect(await health()).toEqual({ status: "up", problems: [] });
+    expect(await queue.counts({ states: ["waiting"] })).toEqual({ waiting: 1 });
+    expect(workers).toHaveLength(1);
+    workers[0].resume();
+    await expect.poll(() => completed).toEqual([{ jobId: "a", data: 21, result: 42 }]);
+    expect(() => OnWorker("doubles")).toThrow("defineQueue");
   });
 
   const replacing = (target, name) => void Reflect.set(target, name, () => {});

@@ -10,6 +10,7 @@ import {
   askBroker,
   type JobOutcome,
   type JobQuery,
+  refuseOlder,
   removedBeforeTopic,
   unknownAt,
 } from "./job-query.js";
@@ -106,6 +107,30 @@ export async function resultOf(
   const older = (): Promise<Pick<JobOutcome, "result">> =>
     record ? findResult(query, name.jobId, record) : newestOutcome(query, name);
   return (await answerOr(query, name.topic, answer, older)).result;
+}
+
+/** Counts the jobs in these states. Unlike `countJobs`, it waits for a count of failed jobs that is missing. */
+export async function countStates(
+  query: JobQuery,
+  topic: string,
+  states: readonly (keyof ResponseOf<"countJobs">)[],
+): Promise<Record<string, number | undefined>> {
+  const { context, groupId, options } = query;
+  const withFailed = states.includes("failed");
+  const answer = call(context, options, async (attempt) => {
+    // A broker without that request ignores `withFailed`.
+    const asked = withFailed ? ({ ...attempt, followedBy: "readFailures" } as const) : attempt;
+    const counts = await askBroker(context, "countJobs", { groupId, topic, withFailed }, asked);
+    if (withFailed && counts.failed === undefined) {
+      const message = `the failed jobs of queue ${groupId} cannot be counted, because the broker with its dead letters or their marks does not answer`;
+      throw new MillraceError("LEADER_NOT_AVAILABLE", message);
+    }
+    return counts;
+  });
+  const counts = await answerOr(query, topic, answer, () =>
+    withFailed ? refuseOlder("count failed jobs") : countSeparately(query, topic),
+  );
+  return Object.fromEntries(states.map((state) => [state, counts[state]]));
 }
 
 export function countJobs(query: JobQuery, topic: string): Promise<ResponseOf<"countJobs">> {

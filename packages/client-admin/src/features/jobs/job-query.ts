@@ -1,7 +1,12 @@
 // The types and steps that all questions about a queue's jobs share.
 
 import type { Duration } from "@millrace/client-core";
-import { isMillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import {
+  isMillraceError,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
 import type { JobRecord } from "@millrace/protocol/internal";
 import {
   type AdminContext,
@@ -108,4 +113,10 @@ export async function answerOr<T>(
     }
     throw error;
   }
+}
+
+/** Stands for `older` where no other way exists. */
+export function refuseOlder(task: string): Promise<never> {
+  const message = `a broker of the cluster runs a release that cannot ${task}; upgrade all brokers first`;
+  return Promise.reject(new MillraceError("UNSUPPORTED_VERSION", message, { fatal: false }));
 }

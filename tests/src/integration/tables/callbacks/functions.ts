@@ -443,6 +443,20 @@ export const functionRows: Record<string, Row> = {
   ),
   "a group's retry functions": unawaited(["Consumer.run"], retrying({})),
   "a queue's retry functions": unawaited(["QueueConsumer.run"], retrying({ mode: "queue" })),
+  retryFor: unawaited(["defineQueue"], async (program, callback) => {
+    const retryFor = () => after(callback, { attempts: 2 });
+    const queue = program.client().queue(program.sdk.defineQueue("mails", { retryFor }));
+    await queue.add(1);
+    const worker = queue.worker();
+    await wokenByOther(program, worker, worker.run(fail));
+  }),
+  onCompleted: unawaited(["JobWorker.onCompleted"], async (program, callback) => {
+    const queue = program.client().queue(program.sdk.defineQueue("mails"));
+    await queue.add(1);
+    const worker = queue.worker();
+    worker.onCompleted(callback);
+    await program.user.run("another", () => worker.run(ignore));
+  }),
   "an event's listener": unawaited(
     [
       "Consumer.on",

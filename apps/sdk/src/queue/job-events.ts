@@ -1,9 +1,11 @@
-// The event `failed` of a worker, which also names its job.
+// What a worker tells a program about a job outside its handler: in events, and in `retryFor`.
 
-import type { ConsumerRecord, RecordFailure } from "@millrace/client-consumer";
+import { type ConsumerRecord, QueueRecord, type RecordFailure } from "@millrace/client-consumer";
 import { failedRecords, jobIdOf } from "@millrace/client-consumer/internal";
 import type { Decoding } from "../typed/typed-consumer.js";
 import { deserialize } from "../typed/typed-record.js";
+import type { LocalWorkers } from "./local-workers.js";
+import type { JobToRetry } from "./queue-definition.js";
 
 /** A failed attempt of a job. */
 export interface JobFailure<Data> extends RecordFailure {
@@ -13,17 +15,29 @@ export interface JobFailure<Data> extends RecordFailure {
   readonly data: Data | undefined;
 }
 
+/** A job that is done. */
+export interface JobCompletion<Data, Result = unknown> {
+  /** The id that its `add` has returned. */
+  readonly jobId: string;
+  /** The data that its handler got. */
+  readonly data: Data;
+  /** What the handler has returned, or has passed to `accept`. */
+  readonly result: Result;
+}
+
 type Serdes<Data> = Decoding<Uint8Array | null, Data>["serdes"];
 type Listener<Data> = (event: JobFailure<Data>) => void;
 
 export class JobFailures<Data> {
   readonly #serdes: Serdes<Data>;
+  readonly #workers: LocalWorkers;
   /** The ids that a broker has checked, which can differ from the one in the record's headers. */
   readonly #checkedIds = new WeakMap<ConsumerRecord, string>();
   /** A listener that is added twice is called once. */
   readonly #adapted = new WeakMap<object, (event: RecordFailure) => void>();
 
-  constructor(serdes: Serdes<Data>) {
+  constructor(serdes: Serdes<Data>, workers: LocalWorkers) {
+    this.#workers = workers;
     this.#serdes = serdes;
   }
 
@@ -40,9 +54,23 @@ export class JobFailures<Data> {
     return adapted;
   }
 
+  /** Returns the argument of `retryFor`; undefined if the data does not fit. */
+  jobToRetry(record: QueueRecord): JobToRetry<Data> | undefined {
+    const { attempt, key, recordId: id } = record;
+    const decoded = decode(this.#serdes, record);
+    return decoded && { jobId: this.#idOf(record), id, key, attempt, data: decoded.data };
+  }
+
+  #idOf(record: ConsumerRecord): string {
+    return this.#checkedIds.get(record) ?? jobIdOf(record);
+  }
+
   #eventOf(failure: RecordFailure): JobFailure<Data> {
-    const record = failedRecords.get(failure) as ConsumerRecord;
-    const jobId = this.#checkedIds.get(record) ?? jobIdOf(record);
+    const record = failedRecords.get(failure) as QueueRecord;
+    const jobId = this.#idOf(record);
+    if (failure.isFinal) {
+      this.#workers.noteFailing(QueueRecord.jobOf(record), jobId);
+    }
     const get = dataGetter(this.#serdes, record.copy());
     return Object.defineProperty({ ...failure, jobId }, "data", { get }) as JobFailure<Data>;
   }
@@ -50,12 +78,14 @@ export class JobFailures<Data> {
 
 /** It closes over the copy alone, so an event that is kept holds no whole response. */
 function dataGetter<Data>(serdes: Serdes<Data>, copy: ConsumerRecord): () => Data | undefined {
-  return () => {
-    try {
-      return deserialize(serdes, copy).value;
-    } catch {
-      // The event's `error` says why.
-      return undefined;
-    }
-  };
+  return () => decode(serdes, copy)?.data;
+}
+
+function decode<Data>(serdes: Serdes<Data>, record: ConsumerRecord): { data: Data } | undefined {
+  try {
+    return { data: deserialize(serdes, record).value };
+  } catch {
+    // The job's own failure says why.
+    return undefined;
+  }
 }
