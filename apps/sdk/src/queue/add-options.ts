@@ -23,6 +23,7 @@ import {
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
+import { priorityOption, withPriority } from "./job-priority.js";
 import type { JobKey } from "./job-records.js";
 import { passed, refuseUnknown } from "./queue-definition.js";
 
@@ -41,6 +42,8 @@ export interface AddOptions
    * `replace` and `delayMs`. Default: each replacement puts the job off again, without a limit.
    */
   readonly maxDelayMs?: Duration | undefined;
+  /** From 0 to 1,023, in a queue with `prioritized`. Jobs with a lower number start first. Default: 0. */
+  readonly priority?: number | undefined;
   /** Ends the wait with `ABORTED`, as in `Producer.send`. */
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -56,6 +59,7 @@ const addOptions = {
   headers: passed,
   key: optional(jobKey),
   maxDelayMs: optional(duration(integerFrom(1, DELAY_MS_MAX))),
+  priority: priorityOption,
   replace: passed,
   signal: optional(abortSignal),
   transaction: passed,
@@ -107,8 +111,8 @@ export function jobRecordOf<Data>(
   value: Data,
   options: AddOptions & { readonly transaction?: unknown },
 ): TypedProducerRecord<JobKey, Data, Duration> {
-  const { id, maxDelayMs, signal, transaction, ...rest } = options;
-  const headers = headersOf(options);
+  const { id, maxDelayMs, priority, signal, transaction, ...rest } = options;
+  const headers = withPriority(headersOf(options), priority);
   return headers === undefined
     ? Object.assign(rest, { recordId: id, value })
     : Object.assign(rest, { headers, recordId: id, value });

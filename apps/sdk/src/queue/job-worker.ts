@@ -24,6 +24,7 @@ import {
 } from "@millrace/client-core";
 import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
+import { priorityIn } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { retry } from "@millrace/runtime/internal";
 import type { Decoding } from "../typed/typed-consumer.js";
@@ -52,6 +53,8 @@ export interface JobOf<Data, Result = unknown>
   readonly id: string | undefined;
   /** The id that its `add` has returned. It is the same in every attempt. */
   readonly jobId: string;
+  /** The `priority` of its `add`, or 0. It is absent unless the queue is defined with `prioritized`. */
+  readonly priority?: number;
   /** Finishes the job before the handler returns. In a queue with results, it takes the result. */
   accept(
     ...result: unknown extends Result ? [result?: unknown] : [result: Result]
@@ -97,7 +100,7 @@ const hints = {
 const aFunction = rule<unknown>("a function", (value) => typeof value === "function");
 
 interface Parts<Data, Result> {
-  readonly definition: Pick<QueueDefinition, "deadLetter" | "retry" | "retryFor">;
+  readonly definition: Pick<QueueDefinition, "deadLetter" | "prioritized" | "retry" | "retryFor">;
   readonly consumer: QueueConsumer;
   readonly decoding: Decoding<Uint8Array | null, Data>;
   readonly runtime: ClientRuntime;
@@ -151,6 +154,9 @@ export class JobWorker<Data, Result = unknown> {
       const jobId =
         typeof checked === "string" ? checked : this.#failures.noteCheckedId(record, await checked);
       const job = Object.assign(typed, { data: typed.value, id, jobId });
+      if (definition.prioritized === true) {
+        Object.assign(job, { priority: priorityIn(record.headers) ?? 0 });
+      }
       const typedJob = job as unknown as JobOf<Data, Result>;
       const noteResult = this.#watch(QueueRecord.jobOf(record), typedJob);
       return noteResult(await handler(typedJob, context));

@@ -14,6 +14,7 @@ import {
   refusal,
   rule,
   textOf,
+  trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
 import { asOption, duration, parseRate } from "@millrace/client-core/internal";
@@ -87,7 +88,12 @@ export interface QueueOptions<In, Out, ResultIn = unknown, ResultOut = ResultIn>
    * without a key are not limited. It is set and removed like `maxRunning`.
    */
   readonly maxRunningPerKey?: number | null | undefined;
-  /** The partitions of a new topic. Default: 1, which a limit on running jobs needs. */
+  /**
+   * Whether jobs start in the order of their `priority`. It needs a queue of one partition. The queue's
+   * first use turns it on, and with false a starting worker turns it off. Default: the queue stays as it is.
+   */
+  readonly prioritized?: boolean | undefined;
+  /** The partitions of a new topic. Default: 1, which priorities and a limit on running jobs need. */
   readonly partitions?: number | undefined;
 }
 
@@ -106,6 +112,7 @@ export interface QueueDefinition<In = unknown, Out = In, ResultIn = unknown, Res
   readonly limit: RateLimit | null | undefined;
   readonly maxRunning?: number | null | undefined;
   readonly maxRunningPerKey?: number | null | undefined;
+  readonly prioritized?: boolean | undefined;
   readonly partitions: number | undefined;
 }
 
@@ -156,6 +163,7 @@ const queueOptions = {
   limit: optional(limit),
   maxRunning: optional(runningLimit),
   maxRunningPerKey: optional(runningLimit),
+  prioritized: optional(trueOrFalse),
   partitions: optional(integerFrom(1, INT32_MAX)),
 };
 
@@ -165,6 +173,7 @@ const hints: OptionHints = {
   concurrency:
     "that is for work(handler, { concurrency }); for all workers together, write maxRunning",
   limiter: 'write limit: "10/s"',
+  priority: "write prioritized: true, and then add(data, { priority })",
   removeOnComplete: "write keepMs for results, and retentionMs for jobs",
   removeOnFail: "write retentionMs",
   schema: "write data",
@@ -200,6 +209,9 @@ export function defineQueue<In = unknown, Out = In, ResultIn = unknown, ResultOu
   const isLimited = Boolean(given.maxRunning || given.maxRunningPerKey);
   if (isLimited && (given.partitions ?? 1) > 1) {
     throw refusal("partitions: maxRunning and maxRunningPerKey need a queue of one partition");
+  }
+  if (given.prioritized && (given.partitions ?? 1) > 1) {
+    throw refusal("partitions: prioritized needs a queue of one partition");
   }
   return Object.freeze({
     ...given,

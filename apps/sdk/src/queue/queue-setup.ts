@@ -14,7 +14,7 @@ const runningLimits = ["maxRunning", "maxRunningPerKey"] as const;
 
 type Definition = Pick<
   QueueDefinition,
-  "limit" | "name" | "partitions" | "retentionMs" | (typeof runningLimits)[number]
+  "limit" | "name" | "partitions" | "prioritized" | "retentionMs" | (typeof runningLimits)[number]
 >;
 
 interface NewTopic {
@@ -52,6 +52,22 @@ export async function createQueue(
     // A sender needs no permission to read. A closing client makes no consumer, but still sends
     // the jobs of its last handlers.
     if (!hasCode(error, "GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "CLOSED")) {
+      throw error;
+    }
+  }
+  if (definition.prioritized === true) {
+    await prioritize(admin, name);
+  }
+}
+
+/** A sender thus learns at once of a cluster that would ignore its priorities. Without the right, it leaves that to the workers. */
+async function prioritize({ queues }: Admin, name: string): Promise<void> {
+  try {
+    if ((await queues.settings(name)).prioritized !== true) {
+      await queues.setPrioritized(name, true);
+    }
+  } catch (error) {
+    if (!hasCode(error, "GROUP_AUTHORIZATION_FAILED", "CLOSED")) {
       throw error;
     }
   }
@@ -114,8 +130,12 @@ export async function applyLimits(
   definition: Definition,
   onForbidden?: (inForce: string) => void,
 ): Promise<void> {
-  const { limit, name } = definition;
-  if (limit === undefined && runningLimits.every((key) => definition[key] === undefined)) {
+  const { limit, name, prioritized } = definition;
+  if (
+    limit === undefined &&
+    prioritized === undefined &&
+    runningLimits.every((key) => definition[key] === undefined)
+  ) {
     return;
   }
   const settings = await admin.queues.settings(name);
@@ -134,6 +154,10 @@ export async function applyLimits(
   if (limit !== undefined && (rateLimit?.max !== limit?.max || rateLimit?.perMs !== limit?.perMs)) {
     const inForce = rateLimit && `rate limit of ${rateLimit.max} jobs in ${rateLimit.perMs} ms`;
     await apply(admin.queues.setRateLimit(name, limit), inForce ?? undefined);
+  }
+  if (prioritized !== undefined && prioritized !== (settings.prioritized ?? false)) {
+    const inForce = prioritized ? undefined : "order by priority";
+    await apply(admin.queues.setPrioritized(name, prioritized), inForce);
   }
   for (const key of runningLimits) {
     const [wanted, actual = null] = [definition[key], settings[key]];

@@ -43,6 +43,7 @@ import {
 import { type CountedState, countedStates, type QueueCounts, queueCountsOf } from "./job-counts.js";
 import { withData, withoutData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
+import { checkPriority, priorityOption, withPriority } from "./job-priority.js";
 import { type JobKey, JobRecords } from "./job-records.js";
 import { type JobHandler, JobWorker, type WorkOptions } from "./job-worker.js";
 import { QueueCreation } from "./queue-creation.js";
@@ -81,7 +82,8 @@ export type JobState<Result = unknown, Data = unknown> = JobStatus & {
 };
 
 /** The times of a schedule: `cron` or `everyMs`. */
-export type JobSchedule = Omit<NewSchedule<Duration>, "id" | "key" | "topic" | "value">;
+export type JobSchedule = Omit<NewSchedule<Duration>, "id" | "key" | "topic" | "value"> &
+  Pick<AddOptions, "priority">;
 
 /** The options of a queue's other calls. */
 export interface QueueCallOptions {
@@ -138,6 +140,7 @@ const scheduleOptions = {
   cron: passed,
   everyMs: passed,
   headers: passed,
+  priority: priorityOption,
   timeZone: passed,
   ttlMs: passed,
 };
@@ -231,6 +234,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     thirdArgument?: unknown,
   ): Promise<unknown> {
     checkAddOptions(this.name, data, options);
+    checkPriority(this.#definition, options.priority);
     if (thirdArgument !== undefined) {
       this.#parts.warnOnce(THIRD_ARGUMENT);
     }
@@ -266,7 +270,10 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     const { value } = this.#records.scheduled(data);
     const given = readArgument(times, "times", copyOptions) as JobSchedule;
     readOptions(given, scheduleOptions, scheduleHints, refuseUnknown);
-    const schedule = { ...given, id: this.#scheduleId(id), topic: this.name, value };
+    const { priority, ...rest } = given;
+    checkPriority(this.#definition, priority);
+    const headers = withPriority(rest.headers, priority);
+    const schedule = { ...rest, headers, id: this.#scheduleId(id), topic: this.name, value };
     return await this.#call(options, (limit) => this.#admin.schedules.upsert(schedule, limit));
   }
 

@@ -3,6 +3,8 @@
 export interface WorkLimits {
   /** The unfinished jobs of a queue's partition that are not parked. Default: what a progress holds. */
   readonly queuePlaces?: number;
+  /** The parked jobs of a prioritized queue, beyond which it ranks no new job. Default: a million. */
+  readonly rankedJobs?: number;
   /** The entries of one partition of the schedule, beyond which it takes no delayed record. */
   readonly delayedRecords: number;
   /** The schedules in one partition of the schedule. */

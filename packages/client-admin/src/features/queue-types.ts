@@ -18,6 +18,8 @@ export interface QueueSettings {
   readonly maxRunning?: number;
   /** The most jobs with one key that run at once. It is absent without that limit. */
   readonly maxRunningPerKey?: number;
+  /** Jobs start in the order of their priorities. It is absent otherwise. */
+  readonly prioritized?: boolean;
 }
 
 /** The limits for `queues.setLimits()`, from 1 to 3,500. Null removes a limit, and undefined keeps it. */
@@ -111,6 +113,8 @@ export interface QueueJob extends JobPosition {
   readonly failedAt?: TimestampMs;
   /** The job waits because its key is at `maxRunningPerKey`. */
   readonly isHeldBack?: boolean;
+  /** The `priority` of its `add`. It is absent for a job without one, which counts as 0. */
+  readonly priority?: number;
   /** When a retrying job is due, in milliseconds since 1970. */
   readonly retryAt?: TimestampMs;
   readonly recordId?: string;
@@ -137,6 +141,8 @@ export interface DelayedJob {
   readonly recordId: string;
   /** The id for `admin.scheduled`. */
   readonly scheduledId: string;
+  /** The `priority` of its `add`, if it has one. */
+  readonly priority?: number;
   /** Milliseconds since 1970. */
   readonly deliverAt: TimestampMs;
 }

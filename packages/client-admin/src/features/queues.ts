@@ -12,10 +12,11 @@ import {
   readArgument,
   rule,
   textOf,
+  trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
 import { duration } from "@millrace/client-core/internal";
-import type { RequestOf } from "@millrace/protocol";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
 import {
   LISTED_JOBS_MAX,
   RATE_PERIOD_MS_MIN,
@@ -114,7 +115,7 @@ const runningLimit: Rule<number | null> = (value, name) => {
   return integerFrom(1, RUNNING_LIMIT_MAX)(value, name);
 };
 
-const runningLimits = objectOf<Omit<RequestOf<"limitQueue">, "groupId">>({
+const runningLimits = objectOf<Omit<RequestOf<"limitQueue">, "groupId" | "prioritized">>({
   maxRunning: runningLimit,
   maxRunningPerKey: runningLimit,
 });
@@ -193,6 +194,31 @@ export class QueueAdmin {
     await atCoordinator(context, { groupId, options: given }, (nodeId, attempt) =>
       context.client.request({ nodeId }, "limitQueue", request, attempt),
     );
+  }
+
+  /**
+   * Lets the queue start its jobs by their `priority`, or ends that. The change also applies to the jobs
+   * that wait. The queue must have one partition, and its topic gets no more while it is prioritized.
+   * @throws MillraceError `INVALID_CONFIG` for a queue with several partitions, `UNSUPPORTED_VERSION`
+   *   while a broker runs 0.8.0 or an earlier release, and as `pause`
+   */
+  async setPrioritized(
+    group: string,
+    prioritized: boolean,
+    options: CallOptions<Duration> = {},
+  ): Promise<void> {
+    const groupId = readArgument(group, "group", groupName);
+    readArgument(prioritized, "prioritized", trueOrFalse);
+    const request = { groupId, maxRunning: null, maxRunningPerKey: null, prioritized };
+    const context = this.#context();
+    const given = readCallOptions(context, options, callOptions);
+    await atCoordinator(context, { groupId, options: given }, async (nodeId, attempt) => {
+      const { body } = await context.client.request({ nodeId }, "limitQueue", request, attempt);
+      if (prioritized && body.prioritized !== true) {
+        const message = `broker ${nodeId} runs a release that would ignore the order by priority; upgrade all brokers first`;
+        throw new MillraceError("UNSUPPORTED_VERSION", message);
+      }
+    });
   }
 
   /**

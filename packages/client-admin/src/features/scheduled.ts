@@ -48,6 +48,8 @@ export interface ScheduledRecord {
   readonly value: Uint8Array | null;
   /** The size of the whole value. */
   readonly valueBytes: number;
+  /** The priority of a job that has one. */
+  readonly priority?: number;
 }
 
 /** A page of delayed records. */
@@ -123,12 +125,13 @@ async function firstOfEach(
 
 function recordOf(
   partition: number,
-  { offset, recordId, token, ...record }: ResponseOf<"listScheduled">["records"][number],
+  { offset, priority, recordId, token, ...record }: ResponseOf<"listScheduled">["records"][number],
 ): ScheduledRecord {
   return {
     id: scheduleIdOf({ partition, offset, token }),
     ...(recordId !== "" && { recordId }),
     ...record,
+    ...(priority !== undefined && { priority }),
   };
 }
 

@@ -1,7 +1,7 @@
 // The configurations of groups. They are entries of the cluster's own configuration, like ACLs, and
 // exist independently of their groups, as in Kafka.
 
-import { RATE_PERIOD_MS_MIN, RUNNING_LIMIT_MAX } from "@millrace/protocol/internal";
+import { pasteable, RATE_PERIOD_MS_MIN, RUNNING_LIMIT_MAX } from "@millrace/protocol/internal";
 import { queuesRequirement } from "./feature-marks.js";
 import type { MetadataImage } from "./metadata-image.js";
 import { plainText, storedTables } from "./stored-table.js";
@@ -13,6 +13,9 @@ export const groupConfigs = storedTables({
   rows: plainText,
   isRestored: true,
   needsMore(key) {
+    if (key === PRIORITIZED_KEY) {
+      return { needs: "jobPriorities", subject: "a prioritized queue" };
+    }
     if (isLimitKey(key)) {
       return { needs: "jobControl", subject: "a queue's limit of running jobs" };
     }
@@ -47,6 +50,7 @@ export function resetDurationMs(value: string): number | undefined {
 }
 
 export const PAUSED_KEY = "share.paused";
+export const PRIORITIZED_KEY = "share.prioritized";
 export const RATE_LIMIT_KEY = "share.rate.limit";
 
 export const MAX_RUNNING_KEY = "share.max.running";
@@ -59,15 +63,22 @@ type LimitKey = typeof MAX_RUNNING_KEY | typeof MAX_RUNNING_PER_KEY_KEY | typeof
 export const isLimitKey = (key: string): key is LimitKey =>
   key === MAX_RUNNING_KEY || key === MAX_RUNNING_PER_KEY_KEY || key === LIMITED_TOPIC_KEY;
 
-/** Returns the topic that must have one partition; undefined if the group limits no running jobs. */
-export function limitedTopicOf(
-  groupId: string,
-  config: ReadonlyMap<string, string> | undefined,
-): string | undefined {
-  const hasLimit = [MAX_RUNNING_KEY, MAX_RUNNING_PER_KEY_KEY].some(
-    (key) => Number(config?.get(key) ?? 0) > 0,
-  );
-  return hasLimit ? (config?.get(LIMITED_TOPIC_KEY) ?? groupId) : undefined;
+type Config = ReadonlyMap<string, string> | undefined;
+
+export const limitsRunningJobs = (config: Config): boolean =>
+  [MAX_RUNNING_KEY, MAX_RUNNING_PER_KEY_KEY].some((key) => Number(config?.get(key) ?? 0) > 0);
+
+const isPrioritized = (config: Config): boolean => config?.get(PRIORITIZED_KEY) === "true";
+
+/** Returns the command that lets a queue start its jobs in the order of their arrival again. */
+export const unprioritizeCommand = (groupId: string): string =>
+  pasteable`millrace queues prioritize ${groupId} --off`;
+
+/** Returns the topic that must have one partition; undefined if the group has neither priorities nor a limit of running jobs. */
+export function limitedTopicOf(groupId: string, config: Config): string | undefined {
+  return limitsRunningJobs(config) || isPrioritized(config)
+    ? (config?.get(LIMITED_TOPIC_KEY) ?? groupId)
+    : undefined;
 }
 
 export interface RateLimit {
@@ -119,7 +130,7 @@ export const groupConfigKeys = {
     expected: "the name of a topic",
     isNumber: false,
     documentation:
-      "The topic that keeps one partition while the group limits its running records. Default: the topic with the group's name.",
+      "The topic that keeps one partition while the group limits its running records, or is prioritized. Default: the topic with the group's name.",
     accepts: (value) => /^[\w.-]{1,249}$/.test(value),
   },
   "share.partition.max.record.locks": numberKey(100, 3_500, "The most locks in one partition."),
@@ -127,6 +138,13 @@ export const groupConfigKeys = {
     expected: "true or false",
     isNumber: false,
     documentation: "Whether the brokers deliver no record to the share group.",
+    accepts: (value) => value === "true" || value === "false",
+  },
+  [PRIORITIZED_KEY]: {
+    expected: "true or false",
+    isNumber: false,
+    documentation:
+      "Whether records with a lower number in the header __job.priority are delivered first. It needs a topic of one partition.",
     accepts: (value) => value === "true" || value === "false",
   },
   [RATE_LIMIT_KEY]: {

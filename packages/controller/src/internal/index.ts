@@ -73,14 +73,17 @@ export {
   isLimitKey,
   LIMITED_TOPIC_KEY,
   limitedTopicOf,
+  limitsRunningJobs,
   MAX_RUNNING_KEY,
   MAX_RUNNING_PER_KEY_KEY,
   PAUSED_KEY,
+  PRIORITIZED_KEY,
   parseRateLimit,
   RATE_LIMIT_KEY,
   type RateLimit,
   rateLimitText,
   resetDurationMs,
+  unprioritizeCommand,
 } from "../image/group-config.js";
 export { configResourceKey, emptyImage, storedSettings } from "../image/metadata-image.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";

@@ -35,6 +35,7 @@ export {
   deadLetterHeaders,
   EXPIRY_HEADER,
   JOB_ERROR_HEADER,
+  JOB_PRIORITY_HEADER,
   JOB_RECORD_HEADER,
   JOB_TOKEN_HEADER,
   LETTER_OFFSET_HEADER,
@@ -75,6 +76,7 @@ export {
   parseJobRecord,
   resultsTopicOf,
 } from "../marks/job-id.js";
+export { JOB_PRIORITY_MAX, priorityIn } from "../marks/job-priority.js";
 export {
   ANY_VERSION,
   expectationProblem,

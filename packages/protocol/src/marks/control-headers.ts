@@ -27,6 +27,8 @@ export const JOB_TOKEN_HEADER = "__job.token";
 export const JOB_RECORD_HEADER = "__job.record";
 /** Marks a record in a topic of results as the note of a failure, and holds the error's text. */
 export const JOB_ERROR_HEADER = "__job.error";
+/** Holds a job's priority, in decimal. Only a prioritized queue obeys it. */
+export const JOB_PRIORITY_HEADER = "__job.priority";
 
 // Delays and expiry
 

@@ -6,6 +6,7 @@ import {
   groupConfig,
   type Mirror,
   mirrorsOf,
+  PRIORITIZED_KEY,
   queueObjects,
   SCHEMAS_TOPIC,
 } from "@millrace/controller/internal";
@@ -31,7 +32,7 @@ type Description = ResponseOf<"describeMirrorSource">;
 
 export async function describeSource(
   broker: MirrorBroker,
-  { pattern, withGroups }: RequestOf<"describeMirrorSource">,
+  { knowsPriorities = false, pattern, withGroups }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Promise<Description> {
   const verdictOn = await checkLeaders(broker, pattern);
@@ -55,7 +56,7 @@ export async function describeSource(
       verdictOn(schemasLog) !== "confirmed"
         ? -1
         : schemasLog.highWatermark,
-    groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
+    groupConfigs: withGroups ? groupConfigs(image, access, knowsPriorities) : undefined,
     queues: withGroups ? queuesOf(image, access) : undefined,
     topics: matchingTopics(image, pattern)
       .filter(({ name }) => access.may("read", "topic", name))
@@ -72,10 +73,20 @@ function checkLeaders(broker: MirrorBroker, pattern: string): Promise<LeaderVerd
   return broker.leaderCheck.confirm(topics.flatMap((topic) => topic?.partitions ?? []));
 }
 
-const groupConfigs = (image: MetadataImage, access: Access): Description["groupConfigs"] =>
+/** A mirror of 0.8.0 would refuse all settings of a group for one key that it does not know. */
+const groupConfigs = (
+  image: MetadataImage,
+  access: Access,
+  knowsPriorities: boolean,
+): Description["groupConfigs"] =>
   configuredGroups(image)
     .filter((groupId) => access.shows("group", groupId))
-    .map((groupId) => ({ groupId, config: Object.fromEntries(groupConfig(image, groupId) ?? []) }));
+    .map((groupId) => {
+      const known = [...(groupConfig(image, groupId) ?? [])].filter(
+        ([key]) => knowsPriorities || key !== PRIORITIZED_KEY,
+      );
+      return { groupId, config: Object.fromEntries(known) };
+    });
 
 const queuesOf = (image: MetadataImage, access: Access): Description["queues"] =>
   [...queueObjects.all(image)]

@@ -44,6 +44,8 @@ export interface OpenQueue {
   wake(): void;
   /** Looks for ended locks and delays at this time, or earlier. */
   wakeAt(atMs: number): void;
+  /** Finishes the records that the log has deleted. */
+  dropDeleted(): void;
   storeLater(): void;
   /** Resolves when all changes so far are durable. */
   storeNow(): Promise<void>;

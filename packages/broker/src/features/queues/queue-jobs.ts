@@ -14,6 +14,7 @@ import {
   JOB_PREVIEW_BYTES,
   JOB_TOKEN_HEADER,
   jobStates,
+  priorityIn,
   RECORD_ID_BYTES_MAX,
   RECORD_ID_HEADER,
 } from "@millrace/protocol/internal";
@@ -144,6 +145,7 @@ export function jobOf(
     timestamp,
     recordId: id ? decoder.decode(id.subarray(0, RECORD_ID_BYTES_MAX)) : null,
     token: asJobToken(token && decoder.decode(token.subarray(0, RECORD_ID_BYTES_MAX))),
+    priority: priorityIn(headers),
     key: preview(key),
     value: preview(value),
     valueBytes: value?.length ?? 0,

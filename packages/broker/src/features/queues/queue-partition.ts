@@ -38,6 +38,8 @@ import type { OpenQueue, QueueCounts } from "./open-queue.js";
 import { JobEndings } from "./outcomes/job-endings.js";
 import type { PagePermits } from "./parking/page-permit.js";
 import { QueueParking } from "./parking/queue-parking.js";
+import { JobRanking } from "./priorities/job-ranking.js";
+import { PriorityLanes } from "./priorities/priority-lanes.js";
 import { windowOf } from "./progress/queue-progress.js";
 import { LEASE_MS, type QueueStore } from "./progress/queue-store.js";
 import type { HeldQueue, QueueHolder } from "./queue-holder.js";
@@ -54,6 +56,8 @@ export interface QueuePartitionOptions {
   readonly permits: PagePermits;
   /** The most jobs that the window holds, running or waiting for a retry. */
   readonly capacity: number;
+  /** The most jobs that a prioritized queue orders. */
+  readonly rankedMax: number;
   readonly store: QueueStore;
   readonly counts: QueueCounts;
   readonly attempts: AttemptHistory;
@@ -67,6 +71,7 @@ interface Parts {
   readonly locks: QueueLocks;
   readonly parking: QueueParking;
   readonly keyLimit: KeyLimit;
+  readonly ranking: JobRanking;
   readonly changes: JobChanges;
   readonly endings: JobEndings;
   readonly defaults: QueueDefaults;
@@ -226,7 +231,7 @@ export class QueuePartition implements HeldQueue {
   }
 
   async keysAtLimit(): Promise<ReturnType<KeyLimit["keysAtLimit"]>> {
-    const { delivery, keyLimit } = this.#openParts();
+    const { delivery, keyLimit, ranking } = this.#openParts();
     for (
       let read = delivery.readLockedKeys();
       read !== undefined;
@@ -234,7 +239,7 @@ export class QueuePartition implements HeldQueue {
     ) {
       await read;
     }
-    return keyLimit.keysAtLimit();
+    return keyLimit.keysAtLimit(ranking.lanes.countByKey());
   }
 
   hasLocksOf(holder: QueueHolder): boolean {
@@ -281,6 +286,7 @@ export class QueuePartition implements HeldQueue {
 
   /** Wakes the fetch that has waited longest, if there is work. That fetch wakes the next one. */
   wake(): boolean {
+    this.#parts?.ranking.start();
     const isAwaited = this.waiters.size > 0 && this.gate.isOpen;
     if (!isAwaited || this.#parts?.delivery.hasWork !== true) {
       return false;
@@ -299,6 +305,7 @@ export class QueuePartition implements HeldQueue {
     if (this.#state.name === "closed") {
       return;
     }
+    this.#parts?.ranking.close();
     this.#state = { name: "closed", reason };
     this.#unwatch();
     this.#timer?.timer.cancel();
@@ -380,6 +387,7 @@ export class QueuePartition implements HeldQueue {
       nowMs: () => this.#nowMs(),
       wake: () => this.wake(),
       wakeAt: (atMs) => this.#wakeAt(atMs),
+      dropDeleted: () => this.dropDeleted(),
       storeLater: () => this.#storeLater(),
       storeNow: () => this.store(),
       confirm: (neededMs) => this.#confirm(neededMs),
@@ -389,10 +397,12 @@ export class QueuePartition implements HeldQueue {
     const locks = new QueueLocks(queue);
     const parking = new QueueParking(queue, permits);
     const keyLimit = new KeyLimit(queue);
-    const delivery = new QueueDelivery(queue, locks, parking, keyLimit);
+    const lanes = new PriorityLanes(window.parked, keyLimit);
+    const ranking = new JobRanking(queue, parking, lanes, this.#options);
+    const delivery = new QueueDelivery(queue, { locks, parking, keyLimit, ranking });
     const endings = new JobEndings(queue);
     const changes = new JobChanges(queue, endings);
-    return { window, locks, parking, keyLimit, delivery, changes, endings, defaults };
+    return { window, locks, parking, keyLimit, ranking, delivery, changes, endings, defaults };
   }
 
   async #confirm(neededMs: number): Promise<void> {

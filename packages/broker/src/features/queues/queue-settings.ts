@@ -8,6 +8,7 @@ import {
   MAX_RUNNING_KEY,
   MAX_RUNNING_PER_KEY_KEY,
   PAUSED_KEY,
+  PRIORITIZED_KEY,
   parseRateLimit,
   RATE_LIMIT_KEY,
   type RateLimit,
@@ -50,6 +51,10 @@ export class QueueSettings {
 
   get isPaused(): boolean {
     return this.#own(PAUSED_KEY) === "true";
+  }
+
+  get isPrioritized(): boolean {
+    return this.#own(PRIORITIZED_KEY) === "true";
   }
 
   get rateLimit(): RateLimit | null {

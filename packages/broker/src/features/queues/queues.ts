@@ -11,6 +11,7 @@ import { AttemptHistories } from "./figures/attempt-history.js";
 import { JobNotes } from "./notes/job-notes.js";
 import type { QueueCounts } from "./open-queue.js";
 import { PagePermit, type PagePermits } from "./parking/page-permit.js";
+import { RANKED_MAX } from "./priorities/job-ranking.js";
 import { QueueStore, type QueueStoreServices } from "./progress/queue-store.js";
 import { QueueHolder } from "./queue-holder.js";
 import { QueuePartition } from "./queue-partition.js";
@@ -214,6 +215,7 @@ export class Queues {
       gate,
       permits: this.#permits,
       capacity: this.#services.limits.queuePlaces ?? UNFINISHED_MAX,
+      rankedMax: this.#services.limits.rankedJobs ?? RANKED_MAX,
       store: new QueueStore(this.#services, groupId, partition),
       counts: this.counts,
       attempts: this.attempts.of(groupId, partition),

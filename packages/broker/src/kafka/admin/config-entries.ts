@@ -11,6 +11,7 @@ import {
   groupConfigKeys,
   isLimitKey,
   PAUSED_KEY,
+  PRIORITIZED_KEY,
   RATE_LIMIT_KEY,
 } from "@millrace/controller/internal";
 import { topicConfigKeys } from "@millrace/storage";
@@ -267,7 +268,12 @@ export function groupConfigEntries(broker: Services, groupId: string): ConfigEnt
       const standard = name === "share.isolation.level" ? "read_uncommitted" : "latest";
       return [synonym(name, standard, sources.default)];
     }
-    if (name === PAUSED_KEY || name === RATE_LIMIT_KEY || isLimitKey(name)) {
+    if (
+      name === PAUSED_KEY ||
+      name === PRIORITIZED_KEY ||
+      name === RATE_LIMIT_KEY ||
+      isLimitKey(name)
+    ) {
       return [];
     }
     const key = shareDefaultKeys[name];

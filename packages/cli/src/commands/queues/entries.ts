@@ -24,6 +24,11 @@ export const queuesEntries: readonly CatalogueEntry[] = [
     load: async () => (await import("./queues-settings.js")).queuesLimitCommand,
   },
   {
+    path: ["queues", "prioritize"],
+    summary: "start a queue's jobs in the order of their priorities",
+    load: async () => (await import("./queues-settings.js")).queuesPrioritizeCommand,
+  },
+  {
     path: ["queues", "keys"],
     summary: "list the keys that are at the limit per key",
     load: async () => (await import("./queues-keys.js")).queuesKeysCommand,

@@ -22,11 +22,17 @@ interface DeleteOptions extends ClientOptions {
 
 /** Only the settings that are set are changed, so that other queues need no permission for that. */
 async function resetSettings({ queues }: Admin, name: string, signal: AbortSignal): Promise<void> {
-  const { maxRunning, maxRunningPerKey, paused, rateLimit } = await queues.settings(name, {
-    signal,
-  });
+  const { maxRunning, maxRunningPerKey, paused, prioritized, rateLimit } = await queues.settings(
+    name,
+    {
+      signal,
+    },
+  );
   if (maxRunning !== undefined || maxRunningPerKey !== undefined) {
     await queues.setLimits(name, { maxRunning: null, maxRunningPerKey: null }, { signal });
+  }
+  if (prioritized) {
+    await queues.setPrioritized(name, false, { signal });
   }
   if (rateLimit !== null) {
     await queues.setRateLimit(name, null, { signal });

@@ -35,7 +35,8 @@ const COUNT_TIMEOUT_MS = 5_000;
 
 function limitsOf(row: Row): string {
   const rate = row.rateLimit === null ? [] : [formatRateLimit(row.rateLimit)];
-  return [...rate, ...runningLimitTexts(row)].join(", ") || "-";
+  const order = row.prioritized ? ["by priority"] : [];
+  return [...rate, ...runningLimitTexts(row), ...order].join(", ") || "-";
 }
 
 function countText(row: Row, name: "failed" | "waiting"): string {

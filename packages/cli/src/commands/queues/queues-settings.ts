@@ -1,4 +1,4 @@
-// `millrace queues pause`, `resume` and `limit`.
+// `millrace queues pause`, `resume`, `prioritize` and `limit`.
 
 import type { Admin, QueueAdmin, RateLimit } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
@@ -21,7 +21,12 @@ async function requireKnown(
   queue: string,
 ): Promise<void> {
   const settings = await admin.queues.settings(queue, { signal });
-  if (settings.paused || settings.rateLimit !== null || runningLimitTexts(settings).length > 0) {
+  if (
+    settings.paused ||
+    settings.prioritized ||
+    settings.rateLimit !== null ||
+    runningLimitTexts(settings).length > 0
+  ) {
     return;
   }
   try {
@@ -57,7 +62,7 @@ async function alter(
   terminal.out(
     options.json
       ? jsonText({ queue, ...settings })
-      : `Queue ${escapeControls(queue)} is ${paused ? "paused" : "active"}, with ${limit}.${running && ` Its limit of running jobs is ${running}.`}`,
+      : `Queue ${escapeControls(queue)} is ${paused ? "paused" : "active"}, with ${limit}.${running && ` Its limit of running jobs is ${running}.`}${settings.prioritized ? " Its jobs start by priority." : ""}`,
   );
 }
 
@@ -81,6 +86,17 @@ export const queuesResumeCommand: Definition = (command) =>
     .examples(["millrace queues resume mailers"])
     .runs((context, queue: string, options: Options) =>
       alter(context, queue, options, (queues) => queues.resume(queue, { signal: context.signal })),
+    );
+
+export const queuesPrioritizeCommand: Definition = (command) =>
+  command
+    .with(addQueue)
+    .option("--off", "ignore the priorities again")
+    .examples(["millrace queues prioritize reports", "millrace queues prioritize reports --off"])
+    .runs((context, queue: string, options: Options & { readonly off?: boolean }) =>
+      alter(context, queue, options, (queues) =>
+        queues.setPrioritized(queue, options.off !== true, { signal: context.signal }),
+      ),
     );
 
 interface LimitOptions extends Options {

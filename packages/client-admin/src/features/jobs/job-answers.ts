@@ -33,7 +33,9 @@ function statusOf(
   { delayed, job, jobId, record, removedAt }: ResponseOf<"findJob">,
 ): JobStatus {
   if (delayed !== null) {
-    return { state: "delayed", attempts: 0, topic, offset: null, jobId, ...delayed };
+    const { priority, ...rest } = delayed;
+    const status = { state: "delayed", attempts: 0, topic, offset: null, jobId, ...rest } as const;
+    return priority === undefined ? status : { ...status, priority };
   }
   if (removedAt !== null) {
     return removedBeforeTopic(topic, jobId, removedAt);

@@ -9,6 +9,9 @@ import {
   groupConfigs,
   isLimitKey,
   limitedTopicOf,
+  limitsRunningJobs,
+  PRIORITIZED_KEY,
+  unprioritizeCommand,
 } from "../../image/group-config.js";
 import type { MetadataImage } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
@@ -64,7 +67,11 @@ function limitProblem(
   groupId: string,
   changes: AlterGroupConfigRequest["changes"],
 ): string | undefined {
-  if (!changes.some(({ key, value }) => isLimitKey(key) && value !== null && value !== "0")) {
+  const prioritizes = changes.some(({ key, value }) => key === PRIORITIZED_KEY && value === "true");
+  if (
+    !prioritizes &&
+    !changes.some(({ key, value }) => isLimitKey(key) && value !== null && value !== "0")
+  ) {
     return undefined;
   }
   const after = new Map(groupConfig(image, groupId));
@@ -77,6 +84,9 @@ function limitProblem(
   }
   const topic = limitedTopicOf(groupId, after);
   const count = topic === undefined ? 0 : (image.topicsByName.get(topic)?.partitions.length ?? 0);
+  if (count > 1 && prioritizes) {
+    return `priorities need a queue of one partition, but topic ${topic} has ${count}; use a topic with one partition`;
+  }
   return count > 1
     ? `a limit of running jobs needs a queue of one partition, but topic ${topic} has ${count}; use a topic with one partition, or a rate limit`
     : undefined;
@@ -95,11 +105,15 @@ export function limitedTopics(
   );
   return (topic) => {
     const groupId = groups.get(topic);
-    return groupId === undefined || isMirror === true
-      ? undefined
-      : failure(
-          "POLICY_VIOLATION",
-          `topic ${topic} must keep one partition, because queue ${groupId} limits its running jobs. Remove the limits first: ${pasteable`millrace queues limit ${groupId} --max-running none --max-running-per-key none`}`,
-        );
+    if (groupId === undefined || isMirror === true) {
+      return undefined;
+    }
+    const reason = limitsRunningJobs(groupConfig(image, groupId))
+      ? `limits its running jobs. Remove the limits first: ${pasteable`millrace queues limit ${groupId} --max-running none --max-running-per-key none`}`
+      : `is prioritized. Turn that off first: ${unprioritizeCommand(groupId)}`;
+    return failure(
+      "POLICY_VIOLATION",
+      `topic ${topic} must keep one partition, because queue ${groupId} ${reason}`,
+    );
   };
 }

@@ -78,7 +78,17 @@ export const findJobResponse = withOptional(
     job: nullable(listedJob),
     /** A job that waits in the schedule. */
     delayed: nullable(
-      map({ partition: count, deliverAt: safeInteger, recordId: jobId, scheduledId: text() }),
+      withOptional(
+        map({
+          partition: count,
+          deliverAt: safeInteger,
+          recordId: jobId,
+          scheduledId: text(),
+          /** The header `__job.priority`. */
+          priority: sparse<number | undefined>(count, undefined),
+        }),
+        "priority",
+      ),
     ),
     /** When the job was removed, if it was delayed then. */
     removedAt: nullable(safeInteger),

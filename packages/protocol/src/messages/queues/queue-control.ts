@@ -66,12 +66,15 @@ export const describeQueueSettingsResponse = withOptional(
     maxRunning: ifAny(count),
     /** The most jobs with one key that run at once. */
     maxRunningPerKey: ifAny(count),
+    /** Jobs start in the order of their priorities. */
+    prioritized: ifAny(boolean),
     /** The existing topics that the queue has created. */
     createdTopics: ifAny(array(topicName)),
   }),
   "createdTopics",
   "maxRunning",
   "maxRunningPerKey",
+  "prioritized",
 );
 
 export const claimQueueTopicRequest = map({
@@ -82,15 +85,26 @@ export const claimQueueTopicRequest = map({
 
 export const claimQueueTopicResponse = map({});
 
-export const limitQueueRequest = map({
-  groupId,
-  /** The most jobs that run at once. 0 removes the limit, and null changes nothing. */
-  maxRunning: nullable(integer(0, RUNNING_LIMIT_MAX)),
-  /** The same for the jobs of each key. */
-  maxRunningPerKey: nullable(integer(0, RUNNING_LIMIT_MAX)),
-});
+export const limitQueueRequest = withOptional(
+  map({
+    groupId,
+    /** The most jobs that run at once. 0 removes the limit, and null changes nothing. */
+    maxRunning: nullable(integer(0, RUNNING_LIMIT_MAX)),
+    /** The same for the jobs of each key. */
+    maxRunningPerKey: nullable(integer(0, RUNNING_LIMIT_MAX)),
+    /** Whether jobs start in the order of their priorities. */
+    prioritized: ifAny(boolean),
+  }),
+  "prioritized",
+);
 
-export const limitQueueResponse = map({});
+export const limitQueueResponse = withOptional(
+  map({
+    /** Repeats the field of the request, which brokers up to 0.8.0 ignore. */
+    prioritized: ifAny(boolean),
+  }),
+  "prioritized",
+);
 
 export const queuePermitsRequest = map({
   groupId,
@@ -155,6 +169,8 @@ export const listedJob = withOptional(
     isRemoved: ifAny(boolean),
     /** The job waits because its key was at the limit. */
     isHeldBack: ifAny(boolean),
+    /** The header `__job.priority`. */
+    priority: ifAny(count),
     /** When this leader handed out the running job. */
     startedAt: ifAny(safeInteger),
     /** The client id and the address of the running job's worker. */
@@ -171,6 +187,7 @@ export const listedJob = withOptional(
   "token",
   "isRemoved",
   "isHeldBack",
+  "priority",
   "startedAt",
   "worker",
   "progress",

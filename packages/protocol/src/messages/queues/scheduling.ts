@@ -57,21 +57,26 @@ export const listScheduledRequest = withOptional(
   "countsStranded",
 );
 
-const scheduledRecord = map({
-  /** The envelope's offset. */
-  offset: integer(0),
-  /** The last part of the record's id; empty if its id is only a place. */
-  token: sparse(text(16), ""),
-  topic: topicName,
-  partition: count,
-  deliverAt: safeInteger,
-  /** The first 256 bytes of the key and of the value. */
-  key: nullable(bytes()),
-  value: nullable(bytes()),
-  valueBytes: count,
-  /** Empty if the record has none. */
-  recordId: sparse(envelopeName, ""),
-});
+const scheduledRecord = withOptional(
+  map({
+    /** The envelope's offset. */
+    offset: integer(0),
+    /** The last part of the record's id; empty if its id is only a place. */
+    token: sparse(text(16), ""),
+    topic: topicName,
+    partition: count,
+    deliverAt: safeInteger,
+    /** The first 256 bytes of the key and of the value. */
+    key: nullable(bytes()),
+    value: nullable(bytes()),
+    valueBytes: count,
+    /** Empty if the record has none. */
+    recordId: sparse(envelopeName, ""),
+    /** The header `__job.priority`. */
+    priority: sparse<number | undefined>(count, undefined),
+  }),
+  "priority",
+);
 
 export const listScheduledResponse = withOptional(
   map({

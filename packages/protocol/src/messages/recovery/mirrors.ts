@@ -157,9 +157,15 @@ const sourceQuestion = map({
   pattern: name,
   /** The response has `groupConfigs`. */
   withGroups: sparse<boolean | undefined>(boolean, undefined),
+  /** The caller can store the setting `share.prioritized`. Others do not get it. */
+  knowsPriorities: sparse<boolean | undefined>(boolean, undefined),
 });
 
-export const describeMirrorSourceRequest = withOptional(sourceQuestion, "withGroups");
+export const describeMirrorSourceRequest = withOptional(
+  sourceQuestion,
+  "knowsPriorities",
+  "withGroups",
+);
 
 const groupConfig = map({ groupId, config: textMap });
 const queueObject = map({

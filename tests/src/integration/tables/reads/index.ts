@@ -35,6 +35,7 @@ export const neutralHeaders = [
   "__dlq.replay.of",
   "__expires.after",
   "__job.error",
+  "__job.priority",
   "__job.record",
   "__job.token",
   "__key_schema_id",

@@ -8,6 +8,7 @@ import type { ShardHost } from "../../../coordinators/shard-host.js";
 import { type StoredCut, storedCut } from "../../../cuts/stored-cut.js";
 import { decodeChecked } from "../../../nodes/command-codec.js";
 import { enableParking } from "../../../nodes/enable-queues-and-streams.js";
+import { shortenBacklogs } from "../../queues/shared.js";
 import type { MirrorBroker } from "../services.js";
 import {
   BATCH_BYTES_MAX,
@@ -87,14 +88,26 @@ export class CutStore {
   }
 
   /** @throws MillraceError `INVALID_UPDATE_VERSION` unless `revision` is the stored one */
-  async write(mirror: string, { cut, revision }: CutEntry): Promise<CutEntry> {
-    const encoded = cut === undefined ? null : encodeCbor(cut, storedCut);
+  async write(mirror: string, { cut: whole, revision }: CutEntry): Promise<CutEntry> {
+    const { cut, encoded } =
+      whole === undefined ? { cut: undefined, encoded: null } : this.#fitted(whole);
     const sizeBytes = encoded?.length ?? 0;
     if (sizeBytes > PART_BYTES_MAX || cut?.positions.some(({ pages }) => pages !== undefined)) {
       await this.#admitLarge(sizeBytes);
     }
     const request = { name: mirror, isWrite: true, entry: { revision, cut: encoded } };
     return this.#remember(mirror, { cut, revision: (await this.#host.submit(request)).revision });
+  }
+
+  #fitted(whole: StoredCut): { cut: StoredCut; encoded: Uint8Array } {
+    const encoded = encodeCbor(whole, storedCut);
+    if (encoded.length <= CUT_BYTES_MAX) {
+      return { cut: whole, encoded };
+    }
+    const { logger } = this.#broker.runtime;
+    const positions = shortenBacklogs(whole.positions, encoded.length - CUT_BYTES_MAX, logger);
+    const cut = { ...whole, positions };
+    return { cut, encoded: encodeCbor(cut, storedCut) };
   }
 
   /** Earlier releases read neither a cut in parts nor its parked jobs. */

@@ -10,8 +10,10 @@ import { Cut, canTakeCuts } from "../../../cuts/cut.js";
 import type { LocalCut, Mark } from "../../../cuts/local-cut.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Access } from "../../../security/access.js";
+import { pageBytesOf, shortenBacklogs } from "../../queues/shared.js";
 import type { MirrorBroker } from "../services.js";
 import { matchingTopics } from "../topics.js";
+import { CUT_BYTES_MAX } from "./cut-machine.js";
 
 type Reading = ResponseOf<"readMirrorCut">;
 type GroupsPart = Pick<Reading, "committing" | "pending" | "positions">;
@@ -29,6 +31,8 @@ const GAP_MS = 100;
 /** An older reader could have missed tombstones that compaction has removed. */
 const READER_IDLE_MS = 600_000;
 const READ_BYTES = new Budget("mirror.cuts.read.bytes", 1024 * 1024);
+/** The pages in one response, which leave room for the rest of a cut. */
+const PAGE_BYTES_MAX = CUT_BYTES_MAX - 1024 * 1024;
 
 const NOTHING: Reading = {
   intactPartitions: 0,
@@ -81,7 +85,9 @@ export class SourceCuts {
       tokens: await scheduler.tokensAt(offsets),
     }));
     const [part, inFlight] = await Promise.all([groups, Promise.all(deliveries)]);
-    return { ...NOTHING, ...part, open, delivered, deliveries: inFlight };
+    const excessBytes = part.positions.reduce((sum, it) => sum + pageBytesOf(it), -PAGE_BYTES_MAX);
+    const positions = shortenBacklogs(part.positions, excessBytes, this.#broker.runtime.logger);
+    return { ...NOTHING, ...part, positions, open, delivered, deliveries: inFlight };
   }
 
   async #take(pattern: string, access: Access): Promise<ResponseOf<"takeMirrorCut">> {

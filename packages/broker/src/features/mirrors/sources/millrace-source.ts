@@ -159,7 +159,8 @@ export class MillraceSource implements Source {
   async groupMetadata(): Promise<
     Pick<ResponseOf<"describeMirrorSource">, "groupConfigs" | "queues">
   > {
-    const request = { pattern: NO_TOPICS, withGroups: true };
+    const knowsPriorities = allBrokersSupport(this.#broker.controller.image, "jobPriorities");
+    const request = { pattern: NO_TOPICS, withGroups: true, knowsPriorities };
     const { body } = await this.#client.request("any", "describeMirrorSource", request);
     return body;
   }

@@ -6,6 +6,7 @@ import {
   MAX_RUNNING_KEY,
   MAX_RUNNING_PER_KEY_KEY,
   PAUSED_KEY,
+  PRIORITIZED_KEY,
   queueObjects,
   RATE_LIMIT_KEY,
 } from "@millrace/controller/internal";
@@ -50,6 +51,10 @@ function settingCommand(queue: string, key: string, value: string): string | und
   switch (key) {
     case PAUSED_KEY:
       return pasteable`millrace queues ${value === "true" ? "pause" : "resume"} ${queue} --new`;
+    case PRIORITIZED_KEY:
+      return value === "true"
+        ? pasteable`millrace queues prioritize ${queue} --new`
+        : pasteable`millrace queues prioritize ${queue} --off --new`;
     case RATE_LIMIT_KEY:
       return pasteable`millrace queues limit ${queue} ${value === "none" ? value : `${value}ms`} --new`;
     case MAX_RUNNING_KEY:

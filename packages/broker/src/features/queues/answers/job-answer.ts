@@ -150,14 +150,14 @@ async function answerForNewest(
   }
   const found = await newestOf(reader, ofId.jobs);
   if (delayed !== undefined) {
-    const { deliverAt, partition, recordId, schedulePartition } = delayed;
+    const { deliverAt, partition, priority, recordId, schedulePartition } = delayed;
     const scheduledId = scheduleIdOf({ ...delayed, partition: schedulePartition });
     const record = found ? placeOf(found) : null;
     return {
       ...unknown,
       jobId: recordId || name,
       record,
-      delayed: { partition, deliverAt, recordId, scheduledId },
+      delayed: { partition, deliverAt, recordId, scheduledId, priority },
       delayedValue: ofId.delayedValue,
     };
   }

@@ -13,6 +13,7 @@ import {
   jobIdAt,
   LETTER_OFFSET_HEADER,
   parseJobRecord,
+  priorityIn,
   RECORD_ID_HEADER,
   resultsTopicOf,
 } from "@millrace/protocol/internal";
@@ -151,6 +152,7 @@ function failureIn(
     recordId: headerOf(found, RECORD_ID_HEADER) ?? null,
     error: asNote(field("message") ?? ""),
     failedAt: Number.isSafeInteger(failedAt) ? failedAt : undefined,
+    priority: priorityIn(found.headers),
     key: found.key,
     value: found.value,
     valueBytes: found.valueBytes,

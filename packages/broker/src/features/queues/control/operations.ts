@@ -87,6 +87,7 @@ export const describeQueueSettings: NativeOperation<"describeQueueSettings", Que
     }
     const {
       isPaused: paused,
+      isPrioritized,
       maxRunning,
       maxRunningPerKey,
       rateLimit,
@@ -100,6 +101,7 @@ export const describeQueueSettings: NativeOperation<"describeQueueSettings", Que
         rateLimit,
         maxRunning,
         maxRunningPerKey,
+        prioritized: isPrioritized || undefined,
         createdTopics: createdTopics.length > 0 ? createdTopics : undefined,
       },
     };

@@ -1,6 +1,6 @@
 // Applies a group's pause and rate limit to all its queues on this node. Under a limit, one fetch at
 // a time gets permits from the coordinator, and uses them at once. The gate also keeps the limits of
-// running jobs at hand, and wakes the queues when those change.
+// running jobs and `isPrioritized` at hand, and wakes the queues when those change.
 
 import { rateLimitText } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
@@ -24,6 +24,7 @@ export class QueueGate {
   /** The limits of running jobs; infinite for none. */
   maxRunning: number = Number.POSITIVE_INFINITY;
   maxRunningPerKey: number = Number.POSITIVE_INFINITY;
+  isPrioritized: boolean;
   readonly #services: QueueStoreServices;
   readonly #groupId: string;
   readonly #settings: QueueSettings;
@@ -43,6 +44,7 @@ export class QueueGate {
     this.#settings = settings;
     this.#work = { operation: "getting permits of a queue's rate limit", subject: groupId };
     this.#isPaused = settings.isPaused;
+    this.isPrioritized = settings.isPrioritized;
     this.#limit = settings.rateLimit;
     this.#refreshRunningLimits();
   }
@@ -78,7 +80,11 @@ export class QueueGate {
   /** Reads the settings again. */
   refresh(): void {
     this.#refreshRunningLimits();
-    const { isPaused, rateLimit } = this.#settings;
+    const { isPaused, isPrioritized, rateLimit } = this.#settings;
+    if (isPrioritized !== this.isPrioritized) {
+      this.isPrioritized = isPrioritized;
+      this.#wake();
+    }
     if (isPaused === this.#isPaused && rateLimitText(rateLimit) === rateLimitText(this.#limit)) {
       return;
     }

@@ -1,6 +1,6 @@
 // Chooses the records of a queue's partition that a member gets next, reads them, and locks them.
 
-import type { Offset } from "@millrace/protocol";
+import type { DecodedRecord, Offset } from "@millrace/protocol";
 import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import { Budget, jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
@@ -8,6 +8,7 @@ import type { Partition } from "../../../partitions/partition.js";
 import type { KeyLimit } from "../limits/key-limit.js";
 import type { OpenQueue } from "../open-queue.js";
 import type { QueueParking } from "../parking/queue-parking.js";
+import type { JobRanking, RankedOffer } from "../priorities/job-ranking.js";
 import { LEASE_MS } from "../progress/queue-store.js";
 import type { QueueHolder } from "../queue-holder.js";
 import { lengthOf, type Offer, type QueueWindow } from "../window/queue-window.js";
@@ -26,6 +27,13 @@ export interface TakeLimits {
 export interface PartitionLimits extends TakeLimits {
   /** The response has no records yet. */
   readonly isFirst: boolean;
+}
+
+interface Parts {
+  readonly locks: QueueLocks;
+  readonly parking: QueueParking;
+  readonly keyLimit: KeyLimit;
+  readonly ranking: JobRanking;
 }
 
 interface Taking {
@@ -51,6 +59,7 @@ export class QueueDelivery {
   readonly #locks: QueueLocks;
   readonly #parking: QueueParking;
   readonly #keyLimit: KeyLimit;
+  readonly #ranking: JobRanking;
   /** Reads the records that were never delivered. */
   readonly #ahead: BatchCursor;
   /** Reads the records that are delivered again. */
@@ -58,7 +67,7 @@ export class QueueDelivery {
   /** The offsets passed without a delivery, such as transaction markers, since that was last stored. */
   #unstoredGaps = 0;
 
-  constructor(queue: OpenQueue, locks: QueueLocks, parking: QueueParking, keyLimit: KeyLimit) {
+  constructor(queue: OpenQueue, { keyLimit, locks, parking, ranking }: Parts) {
     const { partition, runtime, window } = queue;
     this.#queue = queue;
     this.#partition = partition;
@@ -66,6 +75,7 @@ export class QueueDelivery {
     this.#locks = locks;
     this.#parking = parking;
     this.#keyLimit = keyLimit;
+    this.#ranking = ranking;
     this.#ahead = new BatchCursor(partition, runtime.compute, READ_AHEAD_BYTES.limit);
     this.#behind = new BatchCursor(partition, runtime.compute, READ_BEHIND_BYTES.limit);
   }
@@ -86,13 +96,14 @@ export class QueueDelivery {
     if (!this.hasWorkFor(holder)) {
       return 0;
     }
-    const { next, ranges } = this.#window;
+    const { next, parked, ranges } = this.#window;
+    const ranked = this.#queue.gate.isPrioritized ? parked.count : 0;
     const nowMs = this.#queue.nowMs();
     return ranges
       .filter((range) => range.holder === undefined && range.untilMs <= nowMs)
       .reduce(
         (sum, range) => sum + lengthOf(range),
-        Math.max(0, this.#partition.highWatermark - next),
+        ranked + Math.max(0, this.#partition.highWatermark - next),
       );
   }
 
@@ -104,18 +115,22 @@ export class QueueDelivery {
   }
 
   /**
-   * Locks the oldest available records for the holder.
+   * Locks the oldest available records for the holder, or those with the lowest priority.
    * @throws MillraceError if the queue has closed, or the first record cannot be read
    */
   async take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
     const { counts } = this.#queue;
     const taken = new TakenRecords(holder.isKafkaClient);
     let taking: Taking | undefined;
+    if (this.#queue.gate.isPrioritized) {
+      await this.#ranking.catchUp();
+    }
     while (taken.recordCount < limits.maxRecords && taken.sizeBytes < limits.maxBytes) {
       this.#queue.assertOpen();
       this.dropDeleted();
       const offer = this.#queue.gate.isPaused ? undefined : this.#offer(holder);
-      // A response lists its offsets in order, so one that was released meanwhile waits.
+      // A response lists its offsets in order, so one that was released meanwhile waits. So does an
+      // older job of the next priority, and every worker thus starts its jobs in the right order.
       if (offer === undefined || offer.first <= taken.lastOffset || holder.isClosed) {
         break;
       }
@@ -126,7 +141,7 @@ export class QueueDelivery {
           continue;
         }
         taking ??= { holder, limits, taken, ...this.#lockTimes() };
-        if (!this.#lock(batch, offer, taking)) {
+        if (!this.#lockNext(batch, offer, taking)) {
           break;
         }
       } catch (error) {
@@ -139,12 +154,16 @@ export class QueueDelivery {
         }
       }
     }
+    this.#freeBatches();
+    counts.delivered += taken.recordCount;
+    return taken;
+  }
+
+  #freeBatches(): void {
     this.#ahead.dropBefore(this.#window.next);
     if (this.#window.releasedCount + this.#window.parked.heldBackKeys.size === 0) {
       this.#behind.dropBefore(Number.POSITIVE_INFINITY);
     }
-    counts.delivered += taken.recordCount;
-    return taken;
   }
 
   /**
@@ -166,7 +185,7 @@ export class QueueDelivery {
     }
   }
 
-  #offer(holder?: QueueHolder): Offer | undefined {
+  #offer(holder?: QueueHolder): RankedOffer | undefined {
     this.remoteOffset = undefined;
     if (this.#queue.awaitsClaims()) {
       return undefined;
@@ -175,9 +194,12 @@ export class QueueDelivery {
     const nowMs = this.#queue.nowMs();
     this.#parking.moveJobs(nowMs);
     const end = this.#partition.readableEnd(this.#queue.isolation());
-    this.#keyLimit.recall(nowMs, end);
+    if (!gate.isPrioritized) {
+      this.#keyLimit.recall(nowMs, end);
+    }
     const locksMax = Math.min(settings.locksMax, gate.maxRunning);
-    const offer = this.#window.offer(nowMs, end, locksMax, holder?.skipsSuspects);
+    const inOrder = this.#window.offer(nowMs, end, locksMax, holder?.skipsSuspects);
+    const offer = gate.isPrioritized ? this.#ranking.offer(inOrder, locksMax) : inOrder;
     if (offer === undefined || this.#keyLimit.isStuckAt(offer.first)) {
       return undefined;
     }
@@ -228,6 +250,29 @@ export class QueueDelivery {
     }
     const cursor = offset < this.#window.next ? this.#behind : this.#ahead;
     return cursor.at(offset, this.#queue.isolation());
+  }
+
+  /** Like `#lock`, and first brings a ranked job into the window. If it stays unlocked, it is ranked again. */
+  #lockNext(batch: OpenBatch, offer: RankedOffer, taking: Taking): boolean {
+    const { first, interruptions, lane } = offer;
+    if (lane === undefined) {
+      return this.#lock(batch, offer, taking);
+    }
+    const { lanes } = this.#ranking;
+    const recordAt = (offset: Offset): DecodedRecord | undefined =>
+      (offset === first || this.#behind.has(offset)
+        ? this.#loadedBatchAt(offset, batch)
+        : undefined
+      )?.record(offset);
+    // The keys of claimed locks may have been read since the offer.
+    if ((this.#keyLimit.isSet && lanes.next() !== lane) || !lanes.confirm(lane, recordAt)) {
+      return true;
+    }
+    this.#window.bringIn(first);
+    // The window offers a suspect only to a worker that can take one.
+    const goesOn = interruptions >= SUSPECT_INTERRUPTIONS || this.#lock(batch, offer, taking);
+    lanes.served(lane, first, recordAt);
+    return goesOn;
   }
 
   /**

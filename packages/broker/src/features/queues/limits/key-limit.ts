@@ -176,8 +176,17 @@ export class KeyLimit {
     }
   }
 
-  /** Returns each key at its limit, with the offset of one of its running jobs. */
-  keysAtLimit(): { offset: Offset; running: number; waiting: number }[] {
+  isAtLimit(keyHash: number): boolean {
+    return this.isSet && this.#runningOf(keyHash) >= this.#limit;
+  }
+
+  /**
+   * Returns each key at its limit, with the offset of one of its running jobs.
+   * @param ranked the jobs with a priority above 0 that wait for each key
+   */
+  keysAtLimit(
+    ranked?: ReadonlyMap<number, number>,
+  ): { offset: Offset; running: number; waiting: number }[] {
     const { heldBackKeys } = this.#queue.window.parked;
     this.#count();
     const offsets = new Map(Array.from(this.#keys, ([offset, keyHash]) => [keyHash, offset]));
@@ -186,7 +195,7 @@ export class KeyLimit {
       .map(([keyHash, running]) => ({
         offset: offsets.get(keyHash) as Offset,
         running,
-        waiting: heldBackKeys.countOf(keyHash),
+        waiting: heldBackKeys.countOf(keyHash) + (ranked?.get(keyHash) ?? 0),
       }));
   }
 
@@ -213,10 +222,11 @@ export class KeyLimit {
       return false;
     }
     // A claim puts new jobs into the window too. There they keep the older ones from returning, so
-    // they may wait only if they can be held back.
+    // they may wait only if they can be held back. A prioritized queue keeps that order in its lanes.
     return (
       offset >= next ||
-      (window.find(offset)?.attempts === 0 &&
+      (!this.#queue.gate.isPrioritized &&
+        window.find(offset)?.attempts === 0 &&
         this.#hasRoom &&
         parked.holdsBackBefore(keyHash, offset))
     );

@@ -10,6 +10,8 @@ import { QueueLocks } from "../delivery/queue-locks.js";
 import { JobNotes } from "../notes/job-notes.js";
 import { JobEndings } from "../outcomes/job-endings.js";
 import { QueueParking } from "../parking/queue-parking.js";
+import { JobRanking } from "../priorities/job-ranking.js";
+import { PriorityLanes } from "../priorities/priority-lanes.js";
 import { windowOf } from "../progress/queue-progress.js";
 import { QueueHolder } from "../queue-holder.js";
 import { JobChanges } from "../removal/job-changes.js";
@@ -22,6 +24,7 @@ const one = (offset) => ({ first: offset, last: offset });
 /** Most jobs have one of two keys, in long runs. A tenth have none. */
 function logOf(random) {
   const keys = [];
+  const priorities = [];
   const batches = [];
   while (keys.length < JOBS) {
     const builder = new RecordBatchBuilder();
@@ -30,7 +33,9 @@ function logOf(random) {
     for (let left = 1 + random(2) * random(300); left > 0 && keys.length < JOBS; left--) {
       const key = [null, `small-${random(20)}`][random(10)];
       keys.push(key === undefined ? usual : key);
-      builder.append({ key: keys.at(-1), value: `${keys.length}`, timestamp: 1 });
+      priorities.push([0, 1, 7, 1_023, keys.length % 1_024][((keys.length * 7) % 11) % 5]);
+      const headers = [{ key: "__job.priority", value: `${priorities.at(-1)}` }];
+      builder.append({ headers, key: keys.at(-1), value: `${keys.length}`, timestamp: 1 });
     }
     const bytes = builder.build({ compute });
     patchBatchPosition(bytes, 0, { baseOffset, leaderEpoch: 0 });
@@ -51,7 +56,7 @@ function logOf(random) {
     highWatermark: JOBS,
     readableEnd: () => JOBS,
   };
-  return { keys, partition };
+  return { keys, partition, priorities };
 }
 
 /** One leader of the queue. `world.stored` stands for the coordinator. */
@@ -89,8 +94,21 @@ function openLeader(world) {
     }
     onStored();
   };
-  const delivery = new QueueDelivery(queue, locks, parking, new KeyLimit(queue));
-  return { window, locks, delivery, store, changes: new JobChanges(queue, new JobEndings(queue)) };
+  const keyLimit = new KeyLimit(queue);
+  const lanes = new PriorityLanes(window.parked, keyLimit);
+  const ranking = new JobRanking(queue, parking, lanes, {
+    groupId: "group",
+    rankedMax: world.rankedMax,
+  });
+  const delivery = new QueueDelivery(queue, { locks, parking, keyLimit, ranking });
+  return {
+    window,
+    locks,
+    delivery,
+    ranking,
+    store,
+    changes: new JobChanges(queue, new JobEndings(queue)),
+  };
 }
 
 class Model {
@@ -103,9 +121,12 @@ class Model {
   ended = new Map();
   /** The attempts of the jobs that the worker holds, by offset. */
   running = new Map();
+  started = new Set();
   holder = new QueueHolder({ groupId: "group", memberId: "worker" }, false);
 
-  constructor(seed) {
+  constructor(seed, { isPrioritized = false, rankedMax = JOBS, switches = false } = {}) {
+    Object.assign(this, { rankedMax, switches });
+    this.gate.isPrioritized = isPrioritized;
     let state = seed;
     this.random = (below) => {
       state = (state * 48_271) % 2_147_483_647;
@@ -126,14 +147,42 @@ class Model {
     return isFree && hasPlace && this.running.size < this.gate.maxRunning;
   }
 
+  isDue(offset) {
+    const { window } = this.leader;
+    const range = window.find(offset) ?? window.parked.find(offset);
+    return range?.holder !== undefined || (range?.untilMs ?? 0) <= this.nowMs;
+  }
+
+  /** No job that could run may be more urgent, or be as urgent and older with the same key. */
+  checkTurn(offset) {
+    const { keys, priorities } = this;
+    const goesBefore = (other) =>
+      priorities[other] < priorities[offset] ||
+      (!this.switches &&
+        priorities[other] === priorities[offset] &&
+        keys[other] === keys[offset] &&
+        other < offset &&
+        !this.started.has(other));
+    expect(keys.findIndex((_, it) => goesBefore(it) && this.mayRun(it) && this.isDue(it))).toBe(-1);
+  }
+
   async fetch() {
     const limits = { maxRecords: 1 + this.random(8), maxBytes: 1e9, isExact: true, isFirst: true };
     const { acquired } = await this.leader.delivery.take(this.holder, limits);
-    for (const { attempt, first, last } of acquired) {
+    for (const { attempt, first, interruptions, last } of acquired) {
       for (let offset = first; offset <= last; offset++) {
         if (!this.mayRun(offset)) {
           throw new Error(`offset ${offset} has ended, is running, or exceeds a limit`);
         }
+        if (
+          this.gate.isPrioritized &&
+          this.rankedMax === JOBS &&
+          interruptions < 2 &&
+          offset % 8 === 0
+        ) {
+          this.checkTurn(offset);
+        }
+        this.started.add(offset);
         this.running.set(offset, attempt);
       }
     }
@@ -141,14 +190,13 @@ class Model {
 
   /** No job may wait for anything but its delay and its own limits. */
   async fetchAll() {
-    const { delivery, store, window } = this.leader;
+    const { delivery, ranking, store, window } = this.leader;
     do {
       await this.fetch();
+      await ranking.catchUp();
       store();
     } while (delivery.hasWork);
-    const isDue = (offset) =>
-      ((window.find(offset) ?? window.parked.find(offset))?.untilMs ?? 0) <= this.nowMs;
-    const starved = this.keys.findIndex((_, offset) => this.mayRun(offset) && isDue(offset));
+    const starved = this.keys.findIndex((_, offset) => this.mayRun(offset) && this.isDue(offset));
     expect(window.isFull ? -1 : starved).toBe(-1);
   }
 
@@ -230,6 +278,7 @@ class Model {
         Object.assign(this.gate, {
           maxRunningPerKey: [1, 2, 5, Number.POSITIVE_INFINITY][this.random(4)],
         }),
+      () => this.switches && Object.assign(this.gate, { isPrioritized: !this.gate.isPrioritized }),
     ];
     this.nowMs += this.random(50);
     await this.fetch();
@@ -241,10 +290,15 @@ class Model {
   }
 }
 
-it.each([1, 2, 3, 4, 5, 6])(
-  "keeps the limits, ends each job once, and starves none (seed %i)",
-  async (seed) => {
-    const model = new Model(seed);
+it.each([
+  ...[1, 2, 3, 4, 5, 6].map((seed) => [seed, {}]),
+  [7, { isPrioritized: true }],
+  [8, { isPrioritized: true, rankedMax: 600 }],
+  [9, { switches: true }],
+])(
+  "keeps the limits, ends each job once, and starves none (seed %i, %j)",
+  async (seed, options) => {
+    const model = new Model(seed, options);
     let mostHeldBack = 0;
     for (let steps = 0; model.ended.size < JOBS; steps++) {
       expect(steps).toBeLessThan(20_000);

@@ -1,4 +1,5 @@
-// The requests that set a queue's limits of running jobs, and that list the keys at their limit.
+// The requests that set a queue's limits of running jobs or make it prioritized, and that list
+// the keys at their limit.
 
 import {
   brokerWithout,
@@ -6,6 +7,7 @@ import {
   LIMITED_TOPIC_KEY,
   MAX_RUNNING_KEY,
   MAX_RUNNING_PER_KEY_KEY,
+  PRIORITIZED_KEY,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import { JOB_PREVIEW_BYTES } from "@millrace/protocol/internal";
@@ -23,11 +25,25 @@ import { partitionsText, topicsOfQueue } from "./single-partition.js";
 const LISTED_KEYS_MAX = 100;
 const READ_BYTES = new Budget("queue.limits.read.bytes", 32 * 1024);
 
+const needs = {
+  limits: {
+    feature: "jobControl",
+    subject: "a limit of running jobs",
+    remedy: "use a topic with one partition, or a rate limit",
+  },
+  priorities: {
+    feature: "jobPriorities",
+    subject: "the order by priority",
+    remedy: "use a topic with one partition",
+  },
+} as const;
+
 /** A removed limit is stored as 0, so that a mirror copies it even after its own restart. */
-const changesOf = ({ maxRunning, maxRunningPerKey }: RequestOf<"limitQueue">) =>
+const changesOf = ({ maxRunning, maxRunningPerKey, prioritized }: RequestOf<"limitQueue">) =>
   [
     { key: MAX_RUNNING_KEY, limit: maxRunning },
     { key: MAX_RUNNING_PER_KEY_KEY, limit: maxRunningPerKey },
+    { key: PRIORITIZED_KEY, limit: prioritized ?? null },
   ].flatMap(({ key, limit }) => (limit === null ? [] : { key, value: String(limit) }));
 
 export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
@@ -36,27 +52,28 @@ export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
     changesOf(request).map(({ key, value }) => `${groupText(request.groupId)} ${key}=${value}`),
   quota: "time",
   async handle(broker, request) {
-    const { groupId, maxRunning, maxRunningPerKey } = request;
+    const { groupId, maxRunning, maxRunningPerKey, prioritized } = request;
     await assertQueue(broker, groupId);
     await broker.freshMetadata.whenCurrent();
     // Removing a limit that is not set must not raise `metadata.version`.
     const config = groupConfig(broker.controller.image, groupId);
     const changes = changesOf(request).filter(
-      ({ key, value }) => value !== "0" || config?.has(key),
+      ({ key, value }) => (value !== "0" && value !== "false") || config?.has(key),
     );
     if (changes.length === 0) {
-      return { body: {} };
+      return { body: { prioritized } };
     }
-    const older = brokerWithout(broker.controller.image, "jobControl");
+    const { feature, remedy, subject } = prioritized === true ? needs.priorities : needs.limits;
+    const older = brokerWithout(broker.controller.image, feature);
     if (older !== undefined) {
-      const message = `broker ${older.nodeId} runs a release that would ignore a limit of running jobs; upgrade all brokers first`;
+      const message = `broker ${older.nodeId} runs a release that would ignore ${subject}; upgrade all brokers first`;
       throw new MillraceError("UNSUPPORTED_VERSION", message);
     }
-    if ((maxRunning ?? 0) > 0 || (maxRunningPerKey ?? 0) > 0) {
+    if (prioritized === true || (maxRunning ?? 0) > 0 || (maxRunningPerKey ?? 0) > 0) {
       const topics = await topicsOfQueue(broker, groupId);
       const several = partitionsText(topics);
       if (several !== undefined) {
-        const message = `a limit of running jobs needs a queue of one partition, but ${groupId} reads ${several}; use a topic with one partition, or a rate limit`;
+        const message = `${subject} needs a queue of one partition, but ${groupId} reads ${several}; ${remedy}`;
         throw new MillraceError("INVALID_CONFIG", message);
       }
       // The controller does not know which topic a group reads.
@@ -64,7 +81,7 @@ export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
     }
     await broker.controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
     await whenApplied(broker, groupId);
-    return { body: {} };
+    return { body: { prioritized } };
   },
 };
 

@@ -1,9 +1,16 @@
 // A limit of running jobs counts the locks of one leader, so it needs a queue of one partition. The
 // controller refuses more partitions, but a topic can be recreated or restored with several, and a
 // worker can subscribe to a second topic. The limit then holds in each partition, and health says so.
+// The same goes for the order of a prioritized queue.
 
 import type { TopicImage } from "@millrace/controller";
-import { configuredGroups, groupConfig, limitedTopicOf } from "@millrace/controller/internal";
+import {
+  configuredGroups,
+  groupConfig,
+  limitedTopicOf,
+  limitsRunningJobs,
+  unprioritizeCommand,
+} from "@millrace/controller/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import { coveredTopics } from "../control/queue-object.js";
@@ -78,7 +85,9 @@ export function limitCheck(
         broken.push(groupId);
         runtime.stalls?.retrying(
           workOf(groupId),
-          `queue ${groupId} reads ${several}, and its limit holds in each partition alone. Move it to a topic with one partition, or remove the limits: ${pasteable`millrace queues limit ${groupId} --max-running none --max-running-per-key none`}`,
+          limitsRunningJobs(groupConfig(image, groupId))
+            ? `queue ${groupId} reads ${several}, and its limit holds in each partition alone. Move it to a topic with one partition, or remove the limits: ${pasteable`millrace queues limit ${groupId} --max-running none --max-running-per-key none`}`
+            : `queue ${groupId} reads ${several}, and its priorities hold in each partition alone. Move it to a topic with one partition, or turn them off: ${unprioritizeCommand(groupId)}`,
         );
       }
     }

@@ -40,6 +40,20 @@ export class HeldBackKeys {
     }
   }
 
+  /** Notes the offset of the key's oldest job. */
+  startsAt(keyHash: number, from: Offset): void {
+    (this.#backlogs.get(keyHash) as Backlog).from = from;
+  }
+
+  /** Subtracts one job of the key. */
+  subtract(keyHash: number): void {
+    const backlog = this.#backlogs.get(keyHash) as Backlog;
+    backlog.count -= 1;
+    if (backlog.count === 0) {
+      this.#backlogs.delete(keyHash);
+    }
+  }
+
   /** Adds or subtracts the jobs of a page. Add a page before subtracting the one that it replaces. */
   tally(page: JobPage, sign: 1 | -1): void {
     if (page.heldBackCount === 0) {

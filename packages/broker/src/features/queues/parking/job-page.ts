@@ -4,9 +4,10 @@
 //
 // A job that is *held back* waits for its key's limit, and not for a time. It has 3 in the place of
 // its interruptions, and its key's hash times 32 plus its interruptions in the place of its due time.
+// A prioritized queue holds back all its waiting jobs, with their lane as the hash (priority-lanes.ts).
 
 import { murmur2, type Offset } from "@millrace/protocol";
-import type { QueuePage } from "@millrace/protocol/internal";
+import { JOB_PRIORITY_MAX, type QueuePage } from "@millrace/protocol/internal";
 
 export const PAGE_OFFSETS = 256;
 export const PARKED_ATTEMPTS_MAX = 2 ** 14 - 1;
@@ -39,6 +40,9 @@ export interface JobPage extends QueuePage {
   readonly heldBackCount: number;
   readonly checksum: number;
 }
+
+/** Whether a held-back job waits for its key. The lowest hashes stand for priorities instead. */
+export const standsForKey = (keyHash: number): boolean => keyHash > JOB_PRIORITY_MAX;
 
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -120,6 +124,18 @@ export function pageWith(number: number, jobs: readonly ParkedJob[]): JobPage {
     view.setUint32(at + 4, due % 2 ** 32);
   }
   return openPage({ number, jobs: bytes });
+}
+
+/** Returns the page without one of its jobs, and decodes none; undefined if that was the last. */
+export function pageWithout({ jobs, number }: QueuePage, offset: Offset): JobPage | undefined {
+  const rest = new Uint8Array(jobs.length - JOB_BYTES);
+  let at = 0;
+  while (at < rest.length && jobs[at] !== offset % PAGE_OFFSETS) {
+    at += JOB_BYTES;
+  }
+  rest.set(jobs.subarray(0, at));
+  rest.set(jobs.subarray(at + JOB_BYTES), at);
+  return rest.length === 0 ? undefined : openPage({ number, jobs: rest });
 }
 
 /** The checksum of a set of pages is the sum of these, modulo 2^32. */

@@ -1,5 +1,6 @@
 // The jobs of a queue's partition that wait outside its window, so that they take no room there. A
 // job is parked until a due time, or it is held back until its key is below the limit.
+// A prioritized queue also holds back the jobs that wait for their turn.
 //
 // The class is pure: times come in as arguments, by the monotonic clock. The pages have a clock of
 // their own, so that a new leader need not rewrite their due times.
@@ -19,6 +20,8 @@ import {
   PARKED_ATTEMPTS_MAX,
   type ParkedJob,
   pageWith,
+  pageWithout,
+  standsForKey,
 } from "./job-page.js";
 
 /** A parked job, as a released range of the window. */
@@ -29,6 +32,7 @@ export interface ParkedRange {
   readonly interruptions: number;
   readonly holder: undefined;
   readonly untilMs: number;
+  /** The job waits for its key's limit. */
   readonly isHeldBack?: boolean;
 }
 
@@ -60,6 +64,7 @@ export class ParkedJobs {
     this.#originMs = originMs;
     for (const page of this.#pages) {
       this.#tally(page, 1);
+      this.heldBackKeys.tally(page, 1);
     }
   }
 
@@ -221,21 +226,41 @@ export class ParkedJobs {
     return [];
   }
 
-  /** Whether a job of the key is held back before the offset. */
-  holdsBackBefore(keyHash: number, offset: Offset): boolean {
-    const start = this.heldBackKeys.startOf(keyHash);
-    for (
-      let index = this.#indexOf(start);
-      (this.#pages[index]?.first ?? offset) < offset;
-      index++
-    ) {
+  /** Returns the offset of the key's oldest job that is held back; infinity for none. */
+  oldestHeldBack(keyHash: number): Offset {
+    const start = this.#indexOf(this.heldBackKeys.startOf(keyHash));
+    for (let index = start; index < this.#pages.length; index++) {
       const page = this.#pages[index] as JobPage;
       const first = page.heldBackCount > 0 ? firstHeldBack(page, keyHash) : undefined;
       if (first !== undefined) {
-        return first < offset;
+        this.heldBackKeys.startsAt(keyHash, first);
+        return first;
       }
     }
-    return false;
+    return Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a job of the key is held back before the offset. */
+  holdsBackBefore(keyHash: number, offset: Offset): boolean {
+    return this.oldestHeldBack(keyHash) < offset;
+  }
+
+  /**
+   * Gives the key's oldest jobs, all from one page, the hashes that `hashOf` returns. It stops at the
+   * first job whose hash stays. Check `hasRoom` first.
+   */
+  rehash(keyHash: number, hashOf: (offset: Offset) => number): void {
+    const page = this.#pages[this.#indexOf(this.oldestHeldBack(keyHash))] as JobPage;
+    let isOver = false;
+    const jobs = jobsOf(page).map((job) => {
+      if (isOver || job.keyHash !== keyHash) {
+        return job;
+      }
+      const changed = { ...job, keyHash: hashOf(job.offset) };
+      isOver = changed.keyHash === keyHash;
+      return changed;
+    });
+    this.#set(page.number, jobs);
   }
 
   /** Returns the offset before which at most `pageCount` pages have jobs from `from` on. */
@@ -294,15 +319,16 @@ export class ParkedJobs {
 
   /** Removes and returns one job, if it is parked and the next write has room for its page. */
   take(offset: Offset): ParkedRange | undefined {
-    const range = this.hasRoom ? this.find(offset) : undefined;
-    if (range !== undefined) {
-      const page = this.#pages[this.#indexOf(offset)] as JobPage;
-      this.#set(
-        page.number,
-        jobsOf(page).filter((job) => job.offset !== offset),
-      );
+    const page = this.hasRoom ? this.#pages[this.#indexOf(offset)] : undefined;
+    const job = page && page.first <= offset && jobAt(page, offset);
+    if (!job) {
+      return undefined;
     }
-    return range;
+    this.#replace(page.number, pageWithout(page, offset));
+    if (job.keyHash !== undefined) {
+      this.heldBackKeys.subtract(job.keyHash);
+    }
+    return this.#rangeOf(job);
   }
 
   /** Drops the jobs before `start`, and those from `end` on. */
@@ -314,6 +340,7 @@ export class ParkedJobs {
     this.discard(outside);
     for (const page of outside) {
       this.#tally(page, -1);
+      this.heldBackKeys.tally(page, -1);
     }
     for (const page of this.#pages.filter((it) => !isWithin(it.first) || !isWithin(it.last))) {
       this.#set(
@@ -335,9 +362,20 @@ export class ParkedJobs {
   }
 
   #set(number: number, jobs: readonly ParkedJob[]): void {
+    const page = jobs.length === 0 ? undefined : pageWith(number, jobs);
+    const old = this.#replace(number, page);
+    if (page !== undefined) {
+      this.heldBackKeys.tally(page, 1);
+    }
+    if (old !== undefined) {
+      this.heldBackKeys.tally(old, -1);
+    }
+  }
+
+  /** Returns the page that had the number. The caller updates `heldBackKeys`. */
+  #replace(number: number, page: JobPage | undefined): JobPage | undefined {
     const index = this.#indexOf(number * PAGE_OFFSETS);
     const old = this.#pages[index]?.number === number ? this.#pages[index] : undefined;
-    const page = jobs.length === 0 ? undefined : pageWith(number, jobs);
     this.#pages.splice(index, old === undefined ? 0 : 1, ...(page === undefined ? [] : [page]));
     this.#changes.set(number, page ?? { number, jobs: NO_JOBS });
     if (page !== undefined) {
@@ -346,11 +384,11 @@ export class ParkedJobs {
     if (old !== undefined) {
       this.#tally(old, -1);
     }
+    return old;
   }
 
   #tally(page: JobPage, sign: 1 | -1): void {
     const { checksum, count, nextDueMs } = page;
-    this.heldBackKeys.tally(page, sign);
     this.#count += sign * count;
     this.#checksum = (this.#checksum + sign * checksum) >>> 0;
     if (
@@ -368,7 +406,7 @@ export class ParkedJobs {
 
   #rangeOf({ attempts, dueMs, interruptions, keyHash, offset }: ParkedJob): ParkedRange {
     const untilMs = this.#originMs + dueMs;
-    const isHeldBack = keyHash !== undefined;
+    const isHeldBack = keyHash !== undefined && standsForKey(keyHash);
     return {
       first: offset,
       last: offset,

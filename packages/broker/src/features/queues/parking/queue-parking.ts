@@ -1,5 +1,6 @@
 // Moves delayed jobs between a queue's window and its pages, and takes the snapshots that store both.
 
+import type { Offset } from "@millrace/protocol";
 import { jobClock } from "@millrace/runtime/internal";
 import type { OpenQueue } from "../open-queue.js";
 import { FAILURE_BYTES_MAX } from "../outcomes/failure-pages.js";
@@ -8,18 +9,21 @@ import type { Snapshot } from "../progress/queue-store.js";
 import type { PagePermits } from "./page-permit.js";
 
 export class QueueParking {
+  /** The window's `next` at the last stored change of the pages. */
+  storedNext: Offset;
   readonly #queue: OpenQueue;
   readonly #permits: PagePermits;
 
   constructor(queue: OpenQueue, permits: PagePermits) {
     this.#queue = queue;
     this.#permits = permits;
+    this.storedNext = queue.window.next;
   }
 
   /** Jobs are parked here, so that the window and the pages change in one write. */
   snapshot(): Snapshot {
     const { runtime, store, window } = this.#queue;
-    const { parked, removed } = window;
+    const { next, parked, removed } = window;
     if (!store.arePagesFull && this.#permits.parkedJobs.isGiven) {
       window.park(this.#queue.nowMs());
     }
@@ -31,6 +35,7 @@ export class QueueParking {
       return { position, onStored: () => undefined };
     }
     const onStored = (): void => {
+      this.storedNext = next;
       parked.stored(changes);
       removed.stored(changes);
       window.outcomes.pages.stored(changes);

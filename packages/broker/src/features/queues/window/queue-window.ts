@@ -12,6 +12,7 @@
 //   parked       It was released with a long delay, and was moved out of a full window to make room
 //                (parked-jobs.ts). It returns as a released job when it is due. A job whose key is at
 //                its limit is parked too, and returns when the key is below it (key-limit.ts).
+//                So are the waiting jobs of a prioritized queue (job-ranking.ts).
 //   finished     It is before `next`, and is neither in a range nor parked.
 //
 // A job in any unfinished state can also have a pending removal (removed-jobs.ts). It is then finished

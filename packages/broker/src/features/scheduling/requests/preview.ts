@@ -2,6 +2,7 @@
 
 import type { MetadataImage } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
+import { priorityIn } from "@millrace/protocol/internal";
 import { type Entry, shownTokenOf } from "../log/entry.js";
 
 export type Preview = ResponseOf<"listScheduled">["records"][number];
@@ -20,5 +21,6 @@ export function previewOf(image: MetadataImage, entry: Entry): Preview {
     key: key?.slice(0, PREVIEW_BYTES) ?? null,
     value: value?.slice(0, PREVIEW_BYTES) ?? null,
     valueBytes: value?.length ?? 0,
+    priority: priorityIn(entry.headers),
   };
 }
