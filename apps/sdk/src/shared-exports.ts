@@ -261,6 +261,7 @@ export type { AddOptions } from "./queue/add-options.js";
 export type { ClearedState } from "./queue/job-control.js";
 export type { CountedState, JobCounts, QueueCounts } from "./queue/job-counts.js";
 export type { JobCompletion, JobFailure } from "./queue/job-events.js";
+export type { JobListOptions, JobPage, ListedState } from "./queue/job-pages.js";
 export type {
   Job,
   JobHandler,

@@ -269,6 +269,8 @@ export const apis = {
   changeJob: forClients(1172, jobs.changeJobRequest, jobs.changeJobResponse),
   sweepJobs: forClients(1173, jobs.sweepJobsRequest, jobs.sweepJobsResponse),
   countJobs: forClients(1174, jobs.countJobsRequest, jobs.countJobsResponse),
+  listEndedJobs: forClients(1200, jobs.listEndedJobsRequest, jobs.listEndedJobsResponse),
+  readEndedJobs: forNodes(1201, jobs.readEndedJobsRequest, jobs.readEndedJobsResponse),
   recallChange: forNodes(1177, jobs.recallChangeRequest, jobs.recallChangeResponse),
   readFailures: forNodes(1178, jobs.readFailuresRequest, jobs.readFailuresResponse),
   readJobs: forNodes(1175, jobs.readJobsRequest, jobs.readJobsResponse),

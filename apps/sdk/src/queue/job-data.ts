@@ -18,7 +18,7 @@ const FETCH_TIMEOUT_MS = 5_000;
 
 type Content = NonNullable<JobOutcome["content"]>;
 
-interface DataSource<Data> {
+export interface DataSource<Data> {
   readonly cluster: ClusterClient;
   readonly query: JobQuery;
   readonly serdes: Decoding<unknown, Data>["serdes"];

@@ -43,6 +43,7 @@ import {
 import { type CountedState, countedStates, type QueueCounts, queueCountsOf } from "./job-counts.js";
 import { withData, withoutData } from "./job-data.js";
 import { jobIdOfSent } from "./job-id.js";
+import { type JobListOptions, type JobPage, type ListedState, readJobPage } from "./job-pages.js";
 import { checkPriority, priorityOption, withPriority } from "./job-priority.js";
 import { type JobKey, JobRecords } from "./job-records.js";
 import { type JobHandler, JobWorker, type WorkOptions } from "./job-worker.js";
@@ -355,6 +356,22 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     const query = this.#parts.queryOf({ signal });
     const source = { cluster, query, serdes: Topic.serdesOf(this.#topic), signal };
     return data ? await withData(state, source, stored) : withoutData(state);
+  }
+
+  /**
+   * Lists a page of the jobs in one state. Failed and done jobs come newest first, delayed ones by
+   * their time, and the others in the order of their arrival. The call does not create the queue.
+   * @throws MillraceError `UNSUPPORTED_VERSION` for failed and done jobs while a broker runs 0.8.0 or an earlier release
+   * @example
+   * ```ts
+   * const { jobs, next } = await queue.jobs({ state: "failed", limit: 20 });
+   * ```
+   */
+  jobs<State extends ListedState>(
+    options: JobListOptions<State>,
+  ): Promise<JobPage<ResultOut, Out, State>> {
+    const serdes = Topic.serdesOf(this.#topic);
+    return readJobPage({ parts: this.#parts, results: this.#results, serdes }, options);
   }
 
   /**

@@ -10,7 +10,9 @@ import { MillraceError, reasonOf } from "@millrace/protocol";
 import {
   JOB_ERROR_HEADER,
   JOB_RECORD_HEADER,
+  JOB_RUN_HEADER,
   jobIdAt,
+  jobRunText,
   queueActions,
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
@@ -175,9 +177,12 @@ export class ResultWriter<Result> implements ResultKeeper {
     }
   }
 
-  #recordOf({ record }: HeldJob, value: Uint8Array | string | null): ProducerRecord {
+  #recordOf({ record, startedAtMs }: HeldJob, value: Uint8Array | string | null): ProducerRecord {
     const jobId = jobIdOf(record);
-    const nowMs = Math.floor(this.#parts.cluster.runtime.clock.nowMs());
+    const { clock } = this.#parts.cluster.runtime;
+    const nowMs = Math.floor(clock.nowMs());
+    const tookMs = startedAtMs === undefined ? 0 : Math.floor(clock.monotonicMs() - startedAtMs);
+    const run = { attempts: record.attempt, startedAt: nowMs - tookMs, finishedAt: nowMs };
     return {
       topic: this.#target.topic,
       // Callers follow one partition, even if the topic gets more.
@@ -191,6 +196,7 @@ export class ResultWriter<Result> implements ResultKeeper {
         { key: RECORD_ID_HEADER, value: jobId },
         { key: RECORD_COPY_HEADER, value: "" },
         { key: JOB_RECORD_HEADER, value: jobIdAt(record) },
+        { key: JOB_RUN_HEADER, value: jobRunText(run) },
       ],
     };
   }

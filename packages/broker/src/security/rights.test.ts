@@ -93,6 +93,7 @@ type NodeApi =
   | "leaderEpochs"
   | "checkKeys"
   | "readFailures"
+  | "readEndedJobs"
   | "recallChange"
   | "describeDisk"
   | "mirrorProgress"
@@ -306,6 +307,15 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     cursor: null,
   }),
   claimQueueTopic: ({ topicId }) => ({ queue: TOPIC, topicId }),
+  listEndedJobs: () => ({
+    groupId: GROUP,
+    topic: TOPIC,
+    state: "done",
+    withResult: false,
+    withContent: true,
+    before: null,
+    limit: 1,
+  }),
   countJobs: () => ({ groupId: GROUP, topic: TOPIC }),
   limitQueue: () => ({ groupId: GROUP, maxRunning: null, maxRunningPerKey: null }),
   listLimitedKeys: ({ topicId }) => ({ groupId: GROUP, topicId, partition: 0 }),
@@ -784,7 +794,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(28);
+      expect(forNodes).toHaveLength(29);
     }));
 });
 

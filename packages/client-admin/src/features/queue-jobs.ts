@@ -8,7 +8,12 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { jobIdAt, jobStates, parseDelayedJobId } from "@millrace/protocol/internal";
+import {
+  jobIdAt,
+  jobStates,
+  LISTED_JOBS_MAX,
+  parseDelayedJobId,
+} from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type Attempt,
@@ -118,7 +123,7 @@ export function askLeader(
   context: AdminContext,
   query: Query,
   options: CallOptions<Duration>,
-): Promise<{ readonly jobs: readonly QueueJob[]; readonly nextOffset: Offset | null }> {
+): Promise<Omit<ResponseOf<"listQueueJobs">, "jobs"> & { readonly jobs: readonly QueueJob[] }> {
   const { client } = context;
   const { topic: _topic, ...request } = query;
   return call(context, options, async (attempt) => {
@@ -129,7 +134,7 @@ export function askLeader(
       { ...request, topicId },
       attempt,
     );
-    return { jobs: body.jobs.map((job) => jobOf(query, job)), nextOffset: body.nextOffset };
+    return { ...body, jobs: body.jobs.map((job) => jobOf(query, job)) };
   });
 }
 
@@ -144,26 +149,38 @@ function startIn({ partition, topic }: QueuePartition, after?: JobPosition): Off
   return isAhead ? 0 : null;
 }
 
-export async function listJobs(
+export interface UnfinishedJob {
+  readonly status: QueueJob;
+  readonly content: ResponseOf<"findJob">["content"];
+  /** The job has copied its id, and may not own it. */
+  readonly isCopy: boolean;
+}
+
+export async function listUnfinished(
   context: AdminContext,
   groupId: string,
   given: ListJobsOptions<Duration> & { readonly limit: number },
-): Promise<QueueJob[]> {
+  details: Pick<Query, "withContent" | "withCopies"> = {},
+): Promise<UnfinishedJob[]> {
   const { after, limit, state, topic: onlyTopic, ...options } = given;
   const chosen = await partitionsOfQueue(context, groupId, { ...options, topic: onlyTopic });
-  const jobs: QueueJob[] = [];
+  const jobs: UnfinishedJob[] = [];
   for (const figures of chosen.filter(
     (each) => each[state === "retrying" ? "delayed" : state] > 0,
   )) {
     const { partition, topic } = figures;
-    const query = { groupId, topic, partition, state: jobStates.indexOf(state) };
+    const query = { ...details, groupId, topic, partition, state: jobStates.indexOf(state) };
     for (let offset = startIn(figures, after); offset !== null && jobs.length < limit; ) {
       const page = await askLeader(
         context,
-        { ...query, offset, limit: limit - jobs.length },
+        { ...query, offset, limit: Math.min(limit - jobs.length, LISTED_JOBS_MAX) },
         options,
       );
-      jobs.push(...page.jobs);
+      const copies = new Set(page.copies);
+      for (const [index, status] of page.jobs.entries()) {
+        const content = page.contents?.[index] ?? undefined;
+        jobs.push({ status, content, isCopy: copies.has(status.offset) });
+      }
       offset = page.nextOffset;
     }
   }

@@ -97,14 +97,16 @@ export interface QueueJob extends JobPosition {
   readonly jobId: string;
   /** A job is `"retrying"` during its backoff, or the delay of `release` or `postpone`. */
   readonly state: "waiting" | "running" | "retrying" | "done" | "failed" | "removed";
-  /** The deliveries so far; null for a job that is done or removed, whose count is not kept. */
+  /** The deliveries so far; null for a removed job, and for a done one that comes without its result. */
   readonly attempts: number | null;
   /** The worker of a running job. */
   readonly memberId?: string;
   /** The client id and the address of that worker. */
   readonly worker?: string;
-  /** When the running attempt began. It is absent for a job that began under another leader. */
+  /** When the running attempt began, or the one with the result. A job that still runs after a change of leader lacks it. */
   readonly startedAt?: TimestampMs;
+  /** When the attempt with the result ended, by its worker's clock. */
+  readonly finishedAt?: TimestampMs;
   /** The last progress that the running job has reported. */
   readonly progress?: unknown;
   /** The error of the last failed attempt. A change of leader forgets that of an unfinished job. */

@@ -29,7 +29,7 @@ import { atCoordinator } from "../groups/groups.js";
 import { findJob, resultOf } from "./jobs/job-answers.js";
 import { changeJobsOfId, sweepJobs } from "./jobs/job-changes.js";
 import { changeJobs, countChanges, type JobChange } from "./jobs/listed-changes.js";
-import { leaderOfJobs, listJobs, partitionsOfQueue, withoutUndefined } from "./queue-jobs.js";
+import { leaderOfJobs, listUnfinished, partitionsOfQueue, withoutUndefined } from "./queue-jobs.js";
 import type {
   ChosenDelayedJob,
   ChosenJob,
@@ -305,7 +305,12 @@ export class QueueAdmin {
   async jobs(group: string, options: ListJobsOptions<Duration>): Promise<readonly QueueJob[]> {
     const groupId = readArgument(group, "group", groupName);
     const context = this.#context();
-    return await listJobs(context, groupId, readCallOptions(context, options, listOptions));
+    const jobs = await listUnfinished(
+      context,
+      groupId,
+      readCallOptions(context, options, listOptions),
+    );
+    return jobs.map(({ status }) => status);
   }
 
   /**

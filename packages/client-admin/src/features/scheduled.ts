@@ -144,18 +144,24 @@ export interface ScheduledState {
   readonly topicEnds?: readonly number[] | undefined;
   /** The token that the record will carry in its topic; empty if it has none. */
   readonly jobToken: string;
+  /** The whole value, if it was asked for. Brokers up to 0.7.0 do not send it. */
+  readonly value?: Uint8Array | null | undefined;
 }
 
 /** @param id a record id, or the broker's id */
 export function findScheduled(
   context: AdminContext,
-  { id, topic }: { readonly topic: string; readonly id: string | ScheduleId },
+  {
+    id,
+    topic,
+    withValue,
+  }: { readonly topic: string; readonly id: string | ScheduleId; readonly withValue?: boolean },
   options: CallOptions<Duration>,
 ): Promise<ScheduledState> {
   return call(context, options, async (attempt) => {
     const { topicId } = await currentTopic(context, topic, attempt);
     const isOwn = typeof id === "string";
-    const request = isOwn ? { topicId, recordId: id } : { topicId, recordId: "", id };
+    const request = { topicId, withValue, ...(isOwn ? { recordId: id } : { recordId: "", id }) };
     const leader = await leaderOf(context, isOwn ? id : id.partition, attempt);
     if (leader === undefined) {
       return { record: undefined, removedAt: 0, jobToken: "" };

@@ -3,10 +3,11 @@
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { AdminContext } from "../calls/call.js";
+import { mapBounded } from "../calls/map-bounded.js";
 import { atCoordinator, listCommits } from "../groups/groups.js";
 import { listOffsets } from "../topics/partition-offsets.js";
 import { topicNames } from "../topics/topic-names.js";
-import { type BrokerFacts, mapBounded, nameOf, type OffsetRange } from "./work-sources.js";
+import { type BrokerFacts, nameOf, type OffsetRange } from "./work-sources.js";
 
 /** The signals of the checks usually end a question earlier. */
 const REQUEST_TIMEOUT_MS = 30_000;

@@ -3,10 +3,11 @@
 import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { DEAD_LETTER_MARKS_PREFIX } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
+import { mapBounded } from "../calls/map-bounded.js";
 import type { TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { pastHalfOfRetention } from "./expiry-warnings.js";
-import { mapBounded, type OffsetRange, type WorkSources } from "./work-sources.js";
+import type { OffsetRange, WorkSources } from "./work-sources.js";
 
 export interface DeadLetterCount {
   readonly topic: string;

@@ -4,8 +4,16 @@
  */
 
 export type { QueueActivity } from "@millrace/protocol/internal";
+export { mapBounded } from "../calls/map-bounded.js";
 export { findDelayedIds } from "../features/jobs/delayed-ids.js";
 export { countJobs, countStates, findJob, resultOf } from "../features/jobs/job-answers.js";
+export {
+  type JobList,
+  type ListedJob,
+  type ListPosition,
+  listedStates,
+  listJobs,
+} from "../features/jobs/job-lists.js";
 export type {
   JobOutcome,
   JobQuery,
@@ -42,6 +50,5 @@ export type { RemovalPlan } from "./removal-losses.js";
 export { planRemoval, type Removal } from "./removal-plan.js";
 export { type PartitionLag, standstillOf, stuckPartitions } from "./stuck-work.js";
 export { stuckText, type WorkProblem } from "./work-problems.js";
-export { mapBounded } from "./work-sources.js";
 export { type ShownProblem, summaryOf } from "./work-summary.js";
 export { type WorkReading, WorkWatch } from "./work-watch.js";

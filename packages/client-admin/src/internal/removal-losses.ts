@@ -4,10 +4,10 @@ import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { counted } from "@millrace/runtime/internal";
 import type { Admin } from "../admin.js";
+import { mapBounded } from "../calls/map-bounded.js";
 import type { GroupListing } from "../groups/groups.js";
 import type { PartitionDescription, TopicDescription } from "../topics/topics.js";
 import { userGroups } from "./cluster-figures.js";
-import { mapBounded } from "./work-sources.js";
 
 export interface RemovalPlan {
   /** Stored records would go, or that cannot be ruled out. A person should confirm the action. */

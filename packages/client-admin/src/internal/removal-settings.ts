@@ -3,6 +3,7 @@
 import { errorFromItem } from "@millrace/client-core";
 import { plainSetting } from "@millrace/client-core/internal";
 import { counted } from "@millrace/runtime/internal";
+import { mapBounded } from "../calls/map-bounded.js";
 import type { ConfigChange, ConfigResource } from "../topics/configs.js";
 import type { TopicDescription } from "../topics/topics.js";
 import {
@@ -14,7 +15,6 @@ import {
   type TopicLoss,
   visibleTopics,
 } from "./removal-losses.js";
-import { mapBounded } from "./work-sources.js";
 
 type Settings = ReadonlyMap<string, string>;
 

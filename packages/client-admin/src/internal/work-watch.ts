@@ -4,6 +4,7 @@
 import { AbortSource, onAbort } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { mapBounded } from "../calls/map-bounded.js";
 import type { GroupStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import { userGroups } from "./cluster-figures.js";
@@ -18,7 +19,7 @@ import {
 import { recordTimesOf } from "./record-times.js";
 import type { PartitionLag } from "./stuck-work.js";
 import { historyProblems, leftOutProblems, problemsOf, type WorkProblem } from "./work-problems.js";
-import { mapBounded, type WorkSources } from "./work-sources.js";
+import type { WorkSources } from "./work-sources.js";
 
 export interface WorkReading {
   readonly groups: readonly GroupHealth[];

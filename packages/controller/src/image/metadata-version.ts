@@ -86,6 +86,8 @@ export const versionOf = {
   uniqueJobs: 18,
   /** A queue may start its jobs by their priorities. */
   jobPriorities: 18,
+  /** Any broker lists a queue's done and failed jobs, by asking the others. */
+  jobLists: 18,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;

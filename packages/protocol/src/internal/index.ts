@@ -37,6 +37,7 @@ export {
   JOB_ERROR_HEADER,
   JOB_PRIORITY_HEADER,
   JOB_RECORD_HEADER,
+  JOB_RUN_HEADER,
   JOB_TOKEN_HEADER,
   LETTER_OFFSET_HEADER,
   LETTER_STORE_HEADER,
@@ -77,6 +78,7 @@ export {
   resultsTopicOf,
 } from "../marks/job-id.js";
 export { JOB_PRIORITY_MAX, priorityIn } from "../marks/job-priority.js";
+export { type JobRun, jobRunText, parseJobRun } from "../marks/job-run.js";
 export {
   ANY_VERSION,
   expectationProblem,

@@ -25,6 +25,8 @@ export const APPEND_MARK_HEADER = "__append.mark";
 export const JOB_TOKEN_HEADER = "__job.token";
 /** The header of a result that names its job's record, in the form of `jobIdAt`. */
 export const JOB_RECORD_HEADER = "__job.record";
+/** The header of a result with the number, start and end of its attempt (job-run.ts). */
+export const JOB_RUN_HEADER = "__job.run";
 /** Marks a record in a topic of results as the note of a failure, and holds the error's text. */
 export const JOB_ERROR_HEADER = "__job.error";
 /** Holds a job's priority, in decimal. Only a prioritized queue obeys it. */

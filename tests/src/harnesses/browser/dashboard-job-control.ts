@@ -106,6 +106,9 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
   await page.getByText("files.example/hooli-1.pdf").waitFor();
   await look("result");
   await follow(page, "reports");
+  await follow(page, "Done");
+  await page.getByRole("row", { name: /^hooli-1 .* ago / }).waitFor();
+  await look("done");
   await follow(page, "Dead 3");
   await search(page, "umbrella");
   await page.getByRole("button", { name: "Retry 2…" }).waitFor();

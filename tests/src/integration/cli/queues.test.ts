@@ -44,9 +44,9 @@ it("counts delayed jobs, finds a job without its topic, and points to the right 
   for (const name of ["now", "--partition 0 --offset 0"]) {
     expect((await run(`queues job mails ${name}`)).stdout).toMatch(/now +waiting/);
   }
+  expect((await run("queues jobs mails --state delayed")).stdout).toMatch(/delayed .* 2\n/);
   for (const [line, pointer] of Object.entries({
     "queues job mails": "by its id",
-    "queues jobs mails --state delayed": "scheduled list",
     "queues jobs mails --state lost": "waiting, running, retrying",
     "queue --help": "Did you mean queues?",
     "help queue": "Did you mean queues?",
@@ -54,6 +54,21 @@ it("counts delayed jobs, finds a job without its topic, and points to the right 
   })) {
     expect(await run(line)).toMatchObject({ code: 64, stderr: expect.stringContaining(pointer) });
   }
+});
+
+it("lists done and failed jobs, and creates no queue", async () => {
+  await using broker = await createTestBroker();
+  const run = (line: string) => millrace(["queues", "jobs", ...line.split(" "), "-b", broker.url]);
+  expect((await run("mails --state done")).code).not.toBe(0);
+  expect(await broker.client().admin().listTopics()).toEqual([]);
+  const queue = broker.client().queue(defineQueue("mails", { result: json() }));
+  await Promise.all(["a", "b", "c"].map((id) => queue.add(id, { id })));
+  void queue.work((job) => (job.id === "a" ? job.reject(new Error("refused")) : 1));
+  await queue.result("c");
+  expect((await run("mails --state done")).stdout).toMatch(/FinishedAt.*\n.* c +done +1 .*\n.* b /);
+  expect(JSON.parse((await run("mails --state failed --json")).stdout)).toMatchObject([
+    { jobId: "a", value: '"a"', error: "Error: refused" },
+  ]);
 });
 
 it("pauses and limits a queue, and shows its jobs", async () => {

@@ -122,6 +122,11 @@ describe("a change", () => {
         new Set(["GROUP_AUTHORIZATION_FAILED"]),
       );
       expect(await outcomeOf(limited.result("both"))).toBe("TOPIC_AUTHORIZATION_FAILED");
+      for (const state of ["done", "failed"]) {
+        expect(await outcomeOf(limited.jobs({ state }))).toBe("TOPIC_AUTHORIZATION_FAILED");
+      }
+      expect((await limited.jobs({ state: "delayed" })).jobs).toHaveLength(2);
+      expect((await limited.jobs({ state: "waiting" })).jobs).toHaveLength(1);
       expect(await limited.counts()).toMatchObject({ delayed: 2, waiting: 1 });
       expect(await limited.remove("delayed")).toBe(true);
     }));

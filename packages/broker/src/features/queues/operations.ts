@@ -35,6 +35,8 @@ export { alterQueueSettings, describeQueueSettings, queuePermits } from "./contr
 export { claimQueueTopic } from "./control/queue-object.js";
 export { readFailures } from "./figures/read-failures.js";
 export { limitQueue, listLimitedKeys } from "./limits/operations.js";
+export { listEndedJobs } from "./lists/list-ended.js";
+export { readEndedJobs } from "./lists/read-ended.js";
 export { changeQueueJobs, sweepQueue } from "./removal/operations.js";
 export { readJobs } from "./search/read-jobs.js";
 export { searchRecords } from "./search/search-records.js";

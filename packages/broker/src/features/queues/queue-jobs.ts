@@ -14,7 +14,9 @@ import {
   JOB_PREVIEW_BYTES,
   JOB_TOKEN_HEADER,
   jobStates,
+  LASTING_PRODUCER_EPOCH,
   priorityIn,
+  RECORD_COPY_HEADER,
   RECORD_ID_BYTES_MAX,
   RECORD_ID_HEADER,
 } from "@millrace/protocol/internal";
@@ -23,6 +25,7 @@ import { Budget, jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import { currentState } from "./figures/queue-figures.js";
+import { bytesOf, type JobContent, LIST_BYTES, listedContentOf } from "./job-content.js";
 import type { JobNote, QueueNotes } from "./notes/job-notes.js";
 import type { QueueHolder } from "./queue-holder.js";
 import { QueueSettings, UNCOMMITTED } from "./queue-settings.js";
@@ -152,12 +155,59 @@ export function jobOf(
   };
 }
 
+/** Collects the jobs of one response. */
+class PageBuilder {
+  readonly #request: RequestOf<"listQueueJobs">;
+  readonly #topic: string;
+  readonly #jobs: Job[] = [];
+  readonly #contents: (JobContent | null)[] = [];
+  readonly #copies: Offset[] = [];
+  #bytes = 0;
+
+  constructor(request: RequestOf<"listQueueJobs">, topic: string) {
+    this.#request = request;
+    this.#topic = topic;
+  }
+
+  get hasRoom(): boolean {
+    return this.#jobs.length < this.#request.limit && this.#bytes < LIST_BYTES.limit;
+  }
+
+  add({ header }: OpenBatch, record: DecodedRecord, status: Status): void {
+    const { groupId, withContent, withCopies } = this.#request;
+    if (withCopies && !countsFor({ kind: "group", groupId }, record, this.#topic)) {
+      return;
+    }
+    const job = jobOf(record, status);
+    const content = withContent ? listedContentOf(record) : undefined;
+    this.#jobs.push(job);
+    this.#contents.push(content ?? null);
+    this.#bytes += bytesOf(content);
+    const isVouchedFor =
+      (job.recordId !== null || header.producerEpoch === LASTING_PRODUCER_EPOCH) &&
+      !record.headers.some(({ key }) => key === RECORD_COPY_HEADER);
+    if ((job.recordId ?? job.token) !== undefined && !isVouchedFor) {
+      this.#copies.push(job.offset);
+    }
+  }
+
+  finish(nextOffset: Offset | null): Page {
+    const { withContent, withCopies } = this.#request;
+    return {
+      jobs: this.#jobs,
+      nextOffset,
+      contents: withContent ? this.#contents : undefined,
+      copies: withCopies ? this.#copies : undefined,
+    };
+  }
+}
+
 /** @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_LEADER_OR_FOLLOWER`, ... */
 export async function listJobs(
   broker: QueueBroker,
   request: RequestOf<"listQueueJobs">,
 ): Promise<Page> {
-  const { groupId, limit, state } = request;
+  const { groupId, state } = request;
   const { compute } = broker.runtime;
   const clock = jobClock(broker.runtime.clock);
   const partition = broker.partitions.led(request.topicId, request.partition);
@@ -165,9 +215,8 @@ export async function listJobs(
     throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
   }
   const { defaults, window } = await currentState(broker, groupId, partition);
-  const jobs: Job[] = [];
   if (window === undefined) {
-    return { jobs, nextOffset: null };
+    return { jobs: [], nextOffset: null };
   }
   const isolation = new QueueSettings(groupId, broker).isolation(defaults);
   const view = { window, notes: broker.queues.notes.of(groupId, partition), clock };
@@ -180,8 +229,9 @@ export async function listJobs(
   const seek = (from: Offset): Offset =>
     state === null ? from : firstIn(window, state, from, clock);
   const cursor = new BatchCursor(partition, compute, READ_BYTES.limit);
+  const page = new PageBuilder(request, partition.topic);
   let offset = seek(Math.max(request.offset, partition.logStartOffset));
-  for (let count = 0; count < BATCHES_MAX.limit && offset < end && jobs.length < limit; count++) {
+  for (let count = 0; count < BATCHES_MAX.limit && offset < end && page.hasRoom; count++) {
     const batch: OpenBatch = await cursor.get(
       offset,
       offset < readableEnd ? isolation : UNCOMMITTED,
@@ -189,7 +239,7 @@ export async function listJobs(
     const batchEnd = Math.min(batch.header.lastOffset + 1, end);
     // The window may have changed during the read.
     offset = seek(offset);
-    while (offset < batchEnd && jobs.length < limit) {
+    while (offset < batchEnd && page.hasRoom) {
       const record = batch.record(offset);
       const status = record && statusOf(record, view);
       if (
@@ -197,12 +247,12 @@ export async function listJobs(
         status !== undefined &&
         status.state === (state ?? status.state)
       ) {
-        jobs.push(jobOf(record, status));
+        page.add(batch, record, status);
       }
       offset = seek(batch.offsets[batch.indexOf(offset + 1)] ?? batchEnd);
     }
   }
-  return { jobs, nextOffset: offset < end ? offset : null };
+  return page.finish(offset < end ? offset : null);
 }
 
 interface Search extends NonNullable<RequestOf<"listQueueJobs">["search"]> {

@@ -35,7 +35,7 @@ export const queuesEntries: readonly CatalogueEntry[] = [
   },
   {
     path: ["queues", "jobs"],
-    summary: "list waiting, running or retrying jobs",
+    summary: "list the jobs in one state",
     load: async () => (await import("./queues-jobs.js")).queuesJobsCommand,
   },
   {

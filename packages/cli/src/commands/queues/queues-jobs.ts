@@ -2,16 +2,22 @@
 
 import type {
   Admin,
+  DelayedJob,
   JobIdentifier,
   JobName,
   JobStatus,
-  ListJobsOptions,
   QueueAdmin,
   QueueJob,
 } from "@millrace/client-admin";
+import {
+  type JobList,
+  type ListedJob,
+  listedStates,
+  listJobs,
+} from "@millrace/client-admin/internal";
 import { isMillraceError } from "@millrace/protocol";
-import { LISTED_JOBS_MAX, resultsTopicOf } from "@millrace/protocol/internal";
-import { InvalidArgumentError, Option } from "commander";
+import { resultsTopicOf } from "@millrace/protocol/internal";
+import { Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { ClientOptions, Definition } from "../../command.js";
 import type { CommandContext } from "../../context.js";
@@ -24,7 +30,7 @@ import { escapeControls } from "../../terminal/text.js";
 import { withAdmin } from "../../with-admin.js";
 import { onlyTopicOf } from "./only-topic.js";
 
-interface ListOptions extends ClientOptions, Pick<ListJobsOptions, "state" | "topic"> {
+interface ListOptions extends ClientOptions, Pick<JobList, "state" | "topic"> {
   readonly max: number;
 }
 
@@ -32,6 +38,8 @@ interface JobOptions extends ClientOptions {
   readonly partition?: number;
   readonly offset?: number;
 }
+
+const IDLE_TIMEOUT_MS = 30_000;
 
 const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString();
 
@@ -61,6 +69,22 @@ const textColumn = (
 const timestampColumn = timeColumn("Timestamp", (job) => job.timestamp);
 const errorColumn = textColumn("Error", (job) => job.error);
 
+const runColumns = [
+  timeColumn("StartedAt", (job) => job.startedAt),
+  timeColumn("FinishedAt", (job) => job.finishedAt),
+];
+
+const delayedColumns: readonly Column<ListedJob>[] = [
+  { title: "JobId", value: ({ status }) => escapeControls(status.jobId) },
+  { title: "State", value: ({ status }) => status.state },
+  { title: "DeliverAt", value: ({ status }) => formatTimestamp((status as DelayedJob).deliverAt) },
+  {
+    title: "Value",
+    value: ({ delayedValue = null }) => escapeControls(textOf(delayedValue) ?? "-"),
+    isFlexible: true,
+  },
+];
+
 const stateColumns: Partial<Record<QueueJob["state"], readonly Column<QueueJob>[]>> = {
   running: [
     timeColumn("StartedAt", (job) => job.startedAt),
@@ -76,43 +100,71 @@ function printJobs(
   state: QueueJob["state"],
   jobs: readonly QueueJob[],
 ): void {
+  const ends = jobs.some((job) => job.finishedAt !== undefined) ? runColumns : [timestampColumn];
   const columns: readonly Column<QueueJob>[] = [
     { title: "Job", value: (job) => `${job.topic}-${job.partition}@${job.offset}` },
     { title: "JobId", value: (job) => escapeControls(job.jobId) },
     { title: "State", value: (job) => job.state },
     { title: "Attempts", value: (job) => String(job.attempts ?? "-"), align: "right" },
-    ...(stateColumns[state] ?? [timestampColumn]),
+    ...(stateColumns[state] ?? ends),
     textColumn("Value", (job) => textOf(job.value)),
   ];
   printTable(terminal, jobs, columns);
 }
 
-async function listJobs(
+/** Resolves to the topic whose jobs are listed; undefined for all. @throws CliError */
+async function listedTopic(
+  context: CommandContext,
+  admin: Admin,
+  queue: string,
+  { state, topic: given }: ListOptions,
+): Promise<string | undefined> {
+  if (state === "waiting" || state === "running" || state === "retrying") {
+    return given;
+  }
+  const topic = given ?? (await onlyTopicOf(context, admin, queue, "Choose one with --topic."));
+  if (state === "failed" && topic !== queue) {
+    throw usageError(
+      "Only a queue with its topic's name has a known dead-letter topic.",
+      "List its failed jobs with: millrace dead list DEAD_LETTER_TOPIC --records",
+    );
+  }
+  return topic;
+}
+
+async function showJobs(
   context: CommandContext,
   queue: string,
   options: ListOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const { max, state, topic } = options;
-  const jobs: QueueJob[] = [];
-  await withAdmin(context, options, async ({ queues }) => {
+  const { max, state } = options;
+  const jobs = await withAdmin(context, options, async (admin, client) => {
+    const topic = await listedTopic(context, admin, queue, options);
+    const query = {
+      context: { client, timeoutMs: IDLE_TIMEOUT_MS, isIdleTimeout: true },
+      groupId: queue,
+      options: { signal },
+    };
     // One job more than `max` shows that the list is cut.
-    while (jobs.length <= max) {
-      const limit = Math.min(max + 1 - jobs.length, LISTED_JOBS_MAX);
-      const page = await queues.jobs(queue, { state, topic, limit, after: jobs.at(-1), signal });
-      jobs.push(...page);
-      if (page.length < limit) {
-        return;
-      }
-    }
+    return await listJobs(query, { state, topic, limit: max + 1 });
   });
   const shown = jobs.slice(0, max);
   if (options.json) {
-    terminal.out(jsonText(shown.map(jsonOf)));
+    const rows = shown.map(({ delayedValue, status }) =>
+      delayedValue === undefined ? jsonOf(status) : { ...status, value: textOf(delayedValue) },
+    );
+    terminal.out(jsonText(rows));
   } else if (jobs.length === 0) {
     terminal.note(`No job is ${state}.`);
+  } else if (state === "delayed") {
+    printTable(terminal, shown, delayedColumns);
   } else {
-    printJobs(context, state, shown);
+    printJobs(
+      context,
+      state,
+      shown.map(({ status }) => status as QueueJob),
+    );
   }
   if (jobs.length > max) {
     terminal.note(`More jobs are ${state}; --max shows them.`);
@@ -220,29 +272,11 @@ async function showJob(
   }
 }
 
-const listedStates = ["waiting", "running", "retrying"];
-const otherLists = new Map([
-  ["delayed", "List delayed jobs with: millrace scheduled list TOPIC"],
-  ["failed", "List failed jobs with: millrace dead list TOPIC-dead"],
-]);
-
-function parseState(state: string): string {
-  if (!listedStates.includes(state)) {
-    throw new InvalidArgumentError(
-      otherLists.get(state) ?? `Allowed choices are ${listedStates.join(", ")}.`,
-    );
-  }
-  return state;
-}
-
 export const queuesJobsCommand: Definition = (command) =>
   command
     .argument("<queue>", "the queue's group")
     .addOption(
-      new Option("--state <state>", "the jobs to list")
-        .choices(listedStates)
-        .argParser(parseState)
-        .default("waiting"),
+      new Option("--state <state>", "the jobs to list").choices(listedStates).default("waiting"),
     )
     .option("--topic <topic>", "only the jobs of this topic")
     .option(
@@ -252,8 +286,11 @@ export const queuesJobsCommand: Definition = (command) =>
       100,
     )
     .clientOptions()
-    .examples(["millrace queues jobs mailers --state retrying"])
-    .runs(listJobs);
+    .examples([
+      "millrace queues jobs mailers --state retrying",
+      "millrace queues jobs emails --state failed",
+    ])
+    .runs(showJobs);
 
 export const queuesJobCommand: Definition = (command) =>
   command

@@ -13,6 +13,7 @@ import {
   refuseOlder,
   removedBeforeTopic,
   unknownAt,
+  withRun,
 } from "./job-query.js";
 import { countSeparately } from "./older-brokers/counts.js";
 import { currentOutcome, newestOutcome, statusAt } from "./older-brokers/job-outcome.js";
@@ -30,7 +31,7 @@ const defaults = {
 
 function statusOf(
   { place, topic }: FindJobRequest,
-  { delayed, job, jobId, record, removedAt }: ResponseOf<"findJob">,
+  { delayed, job, jobId, record, removedAt, run }: ResponseOf<"findJob">,
 ): JobStatus {
   if (delayed !== null) {
     const { priority, ...rest } = delayed;
@@ -41,7 +42,7 @@ function statusOf(
     return removedBeforeTopic(topic, jobId, removedAt);
   }
   if (job !== null && record !== null) {
-    return { ...jobOf({ topic, partition: record.partition }, job), jobId };
+    return withRun({ ...jobOf({ topic, partition: record.partition }, job), jobId }, run);
   }
   // A generated id names a position even if no record has ever had it.
   return unknownAt(

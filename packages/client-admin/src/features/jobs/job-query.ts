@@ -7,7 +7,7 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import type { JobRecord } from "@millrace/protocol/internal";
+import type { JobRecord, JobRun } from "@millrace/protocol/internal";
 import {
   type AdminContext,
   type Attempt,
@@ -63,6 +63,15 @@ export const unknownAt = (
   offset: position?.offset ?? null,
 });
 
+/** Gives a done job the number and the times of the attempt that has produced its result. */
+export function withRun(job: QueueJob, run: JobRun | undefined): QueueJob {
+  if (run === undefined || job.state !== "done") {
+    return job;
+  }
+  const { startedAt, ...known } = run;
+  return { ...job, ...known, ...(startedAt !== null && { startedAt }) };
+}
+
 /** Returns a job that was removed while it was delayed. */
 export const removedBeforeTopic = (topic: string, jobId: string, timestamp: number): QueueJob => ({
   state: "removed",
@@ -76,7 +85,9 @@ export const removedBeforeTopic = (topic: string, jobId: string, timestamp: numb
 });
 
 /** Makes one attempt. Every second one goes to a leader of the topic, because the nearest broker may be cut off from the others. */
-export async function askBroker<Name extends "changeJob" | "countJobs" | "findJob" | "sweepJobs">(
+export async function askBroker<
+  Name extends "changeJob" | "countJobs" | "listEndedJobs" | "findJob" | "sweepJobs",
+>(
   context: AdminContext,
   api: Name,
   request: RequestOf<Name> & { readonly topic: string | null },

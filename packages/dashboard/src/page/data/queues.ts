@@ -6,6 +6,8 @@ import { admin, cluster, reason } from "./cluster.js";
 import { client } from "./records.js";
 import { readWork } from "./work.js";
 
+export { type ListPosition, listJobs } from "@millrace/client-admin/internal";
+
 export interface QueueFigures extends QueueSettings {
   readonly topics: readonly string[];
   readonly waiting: number;

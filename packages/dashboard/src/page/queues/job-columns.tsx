@@ -40,7 +40,7 @@ function timeOf(job: Job): number | undefined {
   if (job.state === "delayed") {
     return job.deliverAt;
   }
-  return job.state === "running" ? job.startedAt : (job.retryAt ?? job.timestamp);
+  return job.state === "running" ? job.startedAt : (job.finishedAt ?? job.retryAt ?? job.timestamp);
 }
 
 /** A column that only jobs in their topic have. */
@@ -107,7 +107,7 @@ export function columnsOf(
       cell: (job) => identityOf(job).topic,
     },
     {
-      title: timeTitles[state] ?? "Added",
+      title: timeTitles[state] ?? (jobs.some((job) => "finishedAt" in job) ? "Finished" : "Added"),
       class: "labelled",
       cell: (job) => {
         const atMs = timeOf(job);
@@ -131,7 +131,8 @@ export function columnsOf(
       cell: (job) =>
         job.state !== "delayed" && ((job.state === "dead" ? job.letter : job).attempts ?? "–"),
     },
-    state !== "dead" && { title: "Actions", class: "job-buttons", cell: actionsOf },
+    state !== "done" &&
+      state !== "dead" && { title: "Actions", class: "job-buttons", cell: actionsOf },
   ];
   return columns.filter((column) => column !== false);
 }

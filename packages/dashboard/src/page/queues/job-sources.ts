@@ -1,15 +1,39 @@
 // The lists of jobs, by state.
 
 import type { DeadLetterTopic, FailedRecord, ListJobsOptions, QueueJob } from "millrace";
-import { admin } from "../data/cluster.js";
+import { admin, cluster } from "../data/cluster.js";
+import { type ListPosition, listJobs } from "../data/queues.js";
 import { jobIdOfLetter } from "../data/records.js";
 import { shownBytes } from "../schemas/decoded-records.js";
 import type { DeadJob, DelayedJob, JobSource } from "./job-pages.js";
 
+const LIST_TIMEOUT_MS = 10_000;
+const positions = new WeakMap<QueueJob, ListPosition>();
+
+/** A list of done jobs is that of one topic. */
 export const storedJobs =
-  (groupId: string, state: ListJobsOptions["state"]): JobSource<QueueJob> =>
-  (after, limit) =>
-    admin.queues.jobs(groupId, { state, after, limit });
+  (
+    groupId: string,
+    state: ListJobsOptions["state"] | "done",
+    topic?: string,
+  ): JobSource<QueueJob> =>
+  async (last, limit) => {
+    const query = {
+      context: { client: cluster(), timeoutMs: LIST_TIMEOUT_MS, isIdleTimeout: false },
+      groupId,
+      options: {},
+    };
+    const listed = await listJobs(query, {
+      state,
+      topic,
+      limit,
+      after: last && positions.get(last),
+    });
+    return listed.map(({ position, status }) => {
+      positions.set(status as QueueJob, position);
+      return status as QueueJob;
+    });
+  };
 
 /** Without `topic` the list has the delayed records of all topics. */
 export const delayedJobs =

@@ -24,6 +24,7 @@ const tabs = {
   retrying: "Retrying",
   delayed: "Delayed",
   dead: "Dead",
+  done: "Done",
 } as const;
 const states = Object.keys(tabs) as (keyof typeof tabs)[];
 
@@ -35,7 +36,7 @@ export function deadCountOf(groupId: string, dead: DeadCounts | undefined): stri
 
 export const jobCountOf = (
   queue: Partial<QueueFigures>,
-  state: Exclude<keyof typeof tabs, "dead">,
+  state: Exclude<keyof typeof tabs, "dead" | "done">,
 ): string => `${state === "waiting" && queue.isUpperBound ? "≤ " : ""}${count(queue[state] ?? 0)}`;
 
 export function QueueView({ groupId }: { readonly groupId: string }): JSX.Element {
@@ -48,7 +49,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
   }
   // The view stays on its first tab while the counts change.
   firstTab.current ??= states.find((each) =>
-    each === "dead" ? dead.data?.byGroup.has(groupId) : queue[each] > 0,
+    each === "dead" ? dead.data?.byGroup.has(groupId) : each !== "done" && queue[each] > 0,
   );
   const state =
     states.find((each) => each === route.value.query.get("state")) ?? firstTab.current ?? "waiting";
@@ -58,7 +59,7 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
     setRevision(Date.now());
   };
   const listOf = <J extends QueueJob | DelayedJob>(
-    listed: Exclude<typeof state, "dead">,
+    listed: Exclude<typeof state, "dead" | "done">,
     source: JobSource<J>,
     includes: (job: J) => boolean = () => true,
   ): JSX.Element => {
@@ -91,7 +92,9 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
             aria-current={each === state ? "page" : undefined}
           >
             {tabs[each]}{" "}
-            <b>{each === "dead" ? deadCountOf(groupId, dead.data) : jobCountOf(queue, each)}</b>
+            {each !== "done" && (
+              <b>{each === "dead" ? deadCountOf(groupId, dead.data) : jobCountOf(queue, each)}</b>
+            )}
           </a>
         ))}
       </nav>
@@ -103,7 +106,19 @@ export function QueueView({ groupId }: { readonly groupId: string }): JSX.Elemen
         listOf(state, delayedJobs(topics.length === 1 ? topics[0] : undefined), ({ topic }) =>
           topics.includes(topic),
         )}
-      {state !== "dead" && state !== "delayed" && listOf(state, storedJobs(groupId, state))}
+      {state === "done" &&
+        topics.map((topic) => (
+          <JobList
+            key={topic}
+            label={topics.length === 1 ? "done jobs" : `done jobs of ${topic}`}
+            groupId={groupId}
+            source={storedJobs(groupId, state, topic)}
+          />
+        ))}
+      {state !== "dead" &&
+        state !== "done" &&
+        state !== "delayed" &&
+        listOf(state, storedJobs(groupId, state))}
     </>
   );
 }

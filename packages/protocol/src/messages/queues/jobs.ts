@@ -25,7 +25,7 @@ import {
   topicName,
 } from "../fields.js";
 import { groupId } from "../groups/groups.js";
-import { listedJob } from "./queue-control.js";
+import { ifAny, jobContent, LISTED_JOBS_MAX, listedJob } from "./queue-control.js";
 
 /** The most waits that one request adds or drops, and that one response ends. */
 export const JOB_WAITS_MAX = 1_000;
@@ -38,12 +38,14 @@ const jobId = text(RECORD_ID_BYTES_MAX);
 const offset = integer(0);
 const resultValue = nullable(bytes(0x7fffffff));
 
-/** The whole value of a job's record, and the headers that may name its schema. */
-const jobContent = map({
-  value: resultValue,
-  headers: array(tuple({ key: text(0x7fffffff), value: resultValue })),
-});
 const optionalContent = sparse<Infer<typeof jobContent> | undefined>(jobContent, undefined);
+
+/** The attempt that has produced a result. Workers up to 0.8.0 store neither its number nor its start. */
+export const jobRun = tuple({
+  attempts: nullable(count),
+  startedAt: nullable(safeInteger),
+  finishedAt: safeInteger,
+});
 
 export const findJobRequest = withOptional(
   map({
@@ -98,7 +100,10 @@ export const findJobResponse = withOptional(
     delayedValue: sparse<Uint8Array | null | undefined>(resultValue, undefined),
     /** The content of `job`. It is left out if it has more than 1 MiB. */
     content: optionalContent,
+    /** `[attempts, startedAt, finishedAt]`, beside a `result`. */
+    run: sparse<Infer<typeof jobRun> | undefined>(jobRun, undefined),
   }),
+  "run",
   "delayedValue",
   "content",
 );
@@ -337,4 +342,76 @@ export const readJobsResponse = map({
   placed: array(nullable(leaderJob), READ_JOBS_MAX),
   /** Those of `watched` that have no unfinished job. */
   ended: array(offset, WATCHED_JOBS_MAX),
+});
+
+/** A done or failed job of a list. */
+export const endedJob = withOptional(
+  map({
+    /** `[partition, offset, time]`: the letter, result or job's record from which the list has it. */
+    source: tuple({ partition: count, offset, time: safeInteger }),
+    jobId,
+    /** The partition of the job's record. */
+    partition: count,
+    job: listedJob,
+    /** It comes only if `job` lacks a part of the value, and has at most 1 MiB. */
+    content: optionalContent,
+    /** The value of the job's result. */
+    result: ifAny(resultValue),
+    /** `[attempts, startedAt, finishedAt]`, for a job with a result. */
+    run: ifAny(jobRun),
+    /** The job's record is deleted, so `job` has no key and no value. */
+    isDeleted: ifAny(boolean),
+  }),
+  "content",
+  "result",
+  "run",
+  "isDeleted",
+);
+
+export const listEndedJobsRequest = map({
+  groupId,
+  topic: topicName,
+  state: oneOf("done", "failed"),
+  /** Whether done jobs come from the topic of results, with `result`. null: from there if the caller may read it, and without `result`. */
+  withResult: nullable(boolean),
+  /** Asks for each job's `content`. */
+  withContent: boolean,
+  /** For each partition of the source, the offset before which the list goes on; null at first. */
+  before: nullable(array(offset)),
+  limit: integer(1, LISTED_JOBS_MAX),
+});
+
+export const listEndedJobsResponse = map({
+  /** Newest first. The list may be short or empty although more jobs follow. */
+  jobs: array(endedJob, LISTED_JOBS_MAX),
+  /** The `before` that leads to these jobs. With their `source`, it gives the place behind each. */
+  start: array(offset),
+  /** The `before` for the next request; null at the end. */
+  next: nullable(array(offset)),
+});
+
+export const readEndedJobsRequest = map({
+  groupId,
+  /** The topic of the jobs. */
+  topic: topicName,
+  /** What the topic of `topicId` holds. */
+  source: oneOf("jobs", "letters", "results"),
+  topicId,
+  /** A partition that this node leads. */
+  partition: count,
+  before: offset,
+  /** `[from, to]`: the offsets of finished letters, in order, each without `to`. */
+  finished: array(tuple({ from: offset, to: offset })),
+  withResult: boolean,
+  withContent: boolean,
+  limit: integer(1, LISTED_JOBS_MAX),
+});
+
+export const readEndedJobsResponse = map({
+  /** By falling offset. Their ids are not checked, and the job of a result has only its place. */
+  jobs: array(endedJob, LISTED_JOBS_MAX),
+  /** The offsets of the results whose id has an earlier one. */
+  repeats: array(offset, LISTED_JOBS_MAX),
+  /** The `before` for the next request; 0 at the end. */
+  next: offset,
 });

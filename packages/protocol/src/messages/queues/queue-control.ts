@@ -27,7 +27,7 @@ export const JOB_PREVIEW_BYTES = 256;
 export const RUNNING_LIMIT_MAX = 3_500;
 
 /** A field that is sent only if it has a value. */
-const ifAny = <T>(schema: Schema<T>): Schema<T | undefined> =>
+export const ifAny = <T>(schema: Schema<T>): Schema<T | undefined> =>
   sparse<T | undefined>(schema, undefined);
 
 /** The states of a job. Their indexes are their numbers on the wire. */
@@ -125,6 +125,12 @@ export const queuePermitsResponse = map({
   waitMs: milliseconds,
 });
 
+/** The whole value of a job's record, and the headers that may name its schema. */
+export const jobContent = map({
+  value: nullable(bytes(0x7fffffff)),
+  headers: array(tuple({ key: text(0x7fffffff), value: nullable(bytes(0x7fffffff)) })),
+});
+
 export const listQueueJobsRequest = withOptional(
   map({
     groupId,
@@ -142,8 +148,14 @@ export const listQueueJobsRequest = withOptional(
       ),
       null,
     ),
+    /** Asks for `contents`. */
+    withContent: ifAny(boolean),
+    /** Asks for `copies`, and leaves out the replays for other groups. */
+    withCopies: ifAny(boolean),
   }),
   "search",
+  "withContent",
+  "withCopies",
 );
 
 /** A job whose record is in its topic. */
@@ -195,12 +207,20 @@ export const listedJob = withOptional(
   "failedAt",
 );
 
-export const listQueueJobsResponse = map({
-  /** In the order of their offsets. A job whose state is unknown is left out. */
-  jobs: array(listedJob, LISTED_JOBS_MAX),
-  /** The `offset` for the next request; null if no job follows. */
-  nextOffset: nullable(integer(0)),
-});
+export const listQueueJobsResponse = withOptional(
+  map({
+    /** In the order of their offsets. A job whose state is unknown is left out. */
+    jobs: array(listedJob, LISTED_JOBS_MAX),
+    /** The `offset` for the next request; null if no job follows. */
+    nextOffset: nullable(integer(0)),
+    /** For each of `jobs`; null if that has the whole value, or the content has more than 1 MiB. */
+    contents: ifAny(array(nullable(jobContent), LISTED_JOBS_MAX)),
+    /** The offsets of the jobs that have copied their id or token. `findJob` tells whether they own it. */
+    copies: ifAny(array(integer(0), LISTED_JOBS_MAX)),
+  }),
+  "contents",
+  "copies",
+);
 
 /** The changes that a user can make to jobs. */
 export const jobChanges = { retry: 0, remove: 1 } as const;

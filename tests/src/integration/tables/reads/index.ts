@@ -36,6 +36,7 @@ export const neutralHeaders = [
   "__expires.after",
   "__job.error",
   "__job.priority",
+  "__job.run",
   "__job.record",
   "__job.token",
   "__key_schema_id",

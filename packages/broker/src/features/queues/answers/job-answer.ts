@@ -50,7 +50,7 @@ interface LookupOptions {
 const RESULT_LOOKUP_TIMEOUT_MS = 1_000;
 
 const unknown = { record: null, job: null, delayed: null, removedAt: null, result: null };
-const noContent = { recordId: null, key: null, value: null, valueBytes: 0 };
+export const noContent = { recordId: null, key: null, value: null, valueBytes: 0 };
 
 const generatedId = ({ topicName }: QueueReader, record: RecordPlace): string =>
   jobIdAt({ ...record, topic: topicName });
@@ -221,7 +221,7 @@ const idAmong = (
   record === undefined ? storedName(reader, found) : verifiedId(reader, found);
 
 /** Resolves to the name in the record's headers if the job has a right to it, and else to its generated id. */
-async function verifiedId(reader: QueueReader, found: FoundJob): Promise<string> {
+export async function verifiedId(reader: QueueReader, found: FoundJob): Promise<string> {
   const name = carriedName(found);
   if (name === undefined || ownsName(found, name)) {
     return storedName(reader, found);
@@ -261,11 +261,12 @@ async function complete(
   if (result !== null && found !== undefined && isUnfinished(found)) {
     found = await reader.jobAt(record, { hasResult: mayAdopt(reader) });
   }
+  const stored = { result, run: result?.run };
   if (found === undefined || found.isForgotten) {
-    return { ...unknown, jobId, record, result, job: await forgottenJob(reader, known, result) };
+    return { ...unknown, jobId, record, ...stored, job: await forgottenJob(reader, known, result) };
   }
   const job = hasFailed(found) ? await withError(reader, found, error) : found.job;
-  return { ...unknown, jobId, record, job, result: job.state === FAILED ? null : result };
+  return { ...unknown, jobId, record, job, ...(job.state !== FAILED && stored) };
 }
 
 async function withError(

@@ -31,7 +31,7 @@ interface FailedCount {
   readonly unread: number;
 }
 
-async function marksOf(broker: QueueBroker, topic: TopicImage): Promise<Marks> {
+export async function marksOf(broker: QueueBroker, topic: TopicImage): Promise<Marks> {
   const groupId = deadLetterMarksGroup(topic);
   const coordinator = await broker.groups.locate(groupId);
   const request = { groupId, partitions: null, withProgress: true };

@@ -14,7 +14,7 @@ import { QueueReader } from "./queue-reader.js";
 import { countDelayed, figuresOf, JobSweep } from "./sweep-jobs.js";
 
 /** A change needs more, depending on the jobs that it finds. */
-const readerRights = {
+export const readerRights = {
   group: "describe",
   topic: "read",
   whole: ({ groupId, topic }: { readonly groupId: string; readonly topic: string }) => [

@@ -73,10 +73,29 @@ export class QueueReader {
   }
 
   /** Resolves to the whole value and the headers of a job's record, if its leader gives them. */
-  async contentAt({ offset, partition, timestamp }: JobPlace): Promise<FoundJob["content"]> {
-    const places = [{ offset, timestamp, hasResult: false }];
-    const questions = { names: [], places, watched: [], withContent: true };
-    return (await this.#ask(partition, questions)).placed[0]?.content;
+  async contentAt(record: JobPlace): Promise<FoundJob["content"]> {
+    return (await this.contentsAt(record.partition, [record]))[0];
+  }
+
+  /** Like `contentAt`, for several records of one partition. */
+  async contentsAt(
+    partition: number,
+    records: readonly Omit<JobPlace, "partition">[],
+  ): Promise<FoundJob["content"][]> {
+    const contents: FoundJob["content"][] = [];
+    for (let at = 0; at < records.length; at += READ_JOBS_MAX) {
+      const places = records
+        .slice(at, at + READ_JOBS_MAX)
+        .map(({ offset, timestamp }) => ({ offset, timestamp, hasResult: false }));
+      const { placed } = await this.#ask(partition, {
+        names: [],
+        places,
+        watched: [],
+        withContent: true,
+      });
+      contents.push(...placed.map((job) => job?.content));
+    }
+    return contents;
   }
 
   /** Resolves to those of the offsets that have no unfinished job. The leader reads no record for it. */

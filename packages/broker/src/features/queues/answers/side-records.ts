@@ -10,9 +10,12 @@ import {
   JOB_NOTE_BYTES_MAX,
   JOB_PREVIEW_BYTES,
   JOB_RECORD_HEADER,
+  JOB_RUN_HEADER,
+  type JobRun,
   jobIdAt,
   LETTER_OFFSET_HEADER,
   parseJobRecord,
+  parseJobRun,
   priorityIn,
   RECORD_ID_HEADER,
   resultsTopicOf,
@@ -25,11 +28,11 @@ import type { QueueReader } from "./queue-reader.js";
 
 type Searched = NonNullable<ResponseOf<"searchRecords">["record"]>;
 type Search = Omit<RequestOf<"searchRecords">, "offset" | "topicId">;
-export type StoredResult = NonNullable<ResponseOf<"findJob">["result"]>;
+export type StoredResult = NonNullable<ResponseOf<"findJob">["result"]> & { readonly run?: JobRun };
 
 const WHOLE = 0x7fffffff;
 
-const headerOf = ({ headers }: Searched, name: string): string | undefined =>
+export const headerOf = ({ headers }: Searched, name: string): string | undefined =>
   headers.findLast(({ key }) => key === name)?.value;
 
 /** A cut must not leave half of a character. */
@@ -91,7 +94,8 @@ export async function findResult(
     const { offset: endOffset, timestamp, value } = found;
     const error = headerOf(found, JOB_ERROR_HEADER);
     if (error === undefined) {
-      return { error: note.error, result: { value, timestamp }, endOffset };
+      const run = parseJobRun(headerOf(found, JOB_RUN_HEADER), timestamp);
+      return { error: note.error, result: { value, timestamp, run }, endOffset };
     }
     note = { error: asNote(error), endOffset };
   }
@@ -123,8 +127,8 @@ export interface Letter {
 }
 
 /** Returns undefined unless the record is a well-formed letter of this queue. */
-function failureIn(
-  { groupId, topicName }: QueueReader,
+export function failureIn(
+  { groupId, topicName }: Pick<QueueReader, "groupId" | "topicName">,
   found: Searched,
 ): Pick<Letter, "job" | "record"> | undefined {
   const field = (name: keyof typeof deadLetterHeaders): string | undefined =>

@@ -141,7 +141,7 @@ export async function offsetsOfName(
   name: RecordName,
   from: Offset,
 ): Promise<Offset[]> {
-  const matches = await findHashes(broker, partition, hashesOf(broker, name), from);
+  const matches = await findHashes(broker, partition, hashesOf(broker, name), { from });
   return [...new Set([...matches.values()].flat())].sort((one, other) => one - other);
 }
 
@@ -153,22 +153,35 @@ export async function lastOffsetsOfJobs(
   from: Offset,
 ): Promise<Offset[]> {
   const hashes = names.map((name) => hashesOf(broker, jobName(name)));
-  const matches = await findHashes(broker, partition, hashes.flat(), from);
+  const matches = await findHashes(broker, partition, hashes.flat(), { from });
   let place = 0;
   return hashes.map((own) => Math.max(...own.map(() => matches.get(place++)?.at(-1) ?? -1)));
+}
+
+/** Resolves to the lowest of those offsets for each name, up to `limit` for each of its kinds. */
+export async function offsetsOfNames(
+  broker: Broker,
+  partition: Partition,
+  names: readonly RecordName[],
+  range: { readonly from: Offset; readonly limit?: number },
+): Promise<Offset[][]> {
+  const hashes = names.map((name) => hashesOf(broker, name));
+  const matches = await findHashes(broker, partition, hashes.flat(), range);
+  let place = 0;
+  return hashes.map((own) => own.flatMap(() => matches.get(place++) ?? []));
 }
 
 async function findHashes(
   broker: Broker,
   { logStartOffset, names, partition, topic }: Partition,
   hashes: readonly number[],
-  from: Offset,
+  { from, limit = Number.MAX_SAFE_INTEGER }: { readonly from: Offset; readonly limit?: number },
 ): Promise<ReadonlyMap<number, readonly Offset[]>> {
   names.expectLookUps();
   const query = {
     from: Math.max(from, logStartOffset),
     sinceMs: 0,
-    limit: Number.MAX_SAFE_INTEGER,
+    limit,
   };
   const found = names.index.find(hashes, query);
   return await within(broker.runtime.clock, BUILD_WAIT_MS, found).catch((error: unknown) => {

@@ -24,6 +24,7 @@ import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js
 import type { Isolation, Partition } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
 import { currentState } from "../figures/queue-figures.js";
+import { contentOf } from "../job-content.js";
 import { withAdoptingQueue } from "../outcomes/adopting-queue.js";
 import { inState, jobOf, type QueueView, startOfWindow, statusOf } from "../queue-jobs.js";
 import { QueueSettings, UNCOMMITTED } from "../queue-settings.js";
@@ -36,9 +37,6 @@ export type LeaderJob = Response["named"][number][number];
 
 /** A search reads at most this many finished jobs of a name, besides its first one. */
 const FINISHED_MAX = 256;
-/** A larger record has its batch nearly to itself, so a client fetches it as cheaply. */
-const CONTENT_BYTES_MAX = 1024 * 1024;
-const CONTENT_HEADERS_MAX = 1_000;
 const STORE_WAIT_MS = 4_000;
 const DONE = jobStates.indexOf("done");
 
@@ -133,21 +131,6 @@ async function offsetOfRecordId(
 ): Promise<Offset> {
   const request = { topicId, partition, recordId };
   return (await nodes.request(nodeId, "findRecord", request, { channel: "clients" })).body.offset;
-}
-
-/** The copies free the batch. */
-function contentOf({ headers, value }: DecodedRecord): LeaderJob["content"] {
-  const bytes = headers.reduce(
-    (sum, header) => sum + header.key.length + (header.value?.length ?? 0),
-    value?.length ?? 0,
-  );
-  const copy = (part: Uint8Array | null): Uint8Array | null => part && new Uint8Array(part);
-  return bytes > CONTENT_BYTES_MAX || headers.length > CONTENT_HEADERS_MAX
-    ? undefined
-    : {
-        value: copy(value),
-        headers: headers.map((it) => ({ key: it.key, value: copy(it.value) })),
-      };
 }
 
 interface LeaderView extends QueueView {

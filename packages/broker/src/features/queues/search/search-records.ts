@@ -10,14 +10,14 @@ import { COMMITTED } from "../../../partitions/partition.js";
 import type { QueueBroker } from "../services.js";
 import { hasHeader, jobName, lastOffsetsOfJobs, letterName, visitNamed } from "./named-records.js";
 
-type Found = ResponseOf<"searchRecords">["record"];
+type Found = NonNullable<ResponseOf<"searchRecords">["record"]>;
 
 const HEADERS_MAX = 64;
 const HEADER_BYTES_MAX = 4_096;
 
 const decoder = createTextDecoder();
 
-function foundOf(record: DecodedRecord, maxBytes: number): Found {
+export function foundOf(record: DecodedRecord, maxBytes: number): Found {
   const { headers, key, offset, timestamp, value } = record;
   // A copy frees the batch.
   const startOf = (bytes: Uint8Array | null): Uint8Array | null =>

@@ -1,0 +1,35 @@
+// The whole value and the headers of a job's record, for a response.
+
+import type { DecodedRecord, ResponseOf } from "@millrace/protocol";
+import { JOB_PREVIEW_BYTES } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
+
+export type JobContent = NonNullable<ResponseOf<"findJob">["content"]>;
+
+/** A larger record has its batch nearly to itself, so a client fetches it as cheaply. */
+const CONTENT_BYTES_MAX = 1024 * 1024;
+const CONTENT_HEADERS_MAX = 1_000;
+/** A list's response ends with the job that passes this size. */
+export const LIST_BYTES = new Budget("queue.list.bytes", 1024 * 1024);
+
+export const bytesOf = (content: JobContent | undefined): number =>
+  content?.headers.reduce(
+    (sum, header) => sum + header.key.length + (header.value?.length ?? 0),
+    content.value?.length ?? 0,
+  ) ?? 0;
+
+/** The copies free the batch. */
+export function contentOf(record: DecodedRecord): JobContent | undefined {
+  const { headers, value } = record;
+  const copy = (part: Uint8Array | null): Uint8Array | null => part && new Uint8Array(part);
+  return bytesOf(record) > CONTENT_BYTES_MAX || headers.length > CONTENT_HEADERS_MAX
+    ? undefined
+    : {
+        value: copy(value),
+        headers: headers.map((it) => ({ key: it.key, value: copy(it.value) })),
+      };
+}
+
+/** A list gives the content only if the job's preview lacks a part of the value. */
+export const listedContentOf = (record: DecodedRecord): JobContent | undefined =>
+  (record.value?.length ?? 0) > JOB_PREVIEW_BYTES ? contentOf(record) : undefined;
