@@ -42,6 +42,7 @@ import {
 } from "./intake/send-calls.js";
 import { BulkSend, type SentRecords } from "./intake/sent-records.js";
 import { takeRecord } from "./intake/taken-record.js";
+import { UniqueSends } from "./intake/unique-sends.js";
 import {
   type ProducerConfig,
   type ProducerConstructorOptions,
@@ -379,7 +380,13 @@ export class Producer implements AsyncDisposable {
       isIdleTimeout: this.#config.isIdleTimeout?.block,
       signal: this.#closed.signal,
     });
-    return new DelayedSends(envelopes, this.#intake, acks === "all");
+    const unique = new UniqueSends({
+      client: this.#client,
+      timeoutMs: deliveryTimeoutMs,
+      isIdleTimeout: this.#config.isIdleTimeout?.delivery,
+      signal: this.#closed.signal,
+    });
+    return new DelayedSends(envelopes, this.#intake, unique, acks === "all");
   }
 
   #batchClosed(batch: ProducerBatch): void {

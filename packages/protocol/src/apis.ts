@@ -17,6 +17,7 @@ import * as queueControl from "./messages/queues/queue-control.js";
 import * as queues from "./messages/queues/queues.js";
 import * as schedules from "./messages/queues/schedules.js";
 import * as scheduling from "./messages/queues/scheduling.js";
+import * as unique from "./messages/queues/unique-jobs.js";
 import * as fetchMessages from "./messages/records/fetch.js";
 import * as history from "./messages/records/history.js";
 import * as produceMessages from "./messages/records/produce.js";
@@ -349,6 +350,19 @@ export const apis = {
     1073,
     backups.describeLocalStartRequest,
     backups.describeLocalStartResponse,
+  ),
+  addUniqueJobs: forClients(
+    1116,
+    unique.addUniqueJobsRequest,
+    unique.addUniqueJobsResponse,
+    "request",
+  ),
+  findDelayedJobs: forNodes(1117, unique.findDelayedJobsRequest, unique.findDelayedJobsResponse),
+  storeDelayedJobs: forNodes(
+    1118,
+    unique.storeDelayedJobsRequest,
+    unique.storeDelayedJobsResponse,
+    "request",
   ),
   takeCut: forNodes(1090, cuts.takeCutRequest, cuts.takeCutResponse),
   takeMirrorCut: forClients(

@@ -33,6 +33,7 @@ import * as queueControl from "./messages/queues/queue-control.js";
 import * as queues from "./messages/queues/queues.js";
 import * as schedules from "./messages/queues/schedules.js";
 import * as scheduling from "./messages/queues/scheduling.js";
+import * as uniqueJobs from "./messages/queues/unique-jobs.js";
 import * as fetchMessages from "./messages/records/fetch.js";
 import * as history from "./messages/records/history.js";
 import * as produce from "./messages/records/produce.js";
@@ -107,6 +108,7 @@ function modules(): MessageModule[] {
     "queues/jobs": jobs,
     "queues/scheduling": scheduling,
     "queues/schedules": schedules,
+    "queues/unique-jobs": uniqueJobs,
     "cluster/configs": configs,
     "cluster/cluster": cluster,
     "cluster/replicas": replicas,

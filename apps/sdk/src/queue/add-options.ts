@@ -9,9 +9,11 @@ import {
   refusal,
   rule,
   textOf,
+  trueOrFalse,
 } from "@millrace/client-core";
 import { duration, millisecondsOf } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
+import { UNIQUE } from "@millrace/client-producer/internal";
 import {
   DELAY_MS_MAX,
   JOB_TOKEN_HEADER,
@@ -33,8 +35,13 @@ export interface AddOptions
     ProducerRecord<Duration>,
     "delayMs" | "deliverAt" | "headers" | "replace" | "ttlMs"
   > {
-  /** The job's record id. The queue takes one job for each id within the deduplication window. */
+  /** The job's record id. The queue takes one job for each id within the deduplication window, unless the job is `unique`. */
   readonly id?: string | undefined;
+  /**
+   * Makes the job a duplicate only while a job with its `id` is delayed, waiting, running or retrying.
+   * It needs a queue with one partition.
+   */
+  readonly unique?: boolean | undefined;
   /** The job's key, such as its tenant. `maxRunningPerKey` counts by it, and it chooses the partition. */
   readonly key?: string | Uint8Array | null | undefined;
   /**
@@ -64,12 +71,13 @@ const addOptions = {
   signal: optional(abortSignal),
   transaction: passed,
   ttlMs: passed,
+  unique: optional(trueOrFalse),
 };
 const wrongOptionHints = {
   attempts: "that is for defineQueue(name, { retry })",
-  deduplication: "write id; for a debounce, add delayMs and replace: true",
+  deduplication: "write id and unique: true; for a debounce, write id, delayMs and replace: true",
   delay: "write delayMs",
-  jobId: "write id",
+  jobId: "write id; with unique: true, the id is free again when its job has ended",
   maxWait: "write maxDelayMs",
   recordId: "write id",
   repeat: "call queue.schedule()",
@@ -89,6 +97,9 @@ export function checkAddOptions(queue: string, data: unknown, options: AddOption
       `id: ${id} was generated for an earlier job of this queue; choose an id of your own, or leave it out`,
     );
   }
+  if (options.unique === true) {
+    checkUnique(options);
+  }
   if (replace === true && (id === undefined || !isDelayed(options))) {
     throw refusal("replace: a debounce needs an id, and delayMs or deliverAt");
   }
@@ -103,6 +114,24 @@ export function checkAddOptions(queue: string, data: unknown, options: AddOption
   }
 }
 
+function checkUnique({
+  id,
+  replace,
+  transaction,
+}: AddOptions & { readonly transaction?: unknown }): void {
+  if (id === undefined) {
+    throw refusal("unique: it needs an id, by which jobs are compared");
+  }
+  if (replace === true) {
+    throw refusal("unique: it keeps the earlier job, and replace keeps the later one; choose one");
+  }
+  if (transaction !== undefined) {
+    throw refusal(
+      "unique: a transaction cannot hold an id until its commit; add the job after the commit, or use a plain id",
+    );
+  }
+}
+
 const isDelayed = ({ delayMs, deliverAt }: AddOptions): boolean =>
   delayMs !== undefined || deliverAt !== undefined;
 
@@ -111,7 +140,15 @@ export function jobRecordOf<Data>(
   value: Data,
   options: AddOptions & { readonly transaction?: unknown },
 ): TypedProducerRecord<JobKey, Data, Duration> {
-  const { id, maxDelayMs, priority, signal, transaction, ...rest } = options;
+  const { id, maxDelayMs, priority, signal, transaction, unique, ...rest } = options;
+  if (unique === true) {
+    // It travels in an envelope, and as a replacement, which no window of ids drops.
+    Object.assign(
+      rest,
+      { replace: true, [UNIQUE]: true },
+      isDelayed(options) ? {} : { delayMs: 0 },
+    );
+  }
   const headers = withPriority(headersOf(options), priority);
   return headers === undefined
     ? Object.assign(rest, { recordId: id, value })
@@ -127,13 +164,14 @@ const idHeaders = new Set([
 
 function headersOf(options: AddOptions): AddOptions["headers"] {
   const { headers, maxDelayMs } = options;
+  const needsToken = isDelayed(options) || options.unique === true;
   // The producer refuses what is no list.
-  if (headers === undefined ? !isDelayed(options) : !Array.isArray(headers)) {
+  if (headers === undefined ? !needsToken : !Array.isArray(headers)) {
     return headers;
   }
   // A handler may pass its own job's headers on, and the new job must not get that job's id.
   const own = [...(headers ?? [])].filter((header) => !idHeaders.has(header?.key));
-  if (isDelayed(options)) {
+  if (needsToken) {
     // The producer fills in the value.
     own.push({ key: JOB_TOKEN_HEADER, value: null });
   }

@@ -4,6 +4,7 @@
 import { hasMetOlderBrokers } from "@millrace/client-admin/internal";
 import { type Duration, underSignal } from "@millrace/client-core";
 import { isDefinite, type ProducerRecord, type RecordMetadata } from "@millrace/client-producer";
+import { UNIQUE } from "@millrace/client-producer/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { QueueParts } from "./queue-parts.js";
@@ -144,8 +145,10 @@ export class QueueCreation {
     record: ProducerRecord<Duration>,
     signal: AbortSignalLike | undefined,
   ): Promise<RecordMetadata> {
-    const { lookUps, producer } = this.#parts;
+    const { lookUps, producer, workers } = this.#parts;
+    const isUnique = UNIQUE in record;
     if (
+      !isUnique &&
       this.#created !== undefined &&
       this.#created === this.#finishedCreation &&
       this.#heldCount === 0
@@ -153,7 +156,11 @@ export class QueueCreation {
       return producer.send(record, { signal });
     }
     this.#heldCount += 1;
-    const created = underSignal(this.ensure(), signal);
+    // The listener of a final failure may add the id again before the broker knows of that failure.
+    const ready = isUnique
+      ? this.ensure().then(() => workers.whenFailuresStored([record.recordId as string]))
+      : this.ensure();
+    const created = underSignal(ready, signal);
     const creation = this.#created;
     const sent = created.then(
       () => {

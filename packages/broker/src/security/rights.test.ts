@@ -95,6 +95,8 @@ type NodeApi =
   | "readFailures"
   | "readEndedJobs"
   | "recallChange"
+  | "findDelayedJobs"
+  | "storeDelayedJobs"
   | "describeDisk"
   | "mirrorProgress"
   | "uploadPartitions"
@@ -325,6 +327,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   listScheduled: ({ topicId }) => ({ partition: 0, topicId, after: null, limit: 1 }),
   cancelScheduled: () => ({ partition: 0, offset: 0, token: null }),
   findScheduled: ({ topicId }) => ({ topicId, recordId: "x" }),
+  addUniqueJobs: ({ topicId }) => ({ topicId }),
   confirmScheduled: ({ topicId }) => ({ partition: 0, topicId, recordIds: ["x"] }),
   changeScheduled: ({ topicId }) => ({
     partition: 0,
@@ -794,7 +797,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(29);
+      expect(forNodes).toHaveLength(31);
     }));
 });
 

@@ -364,6 +364,7 @@ export class NodeChannel implements RequestHolder {
 /** The features that users know these requests by. */
 const featureNames: Readonly<Record<string, string>> = {
   findRecord: "record ids",
+  addUniqueJobs: "unique jobs",
   readKey: "reads by key",
   fetchKeys: "reads by key",
   appendKeys: "appends to a key",

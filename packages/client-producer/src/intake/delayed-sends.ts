@@ -1,5 +1,6 @@
 // The calls of `send` with a delayed record. A delayed record is wrapped in a record of
 // `__millrace_scheduled`, its envelope, which is then sent like any other record.
+// The envelope of a unique job goes to its queue's leader instead.
 
 import { isMillraceError, type MillraceError, reasonOf } from "@millrace/protocol";
 import { scheduleIdOf, tokenOf } from "@millrace/protocol/internal";
@@ -9,16 +10,19 @@ import type { Enclosed, Envelopes } from "./envelopes.js";
 import { asRefusal, type RecordIntake } from "./record-intake.js";
 import type { Schedule } from "./record-times.js";
 import { type DelayedCall, refuseAll, SingleCall } from "./send-calls.js";
+import type { UniqueSends } from "./unique-sends.js";
 
 export class DelayedSends {
   readonly #envelopes: Envelopes;
   readonly #intake: RecordIntake;
+  readonly #unique: UniqueSends;
   readonly #isDurable: boolean;
   readonly #enclosing = new Map<DelayedCall, Promise<void>>();
   readonly #confirming = new Set<Promise<void>>();
 
   /** `isDurable`: the producer waits for all replicas. */
-  constructor(envelopes: Envelopes, intake: RecordIntake, isDurable: boolean) {
+  constructor(envelopes: Envelopes, intake: RecordIntake, unique: UniqueSends, isDurable: boolean) {
+    this.#unique = unique;
     this.#envelopes = envelopes;
     this.#intake = intake;
     this.#isDurable = isDurable;
@@ -38,9 +42,8 @@ export class DelayedSends {
 
   /** Takes a call back, with its envelope. Returns false if that is in a batch already. */
   withdraw(call: DelayedCall): boolean {
-    return (
-      this.#enclosing.delete(call) || (call.sent !== undefined && this.#intake.withdraw(call.sent))
-    );
+    const sender = call.delayed.schedule?.effect === "unique" ? this.#unique : this.#intake;
+    return this.#enclosing.delete(call) || (call.sent !== undefined && sender.withdraw(call.sent));
   }
 
   /** Resolves when the calls so far have passed their envelopes to the intake, or are refused. */
@@ -100,6 +103,18 @@ export class DelayedSends {
     }
   }
 
+  #track(confirming: Promise<void>): void {
+    this.#confirming.add(confirming);
+    void confirming.then(() => this.#confirming.delete(confirming));
+  }
+
+  #sendUnique(call: DelayedCall, enclosed: Enclosed): Promise<RecordMetadata> {
+    return new Promise((resolve, reject) => {
+      call.sent = new SingleCall(enclosed.envelope, resolve, reject);
+      this.#unique.submit(call.sent, enclosed);
+    });
+  }
+
   async #enclose(call: DelayedCall): Promise<void> {
     const { delayed: record, topic } = call;
     const schedule = record.schedule as Schedule;
@@ -115,16 +130,19 @@ export class DelayedSends {
         if (record.recordId === undefined) {
           call.resolve(sent);
         } else {
-          const confirming = this.#confirm(call, enclosed, { sent, stored });
-          this.#confirming.add(confirming);
-          void confirming.then(() => this.#confirming.delete(confirming));
+          this.#track(this.#confirm(call, enclosed, { sent, stored }));
         }
       };
       const reject = (error: MillraceError): void => {
         this.#envelopes.doubt(topic);
         call.reject(error);
       };
-      if (this.#enclosing.delete(call)) {
+      if (!this.#enclosing.delete(call)) {
+        return;
+      }
+      if (schedule.effect === "unique") {
+        this.#track(this.#sendUnique(call, enclosed).then(call.resolve, reject));
+      } else {
         call.sent = new SingleCall(envelope, resolve, reject);
         this.#intake.submit(call.sent);
       }

@@ -58,7 +58,8 @@ interface Target extends Approval {
 const ENVELOPE_BYTES_MAX = 64;
 /** The headers for the delivery: those of the placement and of the time to live. */
 const DELIVERY_HEADERS_BYTES = 80;
-const TOKEN_HEADER_BYTES = 48;
+/** The header `__job.token`, as the broker estimates it. */
+const TOKEN_HEADER_BYTES = 65;
 /** The label with the longest record id, and the room that the broker needs to reschedule. */
 const LABEL_BYTES_MAX = 640;
 
@@ -296,10 +297,13 @@ const sizeOf = (record: TakenRecord): number =>
 const envelopeRoom = ({ recordId }: TakenRecord, { schedule }: Target): number =>
   schedule.maxMessageBytes - ENVELOPE_BYTES_MAX - (recordId === undefined ? 0 : LABEL_BYTES_MAX);
 
+const roomBesideToken = (record: TakenRecord, target: Target): number =>
+  Math.min(target.topic.maxMessageBytes, envelopeRoom(record, target) - DELIVERY_HEADERS_BYTES) -
+  TOKEN_HEADER_BYTES;
+
 /** A job that fits its topic only without the token is sent without it. */
 const hasRoomForToken = (record: TakenRecord, target: Target): boolean =>
-  sizeOf(record) + TOKEN_HEADER_BYTES <=
-  Math.min(target.topic.maxMessageBytes, envelopeRoom(record, target) - DELIVERY_HEADERS_BYTES);
+  sizeOf(record) <= roomBesideToken(record, target);
 
 function check(record: TakenRecord, target: Target): void {
   const { requiresKey, topic } = target;
@@ -308,12 +312,16 @@ function check(record: TakenRecord, target: Target): void {
     const message = "the topic is compacted, so each record needs a key";
     throw deliveryError({ code: "INVALID_RECORD", message, ...failure });
   }
-  const limit = Math.min(topic.maxMessageBytes, envelopeRoom(record, target));
+  // A repeated request finds a unique job by its token.
+  const isUnique = record.schedule?.effect === "unique";
+  const limit = isUnique
+    ? roomBesideToken(record, target)
+    : Math.min(topic.maxMessageBytes, envelopeRoom(record, target));
   if (sizeOf(record) > limit) {
     dropMarks(record);
   }
   if (sizeOf(record) > limit) {
-    const message = `the delayed record takes ${sizeOf(record)} bytes uncompressed, and the limit is ${limit}`;
+    const message = `the ${isUnique ? "unique job" : "delayed record"} takes ${sizeOf(record)} bytes uncompressed, and the limit is ${limit}`;
     throw deliveryError({ code: "RECORD_TOO_LARGE", message, ...failure });
   }
 }

@@ -14,8 +14,9 @@ export interface Schedule extends Pick<Envelope, "isDelay" | "timeMs"> {
    * - `cancel`: it cancels that record, and is not delivered itself.
    * - `replace`: it replaces that record.
    * - `follow cancel`: as `replace`, behind a cancellation. Older clusters take that too.
+   * - `unique`: it is a duplicate of that record, and of any other unfinished job with its id.
    */
-  readonly effect?: "cancel" | "replace" | "follow cancel";
+  readonly effect?: "cancel" | "replace" | "follow cancel" | "unique";
   readonly ttlMs?: number;
 }
 

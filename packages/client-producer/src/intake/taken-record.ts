@@ -34,6 +34,9 @@ export interface TakenRecord extends RecordInput {
 /** A record with this property is part of a copied history, so its append id stays its own. */
 export const IMPORTED: unique symbol = Symbol("imported");
 
+/** A replacement with this property is a unique job, which replaces nothing. */
+export const UNIQUE: unique symbol = Symbol("unique");
+
 type Header = NonNullable<ProducerRecord<Duration>["headers"]>[number];
 
 const warnOnConsole = warnerOf();
@@ -118,7 +121,10 @@ function take(
   }
   const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
   const timed = isTimed ? withTimes(record, input, nowMs) : record;
-  return input.replace === undefined ? timed : withReplace(timed, input.replace, warn);
+  if (input.replace === undefined) {
+    return timed;
+  }
+  return UNIQUE in input ? asReplacement(timed, "unique") : withReplace(timed, input.replace, warn);
 }
 
 function checkTimestamp(timestamp: number): void {
@@ -157,7 +163,7 @@ function withReplace(record: TakenRecord, replace: unknown, warn: Warn): TakenRe
 /** @param record a delayed record with an id */
 export function asReplacement(
   record: TakenRecord,
-  effect: "replace" | "follow cancel",
+  effect: "replace" | "follow cancel" | "unique",
 ): TakenRecord {
   const headers = withRecordId(record.headers ?? [], record.recordId as string, {
     rule: "replace",

@@ -6,7 +6,13 @@
 export { BrokerWarnings } from "../batches/broker-warnings.js";
 export { withCopiedBytes } from "../intake/copied-bytes.js";
 export { RoundRobinPartitioner } from "../intake/partitioner.js";
-export { IMPORTED, type TakenRecord, takeGuarded, takeRecord } from "../intake/taken-record.js";
+export {
+  IMPORTED,
+  type TakenRecord,
+  takeGuarded,
+  takeRecord,
+  UNIQUE,
+} from "../intake/taken-record.js";
 export type { AroundSend } from "../transactions/held-records.js";
 export type { PreparedAppend } from "../transactions/key-appends.js";
 export type { StoredPartition } from "../transactions/partition-writer.js";

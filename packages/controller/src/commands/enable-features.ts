@@ -11,7 +11,6 @@ import {
   removedJobsMark,
   replacementsMark,
   schedulesMark,
-  uniqueJobsMark,
 } from "../image/feature-marks.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { CommandOutcome } from "./command.js";
@@ -37,9 +36,6 @@ export const enableFailurePages = (image: MetadataImage, _request: Empty) =>
 
 export const enableAppendIds = (image: MetadataImage, _request: Empty) =>
   enable(image, [appendIdsMark]);
-
-export const enableUniqueJobs = (image: MetadataImage, _request: Empty) =>
-  enable(image, [queuesMark, schedulesMark, replacementsMark, uniqueJobsMark]);
 
 export const enableSchedules = (image: MetadataImage, request: { readonly replaces?: boolean }) =>
   enable(image, request.replaces === true ? [schedulesMark, replacementsMark] : [schedulesMark]);

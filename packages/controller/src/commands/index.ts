@@ -24,7 +24,6 @@ import {
   enableQueuesAndStreams,
   enableRemovedJobs,
   enableSchedules,
-  enableUniqueJobs,
 } from "./enable-features.js";
 import { alterMirror } from "./features/alter-mirror.js";
 import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./features/backups.js";
@@ -81,7 +80,6 @@ export const commands = {
   enableQueuesAndStreams,
   enableRecordIds,
   enableAppendIds,
-  enableUniqueJobs,
   indexTopic,
   endKeyCheck,
   alterQueue,

@@ -24,7 +24,6 @@ const raisingCommands: ReadonlySet<CommandName> = new Set([
   "enableQueuesAndStreams",
   "enableRecordIds",
   "enableRemovedJobs",
-  "enableUniqueJobs",
   "requestBackup",
 ]);
 

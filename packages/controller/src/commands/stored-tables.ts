@@ -12,7 +12,6 @@ import {
   removedJobsMark,
   replacementsMark,
   schedulesMark,
-  uniqueJobsMark,
 } from "../image/feature-marks.js";
 import { groupConfigs } from "../image/group-config.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -61,7 +60,6 @@ const tables: readonly DeclaredTable[] = [
   removedJobsMark,
   failurePagesMark,
   appendIdsMark,
-  uniqueJobsMark,
   schemaIds,
   strandedReplicas,
   tightDisks,

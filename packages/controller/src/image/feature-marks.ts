@@ -54,11 +54,5 @@ export const appendIdsMark = mark("transactional-append-ids", {
   subject: "appendId in a transaction",
 });
 
-/** An older release would drop a unique job as the duplicate of a finished one. */
-export const uniqueJobsMark = mark("unique-jobs", {
-  needs: "uniqueJobs",
-  subject: "a job with unique",
-});
-
 export const hasMark = (image: MetadataImage, feature: FeatureMark): boolean =>
   feature.has(image, MARK_KEY);

@@ -63,7 +63,6 @@ export {
   removedJobsMark,
   replacementsMark,
   schedulesMark,
-  uniqueJobsMark,
 } from "../image/feature-marks.js";
 export {
   configuredGroups,

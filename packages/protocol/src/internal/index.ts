@@ -154,6 +154,7 @@ export {
   SUSPECT_INTERRUPTIONS,
 } from "../messages/queues/queues.js";
 export { LISTED_SCHEDULED_MAX } from "../messages/queues/scheduling.js";
+export { UNIQUE_JOBS_MAX } from "../messages/queues/unique-jobs.js";
 export { branchKind, topicHistory } from "../messages/records/history.js";
 export { SEARCHED_NAMES_MAX } from "../messages/records/record-ids.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/recovery/backups.js";

@@ -17,6 +17,7 @@ import { QueueSettings } from "./queue-settings.js";
 import { Queues } from "./queues.js";
 import { RecentChanges } from "./recent-changes.js";
 import type { QueueBroker } from "./services.js";
+import { UniqueTurns } from "./unique/unique-turns.js";
 import { SESSION_IDLE_MS, WaitSessions } from "./waits/wait-sessions.js";
 
 /** A scrape waits this long for a group's figures, and omits them afterwards. */
@@ -41,6 +42,7 @@ export function queues(
     queues: new Queues(core),
     waits: new WaitSessions(core),
     recentChanges: new RecentChanges(core),
+    uniqueTurns: new UniqueTurns(core.runtime.clock),
     rateLimits: new RateLimits(core),
     figureReads: newFigureReads(core.runtime.clock),
   };

@@ -40,6 +40,7 @@ export { readEndedJobs } from "./lists/read-ended.js";
 export { changeQueueJobs, sweepQueue } from "./removal/operations.js";
 export { readJobs } from "./search/read-jobs.js";
 export { searchRecords } from "./search/search-records.js";
+export { addUniqueJobs } from "./unique/operations.js";
 export { awaitJobs } from "./waits/operations.js";
 
 export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> = {

@@ -17,6 +17,7 @@ import { previewOf } from "./requests/preview.js";
 import { inTime, type SchedulingBroker } from "./services.js";
 
 export { deleteSchedule, listSchedules, upsertSchedule } from "./requests/schedule-operations.js";
+export { findDelayedJobs, storeDelayedJobs } from "./requests/unique-operations.js";
 
 /** A token learns only that a record outside its key prefixes has the id, and differs. */
 const HIDDEN_HOLDER = { ...NO_ENVELOPE, partition: 0, checksum: OTHER_CHECKSUM };

@@ -46,6 +46,7 @@ import { ClockCheck } from "./recurring/clock-check.js";
 import { Listing, type PageQuery } from "./requests/listing.js";
 import { type Preview, previewOf } from "./requests/preview.js";
 import { RecordRequests } from "./requests/record-requests.js";
+import { UniqueIds } from "./requests/unique-ids.js";
 import { Section, type SectionKey, sectionKeyOf } from "./waiting/section.js";
 import { WaitingRecords } from "./waiting/waiting-records.js";
 
@@ -76,6 +77,7 @@ export class Scheduler {
   readonly copies: ScheduleCopies;
   readonly labelled: LabelledEntries;
   readonly records: RecordRequests;
+  readonly unique: UniqueIds;
   readonly #services: SchedulerServices;
   readonly #counts: ScheduleCounts;
   readonly #clockCheck: ClockCheck;
@@ -125,6 +127,7 @@ export class Scheduler {
     this.labelled = new LabelledEntries(context);
     this.copies = new ScheduleCopies(context, this.labelled.names);
     this.records = new RecordRequests(context, this.labelled, this.copies);
+    this.unique = new UniqueIds(context, this.labelled, this.records);
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
     this.#listing = new Listing({
       clock: services.runtime.clock,
@@ -276,6 +279,7 @@ export class Scheduler {
         const isJob = envelope.jobToken !== undefined;
         if (label !== undefined || isJob) {
           this.labelled.add(target.topicId, envelope);
+          this.unique.scheduled(envelope);
           this.records.mayHaveMoved ||= isJob || label?.origin !== null;
         }
       }

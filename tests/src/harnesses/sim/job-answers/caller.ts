@@ -2,7 +2,7 @@
 
 import { isMillraceError } from "@millrace/protocol";
 import { jobIdAt } from "@millrace/protocol/internal";
-import type { AddOptions, Millrace, Queue } from "millrace";
+import { type AddOptions, isDefinite, type Millrace, type Queue } from "millrace";
 import type { Site } from "../site.js";
 import type { Application, CLERK, JobData } from "./application.js";
 import type { Add, Answer, Change } from "./history.js";
@@ -21,6 +21,9 @@ const statesByCode: Readonly<Record<string, string>> = {
 
 const nameIn = (text: unknown): string | undefined => /#\d+/.exec(String(text))?.[0];
 const codeOf = (error: unknown): string => (isMillraceError(error) ? error.code : "");
+
+const hasTooManyPartitions = (error: unknown): boolean =>
+  isDefinite(error) && String(error).includes("unique needs a queue with one partition");
 
 interface CallerOptions {
   readonly auth?: typeof CLERK;
@@ -54,6 +57,8 @@ export class Caller {
       [8, () => this.add({ id: own })],
       [6, () => this.add({ id: own, delayMs })],
       [10, () => this.add({ id: own, delayMs, replace: true })],
+      [10, () => this.add({ id: own, unique: true })],
+      [6, () => this.add({ id: own, unique: true, delayMs })],
       [6, () => this.add(app.pick([{}, { delayMs }, { headers: app.lastHeaders }]))],
       [2, () => this.#addInTransaction(own)],
       [1, () => this.#forward()],
@@ -151,7 +156,9 @@ export class Caller {
     const { history, simulation } = this.#app;
     const call = { ...question, caller: this.#name, fromMs: simulation.nowMs };
     const answer = await ask().catch((error: unknown) =>
-      codeOf(error) === this.#refusal ? undefined : { error: String(error) },
+      codeOf(error) === this.#refusal || hasTooManyPartitions(error)
+        ? undefined
+        : { error: String(error) },
     );
     const list = answer === undefined ? history.refusals : history.calls;
     list.push({ ...call, ...answer, toMs: simulation.nowMs });
@@ -159,6 +166,6 @@ export class Caller {
 }
 
 function addOf({ name }: JobData, options: AddOptions & { readonly delayMs?: number }): Add {
-  const { delayMs, id = name, replace = false } = options;
-  return { kind: "add", id, name, delayMs, replaces: replace };
+  const { delayMs, id = name, replace = false, unique = false } = options;
+  return { kind: "add", id, name, delayMs, replaces: replace, isUnique: unique };
 }

@@ -9,6 +9,7 @@ export interface Add {
   readonly name: string;
   readonly delayMs: number | undefined;
   readonly replaces: boolean;
+  readonly isUnique?: boolean;
   readonly duplicate?: boolean;
 }
 

@@ -9,6 +9,7 @@ import { type JobData, QUEUE } from "./application.js";
 import type { Caller } from "./caller.js";
 import { events } from "./events.js";
 import { type Ending, judge } from "./judge.js";
+import { UNIQUE_BUG } from "./planted-bug.js";
 import { type Plan, World } from "./world.js";
 
 const EVENTS = 3;
@@ -60,10 +61,10 @@ async function endingOf(world: World, { client }: Caller, { keepsIds }: Plan): P
   };
 }
 
-async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
+async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
   await loadModules();
   const simulation = new Simulation({ seed, maxVirtualMs: 900_000, ...(log && { log }) });
-  const plan = planOf(simulation);
+  const plan = { ...planOf(simulation), bug };
   const world = new World(simulation, plan);
   const { history } = world.app;
   const faults = new Map<string, number>();
@@ -102,10 +103,12 @@ async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
   };
 }
 
-export const jobAnswersSuite: Suite = withRequestBug("takes-a-failure-for-a-success", {
+const suite = withRequestBug("takes-a-failure-for-a-success", {
   name: "job-answers",
   unit: "calls",
   requiredFaults: eventNames,
   faultsSeenWithin: 30,
   run: runSeed,
 });
+
+export const jobAnswersSuite: Suite = { ...suite, bugs: [...suite.bugs, UNIQUE_BUG] };

@@ -61,6 +61,20 @@ export function add(jobs: Jobs, job: Job, topic: Topic): Outcome {
   return isTaken(jobs, topic) || jobs.some(isScheduled) ? [true, jobs] : [false, [...jobs, job]];
 }
 
+/** Whether a unique job is a duplicate. A delayed job that its topic will drop does not count. */
+export const isHeld = (jobs: Jobs, topic: Topic): boolean =>
+  jobs.some(
+    (job) => isQueued(job) || (isScheduled(job) && (job.replaces || !isTaken(jobs, topic))),
+  );
+
+/** No window drops a unique job, as none drops a replacement. */
+export const storeUnique = (jobs: Jobs, job: Job, topic: Topic): Jobs =>
+  job.state === "waiting" ? append(jobs, job, topic) : [...jobs, { ...job, replaces: true }];
+
+/** The answer is `duplicate`. */
+export const addUnique = (jobs: Jobs, job: Job, topic: Topic): Outcome =>
+  isHeld(jobs, topic) ? [true, jobs] : [false, storeUnique(jobs, job, topic)];
+
 /** The brokers' own steps: a due job reaches its topic, unless a later plain job has superseded it. */
 export function advance(jobs: Jobs, topic: Topic): Jobs[] {
   return jobs.filter(isScheduled).flatMap((job) => {

@@ -121,7 +121,8 @@ export class Steps {
     }
   }
 
-  #ofAdd({ delayMs, duplicate, id, name, replaces }: Add, base: Omit<Step, "apply">): Step[] {
+  #ofAdd(add: Add, base: Omit<Step, "apply">): Step[] {
+    const { delayMs, duplicate, id, name, replaces } = add;
     const state = delayMs === undefined ? "waiting" : "delayed";
     const job = { name, state, replaces, waits: [] } as const;
     // A delayed job is accepted, with a warning, if the topic's leader cannot be asked about its id.
@@ -137,8 +138,9 @@ export class Steps {
         : [this.#topic];
     const apply: Apply = (jobs) =>
       topics.flatMap((topic) => answering(duplicate, (it) => model.add(it, job, topic))(jobs));
+    const steps = add.isUnique ? this.#ofUnique(add, job, base) : [{ ...base, apply }];
     if (delayMs === undefined || duplicate === true) {
-      return [{ ...base, apply }];
+      return steps;
     }
     const fromMs = base.fromMs + delayMs - BROKER_CLOCK_ERROR_MS;
     const due = {
@@ -146,7 +148,23 @@ export class Steps {
       ...this.#settling({ fromMs, toMs: base.toMs + delayMs }),
       apply: (jobs: Jobs) => [move(jobs, named(name, is("delayed")), "due")[1]],
     };
-    return [{ ...base, apply }, due];
+    return [...steps, due];
+  }
+
+  /** Only a retry, or an add without `unique`, can come between a unique job's check and its write. */
+  #ofUnique({ duplicate, id }: Add, job: Job, base: Omit<Step, "apply">): Step[] {
+    const topic = this.#topic;
+    const bypasses = (call: Call): boolean =>
+      (call.kind === "retry" || (call.kind === "add" && !call.isUnique)) && call.id === id;
+    if (duplicate === true || !this.#history.callsDuring(base).some(bypasses)) {
+      return [
+        { ...base, apply: answering(duplicate, (jobs) => model.addUnique(jobs, job, topic)) },
+      ];
+    }
+    return [
+      { ...base, apply: when((jobs) => !model.isHeld(jobs, topic)) },
+      { ...base, isSecond: true, apply: (jobs) => [model.storeUnique(jobs, job, topic)] },
+    ];
   }
 
   /** A retry sees the failure at one moment, and adds the job at a later one. */

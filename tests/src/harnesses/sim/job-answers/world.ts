@@ -7,6 +7,7 @@ import { punctualMachine } from "../everything/machines.js";
 import { Site } from "../site.js";
 import { Application, CLERK, QUEUE } from "./application.js";
 import { Caller } from "./caller.js";
+import { overlookingDelayedJobs, UNIQUE_BUG } from "./planted-bug.js";
 
 const CALLERS = 3;
 const THINK_MS = [0, 5, 100, 600, 1_200];
@@ -21,6 +22,7 @@ export interface Plan {
   readonly hasResults: boolean;
   readonly keepsIds: boolean;
   readonly hasAcls: boolean;
+  readonly bug?: string | undefined;
 }
 
 export class World {
@@ -78,7 +80,7 @@ export class World {
             this.app.history.addOutage({ fromMs, toMs: fromMs + CLAIM_MS }, true);
           }
         });
-        return parts;
+        return this.#plan.bug === UNIQUE_BUG ? overlookingDelayedJobs(parts) : parts;
       },
     };
   }

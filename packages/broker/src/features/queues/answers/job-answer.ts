@@ -127,15 +127,22 @@ export async function countsAsResult(reader: QueueReader, record: RecordPlace): 
   return (await reader.jobAt(record, { hasResult: mayAdopt(reader) }))?.job.state !== FAILED;
 }
 
-/** Lets the leader finish a job whose result is stored, and resolves to the job as it is then. */
-export async function adoptResult(reader: QueueReader, found: FoundJob): Promise<FoundJob> {
+/**
+ * Lets the leader finish a job whose result is stored, and resolves to the job as it is then.
+ * With `isStrict`, it fails if the results cannot be read.
+ */
+export async function adoptResult(
+  reader: QueueReader,
+  found: FoundJob,
+  { isStrict = false }: { readonly isStrict?: boolean } = {},
+): Promise<FoundJob> {
   if (!isUnfinished(found) || !mayAdopt(reader) || resultsTopic(reader) === undefined) {
     return found;
   }
   const search = findResult(reader, storedName(reader, found), placeOf(found), false);
-  const entries = await within(reader.broker.runtime.clock, RESULT_LOOKUP_TIMEOUT_MS, search).catch(
-    () => undefined,
-  );
+  const entries = await (isStrict
+    ? search
+    : within(reader.broker.runtime.clock, RESULT_LOOKUP_TIMEOUT_MS, search).catch(() => undefined));
   return (entries?.result && (await reader.jobAt(placeOf(found), { hasResult: true }))) ?? found;
 }
 

@@ -25,9 +25,11 @@ export async function askNode<Name extends ApiName>(
   nodeId: NodeId,
   api: Name,
   request: RequestOf<Name>,
+  records?: Uint8Array,
 ): Promise<ResponseOf<Name>> {
   try {
-    return (await nodes.request(nodeId, api, request, options)).body;
+    return (await nodes.request(nodeId, api, request, records ? { ...options, records } : options))
+      .body;
   } catch (cause) {
     // One of the two nodes may not know yet of a topic's creation, growth or deletion.
     const isAnswer =

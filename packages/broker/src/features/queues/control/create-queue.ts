@@ -20,7 +20,7 @@ const LEADER_TIMEOUT_MS = 10_000;
 const PARTITIONS_AT_ONCE = 64;
 
 /** The defaults of a worker of the SDK: no job is skipped, and only committed ones run. */
-const defaults = {
+export const workerDefaults = {
   startTimestamp: EARLIEST_TIMESTAMP,
   isolationLevel: COMMITTED,
   startOnlyFor: null,
@@ -46,7 +46,7 @@ async function createGroup(broker: QueueBroker, { groupId, topicId }: Request): 
   }
   await enableQueuesAndStreams(broker);
   const groups = broker.groups.of(groupId);
-  await groups.createQueue(groupId, defaults);
+  await groups.createQueue(groupId, workerDefaults);
   await recordSubscriptions(broker, groupId, [topic.name]);
   const all = await groups.queuePartitions(groupId);
   const started = new Set(all.filter((it) => it.topicId === topicId).map((it) => it.partition));

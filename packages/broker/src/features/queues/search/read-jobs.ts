@@ -23,12 +23,15 @@ import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
+import { workerDefaults } from "../control/create-queue.js";
 import { currentState } from "../figures/queue-figures.js";
 import { contentOf } from "../job-content.js";
 import { withAdoptingQueue } from "../outcomes/adopting-queue.js";
+import type { QueueHolder } from "../queue-holder.js";
 import { inState, jobOf, type QueueView, startOfWindow, statusOf } from "../queue-jobs.js";
 import { QueueSettings, UNCOMMITTED } from "../queue-settings.js";
 import type { QueueBroker } from "../services.js";
+import { QueueWindow } from "../window/queue-window.js";
 import { hasHeader, jobName, offsetsOfName } from "./named-records.js";
 
 type Request = RequestOf<"readJobs">;
@@ -57,13 +60,45 @@ export const readJobs: NativeOperation<"readJobs", QueueBroker> = {
   },
 };
 
+/** Reads the jobs of a defined queue on its leader. Before the queue's group has started, all of them wait. */
+export async function readOwnJobs(
+  broker: QueueBroker,
+  partition: Partition,
+  names: Request["names"],
+): Promise<Response["named"]> {
+  const { topic: groupId, topicId } = partition;
+  const state =
+    broker.queues.find(groupId, partition)?.leasedState ??
+    (await currentState(broker, groupId, partition).catch((error: unknown) =>
+      isMissingGroup(error) ? undefined : Promise.reject(error),
+    ));
+  const request = {
+    groupId,
+    topicId,
+    partition: partition.partition,
+    names,
+    places: [],
+    watched: [],
+  };
+  const known = {
+    defaults: state?.defaults ?? workerDefaults,
+    window: state?.window ?? new QueueWindow<QueueHolder>(partition.logStartOffset),
+  };
+  return (await readLed(broker, partition, request, known)).named;
+}
+
+const isMissingGroup = (error: unknown): boolean =>
+  isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
+
 async function readLed(
   broker: QueueBroker,
   partition: Partition,
   request: Request,
+  known?: Pick<Awaited<ReturnType<typeof currentState>>, "defaults" | "window">,
 ): Promise<Response> {
   const { groupId, names, places, watched } = request;
   const state =
+    known ??
     broker.queues.find(groupId, partition)?.leasedState ??
     (await currentState(broker, groupId, partition).catch((error: unknown) =>
       ignoreMissingGroup(broker, partition, request, error),
@@ -111,8 +146,7 @@ async function ignoreMissingGroup(
   { names, places, watched }: Request,
   error: unknown,
 ): Promise<undefined> {
-  const isMissing = isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
-  if (!isMissing || places.length + watched.length > 0) {
+  if (!isMissingGroup(error) || places.length + watched.length > 0) {
     throw error;
   }
   for (const { name } of names) {

@@ -51,6 +51,10 @@ export class Names {
     this.cancelled = new CancelledIds(context);
   }
 
+  get settledEnd(): Offset {
+    return this.#settledEnd;
+  }
+
   /** Returns whether the entry needs `settle`. */
   add(entry: NamedEntry & Pick<EntryHead, "offset">): boolean {
     this.cancelled.add(entry);

@@ -69,7 +69,10 @@ export function headOf(record: DecodedRecord): EntryHead {
   return headFrom(record, decodeEnvelope(record.value as Uint8Array));
 }
 
-function headFrom(record: DecodedRecord, envelope: Envelope): EntryHead {
+export function headFrom(
+  record: Pick<DecodedRecord, "headers" | "key" | "offset" | "timestamp">,
+  envelope: Envelope,
+): EntryHead {
   const { key, offset, timestamp } = record;
   const { label, partition, topicId } = envelope;
   const envelopeKey = new Uint8Array(key as Uint8Array);
@@ -91,7 +94,7 @@ function headFrom(record: DecodedRecord, envelope: Envelope): EntryHead {
   };
 }
 
-function maxDelayIn({ headers }: DecodedRecord): number | undefined {
+function maxDelayIn({ headers }: Pick<DecodedRecord, "headers">): number | undefined {
   const value = headers.findLast(({ key }) => key === MAX_DELAY_HEADER)?.value;
   const text = value ? decoder.decode(value) : "";
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
@@ -122,6 +125,13 @@ export const isDeliverable = ({ label }: Pick<Envelope, "label">): boolean =>
 /** Clients send no origin, so a cancellation with one is a note. It cancels nothing by itself. */
 export const isCancellationNote = ({ label }: Pick<EntryHead, "label">): boolean =>
   label?.kind === "cancellation" && label.origin !== null;
+
+/** Only the first envelope of a unique job names itself as its origin. */
+export const isUniqueJob = ({
+  envelopeKey,
+  label,
+}: Pick<EntryHead, "envelopeKey" | "label">): boolean =>
+  label?.kind === "record" && label.origin?.token === tokenOf(envelopeKey);
 
 /** The names in the index. */
 export const nameOf = {

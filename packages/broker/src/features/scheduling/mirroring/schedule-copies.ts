@@ -30,6 +30,7 @@ import {
   enclose,
   headOf,
   isCancellationNote,
+  isUniqueJob,
   openEnvelope,
   ownNameOf,
 } from "../log/entry.js";
@@ -321,6 +322,7 @@ export class ScheduleCopies {
  */
 function isSuperseded({ envelopeKey, label }: EntryHead, { endOffset }: ScheduleEnd): boolean {
   const isUnseenRecord =
-    label?.kind === "record" && (label.origin?.offset ?? endOffset) >= endOffset;
+    isUniqueJob({ envelopeKey, label }) ||
+    (label?.kind === "record" && (label.origin?.offset ?? endOffset) >= endOffset);
   return copyOriginOf(envelopeKey) === undefined && !isUnseenRecord;
 }

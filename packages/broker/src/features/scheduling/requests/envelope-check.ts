@@ -98,7 +98,7 @@ function checkPartition(topic: TargetTopic, partition: number, key: Uint8Array |
 interface Labelled {
   readonly label: EnvelopeLabel;
   readonly record: DecodedRecord;
-  readonly schedulePartition: number;
+  readonly schedulePartition: number | undefined;
 }
 
 function checkLabel(
@@ -110,7 +110,7 @@ function checkLabel(
     throw invalid("has a label that only brokers write");
   }
   checkName(name, "a record id");
-  const partition = schedulers.partitionOf(name);
+  const partition = schedulePartition === undefined ? undefined : schedulers.partitionOf(name);
   if (partition !== schedulePartition) {
     throw invalid(`belongs in partition ${partition} of the schedule by its id`);
   }
@@ -121,7 +121,7 @@ function checkLabel(
 }
 
 /** @throws MillraceError `POLICY_VIOLATION` */
-function demandRoom({ limits, schedulers }: SchedulingBroker, number: number): void {
+export function demandRoom({ limits, schedulers }: SchedulingBroker, number: number): void {
   const scheduler = schedulers.all().find(({ partition }) => partition.partition === number);
   if (scheduler !== undefined && scheduler.size >= limits.delayedRecords) {
     const message = `partition ${number} of the schedule holds its limit of ${limits.delayedRecords} delayed records: cancel some, or wait for their delivery`;
@@ -129,12 +129,15 @@ function demandRoom({ limits, schedulers }: SchedulingBroker, number: number): v
   }
 }
 
-/** @throws MillraceError why the batch of envelopes is refused as a whole */
+/**
+ * @param schedulePartition undefined for unique jobs, which their queue's leader places
+ * @throws MillraceError why the batch of envelopes is refused as a whole
+ */
 export async function checkEnvelopes(
   broker: SchedulingBroker,
   batch: Uint8Array,
   access: Access,
-  schedulePartition: number,
+  schedulePartition: number | undefined,
 ): Promise<void> {
   const { clock, compute } = broker.runtime;
   validateProducedBatch(batch, 0, {
@@ -175,7 +178,7 @@ export async function checkEnvelopes(
       );
     }
   }
-  if (hasRecords) {
+  if (hasRecords && schedulePartition !== undefined) {
     demandRoom(broker, schedulePartition);
   }
   if (hasLabels) {
