@@ -1,11 +1,12 @@
 // Counts what the processes and the cluster keep, and compares two such counts.
 
-import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { writeHeapSnapshot } from "node:v8";
 import type { BrokerProcess } from "../../support/process/broker-process.js";
 import type { Inspector } from "../../support/process/inspector.js";
 import { bytesIn, getText, METADATA_LOG } from "./figures.js";
+import { countObjects, KEPT_BY } from "./heap-counts.js";
 
 /** The count of each kind of thing, by the process or place that keeps it. */
 export type Census = ReadonlyMap<string, ReadonlyMap<string, number>>;
@@ -31,31 +32,6 @@ const allowances: Readonly<Record<string, number>> = {
 const CLASS_ALLOWANCE = 300;
 /** A broker keeps 512 sealed segments open, and needs a few hundred other files. */
 const OPEN_FILES_MAX = 1_000;
-
-interface HeapSnapshot {
-  readonly snapshot: { readonly meta: { node_fields: string[]; node_types: [string[]] } };
-  readonly nodes: readonly number[];
-  readonly strings: readonly string[];
-}
-
-/** Counts the objects and closures of a heap snapshot by their names, and removes its file. */
-function countObjects(path: string): Map<string, number> {
-  const { nodes, snapshot, strings } = JSON.parse(readFileSync(path, "utf8")) as HeapSnapshot;
-  const { node_fields: fields, node_types: types } = snapshot.meta;
-  rmSync(path);
-  const counts = new Map<string, number>();
-  const add = (name: string): unknown => counts.set(name, (counts.get(name) ?? 0) + 1);
-  const [typeAt, nameAt] = [fields.indexOf("type"), fields.indexOf("name")];
-  for (let at = 0; at < nodes.length; at += fields.length) {
-    const type = types[0][nodes[at + typeAt] ?? 0];
-    const name = strings[nodes[at + nameAt] ?? 0];
-    if (type === "object" || type === "closure") {
-      add("objects");
-      add(name === "QueuedTimer" || name === "Timeout" ? "timers" : `${type} ${name}`);
-    }
-  }
-  return counts;
-}
 
 const openFilesOf = (pid: number): number => readdirSync(`/proc/${pid}/fd`).length;
 
@@ -100,7 +76,8 @@ export interface Comparison {
   readonly what: string;
   readonly quarter: number;
   readonly year: number;
-  readonly verdict: "ok" | "GROWS" | "TOO HIGH";
+  /** A count by retainer is only a hint, because the shortest path to an object can change. */
+  readonly verdict: "ok" | "a hint" | "GROWS" | "TOO HIGH";
 }
 
 /** Returns the totals, and each other count that has grown too much. */
@@ -110,7 +87,8 @@ export function compare(early: Census, late: Census): Comparison[] {
       const quarter = early.get(of)?.get(what) ?? 0;
       const hasGrown = year - quarter > Math.max(quarter / 10, allowances[what] ?? CLASS_ALLOWANCE);
       const isTooHigh = what === "open files" && year > OPEN_FILES_MAX;
-      const verdict = hasGrown ? "GROWS" : isTooHigh ? "TOO HIGH" : "ok";
+      const growth = what.startsWith(KEPT_BY) ? "a hint" : "GROWS";
+      const verdict = hasGrown ? growth : isTooHigh ? "TOO HIGH" : "ok";
       return verdict !== "ok" || what in allowances ? [{ of, what, quarter, year, verdict }] : [];
     }),
   );

@@ -184,7 +184,7 @@ for (let round = 1; round <= values.rounds; round++) {
 const table = compare(censuses[0] as Census, censuses.at(-1) as Census);
 const visits = Object.fromEntries(visitors.tallies);
 const isSound =
-  table.every(({ verdict }) => verdict === "ok") &&
+  table.every(({ verdict }) => verdict === "ok" || verdict === "a hint") &&
   Object.values(visits).every(({ failed }) => failed === 0);
 if (values.json) {
   console.log(JSON.stringify({ isSound, table, visits }));
