@@ -43,6 +43,7 @@ const comparisons = new Map([
   ["consume-produce", "a service that copies a topic, beside Kafka's Java client"],
   ["streams", "a windowed count, exactly once, beside Kafka Streams"],
   ["queues", "a job queue beside BullMQ"],
+  ["idle", "many queues that are idle or lightly used, beside BullMQ"],
   ["keys", "keys as logs, beside PostgreSQL and NATS JetStream"],
   ["fan-out", "1,000 live readers of one topic, beside NATS JetStream"],
   ["mirrors", "a mirror beside MirrorMaker 2"],

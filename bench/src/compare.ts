@@ -7,7 +7,7 @@ import { programOptions, refuse } from "@millrace/tests/options";
 import { handlers } from "./compare/handlers.js";
 import { rounds } from "./compare/rounds.js";
 import { sendWorkloads } from "./compare/sends.js";
-import { appends, transactions } from "./compare/transactions.js";
+import { appends, commits, transactions } from "./compare/transactions.js";
 import type { Settings, Workload } from "./compare/workload.js";
 import { builtCheckout } from "./rounds/options.js";
 
@@ -16,6 +16,7 @@ const workloads: Readonly<Record<string, Workload>> = {
   handlers,
   transactions,
   appends,
+  commits,
   "round-single": rounds("single"),
   "round-spread": rounds("spread"),
   "round-full": rounds("full"),
@@ -35,8 +36,16 @@ const values = programOptions("node bench/dist/compare.js", about, {
   },
   ids: { kind: "flag", help: "gives ids to the records of awaited and batched" },
   records: { kind: "count", default: 300_000, help: "the backlog of handlers" },
-  callers: { kind: "list", default: "1,64", help: "the concurrency of transactions and appends" },
-  seconds: { kind: "amount", default: 3, help: "the length of a turn of transactions and appends" },
+  callers: {
+    kind: "list",
+    default: "1,64",
+    help: "the concurrency of transactions, appends and commits",
+  },
+  seconds: {
+    kind: "amount",
+    default: 3,
+    help: "the length of a turn of transactions, appends and commits",
+  },
 });
 const settings: Settings = {
   ...values,

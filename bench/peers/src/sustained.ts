@@ -34,7 +34,10 @@ async function takeTurns(
   turn: number,
 ): Promise<void> {
   const load = `×${brokers}, ${rate === 0 ? "saturated" : `${rate}/s`}`;
-  const compared = rate === 0 ? ["records/s", "client's CPU µs/record"] : ["p50 ms", "p99 ms"];
+  const compared =
+    rate === 0
+      ? ["records/s", "client's CPU µs/record"]
+      : ["p50 ms", "p99 ms", "brokers' CPU µs/record"];
   const measured = new Map<Subject | undefined, Record<string, number>>();
   // The order alternates, because a stretch can pay for the writes of the one before.
   for (const subject of turn % 2 === 0 ? subjects : subjects.toReversed()) {

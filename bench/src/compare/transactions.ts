@@ -1,5 +1,6 @@
-// The rate of concurrent transactions. Each caller awaits one call after the other, with two keyed
-// records of 200 bytes for a topic of 12 partitions. Each checkout has its own broker and SDK.
+// The rate of concurrent transactions and commits. Each caller awaits one call after the other. A
+// transaction has two keyed records of 200 bytes for a topic of 12 partitions. Each checkout has its own
+// broker and SDK.
 
 import type { Millrace, ProducerRecord } from "millrace";
 import { callsPerSecond } from "../calls-per-second.js";
@@ -43,6 +44,13 @@ export const transactions: Workload = workloadOf(async (client) => {
     transactions: (number) =>
       client.transaction(({ send }) => void recordsOf(number).forEach(send)),
   };
+});
+
+export const commits: Workload = workloadOf(async (client) => {
+  const admin = client.admin();
+  await admin.createTopic(topic, { partitions: 12 });
+  const offsets = Array.from({ length: 12 }, (_, partition) => ({ topic, partition, offset: 0 }));
+  return { commits: () => admin.alterGroupOffsets("bench", offsets) };
 });
 
 export const appends: Workload = workloadOf(async (client) => {
