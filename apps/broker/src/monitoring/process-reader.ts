@@ -2,16 +2,10 @@
 // disk and the open files are asked for on the side, at most every ten seconds.
 
 import { readdir, statfs } from "node:fs/promises";
-import {
-  type IntervalHistogram,
-  monitorEventLoopDelay,
-  PerformanceObserver,
-  performance,
-} from "node:perf_hooks";
+import { PerformanceObserver, performance } from "node:perf_hooks";
 import type { ProcessFigures } from "@millrace/broker";
+import { LoopDelay } from "./loop-delay.js";
 
-/** How often the loop's delay is measured. Node counts this interval as part of the delay. */
-const RESOLUTION_MS = 20;
 /** Linux and macOS list the process's own files there. */
 const OPEN_FILES = "/dev/fd";
 const DISK_INTERVAL_MS = 10_000;
@@ -19,7 +13,7 @@ const DISK_INTERVAL_MS = 10_000;
 export class ProcessReader {
   readonly #dataDirectory: string;
   readonly #loopStalls: () => number;
-  readonly #delay: IntervalHistogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+  readonly #delay = new LoopDelay();
   readonly #collections: PerformanceObserver;
   readonly #gc = { count: 0, ms: 0 };
   #utilization = performance.eventLoopUtilization();
@@ -30,7 +24,6 @@ export class ProcessReader {
   constructor(dataDirectory: string, loopStalls: () => number) {
     this.#dataDirectory = dataDirectory;
     this.#loopStalls = loopStalls;
-    this.#delay.enable();
     this.#collections = new PerformanceObserver((list) => {
       for (const { duration } of list.getEntries()) {
         this.#gc.count += 1;
@@ -46,15 +39,14 @@ export class ProcessReader {
     const utilization = performance.eventLoopUtilization();
     const since = performance.eventLoopUtilization(utilization, this.#utilization);
     this.#utilization = utilization;
-    const delayMs = this.#delay.count === 0 ? 0 : this.#delay.percentile(99) / 1e6 - RESOLUTION_MS;
-    this.#delay.reset();
+    const { heapUsed, rss } = process.memoryUsage();
     return {
       nodeVersion: process.versions.node,
       startedAtMs: Math.round(performance.timeOrigin),
       cpuSeconds: (system + user) / 1e6,
-      residentBytes: process.memoryUsage.rss(),
-      heapUsedBytes: process.memoryUsage().heapUsed,
-      loopDelayP99Ms: Math.max(0, delayMs),
+      residentBytes: rss,
+      heapUsedBytes: heapUsed,
+      loopDelayP99Ms: this.#delay.takeP99Ms(since.utilization),
       loopUtilization: since.utilization,
       loopStalls: this.#loopStalls(),
       gcCount: this.#gc.count,
@@ -65,7 +57,7 @@ export class ProcessReader {
   }
 
   stop(): void {
-    this.#delay.disable();
+    this.#delay.stop();
     this.#collections.disconnect();
   }
 
