@@ -3,6 +3,7 @@
 
 import type { ClusterClient, MetadataCache } from "@millrace/client-core";
 
-export interface ClusterPort extends Pick<ClusterClient, "runtime" | "request" | "close"> {
+export interface ClusterPort
+  extends Pick<ClusterClient, "runtime" | "request" | "close" | "idlePolls"> {
   readonly metadata: Pick<MetadataCache, "topic" | "cachedTopic" | "refresh">;
 }

@@ -106,7 +106,10 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
   readonly onReplay?: "skip" | "deliver" | undefined;
   /** Whether every batch's CRC is checked. Default true. */
   readonly checkCrcs?: boolean | undefined;
-  /** Time that the broker may hold a fetch while it waits for records. Default 500; with `keys`, 10,000. */
+  /**
+   * Time that the broker may hold a fetch while it waits for records. Default 500; 10,000 with `keys`,
+   * and while a consumer without `minBytes` is idle.
+   */
   readonly maxWaitMs?: Time | undefined;
   /** The broker responds to a fetch once it has this many bytes. Default 1. */
   readonly minBytes?: number | undefined;
@@ -231,6 +234,8 @@ export type ConsumerConfig = Omit<
   readonly hasChosenStart: boolean;
   /** Whether `requestTimeoutMs` is the default, which limits only silence. */
   readonly isIdleTimeout: boolean;
+  /** Whether the options leave the wait of an idle fetch to the broker. */
+  readonly waitsLongWhenIdle: boolean;
   readonly partitions: readonly AssignedPartition[];
 };
 
@@ -297,6 +302,8 @@ export function readConsumerOptions(options: ConsumerConstructorOptions<Duration
     topics: [...new Set(topicNames)].filter((topic) => !isPattern(topic)),
     partitions,
     group,
+    waitsLongWhenIdle:
+      options.maxWaitMs === undefined && rest.minBytes === 1 && given.keys === undefined,
     isIdleTimeout: options.requestTimeoutMs === undefined,
     hasChosenStart:
       options.from !== undefined || partitions.some(({ offset }) => offset !== undefined),

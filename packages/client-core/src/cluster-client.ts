@@ -26,6 +26,7 @@ import { parseBootstrap, parseBrokerUrl } from "./connection/bootstrap.js";
 import { ClusterIdentity } from "./connection/cluster-identity.js";
 import { ConnectionPool } from "./connection/connection-pool.js";
 import { CorrelationIds } from "./connection/correlation.js";
+import type { IdlePolls } from "./connection/idle-polls.js";
 import { AllFailed, inTurn } from "./connection/in-turn.js";
 import { shuffled } from "./connection/node-search.js";
 import { openRequest } from "./connection/open-request.js";
@@ -45,6 +46,8 @@ export class ClusterClient {
   readonly metadata: MetadataCache;
   /** @internal Whether `requestTimeoutMs` is the default, which limits only silence. */
   readonly hasIdleTimeout?: boolean;
+  /** @internal */
+  readonly idlePolls?: IdlePolls;
   readonly #config: ClusterClientConfig;
   readonly #bootstrapUrls: readonly string[];
   readonly #identity = new ClusterIdentity();
@@ -100,6 +103,7 @@ export class ClusterClient {
       onUnreachable: (nodeId) => this.#onUnreachable(nodeId),
       onSilent: (nodeId) => void this.#onSilent(nodeId),
     });
+    this.idlePolls = this.#pool.idlePolls;
   }
 
   get isClosed(): boolean {

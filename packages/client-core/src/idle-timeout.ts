@@ -22,6 +22,11 @@ export const isIdleTimeout = <Options extends object>(
   name: keyof Options,
 ): boolean => options[name] === undefined || CHOSEN_BY_SDK in options;
 
+export interface IdleTimerOptions extends TimerOptions {
+  /** The first part of the timeout, in which nothing is expected. It needs only one step. */
+  readonly firstStepMs?: number;
+}
+
 export class IdleTimer implements Timer {
   readonly #clock: Pick<Clock, "monotonicMs" | "setTimer">;
   readonly #timeoutMs: number;
@@ -38,13 +43,13 @@ export class IdleTimer implements Timer {
     clock: Pick<Clock, "monotonicMs" | "setTimer">,
     timeoutMs: number,
     onEnd?: () => void,
-    options?: TimerOptions,
+    options?: IdleTimerOptions,
   ) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
     this.#onEnd = onEnd;
     this.#options = options;
-    this.#countDown(timeoutMs);
+    this.#countDown(timeoutMs, options?.firstStepMs);
   }
 
   get remainingMs(): number {
@@ -69,8 +74,8 @@ export class IdleTimer implements Timer {
     this.#step = undefined;
   }
 
-  #countDown(leftMs: number): void {
-    const stepMs = Math.min(leftMs, STEP_MS);
+  #countDown(leftMs: number, stepMsMax: number = STEP_MS): void {
+    const stepMs = Math.min(leftMs, stepMsMax);
     this.#afterStepMs = leftMs - stepMs;
     this.#stepEndMs = this.#clock.monotonicMs() + stepMs;
     this.#step = this.#clock.setTimer(stepMs, () => this.#onStep(), this.#options);

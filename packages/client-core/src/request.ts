@@ -25,6 +25,8 @@ export interface RequestOptions {
   readonly isIdleTimeout?: boolean | undefined;
   /** @internal Called a few times a second while the request waits for a transfer that advances. */
   readonly onTransfer?: (() => void) | undefined;
+  /** @internal It waits as long as `idlePolls` allows. Pings check the connection meanwhile. */
+  readonly isIdlePoll?: boolean | undefined;
   /** @internal Takes the pushes of a fetch with `takesPushes`. */
   readonly onPush?: ((push: Answer<"fetch">) => void) | undefined;
   readonly signal?: AbortSignalLike | undefined;

@@ -9,7 +9,8 @@ import { isMissing } from "./queue-setup.js";
 
 /** Each queue has its own long poll, and those of many queues must not hold up sends. */
 const CHANNEL = "results";
-const LONG_POLL_MS = 2_000;
+/** The wait of a request, unless the connection allows an idle poll. */
+const SHORT_WAIT_MS = 2_000;
 /** A broker that is silent, or ends no wait, for this long may have been replaced. */
 const BROKER_IDLE_TIMEOUT_MS = 10_000;
 
@@ -76,14 +77,17 @@ export class ResultSession implements WaitTransport {
 
   /** A broker that is cut off from the others may not know that it was replaced. Never rejects. */
   async #checkBroker(nodeId: NodeId): Promise<void> {
-    if ((await this.#findBroker(true).catch(() => nodeId)) !== nodeId) {
+    const hasOthers = this.#cluster.metadata.brokers.length > 1;
+    if (hasOthers && (await this.#findBroker(true).catch(() => nodeId)) !== nodeId) {
       this.#poll.fail(new MillraceError("NOT_LEADER_OR_FOLLOWER"));
     }
   }
 
   async #send({ added, dropped, hasMore, wasIdle: isFirst }: PollChanges<JobWait>): Promise<void> {
     const nodeId = await this.#nodeId;
-    const maxWaitMs = hasMore ? 0 : LONG_POLL_MS;
+    const hasChanges = added.length + dropped.length > 0;
+    const idleWaitMs = hasChanges ? undefined : this.#cluster.idlePolls?.waitMs(nodeId, CHANNEL);
+    const maxWaitMs = hasMore ? 0 : (idleWaitMs ?? SHORT_WAIT_MS);
     const request = {
       queue: this.#queue,
       sessionId: this.#sessionId,
@@ -92,7 +96,12 @@ export class ResultSession implements WaitTransport {
       dropped,
       maxWaitMs,
     };
-    const options = { channel: CHANNEL, timeoutMs: BROKER_IDLE_TIMEOUT_MS, isIdleTimeout: true };
+    const options = {
+      channel: CHANNEL,
+      timeoutMs: (idleWaitMs ?? 0) + BROKER_IDLE_TIMEOUT_MS,
+      isIdleTimeout: true,
+      isIdlePoll: idleWaitMs !== undefined,
+    };
     const { body } = await this.#cluster.request({ nodeId }, "awaitJobs", request, options);
     for (const { waitId } of body.ended) {
       this.#poll.ended(waitId);

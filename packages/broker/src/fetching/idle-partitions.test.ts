@@ -60,7 +60,7 @@ describe("an idle partition", () => {
     ["a new leader epoch", { leaderEpoch: 2 }, true, 1],
     ["its removal", { isRemoved: true }, true, 1],
     ["a trim", { logStartOffset: 3 }, true, 0],
-    ["a resignation", { isLeading: false }, true, 0],
+    ["a resignation", { isLeading: false }, true, 1],
   ])("follows %s", (_, changes, isVisited, wakes) => {
     const { at, change } = idlePartition();
     change(changes);

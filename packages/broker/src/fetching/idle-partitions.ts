@@ -43,6 +43,7 @@ export class IdlePartitions {
     const onChange = (): void => {
       const isDue =
         partition.isRemoved ||
+        !partition.isLeading ||
         partition.leaderEpoch !== leaderEpoch ||
         partition.readableEnd(this.#isolation) > highWatermark;
       const hasMoved =
@@ -50,7 +51,7 @@ export class IdlePartitions {
       if (isDue) {
         this.delete(entry);
         this.#endWait();
-      } else if (hasMoved || !partition.isLeading) {
+      } else if (hasMoved) {
         this.#idle.delete(entry);
       }
     };

@@ -28,6 +28,7 @@ function partition(end = { offset: 0 }): {
   const watchers = new Set<() => void>();
   const self = {
     isRemoved: false,
+    isLeading: true,
     leaderEpoch: 0,
     logStartOffset: 0,
     wholeLog: { prepare: () => undefined },

@@ -4,7 +4,7 @@
 // does, a turn of the event loop later: so the producer whose record woke it has its response
 // first, however many consumers wait for the same.
 
-import type { Clock } from "@millrace/runtime";
+import type { Clock, DiagnosticsChannel } from "@millrace/runtime";
 import { YoungSet } from "@millrace/runtime/internal";
 import type { Isolation, Partition } from "../partitions/partition.js";
 import type { FetchSession } from "./fetch-session.js";
@@ -23,7 +23,12 @@ export interface ParkOptions {
   readonly maxWaitMs: number;
   /** Given a function that ends the wait early, for a later call; returns the unsubscribe function. */
   readonly onCancel: (end: () => void) => () => void;
+  /** Returns a topic whose records should have ended the wait. Simulations call it. */
+  readonly findWork?: () => string | undefined;
 }
+
+/** Clients let an idle reader wait this long, so every change that concerns it must end its wait. */
+export const IDLE_WAIT_MS = 10_000;
 
 /**
  * All parked fetches together watch at most this many partitions, however many clients there are.
@@ -33,12 +38,14 @@ const WATCHED_PARTITIONS_MAX = 500_000;
 export class ParkedFetches {
   readonly #clock: Clock;
   readonly #maxWatched: number;
+  readonly #channel: DiagnosticsChannel | undefined;
   /** Longest wait first. */
   readonly #parked = new YoungSet<() => void>();
   #watchedCount = 0;
   #isClosed = false;
 
-  constructor(clock: Clock, maxWatched = WATCHED_PARTITIONS_MAX) {
+  constructor(clock: Clock, maxWatched = WATCHED_PARTITIONS_MAX, channel?: DiagnosticsChannel) {
+    this.#channel = channel;
     this.#clock = clock;
     this.#maxWatched = maxWatched;
   }
@@ -73,6 +80,12 @@ export class ParkedFetches {
       const unsubscribe = options.onCancel(end);
       const unwatchers = watchAll(options, end);
       this.#parked.add(end);
+      if (this.#channel?.hasSubscribers === true && options.findWork !== undefined) {
+        this.#channel.publish({
+          isWaiting: () => this.#parked.has(end),
+          findWork: options.findWork,
+        });
+      }
       this.#watchedCount += watchedCount;
       if (this.#watchedCount > this.#maxWatched) {
         this.#endLongest();
@@ -92,6 +105,10 @@ export class ParkedFetches {
   /** Ends every wait, and lets none begin. */
   close(): void {
     this.#isClosed = true;
+    this.endAll();
+  }
+
+  endAll(): void {
     for (const end of [...this.#parked]) {
       end();
     }
@@ -115,7 +132,8 @@ function watchAll({ isolation, watched, minBytes }: ParkOptions, end: () => void
     return partition.watch(() => {
       const hasLoaded =
         remoteState !== undefined && partition.wholeLog.prepare(offset) !== remoteState;
-      if (partition.isRemoved || partition.leaderEpoch !== leaderEpoch || hasLoaded) {
+      const isLost = partition.isRemoved || !partition.isLeading;
+      if (isLost || partition.leaderEpoch !== leaderEpoch || hasLoaded) {
         end();
         return;
       }

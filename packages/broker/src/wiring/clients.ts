@@ -1,6 +1,8 @@
 // Client connections: the sweep of idle ones, and the metrics of connections and requests.
 
+import { changesAcls } from "@millrace/controller/internal";
 import { apis } from "@millrace/protocol";
+import type { Timer } from "@millrace/runtime";
 import type { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Connections } from "../network/connections.js";
@@ -8,6 +10,8 @@ import type { BrokerListener } from "../network/listener.js";
 import type { Part, PartContext } from "./part.js";
 
 const SWEEP_INTERVAL_MS = 10_000;
+/** Changes of ACLs within this time share one wake-up of all readers. */
+const ACL_DELAY_MS = 500;
 
 export function clientsPart(
   broker: PartContext,
@@ -15,6 +19,7 @@ export function clientsPart(
   listener: BrokerListener,
 ): Part {
   const { config, figures, responses, runtime } = broker;
+  const unwatchAcls = endWaitsAtAclChanges(broker);
   return {
     timers: [
       {
@@ -32,7 +37,27 @@ export function clientsPart(
       addRequests(text, figures);
     },
     disconnectClients: () => connections.disconnectClients(),
-    drain: () => broker.parkedFetches.close(),
+    drain() {
+      unwatchAcls();
+      broker.parkedFetches.close();
+    },
+  };
+}
+
+/** Lets an idle reader learn that it has lost a right. Returns the unsubscribe function. */
+function endWaitsAtAclChanges({ controller, parkedFetches, runtime }: PartContext): () => void {
+  let timer: Timer | undefined;
+  const unsubscribe = controller.subscribe((records) => {
+    if (timer === undefined && records.some(changesAcls)) {
+      timer = runtime.clock.setTimer(ACL_DELAY_MS, () => {
+        timer = undefined;
+        parkedFetches.endAll();
+      });
+    }
+  });
+  return () => {
+    unsubscribe();
+    timer?.cancel();
   };
 }
 

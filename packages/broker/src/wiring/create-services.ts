@@ -171,7 +171,11 @@ export function createServices(
     }),
     replicaSessions: new WeakMap(),
     newestReplicaSession: { number: 0 },
-    parkedFetches: new ParkedFetches(runtime.clock),
+    parkedFetches: new ParkedFetches(
+      runtime.clock,
+      undefined,
+      runtime.diagnostics.channel("millrace:fetch:parked"),
+    ),
     pushes: new Pushes({ controller, runtime }),
     producerIds: new ProducerIds(controller),
     groups,

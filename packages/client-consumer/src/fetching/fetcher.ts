@@ -131,9 +131,7 @@ export class Fetcher {
     const leader = this.#leader(state.leaderId);
     const nowMs = this.#nowMs();
     const trouble =
-      state.deadLetters.trouble(nowMs) ??
-      state.contact.trouble(nowMs) ??
-      leader.contact.trouble(nowMs);
+      state.deadLetters.trouble(nowMs) ?? state.contact.trouble(nowMs) ?? leader.trouble(nowMs);
     if (trouble !== undefined) {
       return stalled(trouble);
     }

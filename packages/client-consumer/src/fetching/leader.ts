@@ -15,7 +15,7 @@ import {
 import { PUSH_SILENCE_MS } from "@millrace/protocol/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import { type ConsumerConfig, isolationLevels } from "../consumer-config.js";
-import { FetchHealth } from "../partitions/contact.js";
+import { FetchHealth, type FetchProblem } from "../partitions/contact.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import { AnswerSize } from "./answer-size.js";
 import { applyFetched, type FetchedPartition } from "./fetch-answer.js";
@@ -89,6 +89,7 @@ interface Plan {
   /** The partitions that the last response has brought records for. */
   advanced: PartitionState[];
   readonly maxWaitMs: number;
+  readonly isIdlePoll: boolean;
   /** Infinite after a push. */
   endsAtMs: number;
   /** The partitions that were left out after a failure. The poll ends with the first rest. */
@@ -130,6 +131,13 @@ export class Leader {
   /** The request under way asks for what comes next in this partition. */
   isAskedFor({ key, generation }: PartitionState): boolean {
     return this.#current?.plan.asked.get(key)?.generation === generation;
+  }
+
+  /** Returns the leader's failure or lateness. During an idle poll, a late ping counts too. */
+  trouble(nowMs: number): FetchProblem | undefined {
+    const isIdle = this.#current?.plan.isIdlePoll === true;
+    const polls = isIdle ? this.#options.client.idlePolls : undefined;
+    return this.contact.trouble(nowMs, polls?.dueAtMs(this.#nodeId, "fetch"));
   }
 
   /** Asks for the partitions that have room. A long poll that lacks one of them is ended first. */
@@ -265,19 +273,34 @@ export class Leader {
     if (wanted.size === 0 || !this.#mayPoll(isCrowded, nowMs)) {
       return undefined;
     }
+    const request = this.#session.plan(wanted);
+    const isWhole = asked.size === states.length;
+    const idleWaitMs = isWhole ? this.#idleWaitMs(request) : undefined;
+    const isIdlePoll = idleWaitMs !== undefined;
     const maxWaitMs = isCrowded ? 0 : Math.min(config.maxWaitMs, Math.ceil(endsAtMs - nowMs));
-    const isReusable = asked.size === states.length && this.#keyed === undefined;
+    const isReusable = isWhole && !isIdlePoll && this.#keyed === undefined;
     return {
       asked,
-      request: this.#session.plan(wanted),
+      request,
       maxBytes,
       maxPartitionBytes,
-      maxWaitMs,
-      endsAtMs,
+      maxWaitMs: idleWaitMs ?? maxWaitMs,
+      isIdlePoll,
+      endsAtMs: isIdlePoll ? nowMs + idleWaitMs : endsAtMs,
       resting,
       expiresAtMs: isReusable ? nowMs + PLAN_AGE_MS_MAX : nowMs,
       advanced: [],
     };
+  }
+
+  /**
+   * A consumer is idle when it repeats its last request. It then knows the offsets of all partitions,
+   * and has a session through which its next request or its close can end the wait.
+   */
+  #idleWaitMs({ partitions, sessionEpoch }: SessionRequest): number | undefined {
+    const { client, config } = this.#options;
+    const isIdle = config.waitsLongWhenIdle && sessionEpoch > 0 && partitions.length === 0;
+    return isIdle ? client.idlePolls?.waitMs(this.#nodeId, "fetch") : undefined;
   }
 
   /**
@@ -325,6 +348,7 @@ export class Leader {
           channel: "fetch",
           timeoutMs: plan.maxWaitMs + config.requestTimeoutMs,
           isIdleTimeout: config.isIdleTimeout,
+          isIdlePoll: plan.isIdlePoll,
           onTransfer: () => {
             this.#isArriving = true;
             this.contact.asked(this.#nowMs());

@@ -18,14 +18,22 @@ import type { ClusterPort } from "../cluster-port.js";
 const CHANNEL = "heartbeat";
 
 export class CoordinatorLink {
-  readonly #client: Pick<ClusterPort, "request">;
+  readonly #client: Pick<ClusterPort, "idlePolls" | "request">;
   readonly #groupId: string;
+  readonly #channel: string;
   #nodeId: NodeId | undefined;
   #search: Promise<NodeId> | undefined;
 
-  constructor(client: Pick<ClusterPort, "request">, groupId: string) {
+  /** @param lane links with different lanes use different connections */
+  constructor(client: Pick<ClusterPort, "idlePolls" | "request">, groupId: string, lane = 0) {
     this.#client = client;
     this.#groupId = groupId;
+    this.#channel = lane === 0 ? CHANNEL : `${CHANNEL}-${lane}`;
+  }
+
+  /** How long an idle member's request may wait; undefined if it must be brief. */
+  get idleWaitMs(): number | undefined {
+    return this.#client.idlePolls?.waitMs(this.#nodeId ?? -1, this.#channel);
   }
 
   /**
@@ -42,7 +50,7 @@ export class CoordinatorLink {
     try {
       const answer = await this.#client.request({ nodeId }, api, body, {
         ...options,
-        channel: CHANNEL,
+        channel: this.#channel,
       });
       return answer.body;
     } catch (error) {

@@ -69,12 +69,15 @@ export class FetchHealth {
     this.dropped();
   }
 
-  /** undefined: all is well, as far as is known. */
-  trouble(nowMs: number): FetchProblem | undefined {
+  /**
+   * undefined: all is well, as far as is known.
+   * @param otherDueAtMs when another message of the same broker is due
+   */
+  trouble(nowMs: number, otherDueAtMs: number = this.#dueAtMs): FetchProblem | undefined {
     if (this.#error !== undefined) {
       return { error: this.#error, forMs: nowMs - this.#failingSinceMs };
     }
-    const lateMs = nowMs - this.#dueAtMs;
+    const lateMs = nowMs - Math.min(this.#dueAtMs, otherDueAtMs);
     if (lateMs <= GRACE_MS) {
       return undefined;
     }

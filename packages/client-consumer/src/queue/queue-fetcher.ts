@@ -33,6 +33,8 @@ export interface JobSink {
 
 interface Leader {
   isFetching: boolean;
+  /** The partitions of its fetch in flight, if that is an idle poll. */
+  idleFor?: ReadonlySet<QueuePartition> | undefined;
   /** Its last response was full. */
   hasBacklog: boolean;
   /** Its last response was empty although records wait, as under a rate limit. */
@@ -50,7 +52,11 @@ interface Trouble {
 
 type Fetched = ResponseOf<"queueFetch">["partitions"][number];
 
-const MAX_WAIT_MS = 500;
+/** The wait of a fetch that cannot be an idle poll. */
+const SHORT_WAIT_MS = 500;
+/** A leader that takes longer to respond loses its reservation. */
+const RESERVATION_MS = 500;
+const STOP_TIMEOUT_MS = 1_000;
 /** The wait at a throttled leader while topics of lower priority depend on its response. */
 const THROTTLED_WAIT_MS = 100;
 /** Errors that new metadata or a heartbeat resolves, although a repetition alone would not. */
@@ -199,10 +205,7 @@ export class QueueFetcher {
           this.#fetches.delete(fetch),
         );
         this.#fetches.add(fetch);
-      } else if (
-        !leader.isEnding &&
-        this.#priority?.isTooNarrow(nodeId, assignedPartitions) === true
-      ) {
+      } else if (!leader.isEnding && this.#isTooNarrow(nodeId, assignedPartitions)) {
         leader.isEnding = true;
         void this.#locks.tell(nodeId, { isLeaving: false });
       }
@@ -214,10 +217,30 @@ export class QueueFetcher {
     }
   }
 
+  /** Whether the leader's waiting fetch lacks a partition, such as one that has moved there since. */
+  #isTooNarrow(nodeId: NodeId, wanted: readonly QueuePartition[]): boolean {
+    const { idleFor } = this.#leader(nodeId);
+    return idleFor === undefined
+      ? this.#priority?.isTooNarrow(nodeId, wanted) === true
+      : wanted.some((partition) => !idleFor.has(partition));
+  }
+
+  /** Returns undefined while the worker needs early responses: for ranks, a suspect or a recovery. */
+  #idleWaitMs(nodeId: NodeId): number | undefined {
+    const { channel, client } = this.#link;
+    const isCalm =
+      this.#priority === undefined && !this.#isolation.hasSuspect && !this.#isRecovering;
+    return isCalm ? client.idlePolls?.waitMs(nodeId, channel) : undefined;
+  }
+
+  get #isRecovering(): boolean {
+    return this.troubles.size > 0 && this.assignedPartitions.some((it) => this.troubles.has(it));
+  }
+
   /** Returns how long a leader may hold a fetch for which no capacity is reserved. */
   #maxWaitMs(nodeId: NodeId): number {
     if (this.#priority?.holdsBackOthers(nodeId) !== true) {
-      return MAX_WAIT_MS;
+      return this.#idleWaitMs(nodeId) ?? SHORT_WAIT_MS;
     }
     return this.#leader(nodeId).isThrottled === true ? THROTTLED_WAIT_MS : 0;
   }
@@ -240,6 +263,7 @@ export class QueueFetcher {
     const isForSuspect = this.#isolation.wantedFrom === nodeId;
     try {
       const maxWaitMs = reserved > 0 || isForSuspect ? 0 : this.#maxWaitMs(nodeId);
+      leader.idleFor = maxWaitMs > SHORT_WAIT_MS ? new Set(assignedPartitions) : undefined;
       const response = await this.#request(nodeId, assignedPartitions, count, maxWaitMs);
       if (isForSuspect) {
         this.#isolation.wantedFrom = undefined;
@@ -258,6 +282,7 @@ export class QueueFetcher {
     }
     reservation();
     leader.isFetching = false;
+    leader.idleFor = undefined;
     this.wake();
   }
 
@@ -272,7 +297,9 @@ export class QueueFetcher {
       timer?.cancel();
       this.wake();
     };
-    const timer = isOver ? undefined : this.#link.client.runtime.clock.setTimer(MAX_WAIT_MS, end);
+    const timer = isOver
+      ? undefined
+      : this.#link.client.runtime.clock.setTimer(RESERVATION_MS, end);
     return end;
   }
 
@@ -303,6 +330,7 @@ export class QueueFetcher {
       channel,
       timeoutMs: maxWaitMs + config.requestTimeoutMs,
       isIdleTimeout: config.isIdleTimeout,
+      isIdlePoll: maxWaitMs > SHORT_WAIT_MS,
     };
     return await client.request({ nodeId }, "queueFetch", request, options);
   }
@@ -464,4 +492,4 @@ export class QueueFetcher {
 
 /** Waits for work, but not for a leader that does not respond: its locks end by themselves. */
 const settledWithin = ({ client }: QueueLink, work: Promise<unknown>): Promise<boolean> =>
-  settlesWithin(work, client.runtime.clock, 2 * MAX_WAIT_MS, { keepsAlive: true });
+  settlesWithin(work, client.runtime.clock, STOP_TIMEOUT_MS, { keepsAlive: true });

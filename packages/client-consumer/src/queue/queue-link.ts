@@ -18,6 +18,8 @@ export class QueueLink {
   readonly name: { readonly groupId: string; readonly memberId: string };
   /** Locks belong to a connection, so fetches and acknowledgements share one to each leader. */
   readonly channel: string;
+  /** The open workers of a client have different numbers, from 0. */
+  readonly number: number;
   readonly backoff: Backoff;
   /** The group's settings, as the last response reported them. */
   lockMs = 30_000;
@@ -34,6 +36,7 @@ export class QueueLink {
     this.client = client;
     this.config = config;
     this.name = { groupId: config.groupId, memberId: randomUuid(client.runtime.random) };
+    this.number = number;
     this.channel = `queue-${number}`;
     this.backoff = retryBackoff(client, config);
     channelsOf.set(client, used.add(this.channel));

@@ -11,8 +11,11 @@ import { asMillraceError } from "../partitions/partition-failure.js";
 import type { QueueLink } from "./queue-link.js";
 import type { QueuePartition } from "./queue-record.js";
 
-/** A new topic or partition reaches the worker within this time. */
-const HEARTBEAT_MS = 2_000;
+/** A heartbeat waits this long for news, unless the connection allows an idle poll. */
+const SHORT_WAIT_MS = 2_000;
+const LEAVE_TIMEOUT_MS = 2_000;
+/** Each waiting heartbeat takes a credit of its connection, so many workers need several. */
+const WORKERS_PER_CONNECTION = 64;
 
 export interface MemberListener {
   onAssigned(assignedPartitions: readonly QueuePartition[]): void;
@@ -30,10 +33,12 @@ export class QueueMember {
   #epoch = 0;
   /** False after a failure, because a former coordinator may have dropped a setting that it did not know. */
   #hasSentSettings = false;
+  #hasAllTopics = false;
 
   constructor(link: QueueLink, listener: MemberListener) {
     this.#link = link;
-    this.#coordinator = new CoordinatorLink(link.client, link.name.groupId);
+    const lane = Math.floor(link.number / WORKERS_PER_CONNECTION);
+    this.#coordinator = new CoordinatorLink(link.client, link.name.groupId, lane);
     this.#listener = listener;
   }
 
@@ -77,7 +82,7 @@ export class QueueMember {
       const request = { groupId, members: [{ memberId, instanceId: null }], isRestarting: false };
       // Without this request the member goes when its connection or its session ends.
       await this.#coordinator
-        .request("leaveGroup", request, { timeoutMs: HEARTBEAT_MS })
+        .request("leaveGroup", request, { timeoutMs: LEAVE_TIMEOUT_MS })
         .catch(() => undefined);
     }
   }
@@ -93,19 +98,24 @@ export class QueueMember {
     }
     const unused = { instanceId: null, assignor: null, rebalanceTimeoutMs: 0 };
     const settings = { topics, pattern, sessionTimeoutMs, claimsLocks: true, ...unused };
+    // Only a response ends the report of a failure, and repeats the search for a missing topic.
+    const isCalm = this.#hasSentSettings && this.#hasAllTopics;
+    const waitMs = (isCalm ? this.#coordinator.idleWaitMs : undefined) ?? SHORT_WAIT_MS;
     const request = {
       ...name,
       memberEpoch: this.#epoch,
-      maxWaitMs: isJoining ? 0 : HEARTBEAT_MS,
+      maxWaitMs: isJoining ? 0 : waitMs,
       settings: isJoining || !this.#hasSentSettings ? settings : null,
       startTimestamp,
       isolationLevel: isolationLevels[config.isolation],
     };
-    const options = { signal, timeoutMs: HEARTBEAT_MS + config.requestTimeoutMs };
+    const options = { signal, timeoutMs: waitMs + config.requestTimeoutMs };
     this.#hasSentSettings = false;
     const response = await this.#coordinator.request("queueHeartbeat", request, options);
     this.#hasSentSettings = true;
     this.#epoch = response.memberEpoch;
+    const assigned = new Set(response.topics.map((topic) => topic.name));
+    this.#hasAllTopics = topics.every((topic) => assigned.has(topic));
     const assignedPartitions = response.topics.flatMap((topic) => this.#partitionsOf(topic));
     const unknown = assignedPartitions.filter(
       (assignedPartition) => this.#link.leaderOf(assignedPartition) < 0,

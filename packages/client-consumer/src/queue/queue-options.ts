@@ -53,7 +53,10 @@ export interface QueueConsumerOptions<Time = number>
 /** Options of `run` in queue mode. */
 export type QueueRunOptions<Time = number> = Omit<RunOptions<Time>, "orderBy" | "transactional">;
 
-export type QueueClient = Pick<ClusterClient, "metadata" | "request" | "retry" | "runtime">;
+export type QueueClient = Pick<
+  ClusterClient,
+  "idlePolls" | "metadata" | "request" | "retry" | "runtime"
+>;
 
 /** The options of `new QueueConsumer`: those of the queue, and the client to use. */
 export type QueueConsumerConstructorOptions<Time = number> = QueueConsumerOptions<Time> &

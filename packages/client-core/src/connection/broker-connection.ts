@@ -29,6 +29,7 @@ import { InFlightTable } from "./correlation.js";
 import { nodeHello } from "./credits.js";
 import { Download } from "./download.js";
 import { PendingRequest, type RawResponse, type RequestHolder } from "./pending-request.js";
+import { IDLE_QUIET_MS, SILENCE_MS, SilenceWatch } from "./silence-watch.js";
 import { SOFTWARE_NAME, SOFTWARE_VERSION } from "./software.js";
 
 /** The settings that all connections of a client share, including its credentials. */
@@ -56,14 +57,6 @@ const CLOSE_TOO_LARGE = 1009;
 /** How long a polite close may take before the connection is cut. */
 const CLOSE_GRACE_MS = 1000;
 
-/** Silence for this long while a response is due is told to the holder; then again and again. */
-export const SILENCE_MS = 1_000;
-export const SILENCE_AGAIN_MS = 500;
-/** A long poll can hide a frozen node for this long, and then the holder is told. */
-const QUIET_MS = 3_000;
-/** After a quiet time, a response that is due is checked this often. */
-const QUIET_CHECK_MS = 100;
-
 /** The events that a connection reports to its owner. */
 export interface BrokerConnectionEvents {
   /** A request of this size was answered, whether or not its caller still waits. */
@@ -84,6 +77,8 @@ export class BrokerConnection implements RequestHolder {
   readonly url: string;
   /** Resolves when the socket is gone; never rejects. */
   readonly closed: Promise<void>;
+  /** @internal */
+  readonly silence: SilenceWatch;
   readonly #settings: ConnectionSettings;
   readonly #connection: Connection;
   readonly #inFlight = new InFlightTable<PendingRequest>();
@@ -103,7 +98,6 @@ export class BrokerConnection implements RequestHolder {
   #lastUseAtMs: number;
   #limitsAtMs: number;
   #idleTimer: Timer | undefined;
-  #silenceTimer: Timer | undefined;
   #login: ConnectionLogin | undefined;
   #graceTimer: Timer | undefined;
 
@@ -117,6 +111,13 @@ export class BrokerConnection implements RequestHolder {
     this.#limitsAtMs = this.#openedAtMs;
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
+    });
+    this.silence = new SilenceWatch(settings.runtime.clock, {
+      requests: () => [...this.#inFlight.values()],
+      lastMessageAtMs: () => this.#lastMessageAtMs,
+      lastUseAtMs: () => this.#lastUseAtMs,
+      onSilent: () => this.#events?.onSilent(),
+      onQuiet: () => this.#events?.onQuiet?.(),
     });
     settings.live.add(this);
   }
@@ -226,7 +227,7 @@ export class BrokerConnection implements RequestHolder {
     request.ordinal = this.#sentCount++;
     request.heldBy(this);
     this.#connection.send(chunks);
-    this.#watchSilence();
+    this.silence.checkWithin(request.isIdlePoll ? IDLE_QUIET_MS : SILENCE_MS, request.sentAtMs);
   }
 
   /**
@@ -266,17 +267,10 @@ export class BrokerConnection implements RequestHolder {
       return;
     }
     const waitedMs = this.#settings.runtime.clock.monotonicMs() - request.sentAtMs;
-    if (waitedMs >= SILENCE_MS || this.#isSilent || this.#settings.isNode === true) {
+    if (waitedMs >= SILENCE_MS || this.silence.isSilent || this.#settings.isNode === true) {
       const message = `${this.url} said nothing while ${request.api} timed out; the connection is taken for dead`;
       this.giveUp(new MillraceError("NETWORK_EXCEPTION", message, { details: { url: this.url } }));
     }
-  }
-
-  /** Whether a response is overdue, and no other message has come meanwhile. */
-  get #isSilent(): boolean {
-    const sinceMs = this.#settings.runtime.clock.monotonicMs() - SILENCE_MS;
-    const isDue = [...this.#inFlight.values()].some(({ dueAtMs }) => dueAtMs <= sinceMs);
-    return isDue && this.#lastMessageAtMs <= sinceMs;
   }
 
   async #sayHello(deadlineMs: number, signal: AbortSignalLike): Promise<void> {
@@ -355,6 +349,8 @@ export class BrokerConnection implements RequestHolder {
     }
     this.#lastMessageAtMs = this.#settings.runtime.clock.monotonicMs();
     this.#lastUseAtMs = this.#lastMessageAtMs;
+    // The polls that remain begin a new quiet time.
+    this.silence.checkWithin(IDLE_QUIET_MS, this.#lastMessageAtMs);
     if (this.#hello === undefined && message.length > PRE_HELLO_FRAME_BYTES_MAX) {
       this.#violation(`${message.length} bytes before the response to hello`);
       return;
@@ -454,7 +450,7 @@ export class BrokerConnection implements RequestHolder {
     this.#settings.live.delete(this);
     this.#idleTimer?.cancel();
     this.#login?.stop();
-    this.#silenceTimer?.cancel();
+    this.silence.close();
     this.#graceTimer?.cancel();
     const error = this.#closeError ?? brokenError(this.url, reason);
     this.#rejectAll(error);
@@ -480,43 +476,6 @@ export class BrokerConnection implements RequestHolder {
     for (const request of this.#inFlight.takeAll()) {
       request.fail(error);
     }
-  }
-
-  /** One timer while anything is in flight, not one per request. */
-  #watchSilence(delayMs = SILENCE_MS): void {
-    if (this.#silenceTimer !== undefined) {
-      return;
-    }
-    const { clock } = this.#settings.runtime;
-    this.#silenceTimer = clock.setTimer(delayMs, () => {
-      this.#silenceTimer = undefined;
-      if (this.#inFlight.size === 0 || this.#isClosed) {
-        return;
-      }
-      const isSilent = this.#isSilent;
-      if (isSilent) {
-        this.#events?.onSilent();
-      }
-      this.#watchSilence(isSilent ? SILENCE_AGAIN_MS : this.#checkQuiet());
-    });
-  }
-
-  /** Returns the time until the next check. */
-  #checkQuiet(): number {
-    const nowMs = this.#settings.runtime.clock.monotonicMs();
-    const requests = [...this.#inFlight.values()];
-    if (requests.some(({ dueAtMs }) => dueAtMs <= nowMs)) {
-      const hasBeenQuiet = nowMs - this.#lastMessageAtMs >= QUIET_MS - SILENCE_MS;
-      return hasBeenQuiet ? QUIET_CHECK_MS : SILENCE_MS;
-    }
-    const leftMs = this.#lastUseAtMs + QUIET_MS - nowMs;
-    if (leftMs > 0) {
-      return Math.min(Math.ceil(leftMs), SILENCE_MS);
-    }
-    if (requests.some(({ isSettled }) => !isSettled)) {
-      this.#events?.onQuiet?.();
-    }
-    return SILENCE_MS;
   }
 
   /**

@@ -8,9 +8,11 @@ import type { BrokerConnection, ConnectionSettings } from "./broker-connection.j
 import { unsentError } from "./connection-errors.js";
 import { ConnectionLog } from "./connection-log.js";
 import type { CorrelationIds } from "./correlation.js";
+import type { IdlePolls } from "./idle-polls.js";
 import { NodeChannel } from "./node-channel.js";
 import { NodeSearch } from "./node-search.js";
 import type { PendingRequest } from "./pending-request.js";
+import { QuietPings } from "./quiet-pings.js";
 
 export interface ConnectionPoolOptions {
   readonly settings: ConnectionSettings;
@@ -25,7 +27,7 @@ export interface ConnectionPoolOptions {
   readonly mendsItself?: boolean | undefined;
   /** Correlation ids for the pings that detect a dead connection. */
   readonly pingIds?: CorrelationIds | undefined;
-  /** Whether another node could take over. Only then is a node pinged during a long poll. */
+  /** Whether another node could take over. Otherwise only idle polls are accompanied by pings. */
   readonly hasOtherNodes?: (() => boolean) | undefined;
   /** A response of the node is due, and nothing comes. */
   onSilent(nodeId: NodeId): void;
@@ -35,11 +37,17 @@ export interface ConnectionPoolOptions {
 const UNUSED_CHANNELS_MAX = 64;
 
 export class ConnectionPool {
+  /** @internal */
+  readonly idlePolls: IdlePolls = {
+    waitMs: (nodeId, name) => this.#find(nodeId, name)?.idleWaitMs,
+    dueAtMs: (nodeId, name) => this.#find(nodeId, name)?.connection?.silence.dueAtMs,
+  };
   readonly #options: ConnectionPoolOptions;
   readonly #log: ConnectionLog;
   /** A client has few, so a search costs less than building a key for each request. */
   #channels: NodeChannel[] = [];
   readonly #searches = new Map<string, NodeSearch>();
+  readonly #quietPings = new Map<NodeId, QuietPings>();
 
   constructor(options: ConnectionPoolOptions) {
     this.#options = options;
@@ -108,6 +116,9 @@ export class ConnectionPool {
     for (const channel of this.#channels) {
       channel.rejectWaiting(error);
     }
+    for (const pings of this.#quietPings.values()) {
+      pings.close();
+    }
     const live = [...this.#options.settings.live];
     for (const connection of live) {
       connection.close(error);
@@ -125,14 +136,22 @@ export class ConnectionPool {
     (bypasses ? this.#channel(channel.nodeId, "control") : channel).enqueue(request);
   }
 
+  #find(nodeId: NodeId, name: string): NodeChannel | undefined {
+    return this.#channels.find((each) => each.nodeId === nodeId && each.name === name);
+  }
+
   #channel(nodeId: NodeId, name: string): NodeChannel {
-    const known = this.#channels.find((each) => each.nodeId === nodeId && each.name === name);
+    const known = this.#find(nodeId, name);
     if (known !== undefined) {
       return known;
     }
     this.#forgetUnused();
+    const { clock } = this.#options.settings.runtime;
+    const quietPings = this.#quietPings.get(nodeId) ?? new QuietPings(clock);
+    this.#quietPings.set(nodeId, quietPings);
     const channel = new NodeChannel({
       nodeId,
+      quietPings,
       channel: name,
       log: this.#log,
       ...this.#options,

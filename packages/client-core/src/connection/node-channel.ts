@@ -7,14 +7,16 @@ import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol"
 import type { AbortSignalLike, Timer } from "@millrace/runtime";
 import type { Backoff } from "../backoff.js";
 import type { ConnectionSettings } from "./broker-connection.js";
-import { BrokerConnection, SILENCE_AGAIN_MS, SILENCE_MS } from "./broker-connection.js";
+import { BrokerConnection } from "./broker-connection.js";
 import { ConnectionCheck } from "./connection-check.js";
 import { connectError, unsentError } from "./connection-errors.js";
 import type { ConnectionLog } from "./connection-log.js";
 import type { CorrelationIds } from "./correlation.js";
 import { CreditQueue } from "./credits.js";
 import type { PendingRequest, RequestHolder } from "./pending-request.js";
+import type { QuietPings } from "./quiet-pings.js";
 import { openWithRedials } from "./redial.js";
+import { SILENCE_AGAIN_MS, SILENCE_MS } from "./silence-watch.js";
 
 /**
  * Requests that may wait for one connection; more are refused, so that a stalled broker fills no
@@ -43,7 +45,9 @@ export interface NodeChannelOptions {
   readonly mendsItself?: boolean | undefined;
   /** Correlation ids for pings. With them a dead connection to a living node is replaced. */
   readonly pingIds?: CorrelationIds | undefined;
-  /** Whether another node could take over. Only then is a node pinged during a long poll. */
+  /** All channels to the node share it. */
+  readonly quietPings: QuietPings;
+  /** Whether another node could take over. Otherwise only idle polls are accompanied by pings. */
   readonly hasOtherNodes?: (() => boolean) | undefined;
   /** A response of the node is due, to a request or to a dial, and nothing comes. */
   onSilent(nodeId: NodeId): void;
@@ -103,6 +107,19 @@ export class NodeChannel implements RequestHolder {
     );
   }
 
+  /** Idle polls leave half of the credits to other requests, which must not wait for their end. */
+  get idleWaitMs(): number | undefined {
+    const { idleWaitMs = 0, limits } = this.connection?.hello ?? {};
+    const used = this.#queue.outstandingRequests + this.#queue.waitingCount;
+    const hasRoom = 2 * (used + 1) <= (limits?.maxInFlightRequests ?? 0);
+    return hasRoom && idleWaitMs > 0 ? idleWaitMs : undefined;
+  }
+
+  pingIfQuiet(): boolean {
+    const isQuiet = this.#queue.waitingCount === 0 && this.connection?.silence.isQuiet === true;
+    return isQuiet && this.#check?.ping() === true;
+  }
+
   enqueue(request: PendingRequest): void {
     if (request.isSettled) {
       return;
@@ -150,11 +167,12 @@ export class NodeChannel implements RequestHolder {
       onAnswered: (sizeBytes) => this.#onAnswered(connection, sizeBytes),
       onSilent: () => {
         void this.#check?.run(connection, this.#queue.outstandingBytes);
+        this.#options.quietPings.flush();
         this.#options.onSilent(this.#options.nodeId);
       },
       onQuiet: () => {
-        if (this.#queue.waitingCount === 0 && this.#options.hasOtherNodes?.() === true) {
-          this.#check?.ping();
+        if (connection.silence.hasIdlePoll || this.#options.hasOtherNodes?.() === true) {
+          this.#options.quietPings.add(this);
         }
       },
       onTransfer: () => {

@@ -27,6 +27,7 @@ export function openRequest<Name extends ApiName>(
   {
     channel = "default",
     followedBy,
+    isIdlePoll,
     onPush,
     onTransfer,
     onWaiting,
@@ -47,6 +48,7 @@ export function openRequest<Name extends ApiName>(
       clock,
       timeoutMs,
       isIdleTimeout,
+      isIdlePoll,
       onTransfer,
       onPush,
       signal,

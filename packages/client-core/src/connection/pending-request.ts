@@ -42,6 +42,8 @@ export interface PendingRequestOptions {
   /** Called a few times a second while a slow transfer advances. */
   readonly onTransfer?: (() => void) | undefined;
   readonly onPush?: RequestOptions["onPush"];
+  /** @internal */
+  readonly isIdlePoll?: boolean | undefined;
   readonly signal?: AbortSignalLike | undefined;
   /** Called when the request must wait for a connection. `recall` withdraws it, unless it has left. */
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
@@ -88,8 +90,9 @@ export class PendingRequest implements Costed {
     this.startedAtMs = options.clock.monotonicMs();
     const timeoutMs = Math.min(Math.max(0, options.timeoutMs), TIMER_MS_MAX);
     const timeOut = (): void => this.#timeOut();
+    const steps = options.isIdlePoll ? { firstStepMs: this.#maxWaitMs } : undefined;
     this.#timer = options.isIdleTimeout
-      ? new IdleTimer(options.clock, timeoutMs, timeOut)
+      ? new IdleTimer(options.clock, timeoutMs, timeOut, steps)
       : options.clock.setTimer(timeoutMs, timeOut);
     this.#stopListening = options.signal && onAbort(options.signal, () => this.#abort());
   }
@@ -117,8 +120,12 @@ export class PendingRequest implements Costed {
     if (this.#pushedAtMs !== undefined) {
       return this.#pushedAtMs + PUSH_SILENCE_MS;
     }
+    return this.#sentAtMs + this.#maxWaitMs;
+  }
+
+  get #maxWaitMs(): number {
     const { body } = this.#options;
-    return this.#sentAtMs + ("maxWaitMs" in body ? body.maxWaitMs : 0);
+    return "maxWaitMs" in body ? body.maxWaitMs : 0;
   }
 
   /** Whether its deadline passed while the process was frozen, so that a response may be unread. */
@@ -135,6 +142,11 @@ export class PendingRequest implements Costed {
       }
       this.#options.onTransfer?.();
     }
+  }
+
+  /** @internal */
+  get isIdlePoll(): boolean {
+    return this.#options.isIdlePoll === true && !this.isSettled;
   }
 
   get takesPushes(): boolean {

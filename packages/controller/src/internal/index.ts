@@ -164,4 +164,4 @@ export {
   restoreMetadata,
   withTopics,
 } from "../restore-metadata.js";
-export { aclPrincipals } from "../security/acls.js";
+export { aclPrincipals, changesAcls } from "../security/acls.js";

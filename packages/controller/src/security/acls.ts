@@ -20,6 +20,9 @@ export const acls = storedTables({
   needsMore: (_key, text) => subjectRights([parseEntry(ruleSchema, text, "an ACL")]),
 });
 
+export const changesAcls = (record: MetadataRecord): boolean =>
+  acls.owns(record) || aclEnforcement.owns(record);
+
 /** Returns the requirement of rights that name a subject of the schema registry. */
 export const subjectRights = (
   rights: readonly Pick<AclRule, "resourceType">[],

@@ -67,8 +67,15 @@ export function topicsChanged(
   const affected = [...groups].filter(([, { members }]) =>
     [...members.values()].some((member) => topics.some((topic) => reads(member, topic))),
   );
-  return {
-    answer: undefined,
-    volatile: affected.map(([groupId]) => ({ kind: "unassigned", groupId })),
-  };
+  // A share group stores no assignment, so no new epoch would end its members' waiting heartbeats.
+  const news = affected
+    .filter(([, { share }]) => share !== undefined)
+    .flatMap(([groupId, { members }]) =>
+      Array.from(
+        members.keys(),
+        (memberId): StateRecord => ({ kind: "topicNews", groupId, memberId, hasTopicNews: true }),
+      ),
+    );
+  const unassigned = affected.map(([groupId]): StateRecord => ({ kind: "unassigned", groupId }));
+  return { answer: undefined, volatile: [...unassigned, ...news] };
 }

@@ -54,12 +54,18 @@ export function heartbeat(
   // Most of the session remains for the next heartbeat.
   const holdMs = Math.min(request.maxWaitMs, sessionTimeoutMs(member, state.config) / 3);
   const untilMs = at.submittedMs + holdMs;
-  const isNews = memberEpoch < holding.epoch || holding.heartbeat > at.commandId;
+  const isReplaced = holding.heartbeat > at.commandId;
+  const bringsTopics = holding.hasTopicNews === true && !isReplaced;
+  const isNews = memberEpoch < holding.epoch || isReplaced || bringsTopics;
   if (!isNews && at.monotonicMs < untilMs) {
     return { waitFor: group.holdings.changeOf(memberId), untilMs, ...effects };
   }
   const { epoch, partitions } = holding;
   const answer = { memberEpoch: epoch, partitions, ...timeoutsOf(member, state.config) };
+  if (bringsTopics) {
+    const told: StateRecord = { kind: "topicNews", groupId, memberId, hasTopicNews: false };
+    return { answer, ...effects, volatile: [...(effects.volatile ?? []), told] };
+  }
   return { answer, ...effects };
 }
 

@@ -10,6 +10,7 @@ import {
   createGroup,
   type Group,
   type GroupState,
+  type Holding,
   NEWS,
   pagesKey,
   type QueueDefaults,
@@ -39,6 +40,12 @@ export type VolatileRecord =
       readonly groupId: string;
       readonly memberId: string;
       readonly commandId: number;
+    }
+  | {
+      readonly kind: "topicNews";
+      readonly groupId: string;
+      readonly memberId: string;
+      readonly hasTopicNews: boolean;
     }
   | { readonly kind: "unassigned"; readonly groupId: string }
   /** The group's partitions are being assigned. */
@@ -214,11 +221,11 @@ const appliers: Appliers = {
   },
 
   heartbeat({ groups }, { groupId, memberId, commandId }) {
-    const holdings = groups.get(groupId)?.holdings;
-    const holding = holdings?.get(memberId);
-    if (holding !== undefined) {
-      holdings?.set(memberId, { ...holding, heartbeat: commandId });
-    }
+    changeHolding(groups.get(groupId), memberId, { heartbeat: commandId });
+  },
+
+  topicNews({ groups }, { groupId, memberId, hasTopicNews }) {
+    changeHolding(groups.get(groupId), memberId, { hasTopicNews });
   },
 
   unassigned(state, { groupId }) {
@@ -309,4 +316,11 @@ function removeOffset(
 
 function sizeOf<Entry>(entry: Entry | undefined, measure: (entry: Entry) => number): number {
   return entry === undefined ? 0 : measure(entry);
+}
+
+function changeHolding(group: Group | undefined, memberId: string, change: Partial<Holding>): void {
+  const holding = group?.holdings.get(memberId);
+  if (holding !== undefined) {
+    group?.holdings.set(memberId, { ...holding, ...change });
+  }
 }

@@ -34,6 +34,8 @@ export interface Holding {
   readonly releasing: readonly OwnedPartitions[];
   /** Volatile: the command id of its newest heartbeat; 0: none yet. */
   readonly heartbeat: number;
+  /** Volatile, in a share group: its topics have changed since the last response to a heartbeat. */
+  readonly hasTopicNews?: boolean;
 }
 
 /**

@@ -68,6 +68,9 @@ export const helloResponse = withOptional(
     authenticationRequired: boolean,
     /** The broker sends and takes receipts on this connection. */
     takesReceipts: sparse(boolean, false),
+    /** An idle reader's request may wait this long, because the broker ends it at any news. */
+    idleWaitMs: sparse(milliseconds, 0),
   }),
   "takesReceipts",
+  "idleWaitMs",
 );

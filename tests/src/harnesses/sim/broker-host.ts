@@ -7,6 +7,7 @@ import { type Node, type NodeConfig, type StartNodeOptions, startNode } from "@m
 import type { CrashOptions, SimNode, Simulation } from "@millrace/simulation";
 import { withMethod } from "./cluster/planted-bugs.js";
 import { type PlantedBug, plant, plantedProducerState } from "./planted-bugs.js";
+import { watchingWakeUps } from "./wake-ups.js";
 
 export const brokerPort = 9092;
 
@@ -54,7 +55,11 @@ export class BrokerHost {
     const { machine, bug, decorate = (runtime) => runtime } = this.#options;
     const runtime: ServerRuntime = decorate(plant(machine.runtime(), bug));
     startNode({
-      runtime: { ...runtime, logger: this.#watchInvariants(runtime.logger) },
+      runtime: {
+        ...runtime,
+        logger: this.#watchInvariants(runtime.logger),
+        diagnostics: watchingWakeUps(runtime, (error) => this.#failSimulation(error)),
+      },
       config: {
         dataDirectory: "/data",
         host: this.#options.machine.name,
@@ -102,13 +107,17 @@ export class BrokerHost {
       logger.error(fields, message);
       const cause = fields["error"];
       if (cause instanceof Error && cause.name === "InvariantViolation") {
-        this.#options.simulation.observe(() => {
-          throw cause;
-        });
+        this.#failSimulation(cause);
       }
     };
     const child: Logger["child"] = (fields) => this.#watchInvariants(logger.child(fields));
     return withMethod(withMethod(logger, "error", error), "child", child);
+  }
+
+  #failSimulation(error: Error): void {
+    this.#options.simulation.observe(() => {
+      throw error;
+    });
   }
 
   #ended(life: number, how: "failed" | "failedStart", error: unknown): void {

@@ -67,6 +67,8 @@ export class Queues {
   };
   readonly notes: JobNotes = new JobNotes();
   readonly attempts: AttemptHistories;
+  /** The fetches that are not waiting. Each wakes the next one if it leaves jobs. */
+  activeFetches = 0;
   readonly #services: QueueServices;
   /** By partition, then by group. */
   readonly #open = new Map<Partition, Map<string, QueuePartition>>();
@@ -87,7 +89,7 @@ export class Queues {
     };
     const countGiven = (): number => Object.values(this.#permits).filter((it) => it.isGiven).length;
     let givenCount = countGiven();
-    this.#unsubscribe = services.controller.subscribe(() => {
+    this.#unsubscribe = services.controller.subscribe((records) => {
       if (givenCount < countGiven()) {
         givenCount = countGiven();
         for (const queue of this.#all()) {
@@ -97,6 +99,10 @@ export class Queues {
       this.notes.dropOutdated();
       for (const gate of this.#gates.values()) {
         gate.refresh();
+      }
+      // A setting, such as the isolation or the number of locks, can make jobs available.
+      for (const queue of records.some(({ kind }) => kind === "config") ? this.#all() : []) {
+        queue.wake();
       }
     });
   }

@@ -3,6 +3,7 @@
 
 import { apis, MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
+import { IDLE_WAIT_MS } from "../../fetching/parked-fetches.js";
 import { isNodeName } from "../../nodes/node-client.js";
 import { nodeAt } from "../../nodes/refused-nodes.js";
 import { mechanismFor } from "../../security/cluster-secret.js";
@@ -65,6 +66,7 @@ export const hello: ConnectionOperation<"hello", Services> = {
         ],
         authenticationRequired: call.caller.credentials.mustAuthenticate,
         takesReceipts: request.takesReceipts === true,
+        idleWaitMs: IDLE_WAIT_MS,
       },
     };
   },

@@ -221,5 +221,17 @@ function waitForData(broker: FetchServices, call: Call, wait: Wait): Promise<voi
     minBytes,
     maxWaitMs,
     onCancel: (end) => endsWith(call.caller, session, end),
+    findWork: () => topicWithRecords(broker, wait),
   });
+}
+
+function topicWithRecords({ partitions }: FetchServices, wait: Wait): string | undefined {
+  for (const { fetchOffset, partition, topicId } of wait.wanted) {
+    const found = partitions.find(topicId, partition);
+    const isLocal = found.ok && !found.partition.wholeLog.isRemote(fetchOffset);
+    if (isLocal && found.partition.availableBytes(fetchOffset, wait.isolation) >= wait.minBytes) {
+      return found.partition.topic;
+    }
+  }
+  return undefined;
 }

@@ -30,6 +30,8 @@ export interface PolledPartition extends PartitionName {
 
 /** The approximate memory of one partition of a waiting request. */
 export const PARTITION_NAME_BYTES = 128;
+/** A fetch that waits for a suspect leaves out the other partitions, so it must not last. */
+const SUSPECT_WAIT_MS = 500;
 
 /** Returns the queue, if the caller may read its topic. See `Queues.attach`. */
 export function attachQueue(
@@ -50,11 +52,28 @@ export async function pollQueues(
   poll: QueuePoll,
   call: Call,
 ): Promise<PolledPartition[]> {
+  broker.queues.activeFetches += 1;
+  try {
+    return await takeOrWait(broker, poll, call);
+  } finally {
+    broker.queues.activeFetches -= 1;
+    // A fetch that was woken and then failed must not take the wake-up with it.
+    for (const partitionName of poll.partitionNames) {
+      broker.queues.findAt(poll.holder.groupId, partitionName)?.wake();
+    }
+  }
+}
+
+async function takeOrWait(
+  broker: QueueBroker,
+  poll: QueuePoll,
+  call: Call,
+): Promise<PolledPartition[]> {
   const { clock } = broker.runtime;
   const { holder } = poll;
   holder.endFetch();
   const { fetchCount } = holder;
-  const deadlineMs = clock.monotonicMs() + poll.maxWaitMs;
+  let deadlineMs = clock.monotonicMs() + poll.maxWaitMs;
   const maxRecords = call.mayRead === false || poll.maxBytes <= 0 ? 0 : poll.maxRecords;
   const maxBytes = Math.min(
     poll.maxBytes,
@@ -74,6 +93,9 @@ export async function pollQueues(
     for (const queue of queues) {
       queue.wake();
     }
+    if (withSuspect !== undefined) {
+      deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + SUSPECT_WAIT_MS);
+    }
     ensureDownload(ordered.flatMap((queue) => queue.remotePosition ?? []));
     const waitMs = Math.ceil(deadlineMs - clock.monotonicMs());
     const isOver = waitMs <= 0 || maxRecords === 0 || holder.fetchCount !== fetchCount;
@@ -86,11 +108,19 @@ export async function pollQueues(
     if (!isWoken) {
       return [];
     }
-    call.access.refresh();
-    const forbidden = call.access.problem("group", holder.groupId);
-    if (forbidden !== undefined) {
-      throw forbidden;
+    if (poll.holdsIn?.length && queues.some(({ window }) => window === undefined)) {
+      // The reopened queue waits for claims, and only a new fetch says which jobs still run.
+      deadlineMs = clock.monotonicMs();
     }
+    authorizeAgain(holder, call);
+  }
+}
+
+function authorizeAgain({ groupId }: QueueHolder, { access }: Call): void {
+  access.refresh();
+  const forbidden = access.problem("group", groupId);
+  if (forbidden !== undefined) {
+    throw forbidden;
   }
 }
 
@@ -207,19 +237,23 @@ async function takeAll(
 
 /** Resolves to true if a queue has work or has closed, and to false if the wait ended otherwise. */
 async function waitForWork(
-  { parkedFetches }: QueueBroker,
+  { parkedFetches, queues: all }: QueueBroker,
   wait: { holder: QueueHolder; queues: readonly QueuePartition[]; waitMs: number },
   { caller }: Call,
 ): Promise<boolean> {
   const { holder, queues, waitMs } = wait;
   let isWoken = false;
   let wake = (): void => {};
+  const isReady = (queue: QueuePartition): boolean =>
+    queue.window === undefined || (queue.gate.isOpen && queue.hasWorkFor(holder));
   const parked = parkedFetches.park({
     watched: [],
     isolation: 0,
     minBytes: 1,
     maxWaitMs: waitMs,
+    findWork: () => (all.activeFetches === 0 ? queues.find(isReady)?.partition.topic : undefined),
     onCancel(end) {
+      all.activeFetches -= 1;
       wake = () => {
         isWoken = true;
         end();
@@ -230,6 +264,7 @@ async function waitForWork(
         waiters.set(wake, holder);
       }
       return () => {
+        all.activeFetches += 1;
         holder.endWait = undefined;
         caller.waits.delete(end);
         for (const { waiters } of queues) {
@@ -239,8 +274,6 @@ async function waitForWork(
     },
   });
   // Work may have arrived while another partition was being read.
-  const isReady = (queue: QueuePartition): boolean =>
-    queue.window === undefined || (queue.gate.isOpen && queue.hasWorkFor(holder));
   if (queues.some(isReady)) {
     wake();
   }

@@ -4,6 +4,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { Needs } from "../../../broker-services.js";
+import { IDLE_WAIT_MS } from "../../../fetching/parked-fetches.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Caller } from "../../../requests/caller.js";
 import type { QueueReader } from "../answers/queue-reader.js";
@@ -14,7 +15,7 @@ import { WaitSession } from "./wait-session.js";
 /** The most waits of all clients at one broker. A session counts as `SESSION_WAITS` more. */
 const WAITS_MAX = 500_000;
 const SESSION_WAITS = 20;
-export const SESSION_IDLE_MS = 10_000;
+export const SESSION_IDLE_MS: number = 2 * IDLE_WAIT_MS;
 
 interface Entry {
   readonly session: WaitSession;

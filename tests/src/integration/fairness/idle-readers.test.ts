@@ -1,0 +1,178 @@
+// An idle reader's request waits for ten seconds. Each event must reach the reader long before that.
+
+import { Simulation } from "@millrace/simulation";
+import { defineQueue, json, Millrace } from "millrace";
+import { describe, expect, it } from "vitest";
+import { Site } from "../../harnesses/sim/site.js";
+
+const topic = "news";
+
+/** Each reader calls `onRecord` for every record of the topic. */
+const readers = {
+  worker: (client, onRecord) =>
+    client.consumer({ mode: "queue", group: "workers", topics: topic }).run(onRecord),
+  group: (client, onRecord) =>
+    client.consumer({ group: "group", topics: topic, from: "earliest" }).run(onRecord),
+  consumer: (client, onRecord) =>
+    client.consumer({ topics: topic, from: "earliest" }).run(onRecord),
+};
+
+/** Runs a test with a topic of which each broker leads one partition, and a client that counts its requests. */
+function withCluster(options, test) {
+  const simulation = new Simulation({ seed: 1, maxVirtualMs: 600_000 });
+  return simulation.run(async () => {
+    const site = await Site.start(simulation, "eu", options);
+    await site.admin.createTopic(topic, { partitions: options.nodes });
+    const machine = simulation.node("application");
+    const runtime = machine.runtime();
+    let messages = 0;
+    const dial = (url, settings, accept) =>
+      runtime.network.dial(url, settings, (connection) => {
+        const events = accept(connection);
+        const onMessage = (...parts) => {
+          messages += 1;
+          events.onMessage(...parts);
+        };
+        return { ...events, onMessage };
+      });
+    const bootstrap = site.host.urls;
+    const client = new Millrace({ runtime: { ...runtime, network: { dial } }, bootstrap });
+    const requestsPerMinute = async () => {
+      await simulation.sleep(15_000);
+      const before = messages;
+      await simulation.sleep(60_000);
+      return messages - before;
+    };
+    const msUntil = async (condition) => {
+      const startMs = simulation.nowMs;
+      await site.until(condition);
+      return simulation.nowMs - startMs;
+    };
+    await test({ simulation, site, machine, client, requestsPerMinute, msUntil });
+  });
+}
+
+/** Runs a test with a reader whose long polls have just begun. */
+const withIdleReader = (kind, test) =>
+  withCluster({ nodes: 3 }, async (world) => {
+    const { client, msUntil, simulation, site } = world;
+    const values = [];
+    const reader = { error: undefined };
+    readers[kind](client, (record) => void values.push(record.text())).catch((error) => {
+      reader.error = error;
+    });
+    const msUntilRead = async (value, partition = 0) => {
+      const [ms] = await Promise.all([
+        msUntil(() => values.includes(value)),
+        site.write(topic, [value], partition),
+      ]);
+      return ms;
+    };
+    await Promise.all([0, 1, 2].map((partition) => msUntilRead(`first ${partition}`, partition)));
+    await simulation.sleep(1_000);
+    const [{ leaderId }] = (await site.admin.describeTopic(topic)).partitions;
+    const leader = site.host.hosts.findIndex(({ node }) => node.nodeId === leaderId);
+    await test({ ...world, reader, leader, msUntilRead });
+  });
+
+describe.each(Object.keys(readers))("an idle %s", (kind) => {
+  it("sends a request to each broker about every two seconds, and gets a record at once", () =>
+    withIdleReader(kind, async ({ msUntilRead, requestsPerMinute }) => {
+      expect(await requestsPerMinute()).toBeLessThan(3 * 40);
+      expect(await msUntilRead("next")).toBeLessThan(150);
+    }));
+
+  it("follows a partition to a broker at which it already waits", () =>
+    withIdleReader(kind, async ({ leader, msUntilRead, simulation, site }) => {
+      site.host.hosts[leader].stop(60_000);
+      await simulation.sleep(1_000);
+      expect(await msUntilRead("next")).toBeLessThan(1_000);
+    }));
+
+  it("leaves a frozen leader within five seconds", () =>
+    withIdleReader(kind, async ({ leader, msUntilRead, site }) => {
+      site.machines[leader].pause(60_000);
+      expect(await msUntilRead("next")).toBeLessThan(5_000);
+    }));
+
+  it("leaves a deposed leader that still answers its pings", () =>
+    withIdleReader(kind, async ({ leader, msUntilRead, simulation, site }) => {
+      for (const other of [...site.machines.toSpliced(leader, 1), simulation.node("eu-client")]) {
+        simulation.network.partition(site.machines[leader], other);
+      }
+      expect(await msUntilRead("next")).toBeLessThan(8_000);
+    }));
+
+  it("replaces a connection that a NAT has forgotten", () =>
+    withIdleReader(kind, async ({ leader, machine, msUntilRead, simulation, site }) => {
+      simulation.network.blackHole(machine, site.machines[leader]);
+      expect(await msUntilRead("next")).toBeLessThan(6_000);
+    }));
+
+  it("learns that it has lost its right", () =>
+    withIdleReader(kind, async ({ msUntil, reader, site }) => {
+      const all = {
+        principal: "ANONYMOUS",
+        effect: "allow",
+        operation: "all",
+        resourceType: "everything",
+        patternType: "literal",
+        name: "",
+      };
+      const read = { ...all, operation: "read", resourceType: "topic", name: topic };
+      await site.admin.users.create("root", "a password for one test");
+      await site.admin.acls.add([all, { ...all, principal: "root" }]);
+      await site.admin.acls.enforce();
+      await site.admin.acls.add([{ ...read, effect: "deny" }]);
+      expect(await msUntil(() => reader.error)).toBeLessThan(1_500);
+      expect(reader.error.code).toBe("TOPIC_AUTHORIZATION_FAILED");
+    }));
+});
+
+it("gives an idle worker an added partition at once", () =>
+  withIdleReader("worker", async ({ msUntilRead, site }) => {
+    await site.admin.createPartitions(topic, 4);
+    expect(await msUntilRead("next", 3)).toBeLessThan(1_000);
+  }));
+
+it("reports a frozen single broker in an idle consumer's health", () =>
+  withCluster({ nodes: 1 }, async ({ client, msUntil, simulation, site }) => {
+    const consumer = client.consumer({ topics: topic });
+    void consumer.run(() => undefined);
+    await simulation.sleep(1_000);
+    site.machines[0].pause(4_000);
+    expect(await msUntil(() => consumer.health().stalledMs > 0)).toBeLessThan(3_500);
+    expect(await msUntil(() => consumer.health().stalledMs === 0)).toBeLessThan(2_000);
+  }));
+
+it("costs each of 150 idle workers a fetch and a heartbeat in ten seconds", () =>
+  withCluster({ nodes: 1 }, async ({ client, requestsPerMinute }) => {
+    for (let count = 0; count < 150; count++) {
+      void readers.worker(client, () => undefined);
+    }
+    expect(await requestsPerMinute()).toBeLessThanOrEqual(150 * 12 + 30);
+  }));
+
+it("lets tables and waits for results share the pings", () =>
+  withCluster({ nodes: 1 }, async ({ client, requestsPerMinute }) => {
+    for (let count = 0; count < 5; count++) {
+      await client.table(topic).ready();
+      const queue = client.queue(defineQueue(`queue-${count}`, { result: json() }));
+      void queue.result((await queue.add(1)).jobId, { timeoutMs: "1h" });
+    }
+    expect(await requestsPerMinute()).toBeLessThan(120);
+  }));
+
+it("leaves credits to a new consumer beside many idle ones", () => {
+  const broker = { "connection.max.in.flight.requests": "8" };
+  return withCluster({ nodes: 1, broker }, async ({ client, msUntil, simulation, site }) => {
+    await site.write(topic, ["first"]);
+    for (let count = 0; count < 8; count++) {
+      void readers.consumer(client, () => undefined);
+    }
+    await simulation.sleep(2_000);
+    const records = [];
+    void readers.consumer(client, (record) => void records.push(record));
+    expect(await msUntil(() => records.length > 0)).toBeLessThan(1_000);
+  });
+});
