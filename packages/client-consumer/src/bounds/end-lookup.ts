@@ -60,7 +60,7 @@ export class EndLookup {
     } finally {
       for (const { lookup, probe } of open) {
         if (probe.isStarted && lookup?.isUnconfirmed === true) {
-          this.#doubt(probe);
+          this.#retryOrMarkUnconfirmed(probe);
         }
       }
     }
@@ -106,7 +106,7 @@ export class EndLookup {
     }
   }
 
-  #doubt(probe: PartitionState): void {
+  #retryOrMarkUnconfirmed(probe: PartitionState): void {
     const until = this.#until;
     if (!isOffsetList(until) && this.#policy.shouldRetry()) {
       probe.restart(until === "end" ? "latest" : until);
@@ -142,7 +142,7 @@ export class EndLookup {
       }
       probe.arriveAt(offset);
       if (isUnconfirmed === true) {
-        this.#doubt(probe);
+        this.#retryOrMarkUnconfirmed(probe);
       }
       return probe;
     });

@@ -1,5 +1,5 @@
-// Whether offsets of a log still name the bytes that they named: for reads, syncs and cleanings
-// that a truncation overtakes.
+// Tells a read, a sync or a cleaning whether the log was truncated while it ran. Its offsets may then
+// belong to other records.
 
 import { assertInvariant } from "@millrace/runtime/internal";
 

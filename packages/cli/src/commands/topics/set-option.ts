@@ -1,5 +1,5 @@
-// `--set KEY=VALUE`, the same in every command that configures a topic; what was probably meant by
-// a key that there is not, and a word about keys that change nothing.
+// The option `--set KEY=VALUE` of the commands that configure a topic. It suggests the right spelling
+// of an unknown key, and warns of a key that has no effect.
 
 import type { Admin } from "@millrace/client-admin";
 import { plainSetting } from "@millrace/client-core/internal";

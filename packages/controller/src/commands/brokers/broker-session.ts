@@ -68,8 +68,8 @@ export function brokerHeartbeat(
 }
 
 /**
- * Written once for each change of the metadata, so that the next controller can tell a disk that
- * was set back, too: also that of the one before.
+ * Returns whether a broker's reported offset must be stored. That happens once for each change of the
+ * metadata. A later controller can then detect a disk that was set back, even its predecessor's.
  */
 function isNews(
   { brokerEpoch, heardBrokerEpoch, heardMetadataOffset }: BrokerImage,

@@ -1,5 +1,5 @@
 // The records of `__consumer_offsets`, by which the coordinator remembers groups. A key is an array that begins with its type
-// (Kafka's number where Kafka has the record), encoded as `record-key.ts` says. A value is an `internal-record` with the
+// (Kafka's number where Kafka has the record), encoded in the fewest bytes. A value is an `internal-record` with the
 // body below; without a value the record is deleted.
 
 import {
