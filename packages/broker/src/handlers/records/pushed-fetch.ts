@@ -115,7 +115,7 @@ class PushedFetch implements PushReader {
     this.#user = call.caller.credentials.user;
     this.#position = position;
     this.#creditBytes = creditOf(poll);
-    this.dueAtMs = broker.runtime.clock.monotonicMs() + poll.maxWaitMs;
+    this.dueAtMs = broker.runtime.clock.monotonicMs() + Math.min(poll.maxWaitMs, PUSH_SILENCE_MS);
     this.#revision = broker.pushes.revision;
   }
 
