@@ -258,7 +258,8 @@ export class LogManager {
     nowMs: number,
     committedOffsetOf: (log: Log) => number = (log) => log.flushedOffset,
   ): Promise<number> {
-    const { logger, stalls } = this.#runtime;
+    const { clock, logger, stalls } = this.#runtime;
+    this.#environment.services.tailCache.expire(clock.monotonicMs());
     const idleSinceMs = nowMs - this.#storage.producerIdExpirationMs;
     return applyRetentionTo(this.logs(), { nowMs, idleSinceMs, committedOffsetOf, logger, stalls });
   }

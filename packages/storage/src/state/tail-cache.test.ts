@@ -40,6 +40,19 @@ describe("the tail cache", () => {
     expect(cache.sizeBytes).toBeGreaterThanOrEqual(4 * MESSAGE_BYTES);
   });
 
+  it("keeps a batch for at least ten minutes, and then drops it although there is room", () => {
+    const cache = new TailCache(10 * MESSAGE_BYTES);
+    const old = hold(cache, [new ArrayBuffer(1_000), new ArrayBuffer(1_000)]);
+    cache.expire(0);
+    const young = hold(cache, [new ArrayBuffer(1_000)]);
+    cache.expire(599_000);
+    expect([heldCount(old), heldCount(young)]).toEqual([2, 1]);
+    cache.expire(600_000);
+    expect([heldCount(old), heldCount(young)]).toEqual([0, 1]);
+    cache.expire(1_200_000);
+    expect([heldCount(young), cache.sizeBytes]).toEqual([0, 0]);
+  });
+
   it("counts a message once, however many batches are views of it, until the last one goes", () => {
     const cache = new TailCache(1.5 * MESSAGE_BYTES);
     const shared = new ArrayBuffer(MESSAGE_BYTES);

@@ -43,6 +43,8 @@ const TAIL_COMPACT_AT = 16;
 const BATCH_OVERHEAD_BYTES = 512;
 /** A log that has more than this part of the cache counts as busy. */
 const BUSY_PART = 1 / 64;
+/** A batch may expire after this time. Readers that keep up have had it long before. */
+const GENERATION_MS = 10 * 60_000;
 
 export class TailCache {
   readonly #maxBytes: number;
@@ -57,6 +59,8 @@ export class TailCache {
    */
   readonly #staleTurns = new Map<LogTail, number>();
   #staleCount = 0;
+  #generation = 0;
+  #generationEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -72,18 +76,39 @@ export class TailCache {
     this.#hold(batch.bytes.buffer);
     const isBusy = tail.cachedBytes > this.#maxBytes * BUSY_PART;
     const queue = isBusy ? this.#busy : this.#quiet;
-    queue.add(tail, batch.bytes.byteLength + BATCH_OVERHEAD_BYTES);
+    queue.add(tail, batch.bytes.byteLength + BATCH_OVERHEAD_BYTES, this.#generation);
     while (this.#sizeBytes > this.#maxBytes) {
       this.#removeStaleTurns();
       const larger = this.#quiet.bytes > this.#busy.bytes ? this.#quiet : this.#busy;
-      const next = larger.next();
-      if (next === undefined) {
+      if (larger.count === 0) {
         break;
       }
-      const dropped = next.dropOldest();
-      if (dropped !== undefined) {
-        this.#release(dropped.bytes.buffer);
+      this.#evictFrom(larger);
+    }
+  }
+
+  /**
+   * @internal Drops the batches of earlier generations, so that a quiet broker does not fill the cache
+   * with months of history. Call it regularly, with the monotonic time.
+   */
+  expire(nowMs: number): void {
+    if (nowMs < this.#generationEndMs) {
+      return;
+    }
+    this.#removeStaleTurns();
+    for (const queue of [this.#quiet, this.#busy]) {
+      while (queue.oldestGeneration < this.#generation) {
+        this.#evictFrom(queue);
       }
+    }
+    this.#generation += 1;
+    this.#generationEndMs = nowMs + GENERATION_MS;
+  }
+
+  #evictFrom(queue: EvictionQueue): void {
+    const dropped = queue.next()?.dropOldest();
+    if (dropped !== undefined) {
+      this.#release(dropped.bytes.buffer);
     }
   }
 
@@ -128,12 +153,18 @@ export class TailCache {
   }
 }
 
+interface Slot {
+  readonly tail: LogTail;
+  readonly bytes: number;
+  readonly generation: number;
+}
+
 /** The eviction order: a log has one slot for each batch, in the order they were added. */
 class EvictionQueue {
   /**
    * Undefined before `#head`, or what was dropped would stay in memory until the next compaction.
    */
-  #queue: ({ readonly tail: LogTail; readonly bytes: number } | undefined)[] = [];
+  #queue: (Slot | undefined)[] = [];
   #head = 0;
   #bytes = 0;
 
@@ -146,8 +177,12 @@ class EvictionQueue {
     return this.#queue.length - this.#head;
   }
 
-  add(tail: LogTail, bytes: number): void {
-    this.#queue.push({ tail, bytes });
+  get oldestGeneration(): number {
+    return this.#queue[this.#head]?.generation ?? Number.POSITIVE_INFINITY;
+  }
+
+  add(tail: LogTail, bytes: number, generation: number): void {
+    this.#queue.push({ tail, bytes, generation });
     this.#bytes += bytes;
   }
 

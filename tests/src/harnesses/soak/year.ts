@@ -40,8 +40,6 @@ const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
 /** All processes have heard of a jump by then. */
 const JUMP_NOTICE_MS = 300;
-/** More than the cache of the newest batches holds. */
-const DISPLACING_MEGABYTES = 40;
 const RECORDS_PER_SECOND = 1_000;
 /** More segments than a broker keeps open. Each is a step of every verification. */
 const archive = { name: "archive", partitions: 12, segments: 100, segmentBytes: 4_096 };
@@ -110,17 +108,6 @@ async function fillArchive(): Promise<void> {
   }
 }
 
-/** The brokers' caches of the newest batches are bounded in bytes, and would fill with objects all year. */
-async function emptyTailCaches(): Promise<void> {
-  const topic = "displacing";
-  await admin.createTopic(topic);
-  await using producer = client.producer({ compression: "none" });
-  for (let megabytes = 0; megabytes < DISPLACING_MEGABYTES; megabytes++) {
-    await producer.send({ topic, value: new Uint8Array(1_000_000) });
-  }
-  await admin.deleteTopic(topic);
-}
-
 /** The finished verifications of each broker. */
 const passes = (): Promise<number[]> =>
   Promise.all(
@@ -175,7 +162,6 @@ for (let round = 1; round <= values.rounds; round++) {
   if (round === Math.ceil(values.rounds / 4) || round === values.rounds) {
     // This one lets go of what the first has found to be over.
     await jumpTo(Math.round((round / values.rounds) * YEAR_MS) + 2 * DAY_MS);
-    await emptyTailCaches();
     censuses.push(await takeCensus({ brokers, directory, store, scratch }));
     await jumpTo(Math.round((round / values.rounds) * YEAR_MS) + 3 * DAY_MS);
   }
