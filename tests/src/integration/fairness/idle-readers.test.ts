@@ -119,11 +119,12 @@ describe.each(Object.keys(readers))("an idle %s", (kind) => {
         patternType: "literal",
         name: "",
       };
-      const read = { ...all, operation: "read", resourceType: "topic", name: topic };
+      const visible = { ...all, operation: "describe", resourceType: "topic", name: topic };
+      const groups = ["workers", "group"].map((name) => ({ ...all, resourceType: "group", name }));
       await site.admin.users.create("root", "a password for one test");
-      await site.admin.acls.add([all, { ...all, principal: "root" }]);
+      await site.admin.acls.add([all, visible, ...groups, { ...all, principal: "root" }]);
       await site.admin.acls.enforce();
-      await site.admin.acls.add([{ ...read, effect: "deny" }]);
+      await site.admin.acls.remove([all]);
       expect(await msUntil(() => reader.error)).toBeLessThan(1_500);
       expect(reader.error.code).toBe("TOPIC_AUTHORIZATION_FAILED");
     }));
