@@ -23,8 +23,8 @@ export interface ParkOptions {
   readonly maxWaitMs: number;
   /** Given a function that ends the wait early, for a later call; returns the unsubscribe function. */
   readonly onCancel: (end: () => void) => () => void;
-  /** Returns a topic whose records should have ended the wait. Simulations call it. */
-  readonly findWork?: () => string | undefined;
+  /** Returns a partition whose records should have ended the wait. Simulations call it. */
+  readonly findWork?: () => Partition | undefined;
 }
 
 /** Clients let an idle reader wait this long, so every change that concerns it must end its wait. */

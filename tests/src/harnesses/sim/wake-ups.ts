@@ -3,11 +3,17 @@
 
 import type { Diagnostics, DiagnosticsChannel, ServerRuntime } from "@millrace/runtime";
 
+interface Partition {
+  readonly topic: string;
+  readonly highWatermark: number;
+  readonly log: { readonly logEndOffset: number };
+}
+
 /** The message of the channel "millrace:fetch:parked". */
 interface ParkedFetch {
   isWaiting(): boolean;
-  /** Returns the topic in which records wait for this fetch. */
-  findWork(): string | undefined;
+  /** Returns a partition in which records wait for this fetch. */
+  findWork(): Partition | undefined;
 }
 
 const CHECK_INTERVAL_MS = 400;
@@ -22,8 +28,9 @@ export function watchingWakeUps(
     if (!fetch.isWaiting()) {
       return;
     }
-    const topic = fetch.findWork();
-    const hasWork = topic !== undefined;
+    const { highWatermark, log, topic } = fetch.findWork() ?? {};
+    // A transaction's marker counts at once, but wakes the readers when it is committed.
+    const hasWork = log !== undefined && highWatermark === log.logEndOffset;
     if (hasWork && hadWork) {
       fail(new Error(`a missed wake-up: a fetch waits although ${topic} has records for it`));
     } else {

@@ -16,7 +16,7 @@ import type { FetchPartition, FetchSession } from "../../fetching/fetch-session.
 import { endsWith, type WatchedPartition } from "../../fetching/parked-fetches.js";
 import { chunksOf } from "../../fetching/slice-chunks.js";
 import { ensureDownload } from "../../partitions/ensure-download.js";
-import type { Isolation } from "../../partitions/partition.js";
+import type { Isolation, Partition } from "../../partitions/partition.js";
 import type { Steps } from "../../requests/caller.js";
 import type { Call } from "../../requests/operation.js";
 import type { ConnectionOperation, HandlerResponse } from "../base/handler.js";
@@ -221,16 +221,16 @@ function waitForData(broker: FetchServices, call: Call, wait: Wait): Promise<voi
     minBytes,
     maxWaitMs,
     onCancel: (end) => endsWith(call.caller, session, end),
-    findWork: () => topicWithRecords(broker, wait),
+    findWork: () => partitionWithRecords(broker, wait),
   });
 }
 
-function topicWithRecords({ partitions }: FetchServices, wait: Wait): string | undefined {
+function partitionWithRecords({ partitions }: FetchServices, wait: Wait): Partition | undefined {
   for (const { fetchOffset, partition, topicId } of wait.wanted) {
     const found = partitions.find(topicId, partition);
     const isLocal = found.ok && !found.partition.wholeLog.isRemote(fetchOffset);
     if (isLocal && found.partition.availableBytes(fetchOffset, wait.isolation) >= wait.minBytes) {
-      return found.partition.topic;
+      return found.partition;
     }
   }
   return undefined;

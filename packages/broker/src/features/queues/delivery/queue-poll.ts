@@ -251,7 +251,7 @@ async function waitForWork(
     isolation: 0,
     minBytes: 1,
     maxWaitMs: waitMs,
-    findWork: () => (all.activeFetches === 0 ? queues.find(isReady)?.partition.topic : undefined),
+    findWork: () => (all.activeFetches === 0 ? queues.find(isReady)?.partition : undefined),
     onCancel(end) {
       all.activeFetches -= 1;
       wake = () => {
