@@ -259,7 +259,7 @@ export class LogManager {
     committedOffsetOf: (log: Log) => number = (log) => log.flushedOffset,
   ): Promise<number> {
     const { clock, logger, stalls } = this.#runtime;
-    this.#environment.services.tailCache.expire(clock.monotonicMs());
+    this.#environment.tailCache.expire(clock.monotonicMs());
     const idleSinceMs = nowMs - this.#storage.producerIdExpirationMs;
     return applyRetentionTo(this.logs(), { nowMs, idleSinceMs, committedOffsetOf, logger, stalls });
   }
