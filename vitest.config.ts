@@ -51,6 +51,7 @@ const longTests = [
   "tests/src/harnesses/exhaustive/**/*.test.ts",
   "tests/src/harnesses/sim/{backups,crowds,formation,http}.test.ts",
   "tests/src/integration/bad-input/{data-directory,long-lists}.test.ts",
+  "tests/src/integration/bullmq/**/*.test.ts",
   "tests/src/integration/cli/demo.test.ts",
   "tests/src/integration/cluster/rolling-upgrade.test.ts",
   "tests/src/integration/durability/kills.test.ts",

@@ -62,7 +62,7 @@ export const gateSteps = [
 /** @type {readonly Step[]} */
 export const fullSteps = [
   ...gateSteps,
-  vitest("test-long", "npm run test:long", "shipped-node", "gcc"),
+  vitest("test-long", "npm run test:long", "shipped-node", "gcc", "redis"),
   npm("chart", "chart -- --check", "helm"),
   npm("packages", "check:packages"),
   npm("docs", "docs:api"),

@@ -92,6 +92,7 @@ export const tools = {
   nginx: debian("nginx", "nginx"),
   postgresql: debian("/usr/lib/postgresql/*/bin/initdb", "postgresql"),
   python: debian("python3", "python3"),
+  redis: debian("redis-server", "redis-server"),
   seaweedfs: condaForge("weed", "seaweedfs", "4.18"),
   "shipped-node": shippedNode,
   strace: debian("strace", "strace"),

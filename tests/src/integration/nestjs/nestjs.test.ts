@@ -111,6 +111,21 @@ describe("MillraceModule", () => {
     expect(await health()).toEqual({ status: "up", problems: [] });
   });
 
+  it("runs a unique job once for each delay that the test broker skips", async () => {
+    const seen = [];
+    const pages = defineQueue("pages");
+    await start([classWith([QueueHandler(pages)], ({ data }) => seen.push(data))]);
+    const queue = app.get(Millrace).queue(pages);
+    for (const data of [1, 3]) {
+      await queue.add(data, { id: "page", unique: true, delayMs: "5m" });
+      await queue.add(data + 1, { id: "page", unique: true });
+      await broker.advance("5m");
+      await broker.drain(pages);
+    }
+    expect(seen).toEqual([1, 3]);
+    expect(await broker.jobs(pages)).toEqual([1, 3]);
+  });
+
   it("stores what the method of a queue with results returns", async () => {
     const doubles = defineQueue("doubles", { result: json() });
     await start([classWith([QueueHandler(doubles)], ({ data }) => 2 * data)]);
