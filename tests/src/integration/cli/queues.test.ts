@@ -24,6 +24,9 @@ it("delays, lists and cancels records, and drains a queue", async () => {
   expect((await run("groups describe mailers")).stdout).toMatch(
     /Waiting.*\n +emails +0 +1 +2 +0 +0 /,
   );
+  expect(await output("prioritize mailers")).toContain("start by priority");
+  expect(await output("list")).toContain("600/m, by priority");
+  expect(await output("prioritize mailers --off")).not.toContain("priority");
   const metrics = await (await fetch(`${broker.url.replace("ws", "http")}/metrics`)).text();
   expect(metrics).toContain(
     'millrace_queue_records{group="mailers",topic="emails",state="waiting"} 2',

@@ -126,6 +126,15 @@ describe("MillraceModule", () => {
     expect(await broker.jobs(pages)).toEqual([1, 3]);
   });
 
+  it("starts the jobs of a prioritized queue by their priorities", async () => {
+    const seen = [];
+    const emails = defineQueue("emails", { prioritized: true });
+    const queue = broker.client().queue(emails);
+    await Promise.all([9, undefined, 3].map((priority) => queue.add("mail", { priority })));
+    await start([classWith([QueueHandler(emails)], ({ priority }) => seen.push(priority))]);
+    await expect.poll(() => seen).toEqual([0, 3, 9]);
+  });
+
   it("stores what the method of a queue with results returns", async () => {
     const doubles = defineQueue("doubles", { result: json() });
     await start([classWith([QueueHandler(doubles)], ({ data }) => 2 * data)]);

@@ -29,6 +29,8 @@ export interface JobData {
   readonly name: string;
   readonly behaviour: (typeof behaviours)[number];
   readonly durationMs: number;
+  /** The priority that its sender gave it. */
+  readonly priority?: number;
 }
 
 export type Reports = QueueDefinition<JobData, JobData, string>;
@@ -36,12 +38,14 @@ export type Reports = QueueDefinition<JobData, JobData, string>;
 export const reportsWith = (options: {
   hasResults?: boolean;
   maxRunningPerKey?: number | undefined;
+  prioritized?: true | undefined;
 }): Reports =>
   defineQueue("reports", {
     data: json<JobData>(),
     result: options.hasResults === true ? json<string>() : undefined,
     retry: { attempts: ATTEMPTS, backoffMs: 300 },
     maxRunningPerKey: options.maxRunningPerKey,
+    prioritized: options.prioritized,
   });
 
 export const reports = reportsWith({});
@@ -59,9 +63,9 @@ export function handlerOf(
   { client, clock, worker }: { client: Millrace; clock: Clock; worker: string },
 ): JobHandler<JobData, string> {
   return async (job, { attempt, signal }) => {
-    const { durationMs, name } = job.data;
+    const { durationMs, name, priority } = job.data;
     const key = definition.maxRunningPerKey ? (job.keyText() ?? undefined) : undefined;
-    const notes = runs.started(name, { worker, attempt, key });
+    const notes = runs.started(name, { worker, attempt, key, priority });
     answers.named(name, job.jobId);
     signal.addEventListener("abort", () => notes.aborted());
     job.progress({ name });

@@ -1,9 +1,11 @@
 // The jobs suite: long and short jobs through deploys, restarts and moves, and on some seeds through
 // a pause of several weeks. The ledger counts each job's runs. On most seeds callers wait for results,
-// and a queue of one partition limits its keys. A user removes some jobs, in any state.
+// and a queue of one partition limits its keys. Every third seed has priorities.
+// A user removes some jobs, in any state.
 
 import { Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
+import { type Planted, submitting } from "../cluster/planted-bugs.js";
 import { Answers } from "../ledger/answers.js";
 import { Runs } from "../ledger/runs.js";
 import { withRequestBug } from "../request-bugs.js";
@@ -25,6 +27,18 @@ const AFTER_JUMP_MS = 81 * 60_000;
 const JOBS_MIN = 20;
 const WITHOUT_RESULTS_EVERY = 5;
 const KEY_LIMIT = 3;
+const PRIORITIES_EVERY = 3;
+
+const IGNORES_PRIORITIES = "ignores-priorities";
+/** The broker confirms the setting, and stores the opposite. */
+const ignoresPriorities: Planted = {
+  changeBroker: submitting("alterGroupConfig", (request: { changes: { key: string }[] }) => ({
+    ...request,
+    changes: request.changes.map((it) =>
+      it.key === "share.prioritized" ? { ...it, value: "false" } : it,
+    ),
+  })),
+};
 
 class JobsRun {
   readonly events = new Map<string, number>();
@@ -38,21 +52,23 @@ class JobsRun {
 
   constructor(simulation: Simulation) {
     this.#simulation = simulation;
-    this.#partitions = 1 + simulation.random.below(3);
+    const prioritized = simulation.seed % PRIORITIES_EVERY === 0 || undefined;
+    this.#partitions = prioritized ? 1 : 1 + simulation.random.below(3);
     const definition = reportsWith({
       hasResults: simulation.seed % WITHOUT_RESULTS_EVERY !== 0,
       maxRunningPerKey: this.#partitions === 1 ? KEY_LIMIT : undefined,
+      prioritized,
     });
     this.books = { definition, runs: new Runs(() => simulation.nowMs), answers: new Answers() };
     this.sender = new Sender(simulation, this.books, { longMs: 20_000 });
   }
 
   /** Returns what is wrong, in words. */
-  async execute(): Promise<string[]> {
+  async execute(planted: Planted): Promise<string[]> {
     const simulation = this.#simulation;
     const nodes = simulation.seed % ALONE_EVERY === 0 ? 1 : 4;
     const broker = { "group.share.record.lock.duration.ms": "90000" };
-    const site = await Site.start(simulation, "eu", { nodes, broker });
+    const site = await Site.start(simulation, "eu", { nodes, broker, planted });
     await site.admin.createTopic(reports.name, {
       partitions: this.#partitions,
       replicationFactor: Math.min(nodes, 3),
@@ -92,7 +108,7 @@ class JobsRun {
   async #send(client: Millrace): Promise<void> {
     const { random } = this.#simulation;
     while (this.#isSending) {
-      await this.sender.add(client);
+      await this.sender.add(client, { hasPriority: this.books.definition.prioritized === true });
       await this.#simulation.sleep(random.below(800));
     }
   }
@@ -154,12 +170,12 @@ class JobsRun {
   }
 }
 
-async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
+async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
   const maxVirtualMs = AFTER_JUMP_MS + 900_000;
   const simulation = new Simulation({ seed, maxVirtualMs, ...(log && { log }) });
   const run = new JobsRun(simulation);
   const problems = await simulation
-    .run(() => run.execute())
+    .run(() => run.execute(bug === IGNORES_PRIORITIES ? ignoresPriorities : {}))
     .catch((error: unknown) => [String(error)]);
   return {
     seed,
@@ -177,10 +193,12 @@ async function runSeed({ log, seed }: SeedOptions): Promise<SeedResult> {
   };
 }
 
-export const jobsSuite: Suite = withRequestBug("takes-a-failure-for-a-success", {
+const suite = withRequestBug("takes-a-failure-for-a-success", {
   name: "jobs",
   unit: "jobs",
   requiredFaults: Object.keys(routine),
   faultsSeenWithin: 50,
   run: runSeed,
 });
+
+export const jobsSuite: Suite = { ...suite, bugs: [...suite.bugs, IGNORES_PRIORITIES] };

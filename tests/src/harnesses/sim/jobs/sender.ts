@@ -4,9 +4,10 @@
 import type { Simulation } from "@millrace/simulation";
 import { isMillraceError, type Millrace } from "millrace";
 import { answerOf } from "../ledger/answers.js";
-import { type Books, behaviours, type JobData } from "./fleet.js";
+import { type Books, behaviours, type JobData, type Reports } from "./fleet.js";
 
 const KEYS = 3;
+const PRIORITIES = [0, 1, 2, 500, 1_023];
 const REMOVE_ONE_IN = 8;
 
 export interface SentJob {
@@ -23,6 +24,8 @@ export interface SendOptions {
   readonly signal?: AbortSignal;
   /** The brokers take no ids and no removals. */
   readonly isPlain?: boolean;
+  /** The job gets a priority. */
+  readonly hasPriority?: boolean;
 }
 
 /**
@@ -39,6 +42,7 @@ export class Sender {
   readonly jobs = new Map<string, SentJob>();
   readonly #simulation: Simulation;
   readonly #books: Books;
+  readonly #prioritized: Reports;
   readonly #longMs: number;
   readonly #calls: Promise<unknown>[] = [];
   #count = 0;
@@ -47,6 +51,7 @@ export class Sender {
   constructor(simulation: Simulation, books: Books, { longMs }: { readonly longMs: number }) {
     this.#simulation = simulation;
     this.#books = books;
+    this.#prioritized = { ...books.definition, prioritized: true };
     this.#longMs = longMs;
   }
 
@@ -58,7 +63,7 @@ export class Sender {
   async add(client: Millrace, options: SendOptions = {}): Promise<void> {
     const { random } = this.#simulation;
     const { answers, runs } = this.#books;
-    const data = this.#drawData();
+    const data = this.#drawData(options);
     const sentAtMs = this.#simulation.nowMs;
     const delayMs = !options.isPlain && random.below(4) === 0 ? random.below(3_000) : undefined;
     const jobId = await this.#send(client, data, { ...options, delayMs });
@@ -71,6 +76,9 @@ export class Sender {
     const job = { jobId, isDelayed: delayMs !== undefined, sentAtMs, acknowledgedAtMs };
     this.jobs.set(data.name, job);
     runs.added(data.name);
+    if (options.hasPriority && !job.isDelayed) {
+      runs.ready(data.name);
+    }
     answers.named(data.name, jobId);
     this.#calls.push(this.#ask(client, data.name, options.signal));
     if (!options.isPlain && random.below(REMOVE_ONE_IN) === 0) {
@@ -88,7 +96,7 @@ export class Sender {
     await Promise.all(names.map((name) => this.#ask(client, name, signal)));
   }
 
-  #drawData(): JobData {
+  #drawData({ hasPriority }: SendOptions): JobData {
     const { random } = this.#simulation;
     const index = Math.max(0, random.below(2 * behaviours.length) - behaviours.length);
     const isLong = this.#longMs > 0 && random.below(4) === 0;
@@ -96,6 +104,7 @@ export class Sender {
       name: `job-${this.#count++}`,
       behaviour: behaviours[index] ?? "succeeds",
       durationMs: isLong ? 3_000 + random.below(this.#longMs) : random.below(300),
+      ...(hasPriority && { priority: PRIORITIES[random.below(PRIORITIES.length)] ?? 0 }),
     };
   }
 
@@ -106,8 +115,9 @@ export class Sender {
     { delayMs, isPlain, signal }: SendOptions & { readonly delayMs: number | undefined },
   ): Promise<string | undefined> {
     const { random } = this.#simulation;
-    const queue = client.queue(this.#books.definition);
-    const options = { key: `tenant-${random.below(KEYS)}`, delayMs, signal };
+    const { priority } = data;
+    const queue = client.queue(priority === undefined ? this.#books.definition : this.#prioritized);
+    const options = { key: `tenant-${random.below(KEYS)}`, delayMs, priority, signal };
     const named = { ...options, id: data.name };
     const ways = [
       () => queue.add(data, options),

@@ -6,6 +6,7 @@
 // excuses one of the runs that it meets.
 //
 // A removed job starts no more, and needs no end. No more jobs of a key run at once than its limit.
+// In a prioritized queue, no job starts while a more urgent one with its key waits.
 
 import type { Period } from "./entries.js";
 import type { Discrepancy } from "./judge.js";
@@ -17,6 +18,8 @@ interface Run {
   readonly attempt: number;
   /** The job's key, if the queue limits the runs of each key. */
   readonly key?: string | undefined;
+  /** The job's priority, if the queue is prioritized. */
+  readonly priority?: number | undefined;
   readonly startMs: number;
   endMs: number;
   outcome: RunOutcome | undefined;
@@ -48,6 +51,7 @@ export class Runs {
   readonly #deaths = new Map<string, number>();
   /** When each job's removal was confirmed; infinity if it may have taken effect. */
   readonly #removals = new Map<string, number>();
+  readonly #readyAtMs = new Map<string, number>();
   readonly #faults: Period[] = [];
   readonly #forgotten = new Set<string>();
 
@@ -64,7 +68,12 @@ export class Runs {
     this.#byJob.set(job, this.#byJob.get(job) ?? []);
   }
 
-  started(job: string, start: Pick<Run, "attempt" | "key" | "worker">): RunNotes {
+  /** Notes that a job with a priority is in its topic. */
+  ready(job: string): void {
+    this.#readyAtMs.set(job, this.#nowMs());
+  }
+
+  started(job: string, start: Pick<Run, "attempt" | "key" | "priority" | "worker">): RunNotes {
     const run: Run = {
       ...start,
       startMs: this.#nowMs(),
@@ -116,7 +125,11 @@ export class Runs {
           : this.#judgeRemoved(runs, removedAtMs);
       return found === undefined ? [] : [{ kind: found.kind, detail: `${job} ${found.detail}` }];
     });
-    return [...perJob, ...this.#judgeLimit(end.maxRunningPerKey ?? Number.POSITIVE_INFINITY)];
+    return [
+      ...perJob,
+      ...this.#judgeOrder(),
+      ...this.#judgeLimit(end.maxRunningPerKey ?? Number.POSITIVE_INFINITY),
+    ];
   }
 
   #meetsFaults({ endMs, startMs }: Period): boolean {
@@ -145,6 +158,29 @@ export class Runs {
     const excess = held.find((run) => held.filter((other) => isBeside(run, other)).length > limit);
     const detail = `key ${excess?.key} exceeded its limit at ${Math.round(excess?.startMs ?? 0)} ms`;
     return excess === undefined ? [] : [{ kind: "surplus", detail }];
+  }
+
+  /** A third attempt may be that of a suspect, which need not wait for its turn. */
+  #judgeOrder(): Discrepancy[] {
+    const all = [...this.#byJob.values()].flat().filter(({ attempt }) => attempt <= 2);
+    return [...this.#readyAtMs].flatMap(([job, readyMs]): Discrepancy[] => {
+      const [first] = this.#byJob.get(job) ?? [];
+      if (first?.attempt !== 1 || first.priority === undefined) {
+        return [];
+      }
+      const { key, priority, startMs } = first;
+      const early = all.find(
+        (run) =>
+          run.key === key &&
+          (run.priority ?? 0) > priority &&
+          run.startMs > readyMs + TRANSIT_MS &&
+          run.startMs < startMs - TRANSIT_MS,
+      );
+      const detail = `${job} with priority ${priority} waited at ${Math.round(early?.startMs ?? 0)} ms, when a job with ${early?.priority} started`;
+      return early === undefined || this.#meetsFaults({ startMs: readyMs, endMs: startMs })
+        ? []
+        : [{ kind: "surplus", detail }];
+    });
   }
 
   #judgeRuns(runs: readonly Run[], attempts: number): Discrepancy | undefined {

@@ -1,5 +1,6 @@
 // A queue with results, removals and a limit for each key. Its customers and its worker are those of
 // the suite `jobs`, so the ledger counts each job's runs and judges each caller's answer.
+// On odd seeds the jobs have priorities.
 
 import { Millrace } from "millrace";
 import {
@@ -39,9 +40,11 @@ class Customers extends User {
   protected async run(run: Run): Promise<void> {
     const { signal } = run;
     const client = this.connect(run);
-    await this.repeat(signal, 700, () =>
-      this.#sender.add(client, { signal, isPlain: this.hasOldBrokers() }),
-    );
+    await this.repeat(signal, 700, () => {
+      const isPlain = this.hasOldBrokers();
+      const hasPriority = !isPlain && this.simulation.seed % 2 === 1;
+      return this.#sender.add(client, { signal, isPlain, hasPriority });
+    });
     await this.#sender.whenIdle();
   }
 }
