@@ -44,6 +44,7 @@ const comparisons = new Map([
   ["streams", "a windowed count, exactly once, beside Kafka Streams"],
   ["queues", "a job queue beside BullMQ"],
   ["idle", "many queues that are idle or lightly used, beside BullMQ"],
+  ["urgent-job", "an urgent job behind 500,000 others, also after a failover"],
   ["keys", "keys as logs, beside PostgreSQL and NATS JetStream"],
   ["fan-out", "1,000 live readers of one topic, beside NATS JetStream"],
   ["mirrors", "a mirror beside MirrorMaker 2"],

@@ -1,9 +1,10 @@
 // The operations of a job queue, in the words of Millrace and of BullMQ.
 
-import { randomUUID } from "node:crypto";
+import { randomInt, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Queue, QueueEvents, Worker } from "bullmq";
-import { defineQueue, json, Millrace } from "millrace";
+import { checkout } from "./places.js";
+import { sdkOf } from "./sdk.js";
 
 export interface JobQueue extends AsyncDisposable {
   send(payload: string): Promise<unknown>;
@@ -20,6 +21,14 @@ export interface Echo extends AsyncDisposable {
   call(payload: string, id?: string): Promise<unknown>;
 }
 
+/** The options of each job. */
+export interface JobKind {
+  /** Each job draws one of this many priorities. */
+  readonly priorities?: number;
+  /** Its id is unique among the unfinished jobs, as every id is in BullMQ with `removeOnComplete`. */
+  readonly unique?: true;
+}
+
 const NAME = "jobs";
 const ECHO = "echo";
 /** Both keep a result for this long. */
@@ -32,22 +41,31 @@ async function whenZero(count: () => Promise<number>): Promise<void> {
   }
 }
 
-async function millrace(address: string): Promise<JobQueue> {
+async function millrace(
+  address: string,
+  { priorities, unique }: JobKind,
+  root = checkout,
+): Promise<JobQueue> {
+  const { defineQueue, json, Millrace } = sdkOf(root);
   const client = new Millrace(address);
-  const [admin, producer] = [client.admin(), client.producer()];
-  await admin.createTopic(NAME, { partitions: 1 });
+  const jobs = client.queue(defineQueue(NAME, priorities ? { prioritized: true } : {}));
   return {
-    send: (value) => producer.send({ topic: NAME, value, recordId: randomUUID() }),
+    send: (value) =>
+      jobs.add(value, {
+        id: randomUUID(),
+        ...(unique && { unique }),
+        ...(priorities && { priority: randomInt(priorities) }),
+      }),
     async work(handler, concurrency) {
-      const worker = client.consumer({ group: NAME, topics: NAME, mode: "queue" });
-      await worker.ready();
+      const worker = jobs.worker();
+      await jobs.ready();
       const running = worker.run(handler, { concurrency });
       return () => worker.close().then(() => running);
     },
     drained: () =>
       whenZero(async () => {
-        const [partition] = await admin.describeQueue(NAME);
-        return (partition?.waiting ?? 0) + (partition?.running ?? 0);
+        const { delayed, running, waiting } = await jobs.counts();
+        return delayed + waiting + running;
       }),
     async echo(concurrency) {
       const options = { data: json<string>(), result: json<string>(), keepMs: 1000 * KEEP_SECONDS };
@@ -63,13 +81,17 @@ async function millrace(address: string): Promise<JobQueue> {
   };
 }
 
-async function bullmq(address: string): Promise<JobQueue> {
+async function bullmq(address: string, { priorities }: JobKind): Promise<JobQueue> {
   const { hostname: host, port } = new URL(`redis://${address}`);
   const connection = { host, port: Number(port) };
   const queue = new Queue(NAME, { connection, defaultJobOptions: { removeOnComplete: true } });
   await queue.waitUntilReady();
   return {
-    send: (payload) => queue.add(NAME, payload, { jobId: randomUUID() }),
+    send: (payload) =>
+      queue.add(NAME, payload, {
+        jobId: randomUUID(),
+        ...(priorities && { priority: 1 + randomInt(priorities) }),
+      }),
     async work(handler, concurrency) {
       const worker = new Worker(NAME, async () => void (await handler()), {
         connection,
@@ -78,7 +100,7 @@ async function bullmq(address: string): Promise<JobQueue> {
       await worker.waitUntilReady();
       return () => worker.close();
     },
-    drained: () => whenZero(() => queue.getJobCountByTypes("waiting", "active")),
+    drained: () => whenZero(() => queue.getJobCountByTypes("waiting", "prioritized", "active")),
     async echo(concurrency) {
       const defaultJobOptions = { removeOnComplete: { age: KEEP_SECONDS } };
       const calls = new Queue(ECHO, { connection, defaultJobOptions });

@@ -1,18 +1,22 @@
 // npm run bench:peers -- --queues [--rounds 3] [--jobs 50000] [--concurrency 100] [--only NAME] [--results] [--json]
+//                                 [--kinds plain,10,1024,unique] [--against CHECKOUT]
 //
 // A job queue beside BullMQ. Both servers sync every write, and each job has an id.
 // With --results, each sender waits for its job's result. One process holds the producer and the
 // workers, as in an application, and its CPU time is counted beside the server's.
+//
+// --kinds compares the rates of kinds of jobs, where a number is that many random priorities. It also
+// measures how fast a worker finishes a backlog. --against adds the plain jobs of another built checkout.
 
 import { randomUUID } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { cpuSeconds } from "@millrace/tests/proc";
 import { percentile } from "@millrace/tests/statistics";
-import { type Echo, type JobQueue, jobQueues } from "./job-queues.js";
+import { type Echo, type JobKind, type JobQueue, jobQueues } from "./job-queues.js";
 import { Medians } from "./medians.js";
 import { startServer } from "./servers/start.js";
 
@@ -23,6 +27,8 @@ const { values } = parseArgs({
     jobs: { type: "string", default: "50000" },
     concurrency: { type: "string", default: "100" },
     "data-dir": { type: "string", default: tmpdir() },
+    kinds: { type: "string" },
+    against: { type: "string" },
     only: { type: "string" },
     results: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
@@ -36,8 +42,7 @@ const LATENCY_SAMPLES = 400;
 const LATENCY_PAUSE_MS = 5;
 const SLOW_JOB_MS = 100;
 
-/** Sends jobs one by one, and resolves when the server has stored the completion of all. */
-async function runJobs(queue: JobQueue, count: number): Promise<void> {
+async function sendJobs(queue: JobQueue, count: number): Promise<void> {
   let left = count;
   const sender = async (): Promise<void> => {
     while (left-- > 0) {
@@ -45,6 +50,11 @@ async function runJobs(queue: JobQueue, count: number): Promise<void> {
     }
   };
   await Promise.all(Array.from({ length: SENDERS }, sender));
+}
+
+/** Sends jobs one by one, and resolves when the server has stored the completion of all. */
+async function runJobs(queue: JobQueue, count: number): Promise<void> {
+  await sendJobs(queue, count);
   await queue.drained();
 }
 
@@ -65,6 +75,17 @@ async function throughput(queue: JobQueue, pids: readonly number[]) {
   const rate = await rateOf((jobs) => runJobs(queue, jobs), pids);
   await stop();
   return rate;
+}
+
+async function backlogRate(queue: JobQueue): Promise<number> {
+  const jobs = Number(values.jobs);
+  await sendJobs(queue, jobs);
+  const startedAt = performance.now();
+  const stop = await queue.work(() => undefined, Number(values.concurrency));
+  await queue.drained();
+  const seconds = (performance.now() - startedAt) / 1000;
+  await stop();
+  return Math.round(jobs / seconds);
 }
 
 /** Measures from the call of `send` to the call of the handler, with one job at a time. */
@@ -137,7 +158,27 @@ async function withResults(queue: JobQueue, pids: readonly number[]) {
   };
 }
 
-async function measure({ connect, durability, kind }: (typeof jobQueues)[number]) {
+type Contender = Omit<(typeof jobQueues)[number], "title"> & {
+  readonly title: string;
+  readonly jobKind: JobKind;
+  readonly root?: string;
+};
+
+function contendersOf(name: string): Contender[] {
+  if (name === "plain") {
+    const root = values.against && resolve(values.against);
+    const other = root ? [{ ...jobQueues[0], title: `Millrace at ${root}`, root }] : [];
+    return [...jobQueues, ...other].map((it) => ({ ...it, jobKind: {} }));
+  }
+  if (!/^(unique|[1-9]\d*)$/.test(name)) {
+    throw new Error(`--kinds: expected plain, unique or a number of priorities, got ${name}`);
+  }
+  const jobKind: JobKind = name === "unique" ? { unique: true } : { priorities: Number(name) };
+  const label = jobKind.unique ? "unique ids" : `${name} priorities`;
+  return jobQueues.map((it) => ({ ...it, title: `${it.title}, ${label}`, jobKind }));
+}
+
+async function measure({ connect, durability, jobKind, kind, root }: Contender) {
   const directory = mkdtempSync(join(values["data-dir"], "millrace-queues-"));
   const data = join(directory, "server");
   mkdirSync(data);
@@ -146,12 +187,19 @@ async function measure({ connect, durability, kind }: (typeof jobQueues)[number]
       kind,
       durability,
       directory: data,
+      ...(root && { root }),
       logFile: join(directory, "server.log"),
     });
     try {
-      await using queue = await connect(server.address);
+      await using queue = await connect(server.address, jobKind, root);
       if (values.results) {
         return await withResults(queue, server.pids);
+      }
+      if (values.kinds !== undefined) {
+        return {
+          ...(await throughput(queue, server.pids)),
+          "backlog, jobs/s": await backlogRate(queue),
+        };
       }
       return {
         ...(await throughput(queue, server.pids)),
@@ -166,9 +214,10 @@ async function measure({ connect, durability, kind }: (typeof jobQueues)[number]
   }
 }
 
+const contenders = (values.kinds ?? "plain").split(",").flatMap(contendersOf);
 const medians = new Medians();
 for (let round = 1; round <= Number(values.rounds); round++) {
-  for (const contender of jobQueues.filter(({ title }) => title.includes(values.only ?? ""))) {
+  for (const contender of contenders.filter(({ title }) => title.includes(values.only ?? ""))) {
     const measured = await measure(contender);
     process.stderr.write(`round ${round}: ${contender.title}: ${JSON.stringify(measured)}\n`);
     medians.add(contender.title, measured);
