@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { processFigures } from "@millrace/tests/proc";
 import { defineQueue, Millrace } from "millrace";
 import { Medians } from "./medians.js";
 import { awaitBrokers } from "./sdk.js";
@@ -29,10 +30,7 @@ const SAMPLES = 100;
 
 const medians = new Medians();
 const note = (title: string, value: number): void => medians.add(title, { value });
-const procFile = (pid: number, name: string): string =>
-  readFileSync(`/proc/${pid}/${name}`, "utf8");
-const residentMb = (pid: number): number =>
-  Number(/VmRSS:\s*(\d+)/.exec(procFile(pid, "status"))?.[1]) / 1024;
+const residentMb = (pid: number): number => processFigures(pid).residentMegabytes;
 
 async function leaderPid(
   client: Millrace,
@@ -42,7 +40,9 @@ async function leaderPid(
   const [partition] = (await client.admin().describeTopic(topic)).partitions;
   const { brokers } = await client.admin().describeCluster();
   const { port } = new URL(brokers.find(({ nodeId }) => nodeId === partition?.leaderId)?.url ?? "");
-  const pid = pids.find((it) => procFile(it, "cmdline").includes(`--port\0${port}\0`));
+  const pid = pids.find((it) =>
+    readFileSync(`/proc/${it}/cmdline`, "utf8").includes(`--port\0${port}\0`),
+  );
   if (pid === undefined) {
     throw new Error(`no broker of this run listens on port ${port}`);
   }

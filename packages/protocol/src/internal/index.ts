@@ -173,6 +173,7 @@ export { walkRecordHeaders } from "../record-batch/decode.js";
 export { lacksRecords, markDeduplicated } from "../record-batch/gaps.js";
 export { patchMaxTimestamp, patchProducerId } from "../record-batch/patch.js";
 export { isPlaceholder, placeholderBatches } from "../record-batch/placeholder-batch.js";
+export { readJobPriority } from "../record-batch/priority-reader.js";
 export type { IdPlace, RecordIdCollector, VisitedRecord } from "../record-batch/record-check.js";
 export {
   type EncodedHeaders,

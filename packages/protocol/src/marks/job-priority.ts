@@ -13,9 +13,12 @@ interface Header {
   readonly value: Uint8Array | string | null;
 }
 
-/** Returns the priority in a record's headers. Any client can write the header, and a malformed one counts as none. */
-export function priorityIn(headers: readonly Header[]): number | undefined {
-  const value = headers.findLast(({ key }) => key === JOB_PRIORITY_HEADER)?.value ?? "";
+/** Returns the priority in a record's headers; undefined for none. */
+export const priorityIn = (headers: readonly Header[]): number | undefined =>
+  parsePriority(headers.findLast(({ key }) => key === JOB_PRIORITY_HEADER)?.value ?? "");
+
+/** Any client can write the header, and a malformed one counts as none. */
+export function parsePriority(value: Uint8Array | string): number | undefined {
   if (value.length === 0 || value.length > DIGITS_MAX) {
     return undefined;
   }

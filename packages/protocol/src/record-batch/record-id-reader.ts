@@ -39,16 +39,26 @@ export function readJobToken(
   start: number,
   end: number,
 ): Uint8Array | undefined {
+  return readHeaderValue(tokenKey, bytes, start, end);
+}
+
+/** Returns a view of the value of the last header with this key. */
+export function readHeaderValue(
+  key: Uint8Array,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): Uint8Array | undefined {
   const reader = new VarintReader(bytes, start, end);
-  let token: Uint8Array | undefined;
+  let value: Uint8Array | undefined;
   for (let left = reader.readInt(); left > 0 && reader.position < end; left--) {
-    const isToken = isBehind(reader, skipField(reader), tokenKey);
+    const isWanted = isBehind(reader, skipField(reader), key);
     const valueLength = skipField(reader);
-    if (isToken) {
-      token = bytes.subarray(reader.position - valueLength, reader.position);
+    if (isWanted) {
+      value = bytes.subarray(reader.position - valueLength, reader.position);
     }
   }
-  return token;
+  return value;
 }
 
 /**

@@ -117,6 +117,7 @@ describe("a prioritized queue", () => {
         expect(new Set(started).size).toBe(started.length);
         await queue.pause();
         await simulation.sleep(500);
+        expect((await queue.jobs({ state: "done", limit: 3 })).jobs).toHaveLength(3);
         expect(await queue.clear()).toBe(20_002 - started.length);
       }),
     60_000,
@@ -144,6 +145,37 @@ describe("a prioritized queue", () => {
       const started = work(queue, () => simulation.sleep(100), { concurrency: 2 });
       await site.until(() => started.includes("small"));
       expect(started.indexOf("small")).toBeLessThan(10);
+    }));
+
+  it("gives unique and debounced jobs their priorities, and lists them", () =>
+    withQueue({}, async ({ queue, simulation }) => {
+      const listed = async (state) => (await queue.jobs({ state })).jobs.map((job) => job.priority);
+      const debounced = { id: "d", delayMs: 1_000, replace: true };
+      await queue.add("unique", { id: "u", unique: true, priority: 5 });
+      await queue.add("dropped", { id: "u", unique: true, priority: 1 });
+      await queue.add("replaced", { ...debounced, priority: 9 });
+      await queue.add("debounced", { ...debounced, priority: 2 });
+      expect(await listed("delayed")).toContain(2);
+      await simulation.sleep(2_000);
+      expect(await listed("waiting")).toEqual([5, 2]);
+      const started = work(queue);
+      await simulation.sleep(1_000);
+      expect([started, await listed("done")]).toEqual([
+        ["debounced", "unique"],
+        [2, 5],
+      ]);
+    }));
+
+  it("goes on when the topic deletes ranked jobs", () =>
+    withQueue({}, async ({ queue, simulation, site }) => {
+      await queue.pause();
+      const started = work(queue);
+      await addAll(queue, mixed);
+      await simulation.sleep(1_000);
+      await site.admin.deleteRecords(TOPIC, [{ partition: 0, beforeOffset: 270 }]);
+      await queue.resume();
+      await simulation.sleep(1_000);
+      expect(started).toEqual(inOrder(mixed).filter((index) => index >= 270));
     }));
 
   it("orders committed jobs, and skips aborted ones", () =>

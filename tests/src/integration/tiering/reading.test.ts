@@ -59,6 +59,35 @@ describe("tiered records", () => {
       expect(valuesOf(await copy.read(TOPIC))).toEqual(values(60));
     }, quick()));
 
+  it("are ranked by a prioritized queue, which starts them before a less urgent job", () =>
+    World.run(async (world) => {
+      const { admin, client, host } = world.prod;
+      await withHistory(world);
+      await admin.queues.setPrioritized("workers", true);
+      host.hosts[0]?.crash({}, 10);
+      await new Producer({ client }).send(
+        ["2", "1"].map((value) => ({
+          topic: TOPIC,
+          value,
+          headers: [{ key: "__job.priority", value }],
+        })),
+      );
+      await using queue = new QueueConsumer({
+        client,
+        topics: TOPIC,
+        group: "workers",
+        mode: "queue",
+      });
+      const queued: string[] = [];
+      for await (const record of queue) {
+        await record.accept();
+        if (queued.push(record.text() ?? "") === 62) {
+          break;
+        }
+      }
+      expect(queued).toEqual([...values(60), "1", "2"]);
+    }, quick()));
+
   it("are removed from a queue that is cleared, and stay removed after a restart", () =>
     World.run(async (world) => {
       const { admin, client, host } = world.prod;

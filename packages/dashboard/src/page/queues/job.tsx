@@ -188,6 +188,7 @@ function factsOf(job: QueueJob): Fact[] {
   const { memberId, progress, worker = memberId } = job;
   return [
     ["Topic", job.topic],
+    ["Priority", job.priority?.toString()],
     ["Attempts", job.attempts],
     ["Waits for", job.isHeldBack && "its key's limit"],
     timeFact("Added", job.timestamp),

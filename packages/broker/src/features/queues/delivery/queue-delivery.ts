@@ -118,13 +118,21 @@ export class QueueDelivery {
    * Locks the oldest available records for the holder, or those with the lowest priority.
    * @throws MillraceError if the queue has closed, or the first record cannot be read
    */
-  async take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
+  take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
+    return this.#queue.gate.isPrioritized
+      ? this.#takeRanked(holder, limits)
+      : this.#take(holder, limits);
+  }
+
+  async #takeRanked(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
+    const isRanked = await this.#ranking.catchUp();
+    return isRanked ? await this.#take(holder, limits) : new TakenRecords(holder.isKafkaClient);
+  }
+
+  async #take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
     const { counts } = this.#queue;
     const taken = new TakenRecords(holder.isKafkaClient);
     let taking: Taking | undefined;
-    if (this.#queue.gate.isPrioritized) {
-      await this.#ranking.catchUp();
-    }
     while (taken.recordCount < limits.maxRecords && taken.sizeBytes < limits.maxBytes) {
       this.#queue.assertOpen();
       this.dropDeleted();

@@ -74,7 +74,7 @@ function openLeader(world) {
     attempts: { succeeded: nothing, failed: nothing, emptied: nothing },
     notes: new JobNotes().of("group", partition),
     ...{ isolation: () => 1, awaitsClaims: () => false, nowMs: clock.monotonicMs },
-    ...{ wake: nothing, wakeAt: nothing, storeLater: nothing, assertOpen: nothing },
+    ...{ wake: nothing, wakeAt: nothing, storeLater: nothing, assertOpen: nothing, warn: nothing },
     storeNow: () => Promise.resolve(store()),
   };
   const locks = new QueueLocks(queue);

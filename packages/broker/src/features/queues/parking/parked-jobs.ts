@@ -152,6 +152,12 @@ export class ParkedJobs {
     return Number.POSITIVE_INFINITY;
   }
 
+  /** Returns the start of the offset's page if all offsets of that page are parked, and else the offset. */
+  startOfFullPage(offset: Offset): Offset {
+    const page = this.#pages[this.#indexOf(offset)];
+    return page?.count === PAGE_OFFSETS ? Math.min(page.first, offset) : offset;
+  }
+
   countDue(nowMs: number): number {
     let count = 0;
     for (const page of this.#pages) {

@@ -5,8 +5,8 @@
 // A job that cannot be ranked is delivered as in any queue: a suspect at once, and a new job after
 // all ranked ones. Health reports the latter.
 
-import { type Offset, reasonOf } from "@millrace/protocol";
-import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
+import { type DecodedRecord, type Offset, RecordWalker, reasonOf } from "@millrace/protocol";
+import { readJobPriority, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import type { OpenQueue } from "../open-queue.js";
@@ -25,6 +25,8 @@ const DUE_JOBS_BYTES = new Budget("queue.ranking.due.bytes", 32 * 1024);
 const RANKED_BY_FETCH_MAX = 4_096;
 /** The share of a new leader's window that unstored offsets before a claimed job may fill. */
 const UNSTORED_SHARE = 1 / 4;
+/** A fetch that ranks jobs itself looks at its own deadline this often. */
+const CATCH_UP_MS = 250;
 const RETRY_MS = 1_000;
 
 type Unranked = Omit<Offer, "room">;
@@ -82,11 +84,18 @@ export class JobRanking {
     }
   }
 
-  /** Ranks the jobs that have arrived so far, until the pages need a write. It never rejects. */
-  async catchUp(): Promise<void> {
-    const { partition, window } = this.#queue;
+  /**
+   * Ranks the jobs that have arrived so far, until the pages need a write. It never rejects.
+   * @returns false if its time ran out first, as with large jobs
+   */
+  async catchUp(): Promise<boolean> {
+    const { partition, runtime, window } = this.#queue;
+    const deadlineMs = runtime.clock.monotonicMs() + CATCH_UP_MS;
     const end = this.#end;
     for (let jobs = this.#nextToRank(end); jobs !== undefined; jobs = this.#nextToRank(end)) {
+      if (runtime.clock.monotonicMs() > deadlineMs) {
+        return false;
+      }
       try {
         await this.#rankPage(jobs);
       } catch (error) {
@@ -101,6 +110,7 @@ export class JobRanking {
     if (window.releasedCount === 0) {
       this.#dueJobs.dropBefore(Number.POSITIVE_INFINITY);
     }
+    return true;
   }
 
   /**
@@ -182,8 +192,7 @@ export class JobRanking {
       this.#queue.dropDeleted();
       return undefined;
     }
-    const isNew = first === window.next;
-    const cursor = isNew ? this.#newJobs : this.#dueJobs;
+    const cursor = first === window.next ? this.#newJobs : this.#dueJobs;
     const isolation = this.#queue.isolation();
     const end = Math.min(last + 1, first - (first % PAGE_OFFSETS) + PAGE_OFFSETS);
     const jobs: Omit<ParkedJob, "dueMs">[] = [];
@@ -194,18 +203,19 @@ export class JobRanking {
         if (batch instanceof Promise) {
           return batch;
         }
-        const record = batch.record(offset);
-        if (record !== undefined && window.removed.isPendingFor(record)) {
-          window.removed.complete(offset);
-        } else if (record !== undefined) {
-          jobs.push({
-            offset,
-            attempts,
-            interruptions,
-            keyHash: this.lanes.entryOf(record, isNew),
-          });
+        const [from, to] = [batch.indexOf(offset), batch.indexOf(end)];
+        const walker = new RecordWalker(
+          { ...batch.header, recordCount: to - from },
+          batch.cut(from, to),
+        );
+        while (from < to && walker.next()) {
+          const keyHash = this.#laneOf(walker, batch);
+          if (keyHash !== undefined) {
+            jobs.push({ offset: walker.offset, attempts, interruptions, keyHash });
+          }
+          offset = walker.offset + 1;
         }
-        offset = record === undefined ? Math.min(endOfGap(batch, offset), last + 1) : offset + 1;
+        offset = Math.min(batch.offsets[to] ?? batch.header.lastOffset + 1, last + 1);
       }
       return undefined;
     } finally {
@@ -214,6 +224,22 @@ export class JobRanking {
         window.parked.holdBack(jobs, this.#queue.nowMs());
       }
     }
+  }
+
+  /** Returns the lane of the walker's job; undefined if a user has removed it, which finishes it. */
+  #laneOf(walker: RecordWalker, batch: OpenBatch): number | undefined {
+    const { next, removed } = this.#queue.window;
+    const { offset } = walker;
+    if (
+      removed.pending.has(offset) &&
+      removed.isPendingFor(batch.record(offset) as DecodedRecord)
+    ) {
+      removed.complete(offset);
+      return undefined;
+    }
+    return offset >= next
+      ? (readJobPriority(walker) ?? 0)
+      : this.lanes.laneOfRetry(batch.record(offset) as DecodedRecord);
   }
 
   #checkBacklog(): void {
@@ -246,6 +272,3 @@ export class JobRanking {
     }
   }
 }
-
-const endOfGap = (batch: OpenBatch, offset: Offset): Offset =>
-  batch.offsets[batch.indexOf(offset)] ?? batch.header.lastOffset + 1;

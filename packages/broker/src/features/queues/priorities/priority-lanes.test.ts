@@ -17,7 +17,7 @@ it("writes the vector of a page with ranked jobs", () => {
   const parked = new ParkedJobs();
   const lanes = new PriorityLanes(parked, { isSet: true, isAtLimit: () => true });
   for (const offset of vector.records.keys()) {
-    const keyHash = lanes.entryOf(recordAt(offset), true);
+    const keyHash = lanes.laneOfRetry(recordAt(offset));
     parked.holdBack([{ offset, attempts: 0, interruptions: 0, keyHash }], 0);
   }
   expect(lanes.confirm(lanes.next(), recordAt)).toBe(false);

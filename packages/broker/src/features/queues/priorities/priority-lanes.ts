@@ -63,10 +63,10 @@ export class PriorityLanes {
     return best;
   }
 
-  /** Returns the lane that a job enters. A retry goes before the later jobs in its key's lane. */
-  entryOf({ headers, key, offset }: DecodedRecord, isNew: boolean): number {
+  /** Returns the lane that a released job enters. It goes before the later jobs in its key's lane. */
+  laneOfRetry({ headers, key, offset }: DecodedRecord): number {
     const priority = priorityIn(headers) ?? 0;
-    const keyHash = isNew ? null : keyHashOf(key);
+    const keyHash = keyHashOf(key);
     if (keyHash === null) {
       return priority;
     }
