@@ -141,6 +141,7 @@ async function delayedJob(
         deliverAt,
         recordId,
         scheduledId,
+        ...(record.priority !== undefined && { priority: record.priority }),
       },
       delayedValue: whole.value,
       position: { topic, numbers: [deliverAt, id.partition, id.offset] },

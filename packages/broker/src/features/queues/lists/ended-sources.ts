@@ -117,7 +117,9 @@ async function jobs(
         // The outcomes are known from one offset on.
         return outcome === "unknown" ? -1 : outcome.first - 1;
       }
-      return window.isUnfinished(offset) || window.removed.has(offset) ? offset - 1 : offset;
+      return window.isUnfinished(offset) || window.removed.has(offset)
+        ? window.parked.startOfFullPage(offset) - 1
+        : offset;
     },
     jobOf: (record) =>
       countsFor({ kind: "group", groupId }, record, topic)
