@@ -109,6 +109,57 @@ it("reads a dense key in whole blocks, and fetches them ahead", () =>
 it("ends a page by time, and continues behind it", () =>
   withDenseKey(4_000, async ({ tookMs }) => expect(tookMs).toBeGreaterThan(10_000)));
 
+/** Sends one batch for each text, whose letters are its records' keys. Resolves to the costs of the history of `a`. */
+async function costsOfHistory(world: World, batches: string[]) {
+  const { prod, simulation, store } = world;
+  await prod.admin.createTopic(TOPIC, { partitions: 1, config: { ...tiered, ...INDEXED } });
+  await simulation.sleep(2_000);
+  const client = clientOf(world);
+  const producer = client.producer();
+  let count = 0;
+  for (const keys of batches) {
+    await producer.send(
+      [...keys].map((key) => ({
+        topic: TOPIC,
+        key,
+        value: key === "a" ? `v${count++}` : values(1)[0],
+      })),
+    );
+  }
+  await evict(world);
+  const get = store.get.bind(store);
+  let getCount = 0;
+  store.get = async (key, range) => {
+    if (key.endsWith(".log")) {
+      getCount++;
+      await simulation.sleep(400);
+    }
+    return await get(key, range);
+  };
+  const startMs = simulation.nowMs;
+  expect(texts((await client.key(TOPIC, "a").read()).records)).toEqual(numbered(count));
+  return { getCount, roundTrips: Math.floor((simulation.nowMs - startMs) / 400) };
+}
+
+it.each([
+  ["neighbouring batches with one GET", [..."aaaaaaa"], { getCount: 2, roundTrips: 2 }],
+  [
+    "batches with several of a key's records together",
+    "aaa b ".repeat(17).trim().split(" "),
+    { getCount: 17, roundTrips: 3 },
+  ],
+  [
+    "a short batch behind a long one",
+    ["aaaaa", "b", "a", "b", "a", "bbb", "aa", "b", "a"],
+    { getCount: 5 },
+  ],
+])("downloads %s", (_, batches, costs) =>
+  World.run(
+    async (world) => expect(await costsOfHistory(world, batches)).toMatchObject(costs),
+    quick(),
+  ),
+);
+
 it("downloads whole blocks only once after a restart", () =>
   World.run(async (world) => {
     const { key, takeBatchCount } = await history(world);

@@ -67,6 +67,8 @@ export class KeySearch {
   readonly #keys: KeySet;
   readonly #indexTimeoutMs: number;
   #lastGapOffset: Offset = -1;
+  /** The distance between the first and the last offset of the batch that was read last. */
+  #batchOffsets = Number.POSITIVE_INFINITY;
   /** The batches that a search backwards has read ahead, by the offset in the index. */
   #readAhead: Map<Offset, KeyRecords> | undefined;
 
@@ -237,16 +239,21 @@ export class KeySearch {
       .sort((one, other) => one - other);
     const found: KeyRecords[] = [];
     let readTo = from;
-    let batchOffsets = Number.POSITIVE_INFINITY;
     for (let bytes = 0; offsets.length > 0 && bytes < STEP_BYTES.limit; ) {
       const isRemote = this.#log.partition.wholeLog.isRemote(offsets[0] as Offset);
-      const next = offsets.slice(0, isRemote ? DOWNLOADS_AT_ONCE : READS_AT_ONCE);
-      const together = inSeparateBatches(next, batchOffsets);
-      for (const records of await Promise.all(together.map((offset) => this.at(offset)))) {
+      const together = isRemote
+        ? oneOfEachBatch(offsets, this.#batchOffsets)
+        : inSeparateBatches(offsets.slice(0, READS_AT_ONCE), this.#batchOffsets);
+      const batches = await Promise.all(together.map((offset) => this.at(offset)));
+      for (const [at, records] of batches.entries()) {
         const { baseOffset, lastOffset, sizeBytes } = records.batch.header;
+        if (at > 0 && (offsets.find((offset) => offset >= readTo) ?? baseOffset) < baseOffset) {
+          // A batch was passed over. The later ones wait in the cache for the next round.
+          break;
+        }
         found.push(records.from(readTo));
         readTo = Math.max(readTo, lastOffset + 1);
-        batchOffsets = lastOffset - baseOffset;
+        this.#batchOffsets = lastOffset - baseOffset;
         bytes += records.records.reduce((sum, { end: length }) => sum + length, sizeBytes);
       }
       offsets = offsets.filter((offset) => offset >= readTo);
@@ -280,6 +287,20 @@ export class KeySearch {
 }
 
 const hasRecords = ({ records }: KeyRecords): boolean => records.length > 0;
+
+/** Returns the offsets for one round of downloads, without those that likely share the batch of the one before. */
+function oneOfEachBatch(offsets: readonly Offset[], batchOffsets: number): Offset[] {
+  const chosen = offsets.slice(0, 1);
+  for (const offset of offsets) {
+    if (
+      offset - (chosen.at(-1) as Offset) > batchOffsets &&
+      chosen.push(offset) === DOWNLOADS_AT_ONCE
+    ) {
+      break;
+    }
+  }
+  return chosen;
+}
 
 /** Returns the first offsets, as long as they lie further apart than those of the last batch did. */
 function inSeparateBatches(first: Offset[], batchOffsets: number): Offset[] {

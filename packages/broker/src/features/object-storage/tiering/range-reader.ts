@@ -1,4 +1,4 @@
-// Downloads single batches of the blocks whose layout is known.
+// Downloads single batches of the blocks whose layout is known. Neighbours that are wanted together share a GET.
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
@@ -20,11 +20,20 @@ const DOWNLOADS_AT_ONCE = new Budget("tier.ranges.downloads", 64);
 export const RANGES_PER_BLOCK = new Budget("tier.ranges.per.block", 8);
 const PERIOD_MS = 5_000;
 
+/** Adjacent ranges of a block, whose download has not begun. */
+interface JoinedRange {
+  start: number;
+  end: number;
+  readonly bytes: Promise<Uint8Array>;
+}
+
 export class RangeReader {
   readonly #layouts: BlockLayouts;
   readonly #context: BackupContext;
   readonly #cache = new SizedCache<Uint8Array>(CACHE_BYTES, ({ length }) => length);
   readonly #downloads = new Map<string, Promise<Uint8Array | undefined>>();
+  /** By block. */
+  readonly #unsent = new Map<string, Set<JoinedRange>>();
   readonly #slots = new KeyedSemaphore<"store">(DOWNLOADS_AT_ONCE.limit);
   /** The downloads from each block since `#countedSinceMs`. */
   readonly #counts = new Map<string, number>();
@@ -52,9 +61,9 @@ export class RangeReader {
     const key = `${blockKey(block)}+${range.position}+${range.length}`;
     const cached = this.#cache.get(key);
     if (cached === undefined && !this.#downloads.has(key) && this.#admits(block)) {
-      const download = this.#slots
-        .run("store", () => this.#download(block, range, onDownloaded))
-        .finally(() => this.#downloads.delete(key));
+      const download = this.#download(block, range, onDownloaded).finally(() =>
+        this.#downloads.delete(key),
+      );
       this.#downloads.set(key, download);
     }
     const bytes = cached ?? (await this.#downloads.get(key));
@@ -77,14 +86,49 @@ export class RangeReader {
     return count <= RANGES_PER_BLOCK.limit;
   }
 
+  /** Returns the download that brings these bytes. It waits for one turn of the event loop, and for a slot. */
+  #join(block: PartitionFolder & PlacedBlock, start: number, end: number): JoinedRange {
+    const key = blockKey(block);
+    const unsent = this.#unsent.get(key) ?? new Set();
+    const neighbour = [...unsent].find((other) => start <= other.end && other.start <= end);
+    if (neighbour !== undefined) {
+      neighbour.start = Math.min(neighbour.start, start);
+      neighbour.end = Math.max(neighbour.end, end);
+      return neighbour;
+    }
+    const send = async (): Promise<Uint8Array> => {
+      unsent.delete(joined);
+      if (unsent.size === 0) {
+        this.#unsent.delete(key);
+      }
+      const length = joined.end - joined.start;
+      const part = {
+        position: block.position + joined.start,
+        length,
+        into: new Uint8Array(length),
+      };
+      return await (await this.#context.openArchive()).readUnverified(block, block.name, part);
+    };
+    const turn = new Promise<void>((resolve) => this.#context.broker.runtime.clock.defer(resolve));
+    const joined: JoinedRange = {
+      start,
+      end,
+      bytes: turn.then(() => this.#slots.run("store", send)),
+    };
+    this.#unsent.set(key, unsent.add(joined));
+    return joined;
+  }
+
   async #download(
     block: PartitionFolder & PlacedBlock,
     { crcAfter, crcBefore, length, position }: BatchRange,
     onDownloaded: (bytes: number) => void,
   ): Promise<Uint8Array | undefined> {
+    const joined = this.#join(block, position, position + length);
+    const all = await joined.bytes;
+    // The cache counts each range by itself, so it gets a copy.
+    const bytes = all.slice(position - joined.start, position - joined.start + length);
     const archive = await this.#context.openArchive();
-    const part = { position: block.position + position, length, into: new Uint8Array(length) };
-    const bytes = await archive.readUnverified(block, block.name, part);
     if (bytes.length !== length || (await archive.crc(bytes, crcBefore)) !== crcAfter) {
       this.#layouts.forget(block);
       return undefined;
