@@ -75,6 +75,8 @@ export interface ReadOptions {
   readonly view?: "batches" | "records" | "committed" | undefined;
   /** @internal The reader wants one batch at a random place, and will not continue behind it. */
   readonly isLookUp?: boolean | undefined;
+  /** The reader jumps or moves backwards, so a tier need not download what follows. */
+  readonly isScattered?: boolean | undefined;
 }
 
 /** Whole batches, back to back. The chunks are shared: never change them. */

@@ -133,8 +133,8 @@ export async function readJobPage<Result, Data, State extends ListedState>(
   const listed = await listJobs(query, {
     state,
     topic,
-    // One more job shows whether another page follows.
     limit: limit + 1,
+    endsWithProbe: true,
     after: after === undefined ? undefined : { topic, numbers: numbersOf(list, after) },
     withValue: data,
     withResult,

@@ -67,13 +67,13 @@ export class OpenBatch implements StoredBatch {
 export class BatchCursor {
   readonly #partition: Partition;
   readonly #compute: Compute;
-  readonly #readBytes: number;
+  readonly #readBytes: number | "one batch";
   #isolation: Isolation | undefined;
   #batches: readonly StoredBatch[] = [];
   #open: OpenBatch | undefined;
   #loading: Promise<void> | undefined;
 
-  constructor(partition: Partition, compute: Compute, readBytes: number) {
+  constructor(partition: Partition, compute: Compute, readBytes: number | "one batch") {
     this.#partition = partition;
     this.#compute = compute;
     this.#readBytes = readBytes;
@@ -168,7 +168,11 @@ export class BatchCursor {
 
   async #read(offset: Offset, isolation: Isolation): Promise<void> {
     const partition = this.#partition;
-    const range = { offset, maxBytes: this.#readBytes, minOneBatch: true, isolation };
+    const size =
+      this.#readBytes === "one batch"
+        ? { maxBytes: 1, isScattered: true }
+        : { maxBytes: this.#readBytes };
+    const range = { ...size, offset, minOneBatch: true, isolation };
     const slice = await partition.read(range);
     // Copy the chunks, because their buffers will be reused.
     this.#batches = slice.chunks

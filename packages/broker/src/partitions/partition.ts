@@ -358,6 +358,7 @@ export class Partition {
    * @throws MillraceError
    */
   read({
+    isScattered,
     isolation,
     maxBytes,
     minOneBatch,
@@ -366,12 +367,13 @@ export class Partition {
     readonly offset: number;
     readonly maxBytes: number;
     readonly minOneBatch: boolean;
+    readonly isScattered?: boolean;
     readonly isolation: Isolation;
   }): LogSlice | Promise<LogSlice> {
     const view =
       isolation === COMMITTED ? "committed" : isolation === STORED ? "batches" : "records";
     const endOffset = this.readableEnd(isolation);
-    return this.wholeLog.read({ offset, maxBytes, minOneBatch, view, endOffset });
+    return this.wholeLog.read({ offset, maxBytes, minOneBatch, view, endOffset, isScattered });
   }
 
   #publish(changes: DiagnosticsChannel): void {

@@ -102,7 +102,7 @@ const SHARE_MARGIN = 1.25;
 
 /**
  * Returns a page of each partition, which together have the first `limit` records. A partition is
- * asked for all of them only if its share may have left one out.
+ * asked for more only if its share may have left one out.
  */
 async function firstOfEach(
   leaders: readonly NodeId[],
@@ -113,14 +113,38 @@ async function firstOfEach(
   const pages = await Promise.all(
     leaders.map((nodeId, partition) => ask(nodeId, partition, share)),
   );
-  const times = pages.flatMap(({ records }) => records.map(({ deliverAt }) => deliverAt));
-  const lastMs = times.sort((a, b) => a - b)[limit - 1] ?? Number.POSITIVE_INFINITY;
-  const completed = pages.map(async (page, partition) => {
-    const last = page.records[share - 1];
-    const mayLack = share < limit && last !== undefined && last.deliverAt <= lastMs;
-    return mayLack ? await ask(leaders[partition] as NodeId, partition, limit) : page;
-  });
-  return await Promise.all(completed);
+  const complete = async ({ partition, room }: CutShare): Promise<void> => {
+    pages[partition] = await ask(leaders[partition] as NodeId, partition, share + room);
+  };
+  // Records that were sent together often share a partition or a time, and one page then has all.
+  const [earliest] = cutShares(pages, share, limit);
+  if (earliest !== undefined) {
+    await complete(earliest);
+    const others = cutShares(pages, share, limit).filter(
+      ({ partition }) => partition !== earliest.partition,
+    );
+    await Promise.all(others.map(complete));
+  }
+  return pages;
+}
+
+interface CutShare {
+  readonly partition: number;
+  /** The places that the list has left behind the share's last record. */
+  readonly room: number;
+}
+
+/** Returns the partitions whose share ends before the last of the first `limit` records, earliest first. */
+function cutShares(pages: readonly Page[], share: number, limit: number): CutShare[] {
+  return pages
+    .flatMap(({ records }, partition) =>
+      records.map(({ deliverAt }, at) => ({ deliverAt, partition, at })),
+    )
+    .sort((a, b) => a.deliverAt - b.deliverAt)
+    .slice(0, limit - 1)
+    .flatMap(({ at, partition }, rank) =>
+      at === share - 1 ? [{ partition, room: limit - 1 - rank }] : [],
+    );
 }
 
 function recordOf(

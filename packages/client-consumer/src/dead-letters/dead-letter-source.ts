@@ -11,6 +11,7 @@ import { DeadLetterMarks, type Span } from "./dead-letter-marks.js";
 import type { PageRanges } from "./dead-letter-pages.js";
 import type { ToldLetter } from "./dead-letter-repeats.js";
 import type { FailedRecord } from "./failed-record.js";
+import type { FoundLetter } from "./find-letters.js";
 import { GroupKinds } from "./job-letters.js";
 
 const decoder = createTextDecoder();
@@ -46,10 +47,12 @@ export class LetterSource {
     this.#ends = ends;
   }
 
-  static async open(place: LetterTopic): Promise<LetterSource> {
+  /** @param found the only letters that will be read */
+  static async open(place: LetterTopic, found?: readonly FoundLetter[]): Promise<LetterSource> {
     const { client, signal, topic } = place;
-    await using consumer = consumerOf(place);
-    const ends = await endsOf(consumer, place);
+    const hasAll = found?.every(({ record }) => record !== undefined) === true;
+    await using consumer = hasAll ? undefined : consumerOf(place);
+    const ends = consumer === undefined ? [] : await endsOf(consumer, place);
     const marks = new DeadLetterMarks(client, await client.metadata.topic(topic, { signal }));
     await marks.load(signal);
     return new LetterSource(place, marks, ends);
@@ -84,16 +87,31 @@ export class LetterSource {
       const { offset, partition } = record;
       const span = { from: readTo.get(partition) ?? 0, to: offset + 1 };
       readTo.set(partition, span.to);
-      this.#hasRecords = true;
-      this.#hasOrigin ||= record.header(deadLetterHeaders.topic) !== null;
-      if (!this.marks.isDone(partition, offset)) {
-        const letter = letterOf(record);
-        const originOffset = letter.origin?.offset ?? offset;
-        const names = { story: storyOf(letter), subject: subjectOf(letter) };
-        yield { letter, partition, span, originOffset, checksum: checksumOf(letter), ...names };
-      }
+      yield* this.#entryIfOpen(record, span);
     }
     throwIfAborted(signal);
+  }
+
+  /** Yields those of the letters that are open. Only one that came without its record is fetched. */
+  async *readFound(found: readonly FoundLetter[]): AsyncGenerator<Entry> {
+    for (const { offset, partition, record } of found) {
+      const span = { from: offset, to: offset + 1 };
+      yield* record === undefined
+        ? this.read(new Map([[partition, span]]))
+        : this.#entryIfOpen(record, span);
+    }
+  }
+
+  *#entryIfOpen(record: ConsumerRecord, span: Span): Generator<Entry> {
+    const { offset, partition } = record;
+    this.#hasRecords = true;
+    this.#hasOrigin ||= record.header(deadLetterHeaders.topic) !== null;
+    if (!this.marks.isDone(partition, offset)) {
+      const letter = letterOf(record);
+      const originOffset = letter.origin?.offset ?? offset;
+      const names = { story: storyOf(letter), subject: subjectOf(letter) };
+      yield { letter, partition, span, originOffset, checksum: checksumOf(letter), ...names };
+    }
   }
 }
 

@@ -37,6 +37,7 @@ import {
   storyOf,
   subjectOf,
 } from "./dead-letter-source.js";
+import type { FoundLetter } from "./find-letters.js";
 import { hasGeneratedId, jobIdOfLetter, withJobId } from "./job-letters.js";
 import type { Source } from "./replay-evidence.js";
 import { createHistoryCheck, type HistoryCheck } from "./replay-history.js";
@@ -192,14 +193,12 @@ export class DeadLetterTopic {
     return letters;
   }
 
-  /** @internal As `read`, for the letters in these ranges. */
-  static async readAt(place: Source, pages: readonly PageRanges[]): Promise<DeadLetterTopic> {
-    const source = await LetterSource.open(place);
+  /** @internal As `read`, for the letters that a search has found. */
+  static async readAt(place: Source, found: readonly FoundLetter[]): Promise<DeadLetterTopic> {
+    const source = await LetterSource.open(place, found);
     const letters = new DeadLetterTopic(source);
-    for (const page of pages) {
-      for await (const entry of source.read(page)) {
-        letters.#take(entry);
-      }
+    for await (const entry of source.readFound(found)) {
+      letters.#take(entry);
     }
     return letters;
   }

@@ -6,6 +6,7 @@ import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { deadLetterHeaders, deadLetterTopicOf, recordIdProblem } from "@millrace/protocol/internal";
 import { counted } from "@millrace/runtime/internal";
 import { DeadLetterTopic, type FailedRecord } from "./dead-letter-topic.js";
+import { findLettersOfJobs } from "./find-letters.js";
 import { jobIdOfLetter } from "./job-letters.js";
 import { byAge, findSuccessors, type JobPlace, type QueueSource } from "./later-jobs.js";
 import {
@@ -40,18 +41,24 @@ const OUTDATED =
 
 const keyOf = ({ record }: FailedRecord): string => `${record.partition}@${record.offset}`;
 
-/** Returns the pages with the queue's open letters. Each iteration reads them again. */
-async function readOwnLetters({
-  client,
-  groupId,
-  signal,
-  topic,
-}: Queue): Promise<AsyncIterable<Page>> {
-  const pages = await DeadLetterTopic.readPages(
-    client,
-    deadLetterTopicOf(topic),
-    signal ? { signal } : {},
-  ).catch(noneIfMissing);
+async function readLetters(
+  { client, signal, topic }: Queue,
+  jobIds: readonly string[] | undefined,
+): Promise<AsyncIterable<DeadLetterTopic> | DeadLetterTopic[]> {
+  const place = { client, signal, topic: deadLetterTopicOf(topic) };
+  const found = jobIds && (await findLettersOfJobs(place, topic, jobIds));
+  return found === undefined
+    ? await DeadLetterTopic.readPages(client, place.topic, signal ? { signal } : {})
+    : [await DeadLetterTopic.readAt(place, found)];
+}
+
+/** Returns the pages with the queue's open letters, or at least with those of `jobIds`. Each iteration may read them again. */
+async function readOwnLetters(
+  queue: Queue,
+  jobIds?: readonly string[],
+): Promise<AsyncIterable<Page>> {
+  const { groupId, topic } = queue;
+  const pages = await readLetters(queue, jobIds).catch(noneIfMissing);
   const isOwn = ({ group, origin }: FailedRecord): boolean =>
     group === groupId && origin?.topic === topic;
   return {
@@ -148,7 +155,7 @@ export async function retryFailedJobs(
 ): Promise<number> {
   const { signal, topic } = queue;
   const wanted = jobIds && new Set<string | undefined>(jobIds);
-  const pages = await readOwnLetters(queue);
+  const pages = await readOwnLetters(queue, jobIds);
   const failures = new Map<string, Failure>();
   for await (const { chosen } of pages) {
     for (const letter of chosen) {

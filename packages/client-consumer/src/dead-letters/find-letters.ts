@@ -1,14 +1,33 @@
 // Finds records through the brokers' index of names: the dead letters of one record, or the jobs of an id.
 
 import type { TopicMetadata } from "@millrace/client-core";
-import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import { LETTER_OFFSET_HEADER } from "@millrace/protocol/internal";
-import type { PageRanges } from "./dead-letter-pages.js";
+import {
+  MillraceError,
+  type Offset,
+  RecordWalker,
+  type RequestOf,
+  type ResponseOf,
+  readBatch,
+} from "@millrace/protocol";
+import { LETTER_OFFSET_HEADER, parseJobRecord, recordIdProblem } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
+import { ConsumerRecord } from "../consumer-record.js";
 import type { Source } from "./replay-evidence.js";
 
 type Search = Pick<RequestOf<"searchRecords">, "offset" | "partition"> &
   Partial<RequestOf<"searchRecords">>;
-export type FoundRecord = NonNullable<ResponseOf<"searchRecords">["record"]>;
+export type FoundRecord = NonNullable<ResponseOf<"searchRecords">["record"]> &
+  Pick<ResponseOf<"searchRecords">, "batch">;
+
+export interface FoundLetter {
+  readonly partition: number;
+  readonly offset: Offset;
+  /** Undefined for a large letter, and with brokers up to 0.8.0. */
+  readonly record: ConsumerRecord | undefined;
+}
+
+/** Each search and each match takes a request. Beyond this many of either, a read of all open letters is quicker. */
+const SEARCHES_MAX = new Budget("dead.searches", 100);
 
 const anyRecord = { name: null, header: null, sinceMs: -1, wantsLast: false, maxBytes: 0 };
 
@@ -50,25 +69,87 @@ export function search(source: Source, wanted: Search): Promise<ResponseOf<"sear
 /** Yields the matches in the order of the log. */
 export async function* searchAll(source: Source, wanted: Search): AsyncGenerator<FoundRecord> {
   for (let offset: Offset | null = wanted.offset; offset !== null; ) {
-    const { nextOffset, record }: ResponseOf<"searchRecords"> = await search(source, {
+    const { batch, nextOffset, record }: ResponseOf<"searchRecords"> = await search(source, {
       ...wanted,
       offset,
     });
     if (record !== null) {
-      yield record;
+      yield { ...record, batch };
     }
     offset = nextOffset;
   }
 }
 
-/** Returns a page for each letter about this offset, whichever its source partition and its group. */
-export async function findLetters(source: Source, failedOffset: Offset): Promise<PageRanges[]> {
-  const header = { key: LETTER_OFFSET_HEADER, value: String(failedOffset) };
-  const pages: PageRanges[] = [];
+const aboutOffset = (offset: Offset): Partial<Search> => ({
+  header: { key: LETTER_OFFSET_HEADER, value: String(offset) },
+});
+
+async function* searchLetters(
+  source: Source,
+  searches: readonly Partial<Search>[],
+): AsyncGenerator<FoundLetter> {
   for (const partition of await partitionsOf(source)) {
-    for await (const { offset } of searchAll(source, { partition, offset: 0, header })) {
-      pages.push(new Map([[partition, { from: offset, to: offset + 1 }]]));
+    for (const wanted of searches) {
+      for await (const { batch, offset } of searchAll(source, {
+        ...wanted,
+        partition,
+        offset: 0,
+        withBatch: true,
+      })) {
+        yield {
+          partition,
+          offset,
+          record: batch && (await onlyRecordOf(source, partition, batch)),
+        };
+      }
     }
   }
-  return pages;
+}
+
+async function onlyRecordOf(
+  { client, topic }: Source,
+  partition: number,
+  batch: Uint8Array,
+): Promise<ConsumerRecord | undefined> {
+  const { header, payload } = await readBatch(batch, 0, {
+    compute: client.runtime.compute,
+    maxDecompressedBytes: batch.length,
+  });
+  const walker = new RecordWalker(header, payload);
+  return walker.next() ? new ConsumerRecord({ topic, partition }, walker) : undefined;
+}
+
+/** Returns the letters about this offset, whichever their source partition and their group. */
+export async function findLetters(source: Source, failedOffset: Offset): Promise<FoundLetter[]> {
+  const letters: FoundLetter[] = [];
+  for await (const letter of searchLetters(source, [aboutOffset(failedOffset)])) {
+    letters.push(letter);
+  }
+  return letters;
+}
+
+/** Returns the letters that may be of these jobs of `topic`; undefined if a read of all letters costs less. */
+export async function findLettersOfJobs(
+  source: Source,
+  topic: string,
+  jobIds: readonly string[],
+): Promise<FoundLetter[] | undefined> {
+  const searches = jobIds
+    .filter((name) => recordIdProblem(name) === undefined)
+    .flatMap((name) => {
+      // Only the letter of a retry carries a generated id.
+      const record = parseJobRecord(topic, name);
+      return record === undefined ? [{ name }] : [{ name }, aboutOffset(record.offset)];
+    });
+  if (searches.length > SEARCHES_MAX.limit) {
+    return undefined;
+  }
+  const letters = new Map<string, FoundLetter>();
+  for await (const letter of searchLetters(source, searches)) {
+    letters.set(`${letter.partition}@${letter.offset}`, letter);
+    if (letter.record === undefined || letters.size > SEARCHES_MAX.limit) {
+      return undefined;
+    }
+  }
+  return [...letters.values()].sort((one, other) => one.offset - other.offset);
 }

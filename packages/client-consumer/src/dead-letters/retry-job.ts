@@ -66,11 +66,11 @@ async function replayFailure(context: RetryContext, job: FailedJob): Promise<Ret
   const { client, find, groupId, send, signal, warn } = context;
   const { jobId, topic } = job;
   const place = { client, signal, topic: deadLetterTopicOf(topic) };
-  const pages = await findLetters(place, job.offset).catch(noneIfMissing);
-  if (pages.length === 0) {
+  const found = await findLetters(place, job.offset).catch(noneIfMissing);
+  if (found.length === 0) {
     return "no letter";
   }
-  const letters = await DeadLetterTopic.readAt(place, pages);
+  const letters = await DeadLetterTopic.readAt(place, found);
   const own = letters.open.filter(
     (letter) =>
       letter.group === groupId &&

@@ -191,3 +191,12 @@ it("creates nothing, takes the largest limit, and refuses bad options", () =>
       await expect(queue.jobs(options)).rejects.toThrow(reason);
     }
   }));
+
+it("gives the priorities of delayed and waiting jobs", () =>
+  simulated(async ({ client }) => {
+    const queue = client.queue(defineQueue("mails", { prioritized: true }));
+    for (const [state, delayMs] of [["waiting"], ["delayed", "1h"]]) {
+      const job = await queue.job((await queue.add(1, { priority: 7, delayMs })).jobId);
+      expect(await listAll(queue, state)).toEqual([{ ...job, priority: 7 }]);
+    }
+  }));

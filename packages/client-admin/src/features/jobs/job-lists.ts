@@ -49,6 +49,8 @@ export interface JobList {
   readonly after?: ListPosition | undefined;
   /** Asks for whole values. */
   readonly withValue?: boolean;
+  /** The last job of a full list only shows that more follow, so its value is not worth a request. */
+  readonly endsWithProbe?: boolean;
   /** Whether done jobs are those with a result. Default: the broker decides, and gives no results. */
   readonly withResult?: boolean;
   /** An unfinished job that has only copied an id gets its own. Ended jobs always do. */
@@ -108,7 +110,17 @@ async function delayedJobs(
   for (let hasMore = true; hasMore && jobs.length < list.limit; ) {
     const limit = Math.min(list.limit - jobs.length, LISTED_SCHEDULED_MAX);
     const { records } = await scheduled.list({ ...query.options, topic: list.topic, limit, after });
-    const found = await mapBounded(records, (record) => delayedJob(query, record, list));
+    const probe = list.endsWithProbe ? records[list.limit - jobs.length - 1] : undefined;
+    const read = (record: ScheduledRecord, withValue = false) =>
+      delayedJob(query, record, withValue);
+    const found = await mapBounded(
+      records.filter((record) => record !== probe),
+      (record) => read(record, list.withValue),
+    );
+    if (probe !== undefined) {
+      // It takes the place of a job that has left meanwhile.
+      found.push(await read(probe, found.includes(undefined)));
+    }
     jobs.push(...found.filter((job) => job !== undefined));
     after = records.at(-1);
     hasMore = records.length === limit;
@@ -120,7 +132,7 @@ async function delayedJobs(
 async function delayedJob(
   { context, options }: JobQuery,
   record: ScheduledRecord,
-  { withValue }: JobList,
+  withValue: boolean,
 ): Promise<ListedJob | undefined> {
   const { deliverAt, id: scheduledId, partition, recordId = "", topic, value, valueBytes } = record;
   const id = parseScheduleId(scheduledId) as ScheduleId;

@@ -89,8 +89,11 @@ export const searchRecordsRequest = withOptional(
       array(text(RECORD_ID_BYTES_MAX), SEARCHED_NAMES_MAX),
       undefined,
     ),
+    /** Asks for `batch`. */
+    withBatch: sparse<boolean | undefined>(boolean, undefined),
   }),
   "names",
+  "withBatch",
 );
 
 const content = nullable(bytes(0x7fffffff));
@@ -116,6 +119,9 @@ export const searchRecordsResponse = withOptional(
       array(integer(-1), SEARCHED_NAMES_MAX),
       undefined,
     ),
+    /** An uncompressed batch with only the whole `record`. It is left out if that has more than 1 MiB. */
+    batch: sparse<Uint8Array | undefined>(bytes(0x7fffffff), undefined),
   }),
   "lastOffsets",
+  "batch",
 );

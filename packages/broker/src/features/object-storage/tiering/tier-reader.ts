@@ -262,7 +262,7 @@ export class TierReader {
     }
     const { endOffset, maxBytes, minOneBatch, offset, view = "batches" } = options;
     const { abortedOffsets, batches, ends } = block;
-    const isSequential = options.isLookUp !== true || noteLookUp(entry, offset);
+    const isSequential = !(options.isLookUp || options.isScattered) || noteLookUp(entry, offset);
     const readsAhead = isSequential && !entry.isFollowed;
     if (readsAhead && entry.place.endOffset < entry.log.local.logStartOffset) {
       entry.isFollowed = true;

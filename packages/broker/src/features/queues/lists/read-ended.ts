@@ -35,7 +35,7 @@ export const readEndedJobs: NativeOperation<"readEndedJobs", QueueBroker> = {
       throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
     }
     const source = await endedSources[request.source](request, broker, partition);
-    const cursor = new BatchCursor(partition, broker.runtime.compute, 1);
+    const cursor = new BatchCursor(partition, broker.runtime.compute, "one batch");
     const scan = { broker, partition, source, cursor };
     const { jobs, next } = await readBackwards(scan, request);
     const kind = jobs.length === 0 ? undefined : request.source;

@@ -83,7 +83,7 @@ export function hasHeader({ headers }: DecodedRecord, key: string, wanted: Uint8
 export async function visitNamed(
   broker: Broker,
   { isolation, name, offset: first, partition, skip }: NamedQuery,
-  visit: (record: DecodedRecord) => boolean,
+  visit: (record: DecodedRecord, batch: OpenBatch) => boolean,
 ): Promise<Offset | null> {
   const stableEnd = partition.readableEnd(isolation);
   const end = partition.highWatermark;
@@ -100,7 +100,7 @@ export async function visitNamed(
   const cursor = new BatchCursor(
     partition,
     broker.runtime.compute,
-    name === undefined ? SCAN_BYTES.limit : 1,
+    name === undefined ? SCAN_BYTES.limit : "one batch",
   );
   let offset = candidates.next(wanted(from));
   for (let bytes = 0; offset < candidates.end && bytes < REQUEST_BYTES.limit; ) {
@@ -110,7 +110,7 @@ export async function visitNamed(
     while (offset <= lastOffset && offset < candidates.end) {
       // Behind an open transaction, only the records outside any transaction are certain to stay.
       const record = isStable || !isTransactional ? batch.record(offset) : undefined;
-      if (record !== undefined && isMatch(record) && visit(record)) {
+      if (record !== undefined && isMatch(record) && visit(record, batch)) {
         return offset + 1;
       }
       offset = candidates.next(wanted(batch.offsets[batch.indexOf(offset + 1)] ?? lastOffset + 1));

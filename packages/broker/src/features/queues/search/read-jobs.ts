@@ -183,7 +183,7 @@ class Reading {
   constructor(broker: QueueBroker, view: LeaderView) {
     this.#broker = broker;
     this.#view = view;
-    this.#cursor = new BatchCursor(view.partition, broker.runtime.compute, 1);
+    this.#cursor = new BatchCursor(view.partition, broker.runtime.compute, "one batch");
   }
 
   async jobAt(

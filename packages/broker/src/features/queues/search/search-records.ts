@@ -3,10 +3,12 @@
 
 import { textBytes } from "@millrace/client-core";
 import { type DecodedRecord, MillraceError, type ResponseOf } from "@millrace/protocol";
-import { LETTER_OFFSET_HEADER } from "@millrace/protocol/internal";
-import { createTextDecoder } from "@millrace/runtime";
+import { cutBatch, LETTER_OFFSET_HEADER } from "@millrace/protocol/internal";
+import { type Compute, createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
+import type { OpenBatch } from "../../../partitions/batch-cursor.js";
 import { COMMITTED } from "../../../partitions/partition.js";
+import { CONTENT_BYTES_MAX } from "../job-content.js";
 import type { QueueBroker } from "../services.js";
 import { hasHeader, jobName, lastOffsetsOfJobs, letterName, visitNamed } from "./named-records.js";
 
@@ -36,6 +38,19 @@ export function foundOf(record: DecodedRecord, maxBytes: number): Found {
   };
 }
 
+interface Match {
+  readonly record: DecodedRecord;
+  readonly batch: OpenBatch;
+}
+
+function batchOf({ batch, record }: Match, compute: Compute): Uint8Array | undefined {
+  const index = batch.indexOf(record.offset);
+  const part = batch.cut(index, index + 1);
+  return part.length > CONTENT_BYTES_MAX
+    ? undefined
+    : cutBatch(batch.bytes, { parts: [part], recordCount: 1 }, compute);
+}
+
 export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
   authorize: { topic: "read", whole: ({ topicId }) => [{ topicId }] },
   audit: "none",
@@ -53,17 +68,18 @@ export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
       return { body: { record: null, nextOffset: null, lastOffsets } };
     }
     const wanted = textBytes(header?.value ?? "");
-    let found: DecodedRecord | undefined;
+    let found: Match | undefined;
     const letter = header?.key === LETTER_OFFSET_HEADER ? letterName(header.value) : undefined;
     const name = request.name === null ? letter : jobName(request.name);
     const query = { partition, isolation: COMMITTED, name, offset } as const;
-    const nextOffset = await visitNamed(broker, query, (record) => {
+    const nextOffset = await visitNamed(broker, query, (record, batch) => {
       if (record.timestamp < sinceMs || (header && !hasHeader(record, header.key, wanted))) {
         return false;
       }
-      found = record;
+      found = { record, batch };
       return !wantsLast;
     });
-    return { body: { record: found ? foundOf(found, maxBytes) : null, nextOffset } };
+    const batch = found && request.withBatch ? batchOf(found, broker.runtime.compute) : undefined;
+    return { body: { record: found ? foundOf(found.record, maxBytes) : null, nextOffset, batch } };
   },
 };
