@@ -60,6 +60,7 @@ const longTests = [
   "tests/src/integration/queues/many-callers.test.ts",
   "tests/src/integration/security/moving.test.ts",
   "tests/src/integration/sizes/features.test.ts",
+  "tests/src/integration/tables/costs.test.ts",
 ];
 
 /**

@@ -2,6 +2,7 @@
 //
 // Runs the tables of tests/src/integration/tables with a release's SDK and broker, and with today's. It compares
 // what a program can see. A difference is a break, unless the release's behaviour.json explains it.
+// In the table of costs, only a count that has doubled is a difference.
 // The default is the newest release, which is built from git unless `--released` names a built checkout.
 // `--checkout` takes another built checkout in the place of today's.
 
@@ -29,7 +30,9 @@ const { positionals, values: flags } = parseArgs({
   },
 });
 const tables =
-  positionals.length > 0 ? positionals : ["reads", "waits", "writes", "callbacks", "deletions"];
+  positionals.length > 0
+    ? positionals
+    : ["reads", "waits", "writes", "callbacks", "deletions", "costs"];
 const scratch = mkdtempSync(join(tmpdir(), "millrace-behaviour-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
 
@@ -104,6 +107,16 @@ const explains = ({ adds, columns, corrects, rows, table }, cell) =>
   rows.includes(cell.row) &&
   columns.includes(cell.column);
 
+/**
+ * A step from none to one, or from one to two, is no doubling.
+ * @param {Record<string, number> | undefined} earlier undefined if the release lacks the call
+ * @param {Record<string, number>} costs
+ */
+const hasDoubled = (earlier, costs) =>
+  Object.entries(earlier ?? {}).some(
+    ([kind, count]) => Number(costs[kind]) >= Math.max(2 * count, count + 2),
+  );
+
 const list = join("tests", "releases", flags.release, "behaviour.json");
 /** @type {Entry[]} */
 const entries = existsSync(join(root, list))
@@ -112,8 +125,11 @@ const entries = existsSync(join(root, list))
 const released = observe(flags.released ?? buildRelease());
 const today = observe(flags.checkout);
 // Two results that both keep the rule differ only where it allows that, as in a message's wording.
-const differences = [...today].filter(([name, { isRight, seen }]) => {
+const differences = [...today].filter(([name, { isRight, seen, table }]) => {
   const earlier = released.get(name);
+  if (table === "costs") {
+    return !isRight || hasDoubled(Object(earlier?.seen).costs, Object(seen).costs);
+  }
   return !(isRight && earlier?.isRight) && !isDeepStrictEqual(seen, earlier?.seen);
 });
 

@@ -10,6 +10,7 @@ import { originOf } from "../http/api.js";
 import { ownRoot } from "../releases/checkout.js";
 import { entriesOf, isPublicMember, programOf } from "../releases/type-surface.js";
 import { table as callbacks } from "./callbacks/index.js";
+import { table as costs } from "./costs/index.js";
 import { inNoTable } from "./in-no-table.js";
 import { neutralHeaders, table as reads } from "./reads/index.js";
 import type { Table } from "./table.js";
@@ -72,6 +73,8 @@ function headersIn(path: string): string[] {
 it("each call of the SDK and each HTTP route has a row, or is listed in in-no-table.ts", async () => {
   const files = globSync("*/index.ts", {
     cwd: join(ownRoot, "tests/src/integration/tables"),
+    // A row of costs does not stand for the rules of the other tables.
+    ignore: ["costs/**"],
     absolute: true,
   });
   const tables: Table[] = await Promise.all(files.map(async (file) => (await import(file)).table));
@@ -93,6 +96,13 @@ it("each call that takes a function or returns a loop has a row of callbacks", (
   const calls = [...sdkCalls].filter(([, runsUsersCode]) => runsUsersCode).map(([name]) => name);
   expect(calls).toEqual(expect.arrayContaining(["Consumer.run", "KeyLog.watch"]));
   expect(calls.filter((name) => !covered.includes(name))).toEqual([]);
+});
+
+it("each method of a queue has a row of costs", () => {
+  const covered = new Set(Object.values(costs.rows).flatMap(({ covers }) => covers));
+  expect(covered).toEqual(
+    new Set([...sdkCalls.keys()].filter((name) => name.startsWith("Queue."))),
+  );
 });
 
 it("each control header is a column of the reads, or among its neutral headers", () => {

@@ -2,7 +2,7 @@
 
 import type { Millrace, RecordContext, RunOptions } from "millrace";
 import type { Row } from "../table.js";
-import { excuse, ofCommit, ofRebalance, rowOf } from "./columns.js";
+import { type Cells, excuse, ofCommit, ofRebalance, rowOf } from "./columns.js";
 import {
   bodyExcuses,
   committingCells,
@@ -66,29 +66,39 @@ const looping =
 
 const itself = <T>(reader: T): T => reader;
 
-const ofGroup = (covers: string[], open: Open<Runner>, options: RunOptions = {}): Row =>
-  rowOf(covers, groupHandlerCells(running(open, { ...options, orderBy: "key" })));
-const ofQueue = (covers: string[], open: Open<Runner>): Row =>
-  rowOf(covers, {
-    ...handlerCells(running(open)),
-    ...excuse(ofRebalance, "A job stays with its worker when others join."),
-  });
-const ofLoop = (covers: string[], read: Read): Row =>
-  rowOf(covers, { ...committingCells(read), ...bodyExcuses });
-const ofUncommitted = (covers: string[], read: Read): Row =>
-  rowOf(covers, {
-    ...sharedCells(read),
+type ReaderRow = Row & { readonly read: Read };
+
+const readerRow = (
+  covers: string[],
+  read: Read,
+  cellsOf: (read: Read) => Cells,
+  excuses: Cells = {},
+): ReaderRow => ({ ...rowOf(covers, { ...cellsOf(read), ...excuses }), read });
+
+const ofGroup = (covers: string[], open: Open<Runner>, options: RunOptions = {}): ReaderRow =>
+  readerRow(covers, running(open, { ...options, orderBy: "key" }), groupHandlerCells);
+const ofQueue = (covers: string[], open: Open<Runner>): ReaderRow =>
+  readerRow(
+    covers,
+    running(open),
+    handlerCells,
+    excuse(ofRebalance, "A job stays with its worker when others join."),
+  );
+const ofLoop = (covers: string[], read: Read): ReaderRow =>
+  readerRow(covers, read, committingCells, bodyExcuses);
+const ofUncommitted = (covers: string[], read: Read): ReaderRow =>
+  readerRow(covers, read, sharedCells, {
     ...bodyExcuses,
     ...excuse(ofCommit, "This loop commits nothing."),
   });
 
-const ofLists = (covers: string[], open: Open<ListRunner>): Row => {
+const ofLists = (covers: string[], open: Open<ListRunner>): ReaderRow => {
   const read: Read = (on, handle, { concurrency = 1, group: options } = {}) => {
     const reader = open(on, options);
     const ended = reader.runBatches((_, context) => handle(context), { concurrency, lingerMs: 0 });
     return { reader, ended };
   };
-  return rowOf(covers, { ...groupHandlerCells(read), tick: "A list's records come in one call." });
+  return readerRow(covers, read, groupHandlerCells, { tick: "A list's records come in one call." });
 };
 
 async function* watchNewKey(client: Millrace): AsyncGenerator<unknown> {
@@ -99,7 +109,7 @@ async function* watchNewKey(client: Millrace): AsyncGenerator<unknown> {
   yield* account.watch();
 }
 
-export const readerRows: Record<string, Row> = {
+export const readerRows: Record<string, ReaderRow> = {
   "a group's run": ofGroup(["Consumer.run", "Consumer.close", "Millrace.close"], group),
   "a transactional run": ofGroup(["Consumer.run"], group, { transactional: true }),
   "a typed run": ofGroup(["TypedConsumer.run", "TypedConsumer.close"], typedGroup),

@@ -2,7 +2,7 @@
 
 import { type Logger, silentLogger } from "@millrace/runtime";
 import { Streams } from "@millrace/streams";
-import { type ConsumerRecord, Millrace, nullable, text } from "millrace";
+import { type ConsumerRecord, Millrace, type MillraceOptions, nullable, text } from "millrace";
 import { millrace } from "../../../support/cli/millrace.js";
 import { events, originOf } from "../../http/api.js";
 import type { Sdk } from "../table.js";
@@ -15,6 +15,9 @@ export interface Reading {
   readonly sdk: Sdk;
   readonly client: Millrace;
   readonly url: string;
+  /** These two lead to a simulated broker. */
+  readonly runtime?: MillraceOptions["runtime"];
+  readonly fetch?: (url: string, options: RequestInit) => Promise<Response>;
   readonly keys: readonly string[];
   /** The version of each key's first record. */
   readonly versions: ReadonlyMap<string, string>;
@@ -76,7 +79,9 @@ async function seeTable({ client, keys, see }: Reading, options: object): Promis
 }
 
 const get = (reading: Reading, path: string) =>
-  fetch(`${originOf(reading)}/v1/topics/${TOPIC}${path}`, { signal: reading.signal });
+  (reading.fetch ?? fetch)(`${originOf(reading)}/v1/topics/${TOPIC}${path}`, {
+    signal: reading.signal,
+  });
 const keyPath = (key: string, query: string) => `/keys/${encodeURIComponent(key)}${query}`;
 
 async function seePage(reading: Reading, path: string): Promise<void> {
@@ -231,9 +236,9 @@ export const readers: Record<string, Reader> = {
     covers: [],
     view: "live",
     group: "stream",
-    async read({ hear, see, signal, url }) {
+    async read({ hear, runtime, see, signal, url }) {
       // Streams work only with the SDK of their own release.
-      await using client = new Millrace({ bootstrap: url, logger: loggerFor(hear) });
+      await using client = new Millrace({ bootstrap: url, runtime, logger: loggerFor(hear) });
       const streams = new Streams({ client, name: "stream" });
       const codec = nullable(text());
       streams

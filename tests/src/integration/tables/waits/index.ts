@@ -25,7 +25,7 @@ const forRecords: Way["prepare"] =
     other.producer().send(keys.map((key) => ({ topic: TOPIC, key, value: "1" })));
 const forTransaction: Way["prepare"] = (world, keys) => world.hold(keys);
 
-const ways: Record<string, Way> = {
+export const ways: Record<string, Way> = {
   "a fetch": {
     covers: ["Consumer.records"],
     prepare: forRecords,
@@ -103,7 +103,7 @@ const ways: Record<string, Way> = {
 };
 
 /** Starts the waits, and resolves when they have reached the leader. */
-async function begin(world: World, { prepare, wait }: Way, count: number) {
+export async function begin(world: World, { prepare, wait }: Way, count: number) {
   const names = Array.from({ length: count }, (_, index) => `name-${index}`);
   const release = await prepare(world, names);
   const ended = Promise.race(names.map((name) => wait(world, name)));

@@ -1,5 +1,6 @@
 // Three simulated brokers, of which one leads all that the waits ask for.
 
+import type { ClientRuntime } from "@millrace/runtime";
 import { type SimNode, Simulation } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { Client } from "millrace/internal";
@@ -17,6 +18,8 @@ export class World {
   /** The client that waits, and one that causes what it waits for. */
   readonly client: Millrace;
   readonly other: Millrace;
+  /** The runtime of `client`. */
+  readonly runtime: ClientRuntime;
   /** The number of connections that `client` has taken for dead. */
   cutCount = 0;
   #leaderAt = 0;
@@ -26,6 +29,7 @@ export class World {
     this.simulation = simulation;
     this.site = site;
     const options = this.#optionsOf("app");
+    this.runtime = options.runtime;
     const { network } = options.runtime;
     const dial = network.dial.bind(network);
     network.dial = (url, settings, attach) =>

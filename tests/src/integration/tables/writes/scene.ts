@@ -25,13 +25,15 @@ export interface Scene {
 
 export interface SceneOptions {
   readonly nodes?: number | undefined;
+  /** The settings of a simulated broker. */
+  readonly broker?: Readonly<Record<string, string>>;
   /** The command line cannot reach a simulated cluster. */
   readonly isReal?: boolean | undefined;
 }
 
 export async function inScene<T>(
   sdk: Sdk,
-  { isReal, nodes = 1 }: SceneOptions,
+  { broker: settings = {}, isReal, nodes = 1 }: SceneOptions,
   body: (scene: Scene) => Promise<T>,
 ): Promise<T> {
   const warnings: string[] = [];
@@ -64,7 +66,7 @@ export async function inScene<T>(
         settle: () => simulation.sleep(1_500),
       });
     },
-    { nodes },
+    { nodes, broker: settings },
   );
   return result as T;
 }

@@ -1,0 +1,4 @@
+import { table } from "./costs/index.js";
+import { testTable } from "./table.js";
+
+testTable(table);
