@@ -219,7 +219,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
    *
    * If the queue has got a job with this `id` within the deduplication window, an hour by default,
    * the new one is dropped, and the result has `duplicate: true`. A delayed job is dropped if its id
-   * will still be taken when it is due.
+   * will still be taken when it is due. With `unique`, only an unfinished job takes an id.
    * @throws MillraceError `INVALID_RECORD` for data that does not fit the queue's schema, and the
    *   errors of `Producer.send`
    * @example

@@ -153,6 +153,18 @@ it("the retry of a failed job holds its id", () =>
     expect(await queue.add(2, unique)).toMatchObject({ duplicate: true, offset: 1 });
   }));
 
+it("a record that has only copied an id does not hold it", () =>
+  simulated(async ({ client }) => {
+    const queue = client.queue(pages);
+    void queue.work(async ({ headers }) => {
+      await queue.pause();
+      return (await client.producer().send({ topic: "pages", value: "0", headers })).offset;
+    });
+    await queue.add(1, unique);
+    expect(await queue.result("page")).toBe(1);
+    expect(await queue.add(2, unique)).toMatchObject({ duplicate: false, offset: 2 });
+  }));
+
 describe("a job that will never run holds no id", () => {
   it("after its ttlMs", () =>
     simulated(async ({ client, sleep }) => {

@@ -171,6 +171,18 @@ export async function offsetsOfNames(
   return hashes.map((own) => own.flatMap(() => matches.get(place++) ?? []));
 }
 
+/** Resolves to those offsets for all of these record ids together. It reads no record. */
+export async function offsetsOfIds(
+  broker: Broker,
+  partition: Partition,
+  ids: readonly string[],
+  from: Offset,
+): Promise<Offset[]> {
+  const hashes = ids.flatMap((id) => hashesOf(broker, jobName(id)));
+  const matches = await findHashes(broker, partition, hashes, { from });
+  return [...new Set([...matches.values()].flat())].sort((one, other) => one - other);
+}
+
 async function findHashes(
   broker: Broker,
   { logStartOffset, names, partition, topic }: Partition,

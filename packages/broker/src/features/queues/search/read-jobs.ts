@@ -32,7 +32,7 @@ import { inState, jobOf, type QueueView, startOfWindow, statusOf } from "../queu
 import { QueueSettings, UNCOMMITTED } from "../queue-settings.js";
 import type { QueueBroker } from "../services.js";
 import { QueueWindow } from "../window/queue-window.js";
-import { hasHeader, jobName, offsetsOfName } from "./named-records.js";
+import { hasHeader, jobName, offsetsOfIds, offsetsOfName } from "./named-records.js";
 
 type Request = RequestOf<"readJobs">;
 type Response = ResponseOf<"readJobs">;
@@ -60,32 +60,44 @@ export const readJobs: NativeOperation<"readJobs", QueueBroker> = {
   },
 };
 
-/** Reads the jobs of a defined queue on its leader. Before the queue's group has started, all of them wait. */
-export async function readOwnJobs(
+/**
+ * Reads the jobs of a defined queue on its leader, and resolves when the ends so far are durable.
+ * Before the queue's group has started, all jobs wait.
+ */
+export async function readOwnJobs<T>(
   broker: QueueBroker,
   partition: Partition,
-  names: Request["names"],
-): Promise<Response["named"]> {
-  const { topic: groupId, topicId } = partition;
+  read: (reading: Reading) => Promise<T>,
+): Promise<T> {
+  const groupId = partition.topic;
   const state =
     broker.queues.find(groupId, partition)?.leasedState ??
     (await currentState(broker, groupId, partition).catch((error: unknown) =>
       isMissingGroup(error) ? undefined : Promise.reject(error),
     ));
-  const request = {
-    groupId,
-    topicId,
-    partition: partition.partition,
-    names,
-    places: [],
-    watched: [],
-  };
-  const known = {
-    defaults: state?.defaults ?? workerDefaults,
-    window: state?.window ?? new QueueWindow<QueueHolder>(partition.logStartOffset),
-  };
-  return (await readLed(broker, partition, request, known)).named;
+  const {
+    defaults = workerDefaults,
+    window = new QueueWindow<QueueHolder>(partition.logStartOffset),
+  } = state ?? {};
+  const queue = broker.queues.find(groupId, partition);
+  const result = await read(readingOf(broker, { groupId, partition, window }, defaults));
+  if (queue?.window === window) {
+    await within(broker.runtime.clock, STORE_WAIT_MS, queue.whenWritten());
+  }
+  return result;
 }
+
+const readingOf = (
+  broker: QueueBroker,
+  view: Pick<LeaderView, "groupId" | "partition" | "window">,
+  defaults: Parameters<QueueSettings["isolation"]>[0],
+): Reading =>
+  new Reading(broker, {
+    ...view,
+    isolation: new QueueSettings(view.groupId, broker).isolation(defaults),
+    notes: broker.queues.notes.of(view.groupId, view.partition),
+    clock: jobClock(broker.runtime.clock),
+  });
 
 const isMissingGroup = (error: unknown): boolean =>
   isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
@@ -94,11 +106,9 @@ async function readLed(
   broker: QueueBroker,
   partition: Partition,
   request: Request,
-  known?: Pick<Awaited<ReturnType<typeof currentState>>, "defaults" | "window">,
 ): Promise<Response> {
   const { groupId, names, places, watched } = request;
   const state =
-    known ??
     broker.queues.find(groupId, partition)?.leasedState ??
     (await currentState(broker, groupId, partition).catch((error: unknown) =>
       ignoreMissingGroup(broker, partition, request, error),
@@ -108,14 +118,7 @@ async function readLed(
   }
   const { defaults, window } = state;
   const queue = broker.queues.find(groupId, partition);
-  const reading = new Reading(broker, {
-    groupId,
-    partition,
-    isolation: new QueueSettings(groupId, broker).isolation(defaults),
-    window,
-    notes: broker.queues.notes.of(groupId, partition),
-    clock: jobClock(broker.runtime.clock),
-  });
+  const reading = readingOf(broker, { groupId, partition, window }, defaults);
   const named: LeaderJob[][] = [];
   for (const wanted of names) {
     named.push(await reading.named(wanted));
@@ -174,7 +177,7 @@ interface LeaderView extends QueueView {
 }
 
 /** The reads of one request. Neighbouring jobs share their batch. */
-class Reading {
+export class Reading {
   readonly #broker: QueueBroker;
   readonly #view: LeaderView;
   readonly #cursor: BatchCursor;
@@ -226,6 +229,38 @@ class Reading {
     return jobs;
   }
 
+  /** Passes on the unfinished jobs with one of these record ids. It opens each batch once, and none for a finished job. */
+  async visitUnfinished(
+    ids: ReadonlySet<string>,
+    visit: (job: LeaderJob, record: DecodedRecord) => void,
+  ): Promise<void> {
+    const { groupId, isolation, partition, window } = this.#view;
+    for (const offset of await offsetsOfIds(this.#broker, partition, [...ids], window.start)) {
+      const isStable = offset < partition.readableEnd(isolation);
+      const batch = window.isUnfinished(offset) ? await this.#batchAt(offset) : undefined;
+      const record = batch?.record(offset);
+      if (batch && record && countsFor({ kind: "group", groupId }, record, partition.topic)) {
+        const found = this.#jobOf(batch, record, true);
+        const id = found.job.recordId ?? "";
+        if (
+          found.job.state < DONE &&
+          ids.has(id) &&
+          (isStable || (await this.#isCommitted(batch, offset, id)))
+        ) {
+          visit(found, record);
+        }
+      }
+    }
+  }
+
+  /** Whether a record behind an open transaction is certain to stay. */
+  async #isCommitted({ header }: OpenBatch, offset: Offset, name: string): Promise<boolean> {
+    return (
+      !header.isTransactional ||
+      (await offsetOfRecordId(this.#broker, this.#view.partition, name)) === offset
+    );
+  }
+
   async #namedAt(
     offset: Offset,
     name: string,
@@ -239,10 +274,7 @@ class Reading {
     if (!batch || !record || !headers.some((key) => hasHeader(record, key, bytes))) {
       return undefined;
     }
-    const isCommitted =
-      isStable ||
-      !batch.header.isTransactional ||
-      (await offsetOfRecordId(this.#broker, partition, name)) === offset;
+    const isCommitted = isStable || (await this.#isCommitted(batch, offset, name));
     return isCommitted && countsFor({ kind: "group", groupId }, record, partition.topic)
       ? this.#jobOf(batch, record, withChecksum)
       : undefined;

@@ -7,10 +7,8 @@ import type { Partition } from "../../../partitions/partition.js";
 import type { Access } from "../../../security/access.js";
 import { itemError } from "../../../util/wire-error.js";
 import {
-  checkEnvelopes,
-  checkJobBatch,
+  admitSentJobs,
   enableReplacements,
-  readSentJobs,
   type SchedulingShares,
   type SentJob,
 } from "../../scheduling/shared.js";
@@ -31,10 +29,8 @@ export const addUniqueJobs: NativeOperation<"addUniqueJobs", Services> = {
     const partition = broker.partitions.led(topicId, 0);
     demandSupport(broker);
     demandSuitable(broker, partition, access);
-    checkJobBatch(records);
-    await checkEnvelopes(broker, records, access, undefined);
     // A turn may outlast the request's buffer.
-    const jobs = await readSentJobs(broker.runtime, topicId, new Uint8Array(records));
+    const jobs = await admitSentJobs(broker, topicId, new Uint8Array(records), access);
     await enableReplacements(broker);
     await broker.schedulers.prepare();
     const { topic } = partition;

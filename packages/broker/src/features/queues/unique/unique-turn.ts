@@ -25,7 +25,7 @@ import type { QueueReader } from "../answers/queue-reader.js";
 import type { QueueBroker } from "../services.js";
 import type { Holder } from "./holder.js";
 import { batchesOf, type JobBatch } from "./job-batches.js";
-import { QueuedHolders } from "./queued-holders.js";
+import { findQueuedHolders } from "./queued-holders.js";
 
 export type UniqueBroker = QueueBroker & SchedulingBroker;
 
@@ -101,8 +101,13 @@ export class UniqueTurn {
     if (partition.highWatermark < partition.log.logEndOffset) {
       await this.#whenReplicated(partition.log.logEndOffset - 1);
     }
-    const queued = new QueuedHolders(this.#reader, partition);
-    for (const [job, holder] of await queued.find(jobs, this.#schedulePartitionOf)) {
+    const queued = await findQueuedHolders(
+      this.#reader,
+      partition,
+      jobs,
+      this.#schedulePartitionOf,
+    );
+    for (const [job, holder] of queued) {
       if (holder.token === job.token || !this.#verdicts.has(job)) {
         this.#verdicts.set(job, holder);
       }

@@ -16,6 +16,7 @@ import {
   decodeEnvelope,
   dueTimeOf,
   ENVELOPE_KEY_BYTES,
+  type Envelope,
   type EnvelopeLabel,
   RECORD_ID_BYTES_MAX,
   SCHEDULED_TOPIC,
@@ -130,15 +131,17 @@ export function demandRoom({ limits, schedulers }: SchedulingBroker, number: num
 }
 
 /**
- * @param schedulePartition undefined for unique jobs, which their queue's leader places
+ * @param destination the partition of the schedule, or a function that takes the envelopes of unique jobs
  * @throws MillraceError why the batch of envelopes is refused as a whole
  */
 export async function checkEnvelopes(
   broker: SchedulingBroker,
   batch: Uint8Array,
   access: Access,
-  schedulePartition: number | undefined,
+  destination: number | ((record: DecodedRecord, envelope: Envelope) => void),
 ): Promise<void> {
+  const [schedulePartition, take] =
+    typeof destination === "number" ? [destination, undefined] : [undefined, destination];
   const { clock, compute } = broker.runtime;
   validateProducedBatch(batch, 0, {
     compute,
@@ -170,6 +173,7 @@ export async function checkEnvelopes(
         throw new MillraceError("TOPIC_AUTHORIZATION_FAILED", message);
       }
     }
+    take?.(record, envelope);
     if (isDeliverable(envelope)) {
       hasRecords = true;
       topic.admission.admit(
