@@ -29,7 +29,8 @@ const values = programOptions("npm run bench:peers -- --idle", "Many queues with
 });
 
 const JOBS_PER_SECOND = 20;
-const WARM_UP: Load = { jobs: 3_000, pauseMs: 2 };
+/** V8 compiles for the first ten thousand jobs or more. */
+const WARM_UP: Load = { jobs: 20_000, pauseMs: 1 };
 /** Compilations and garbage collections follow a load for this long. */
 const REST_MS = 20_000;
 
@@ -75,7 +76,6 @@ async function start(title: string, root: string | undefined): Promise<void> {
   contenders.push(contender);
   await messageOf(contender.application);
   await run(contender, { ...WARM_UP, jobs: queues });
-  await run(contender, WARM_UP);
 }
 
 /** Returns the function that gives the CPU time in milliseconds since this call. */
@@ -110,6 +110,7 @@ try {
     medians.add(other.title, theirs);
     medians.add("ratio", Object.fromEntries(ratios) as Figures);
   };
+  await Promise.all(contenders.map((contender) => run(contender, WARM_UP)));
   await sleep(REST_MS);
   for (let round = 0; round < values.rounds; round++) {
     note(...(await Promise.all([idle(own), idle(other)])));
