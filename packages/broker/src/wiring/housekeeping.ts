@@ -5,6 +5,7 @@ import type { Clock, ServerRuntime, Timer } from "@millrace/runtime";
 
 /** A task that runs less often counts as stalled after a single failure. */
 const RETRY_LOOP_MS_MAX = 5_000;
+const SECOND_MS = 1_000;
 
 export interface HousekeepingTask {
   readonly name: string;
@@ -20,17 +21,19 @@ export class Housekeeping {
   readonly #runtime: HousekeepingRuntime;
   readonly #timers = new Map<HousekeepingTask, Timer>();
   readonly #running = new Set<Promise<void>>();
+  readonly #startedAtMs: number;
   #isStopped = false;
 
   constructor(runtime: HousekeepingRuntime) {
     this.#runtime = runtime;
+    this.#startedAtMs = Math.floor(runtime.clock.monotonicMs());
   }
 
   start(task: HousekeepingTask): void {
     if (this.#isStopped) {
       return;
     }
-    const timer = (task.clock ?? this.#runtime.clock).setTimer(task.intervalMs, () => {
+    const timer = (task.clock ?? this.#runtime.clock).setTimer(this.#delayOf(task), () => {
       const round = this.#runOnce(task).finally(() => {
         this.#running.delete(round);
         this.start(task);
@@ -47,6 +50,15 @@ export class Housekeeping {
       timer.cancel();
     }
     await Promise.all(this.#running);
+  }
+
+  /** Tasks with intervals of whole seconds stay in step, so that they share one wake-up of the process. */
+  #delayOf({ clock, intervalMs }: HousekeepingTask): number {
+    if (clock !== undefined || intervalMs % SECOND_MS !== 0) {
+      return intervalMs;
+    }
+    const ageMs = Math.floor(this.#runtime.clock.monotonicMs()) - this.#startedAtMs;
+    return Math.round((ageMs + intervalMs) / SECOND_MS) * SECOND_MS - ageMs;
   }
 
   async #runOnce(task: HousekeepingTask): Promise<void> {
