@@ -6,9 +6,14 @@
 // again rests, and its lane with it; other lanes go on. A partition is processed up to its oldest
 // record that is not done. The finished ranges beyond it must fit into a commit, so a partition's
 // open records are bounded. At the bound it waits, and others continue.
+//
+// Invariants, which `next` and `#stop` assert:
+//   1. A task starts only while it waits or rests, so no record is in two handlers at once.
+//   2. Only a started task ends, and it is the first of its lane. Otherwise its end would remove a
+//      record that has not run.
 
 import type { Offset } from "@millrace/protocol";
-import { YoungMap, YoungSet } from "@millrace/runtime/internal";
+import { assertInvariant, YoungMap, YoungSet } from "@millrace/runtime/internal";
 import { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { ReadyLanes } from "./ready-lanes.js";
@@ -234,6 +239,8 @@ export class RunSchedule {
     this.#suspect = suspect;
     const task = suspect ?? this.#ready(() => true);
     if (task !== undefined) {
+      const isIdle = task.state === "waiting" || task.state === "resting";
+      assertInvariant(isIdle, "a task starts only while it waits or rests", task.state);
       this.#readyLanes.delete(task.lane);
       this.#running++;
       this.#progressOf(task.partitionState).runningCount++;
@@ -479,6 +486,9 @@ export class RunSchedule {
    * Nothing is done about it any more. Undefined when the consumer was sent elsewhere meanwhile.
    */
   #stop(task: RunTask): PartitionProgress | undefined {
+    const isStarted = task.state === "running" || task.state === "setAside";
+    assertInvariant(isStarted, "only a started task ends", task.state);
+    assertInvariant(task.lane.tasks[0] === task, "a lane's first task runs", task.record.offset);
     if (task.state === "setAside") {
       this.#setAside--;
     } else {

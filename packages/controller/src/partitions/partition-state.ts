@@ -1,8 +1,13 @@
 // The rules of replication that the controller keeps: who may lead, who is in sync, and who else
 // has everything that was committed (KIP-966). Every change of a partition's record goes through
 // here. Pure.
+//
+// Invariants, which `assertSound` asserts for each change:
+//   1. The leader is in sync, so the high watermark never passes its own log.
+//   2. The replicas in sync and the eligible ones are replicas of the partition, and none is both.
 
 import type { NodeId } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/runtime/internal";
 import {
   type BrokerImage,
   type MetadataImage,
@@ -161,7 +166,17 @@ export function changedPartition(
   }
   next.leaderEpoch += isNewLeader ? 1 : 0;
   next.partitionEpoch += 1;
+  assertSound(next);
   return next;
+}
+
+function assertSound(partition: PartitionImage): void {
+  const { eligibleLeaderReplicas: eligible, isr, leader, replicas } = partition;
+  const isReplica = (node: NodeId): boolean => replicas.includes(node);
+  assertInvariant(leader < 0 || isr.includes(leader), "the leader is in sync", partition);
+  assertInvariant(isr.every(isReplica), "only replicas are in sync", partition);
+  const areOutside = eligible.every((node) => isReplica(node) && !isr.includes(node));
+  assertInvariant(areOutside, "eligible replicas are replicas outside the ISR", partition);
 }
 
 /** The record that makes the change; none when nothing changes. */
