@@ -86,6 +86,7 @@ export class SilenceWatch {
   readonly #check = (): void => {
     const nowMs = this.#clock.monotonicMs();
     const untilDueMs = this.#firstDueAtMs - nowMs;
+    this.#timer = undefined;
     this.#checkAtMs = Number.POSITIVE_INFINITY;
     if (untilDueMs === Number.POSITIVE_INFINITY) {
       return;

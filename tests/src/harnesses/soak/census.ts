@@ -45,6 +45,9 @@ export async function takeCensus(options: CensusOptions): Promise<Census> {
     ),
   );
   const openFiles = brokers.map(({ process }) => openFilesOf(process.pid));
+  // The clients come first, because they probe a broker that is silent during its snapshot.
+  const ownOpenFiles = openFilesOf(process.pid);
+  writeHeapSnapshot(path);
   // Together, so that no broker takes a silent one for dead.
   await Promise.all(
     brokers.map(({ inspector }, index) =>
@@ -63,10 +66,7 @@ export async function takeCensus(options: CensusOptions): Promise<Census> {
   // The metadata log grows until it fills a segment of 32 MiB.
   ofBrokers.set("stored kB", Math.round(bytesIn(directory, METADATA_LOG) / 1_000));
   census.set("brokers", ofBrokers);
-  census.set(
-    "clients",
-    countObjects(writeHeapSnapshot(path)).set("open files", openFilesOf(process.pid)),
-  );
+  census.set("clients", countObjects(path).set("open files", ownOpenFiles));
   census.set("object store", new Map([["stored kB", Math.round(bytesIn(store) / 1_000)]]));
   return census;
 }
