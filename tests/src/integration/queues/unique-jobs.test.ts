@@ -118,7 +118,7 @@ it("the listeners of a job's end can add its id again", () =>
     const runs = [];
     const next = ({ data }) => data < 6 && queue.add(data + 1, unique);
     const worker = queue.worker();
-    worker.on("failed", next);
+    worker.on("failed", (event) => void next(event));
     worker.onCompleted(next);
     void worker.run(({ data }) => runs.push(data) % 2 && Promise.reject(new Error("down")));
     await queue.add(1, unique);

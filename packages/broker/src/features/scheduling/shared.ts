@@ -6,6 +6,7 @@ export { enclose } from "./log/entry.js";
 export { OwnSchedule } from "./mirroring/own-schedule.js";
 export type { ScheduleChanges, ScheduleEnd, WaitingCopy } from "./mirroring/schedule-changes.js";
 export { asWriter } from "./requests/change-checks.js";
-export { admitSentJobs, type SentJob } from "./requests/sent-jobs.js";
+export { admitSentJobs } from "./requests/sent-jobs.js";
+export type { SentJob } from "./requests/unique-ids.js";
 export type { SchedulingShares } from "./schedulers.js";
 export type { SchedulingBroker } from "./services.js";

@@ -15,19 +15,10 @@ import {
 } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Access } from "../../../security/access.js";
-import { type Entry, headFrom } from "../log/entry.js";
+import { headFrom } from "../log/entry.js";
 import type { SchedulingBroker } from "../services.js";
 import { checkEnvelopes } from "./envelope-check.js";
-
-export interface SentJob {
-  readonly recordId: string;
-  /** The sender's random token, which all attempts share. */
-  readonly token: string;
-  /** Its bytes are views of the batch. A delay counts from the reading. */
-  readonly entry: Entry;
-  /** Present if the sender gave the time as a delay. */
-  readonly delayMs: number | undefined;
-}
+import type { SentJob } from "./unique-ids.js";
 
 const invalid = (problem: string): MillraceError =>
   new MillraceError("INVALID_REQUEST", `unique jobs need ${problem}`);

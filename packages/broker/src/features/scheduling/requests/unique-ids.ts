@@ -7,11 +7,20 @@ import { labelOf, tokenOf } from "@millrace/protocol/internal";
 import type { SchedulerContext } from "../context.js";
 import type { LabelledEntries } from "../labels/labelled-entries.js";
 import { holderOf } from "../log/dropped-duplicates.js";
-import { enclose, isUniqueJob, type NewRecord, nameOf } from "../log/entry.js";
+import { type Entry, enclose, isUniqueJob, type NewRecord, nameOf } from "../log/entry.js";
 import type { ScheduledEnvelope } from "../log/schedule-log.js";
 import { demandWritable } from "./change-checks.js";
 import type { RecordRequests } from "./record-requests.js";
-import type { SentJob } from "./sent-jobs.js";
+
+export interface SentJob {
+  readonly recordId: string;
+  /** The sender's random token, which all attempts share. */
+  readonly token: string;
+  /** Its bytes are views of the batch. A delay counts from the reading. */
+  readonly entry: Entry;
+  /** Present if the sender gave the time as a delay. */
+  readonly delayMs: number | undefined;
+}
 
 type DelayedJob = NonNullable<ResponseOf<"findDelayedJobs">["holders"][number]>;
 
