@@ -147,6 +147,8 @@ const brokerOfCheckout = [
   "@millrace/server",
   "@millrace/broker",
   "@millrace/simulation",
+  // A broker recognizes the errors of its own release's object store only.
+  "@millrace/runtime/sim",
   "@millrace/testing",
   // Through these two, the tables load the broker's lazy modules before virtual time runs.
   "@millrace/broker/internal",
