@@ -12,6 +12,7 @@ import type { Replication } from "../replication/replication.js";
 import { type Acks, Appender, type AppendServices } from "./appending/appender.js";
 import { LogHolds } from "./log-life/log-holds.js";
 import { PartitionNames } from "./names/partition-names.js";
+import type { PartitionReads } from "./partition-reads.js";
 import { PartitionRole } from "./partition-role.js";
 import { Traffic } from "./traffic.js";
 import { WatermarkPause } from "./watermark-pause.js";
@@ -55,6 +56,8 @@ export class Partition {
   /** Counted for the whole topic. */
   readonly traffic: Traffic;
   readonly holds = new LogHolds();
+  /** @internal */
+  readonly reads: PartitionReads = {};
   readonly appender: Appender;
   readonly names: PartitionNames;
   /** Undefined on a node that is alone, which takes a cut within one turn of its event loop. */
@@ -115,6 +118,11 @@ export class Partition {
 
   get leaderEpoch(): number {
     return this.#image.leaderEpoch;
+  }
+
+  /** @internal Changes when stored batches may have changed: by a truncation, or by compaction. */
+  get contentVersion(): string {
+    return `${this.leaderEpoch} ${this.log.cleanedTo}`;
   }
 
   /** Consumers see everything below: what every in-sync replica has flushed. */

@@ -3,7 +3,7 @@
 
 import { batchHeaders } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
-import type { Partition } from "./partition.js";
+import type { Log } from "@millrace/storage";
 
 const READ_BYTES = new Budget("count.read.bytes", 256 * 1024);
 /** A log with more uncounted bytes is not worth the reading. */
@@ -31,13 +31,23 @@ export interface CountBudget {
   isOverdue(): boolean;
 }
 
-class Counter {
-  readonly #partition: Partition;
+/** The part of a partition that a count needs. */
+interface CountedPartition {
+  readonly log: Log;
+  readonly logStartOffset: number;
+  readonly lastStableOffset: number;
+  readonly highWatermark: number;
+  readonly contentVersion: string;
+  readonly reads: { recordCounter?: RecordCounter };
+}
+
+export class RecordCounter {
+  readonly #partition: CountedPartition;
   /** In the order of their offsets. */
   #spans: Span[] = [];
   #countedVersion = "";
 
-  constructor(partition: Partition) {
+  constructor(partition: CountedPartition) {
     this.#partition = partition;
   }
 
@@ -49,7 +59,7 @@ class Counter {
       if (!isLocal || log.availableBytes(gap.from, gap.to) > UNCOUNTED_BYTES_MAX) {
         break;
       }
-      const version = this.#version;
+      const version = this.#partition.contentVersion;
       // The log reports its own faults, and the count stays an upper bound.
       const span = await this.#read(gap.from, gap.to).catch(() => undefined);
       if (span === undefined || span.to <= span.from) {
@@ -57,7 +67,7 @@ class Counter {
       }
       budget.bytes -= span.bytes;
       // Another request may have counted these offsets meanwhile.
-      if (version === this.#version && this.#firstGap(end)?.from === span.from) {
+      if (version === this.#partition.contentVersion && this.#firstGap(end)?.from === span.from) {
         this.#add(span);
       }
       gap = this.#firstGap(end);
@@ -67,16 +77,11 @@ class Counter {
     return { records: Math.max(0, offsets - unused), isExact: gap === undefined };
   }
 
-  /** Changes when counted batches may have changed: by a truncation, or by compaction. */
-  get #version(): string {
-    return `${this.#partition.leaderEpoch} ${this.#partition.log.cleanedTo}`;
-  }
-
   /** Drops outdated spans, and returns the first offsets below `end` that no span covers. */
   #firstGap(end: number): Pick<Span, "from" | "to"> | undefined {
     const { lastStableOffset, logStartOffset } = this.#partition;
-    const isCurrent = this.#countedVersion === this.#version;
-    this.#countedVersion = this.#version;
+    const isCurrent = this.#countedVersion === this.#partition.contentVersion;
+    this.#countedVersion = this.#partition.contentVersion;
     this.#spans = this.#spans.filter(
       ({ from, to }) => isCurrent && from >= logStartOffset && to <= lastStableOffset,
     );
@@ -127,18 +132,15 @@ class Counter {
   }
 }
 
-const counters = new WeakMap<Partition, Counter>();
-
 /** Counts within the budget; the next call continues. */
 export async function countRecords(
-  partition: Partition,
+  partition: CountedPartition,
   budget: CountBudget,
 ): Promise<RecordCount> {
   const { highWatermark, log, logStartOffset } = partition;
   if (!log.producers.transactions.areUsed) {
     return { records: Math.max(0, highWatermark - logStartOffset), isExact: true };
   }
-  const counter = counters.get(partition) ?? new Counter(partition);
-  counters.set(partition, counter);
-  return await counter.count(budget);
+  partition.reads.recordCounter ??= new RecordCounter(partition);
+  return await partition.reads.recordCounter.count(budget);
 }

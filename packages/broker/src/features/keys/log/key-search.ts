@@ -4,7 +4,6 @@
 import type { Offset } from "@millrace/protocol";
 import { appendName, lacksRecords, nameKinds } from "@millrace/protocol/internal";
 import { Budget } from "@millrace/runtime/internal";
-import type { Partition } from "../../../partitions/partition.js";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import { sameBytes } from "../../../util/same-bytes.js";
 import {
@@ -33,9 +32,6 @@ const STEP_BYTES = new Budget("keys.search.bytes", 1024 * 1024);
 
 /** One request can look up a thousand keys, and each look-up holds a whole batch. */
 const BATCHES_AT_ONCE = new Budget("keys.search.batches", 16);
-
-/** Reads from the object store have slots of their own, so that an outage delays no other. */
-const slotsByPartition = new WeakMap<Partition, KeyedSemaphore<"local" | "remote">>();
 
 export interface SearchStep {
   /** In the order of the log, and none without records. Their transactions may be open or aborted. */
@@ -164,15 +160,16 @@ export class KeySearch {
   async at(offset: Offset): Promise<KeyRecords> {
     let found: KeyRecords | undefined;
     const { partition } = this.#log;
-    const slots = slotsByPartition.get(partition) ?? new KeyedSemaphore(BATCHES_AT_ONCE.limit);
-    slotsByPartition.set(partition, slots);
-    await slots.run(partition.wholeLog.isRemote(offset) ? "remote" : "local", () =>
-      this.#log.scan({ from: offset, to: offset + 1, maxBytes: 1 }, (facts, batch) => {
-        if (lacksRecords(facts.header)) {
-          this.#lastGapOffset = Math.max(this.#lastGapOffset, facts.header.lastOffset);
-        }
-        found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch));
-      }),
+    partition.reads.keySlots ??= new KeyedSemaphore(BATCHES_AT_ONCE.limit);
+    await partition.reads.keySlots.run(
+      partition.wholeLog.isRemote(offset) ? "remote" : "local",
+      () =>
+        this.#log.scan({ from: offset, to: offset + 1, maxBytes: 1 }, (facts, batch) => {
+          if (lacksRecords(facts.header)) {
+            this.#lastGapOffset = Math.max(this.#lastGapOffset, facts.header.lastOffset);
+          }
+          found = new KeyRecords(facts, batch === undefined ? [] : this.#keys.pick(batch));
+        }),
     );
     return found as KeyRecords;
   }

@@ -35,9 +35,6 @@ export interface KeyTarget {
   readonly replacement: string | undefined;
 }
 
-/** The last origin that was computed for a partition, with the id that it comes from. */
-const origins = new WeakMap<Partition, { readonly topicId: TopicId; readonly origin: string }>();
-
 /**
  * Returns a promise only if the topic seems to lack the index, which may just have been turned on.
  * @throws MillraceError (also as a rejection) with a code which proves that nothing was stored
@@ -95,10 +92,10 @@ function originOf({ clusterId, controller }: TargetServices, partition: Partitio
     { clusterId, image: controller.image },
     partition.topicId,
   ).topicIds;
-  let known = origins.get(partition);
+  let known = partition.reads.keyOrigin;
   if (known?.topicId !== topicId) {
     known = { topicId, origin: shortId(topicId) };
-    origins.set(partition, known);
+    partition.reads.keyOrigin = known;
   }
   return known.origin;
 }

@@ -4,7 +4,6 @@
 
 import { type BatchHeader, isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
 import type { Needs } from "../../../broker-services.js";
-import type { Partition } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
 import type { LeaderLog } from "./leader-log.js";
 
@@ -43,9 +42,6 @@ export class TransactionWaits {
   }
 }
 
-/** The look-ups in each partition's unfinished index, oldest first. */
-const waitingLookUps = new WeakMap<Partition, Set<{ readonly sinceMs: number }>>();
-
 const indexPending = (): MillraceError =>
   new MillraceError("KEY_PENDING", "the leader is building the topic's key index");
 
@@ -71,8 +67,8 @@ function duringBuild<T>(
   { partition, runtime: { clock } }: LeaderLog,
   lookUp: () => Promise<T>,
 ): Promise<T> {
-  const waiting = waitingLookUps.get(partition) ?? new Set();
-  waitingLookUps.set(partition, waiting);
+  partition.reads.waitingLookUps ??= new Set();
+  const waiting = partition.reads.waitingLookUps;
   if (waiting.size >= WAITING_LOOK_UPS_MAX) {
     throw indexPending();
   }

@@ -6,23 +6,11 @@ import type { ServerRuntime } from "@millrace/runtime";
 import { firstIndexWhere } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
+import type { GapSpan } from "../../../partitions/partition-reads.js";
 
 const READ_BYTES = 512 * 1024;
 /** A partition remembers this many reads, which cover about 2 GiB. A count looks no further. */
 const SPANS_MAX = 4_096;
-
-/** The offsets from `from` to just before `to`. */
-interface Span {
-  readonly from: Offset;
-  readonly to: Offset;
-  readonly gaps: number;
-}
-
-interface Counted {
-  readonly version: string;
-  /** In the order of their offsets, without overlaps. */
-  readonly spans: Span[];
-}
 
 interface Backlog {
   readonly partition: Partition;
@@ -37,26 +25,19 @@ export interface GapCount {
   readonly unread: number;
 }
 
-/** Changes when stored batches may have changed: by a truncation, or by compaction. */
-export const contentVersion = ({ leaderEpoch, log }: Partition): string =>
-  `${leaderEpoch} ${log.cleanedTo}`;
-
-/** By partition, and then by isolation. */
-const counted = new WeakMap<Partition, Counted[]>();
-
-function spansOf({ isolation, partition }: Backlog): Span[] {
-  const version = contentVersion(partition);
-  const all = counted.get(partition) ?? [];
+function spansOf({ isolation, partition }: Backlog): GapSpan[] {
+  const version = partition.contentVersion;
+  const all = partition.reads.backlogGaps ?? [];
   const own = all[isolation]?.version === version ? all[isolation] : { version, spans: [] };
   all[isolation] = own;
-  counted.set(partition, all);
+  partition.reads.backlogGaps = all;
   return own.spans;
 }
 
-const indexOf = (spans: readonly Span[], offset: Offset): number =>
-  firstIndexWhere(spans.length, (at) => (spans[at] as Span).to > offset);
+const indexOf = (spans: readonly GapSpan[], offset: Offset): number =>
+  firstIndexWhere(spans.length, (at) => (spans[at] as GapSpan).to > offset);
 
-function remember(spans: Span[], span: Span): void {
+function remember(spans: GapSpan[], span: GapSpan): void {
   const index = indexOf(spans, span.from);
   // Another request may have counted these offsets meanwhile.
   if ((spans[index]?.from ?? span.to) >= span.to) {

@@ -8,8 +8,8 @@ import { createTextDecoder } from "@millrace/runtime";
 import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
+import type { Fingerprints } from "../../../partitions/partition-reads.js";
 import type { QueueBroker } from "../services.js";
-import { contentVersion } from "./backlog-gaps.js";
 
 /** A partition reads and remembers this many of its open offsets. */
 const OFFSETS_MAX = 10_000;
@@ -19,18 +19,14 @@ const READ_TIME_LIMIT_MS = 200;
 /** A fingerprint ends with the low bits of the job's offset, so that nearby jobs never collide. */
 const OFFSET_RANGE = 2 ** 20;
 
-/** By offset; null where the queue has no letter. */
-type Fingerprints = Map<Offset, number | null>;
-
-const caches = new WeakMap<Partition, { readonly version: string; readonly known: Fingerprints }>();
 const decoder = createTextDecoder();
 
 /** Returns the partition's cache, after dropping all but these offsets from it. */
 function cacheOf(partition: Partition, offsets: ReadonlySet<Offset>): Fingerprints {
-  const version = contentVersion(partition);
-  const cache = caches.get(partition);
+  const version = partition.contentVersion;
+  const cache = partition.reads.openLetters;
   const known: Fingerprints = cache?.version === version ? cache.known : new Map();
-  caches.set(partition, { version, known });
+  partition.reads.openLetters = { version, known };
   for (const offset of known.keys()) {
     if (!offsets.has(offset)) {
       known.delete(offset);
