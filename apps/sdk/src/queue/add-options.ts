@@ -73,13 +73,19 @@ const addOptions = {
   ttlMs: passed,
   unique: optional(trueOrFalse),
 };
+const inRetry = "that is for defineQueue(name, { retry }), or for its retryFor if the jobs differ";
+const byRetention =
+  "a job stays for the retentionMs of defineQueue; to reuse an id after its job, write unique: true";
 const wrongOptionHints = {
-  attempts: "that is for defineQueue(name, { retry })",
+  attempts: inRetry,
+  backoff: inRetry,
   deduplication: "write id and unique: true; for a debounce, write id, delayMs and replace: true",
   delay: "write delayMs",
   jobId: "write id; with unique: true, the id is free again when its job has ended",
   maxWait: "write maxDelayMs",
   recordId: "write id",
+  removeOnComplete: byRetention,
+  removeOnFail: byRetention,
   repeat: "call queue.schedule()",
 };
 

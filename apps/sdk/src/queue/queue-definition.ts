@@ -158,7 +158,10 @@ const queueOptions = {
   retentionMs: optional(retention),
   retry: withDefault(retryOption<Duration>(), { attempts: 5 }),
   retryFor: optional(
-    rule<unknown>("a function of the job", (value) => typeof value === "function"),
+    rule<unknown>(
+      "a function of the job without async",
+      (value) => Object.prototype.toString.call(value) === "[object Function]",
+    ),
   ),
   limit: optional(limit),
   maxRunning: optional(runningLimit),
@@ -177,6 +180,7 @@ const hints: OptionHints = {
   removeOnComplete: "write keepMs for results, and retentionMs for jobs",
   removeOnFail: "write retentionMs",
   schema: "write data",
+  unique: "that is for add(data, { id, unique: true })",
 };
 
 /** Lets an option pass to the call that checks its value. */

@@ -149,6 +149,8 @@ const scheduleHints = { every: "write everyMs", pattern: "write cron", tz: "writ
 
 const THIRD_ARGUMENT =
   "add ignores its third argument, and has stored the first as the job's data; a job has no name, so write add(data, options)";
+const WORKER_ARGUMENT =
+  "worker ignores its arguments; pass the handler and options such as concurrency to worker.run(handler, options)";
 const WITHOUT_KEY =
   "a job has no key, so maxRunningPerKey does not limit it; write add(data, { key })";
 
@@ -315,7 +317,11 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
    * Creates a worker. Use it instead of `work` to listen to its events, or to close it without
    * closing the client.
    */
-  worker(): JobWorker<Out, ResultIn> {
+  worker(): JobWorker<Out, ResultIn>;
+  worker(argument?: unknown): JobWorker<Out, ResultIn> {
+    if (argument !== undefined) {
+      this.#parts.warnOnce(WORKER_ARGUMENT);
+    }
     return new JobWorker({
       definition: this.#definition,
       consumer: this.#client.consumer({ group: this.name, topics: this.name, mode: "queue" }),

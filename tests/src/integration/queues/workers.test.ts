@@ -114,6 +114,9 @@ it.each([fail, (job) => job.release()])(
         await worker.close();
       }
       expect(() => defineQueue("mails", { retryFor: retry })).toThrow("retryFor");
+      expect(() => defineQueue("mails", { retryFor: async () => retry })).toThrow("async");
+      await expect(queue.add("a", { attempts: 3 })).rejects.toThrow("retryFor");
+      await expect(queue.add("a", { backoff: 3 })).rejects.toThrow("retryFor");
     }),
 );
 

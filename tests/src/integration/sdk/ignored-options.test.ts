@@ -2,7 +2,7 @@
 
 import { silentLogger } from "@millrace/runtime";
 import { createTestBroker, type TestBroker } from "@millrace/testing";
-import { json, Millrace } from "millrace";
+import { defineQueue, json, Millrace } from "millrace";
 import { afterAll, beforeAll, expect, it } from "vitest";
 
 let broker: TestBroker;
@@ -51,6 +51,7 @@ it.each([
   [/^retry: .*run\(/, (client) => client.consumer({ topics: topic, retry: { attempts: 2 } })],
   [/^timeout: .*timeoutMs/, (client) => client.consumer({ topics: topic }).close({ timeout: 1 })],
   [/^force: .*timeoutMs/, (client) => client.consumer(queue).close({ force: true })],
+  [/^worker .*run\(/, (client) => client.queue(defineQueue(topic)).worker({ concurrency: 5 })],
   [/^limit: .*signal/, (client) => client.deadLetters(topic, { limit: 1 })],
 ])("warns once with %s", async (expected, use) => {
   expect(await warningsOf(use)).toEqual([expect.stringMatching(expected)]);
