@@ -20,6 +20,7 @@ const definition = defineQueue("reports", {
   data: json<Request>(),
   result: json<{ readonly url: string }>(),
   maxRunningPerKey: 2,
+  prioritized: true,
   retry: {
     attempts: 5,
     backoffMs: "1h",
@@ -39,7 +40,7 @@ async function fillQueue(client: Millrace) {
   const queue = client.queue(definition);
   for (const [tenant, count] of Object.entries(jobCounts)) {
     for (let month = 1; month <= count; month++) {
-      await queue.add({ tenant, month }, { id: `${tenant}-${month}`, key: tenant });
+      await queue.add({ tenant, month }, { id: `${tenant}-${month}`, key: tenant, priority: 7 });
     }
   }
   for (const tenant of ["acme", "hooli"]) {
@@ -86,6 +87,7 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
   await page.getByText("1 key is at the limit of 2 running jobs").waitFor();
   await page.getByText("2 running, 40 waiting").waitFor();
   await page.getByRole("row", { name: /^acme-3 .* its key's limit/ }).waitFor();
+  await page.getByText("by priority").waitFor();
   await look("why-slow");
   await follow(page, "Running 2");
   await page.getByRole("row", { name: /^acme-2 .* ago .* 70 % .* at / }).waitFor();
@@ -107,7 +109,7 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
   await look("result");
   await follow(page, "reports");
   await follow(page, "Done");
-  await page.getByRole("row", { name: /^hooli-1 .* ago / }).waitFor();
+  await page.getByRole("row", { name: /^hooli-1 .* ago .* 7 / }).waitFor();
   await look("done");
   await follow(page, "Dead 3");
   await search(page, "umbrella");

@@ -36,6 +36,22 @@ it("delays, lists and cancels records, and drains a queue", async () => {
   expect((await run("consume emails --queue -g mailers --max 1")).stdout).toBe("overdue\n");
 });
 
+it("shows priorities where a job has one", async () => {
+  await using broker = await createTestBroker();
+  const run = (line: string) => millrace(["queues", ...line.split(" "), "--bootstrap", broker.url]);
+  const queue = broker.client().queue(defineQueue("mails", { prioritized: true }));
+  await queue.add(1, { id: "plain" });
+  await queue.add(2, { id: "slow", priority: 7 });
+  await queue.add(3, { id: "later", priority: 9, delayMs: "1h" });
+  expect((await run("jobs mails")).stdout).toMatch(
+    /State +Priority.*\n.*waiting +0 .*\n.*waiting +7 /,
+  );
+  expect((await run("jobs mails --state delayed")).stdout).toMatch(/later +delayed +9 /);
+  expect((await run("job mails later")).stdout).toContain("priority is 9");
+  expect((await run("job mails plain")).stdout).not.toContain("Priority");
+  expect((await run("prioritize mails --off")).stderr).toContain("prioritized: true");
+});
+
 it("counts delayed jobs, finds a job without its topic, and points to the right command", async () => {
   await using broker = await createTestBroker();
   const run = (line: string) => millrace([...line.split(" "), "--bootstrap", broker.url]);

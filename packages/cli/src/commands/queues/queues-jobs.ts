@@ -74,9 +74,20 @@ const runColumns = [
   timeColumn("FinishedAt", (job) => job.finishedAt),
 ];
 
-const delayedColumns: readonly Column<ListedJob>[] = [
+/** The column appears only if a job has a priority. */
+function priorityColumns<Job>(
+  jobs: readonly Job[],
+  of: (job: Job) => number | undefined,
+): Column<Job>[] {
+  return jobs.some((job) => of(job) !== undefined)
+    ? [{ title: "Priority", value: (job) => String(of(job) ?? 0), align: "right" }]
+    : [];
+}
+
+const delayedColumns = (jobs: readonly ListedJob[]): Column<ListedJob>[] => [
   { title: "JobId", value: ({ status }) => escapeControls(status.jobId) },
   { title: "State", value: ({ status }) => status.state },
+  ...priorityColumns(jobs, ({ status }) => status.priority),
   { title: "DeliverAt", value: ({ status }) => formatTimestamp((status as DelayedJob).deliverAt) },
   {
     title: "Value",
@@ -105,6 +116,7 @@ function printJobs(
     { title: "Job", value: (job) => `${job.topic}-${job.partition}@${job.offset}` },
     { title: "JobId", value: (job) => escapeControls(job.jobId) },
     { title: "State", value: (job) => job.state },
+    ...priorityColumns(jobs, (job) => job.priority),
     { title: "Attempts", value: (job) => String(job.attempts ?? "-"), align: "right" },
     ...(stateColumns[state] ?? ends),
     textColumn("Value", (job) => textOf(job.value)),
@@ -158,7 +170,7 @@ async function showJobs(
   } else if (jobs.length === 0) {
     terminal.note(`No job is ${state}.`);
   } else if (state === "delayed") {
-    printTable(terminal, shown, delayedColumns);
+    printTable(terminal, shown, delayedColumns(shown));
   } else {
     printJobs(
       context,
@@ -249,7 +261,8 @@ async function showJob(
   if (options.json) {
     terminal.out(jsonText({ ...jsonOf(job), result }));
   } else if (job.state === "delayed") {
-    terminal.out(`The job is delayed until ${formatTimestamp(job.deliverAt)}.`);
+    const priority = job.priority === undefined ? "" : ` Its priority is ${job.priority}.`;
+    terminal.out(`The job is delayed until ${formatTimestamp(job.deliverAt)}.${priority}`);
   } else if (job.state === "removed" && job.offset < 0) {
     terminal.out("The job was removed while it was delayed.");
   } else if (job.state !== "unknown") {

@@ -88,16 +88,28 @@ export const queuesResumeCommand: Definition = (command) =>
       alter(context, queue, options, (queues) => queues.resume(queue, { signal: context.signal })),
     );
 
+async function prioritizeQueue(
+  context: CommandContext,
+  queue: string,
+  options: Options & { readonly off?: boolean },
+): Promise<void> {
+  const { signal, terminal } = context;
+  await alter(context, queue, options, (queues) =>
+    queues.setPrioritized(queue, options.off !== true, { signal }),
+  );
+  if (options.off === true && !options.json) {
+    terminal.note(
+      "Priorities are off. A program whose definition has prioritized: true turns them on again when it starts.",
+    );
+  }
+}
+
 export const queuesPrioritizeCommand: Definition = (command) =>
   command
     .with(addQueue)
     .option("--off", "ignore the priorities again")
     .examples(["millrace queues prioritize reports", "millrace queues prioritize reports --off"])
-    .runs((context, queue: string, options: Options & { readonly off?: boolean }) =>
-      alter(context, queue, options, (queues) =>
-        queues.setPrioritized(queue, options.off !== true, { signal: context.signal }),
-      ),
-    );
+    .runs(prioritizeQueue);
 
 interface LimitOptions extends Options {
   readonly maxRunning?: number | "none";

@@ -43,6 +43,9 @@ function timeOf(job: Job): number | undefined {
   return job.state === "running" ? job.startedAt : (job.finishedAt ?? job.retryAt ?? job.timestamp);
 }
 
+const priorityOf = (job: Job): number | undefined =>
+  job.state === "dead" ? undefined : job.priority;
+
 /** A column that only jobs in their topic have. */
 const stored = (
   title: string,
@@ -124,6 +127,11 @@ export function columnsOf(
       title: "Value",
       class: "data wide",
       cell: ({ value }) => <BytesPreview bytes={value} absent="tombstone" />,
+    },
+    jobs.some((job) => priorityOf(job) !== undefined) && {
+      title: "Priority",
+      isNumber: true,
+      cell: (job) => priorityOf(job) ?? 0,
     },
     state !== "delayed" && {
       title: "Attempts",

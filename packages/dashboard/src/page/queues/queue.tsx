@@ -129,7 +129,8 @@ function Head(props: {
   readonly onChange: () => void;
 }): JSX.Element {
   const { groupId, onChange } = props;
-  const { maxRunning, maxRunningPerKey, paused, rateLimit, topics, workers } = props.queue;
+  const { maxRunning, maxRunningPerKey, paused, prioritized, rateLimit, topics, workers } =
+    props.queue;
   const action = paused ? "resume" : "pause";
   const toggle = (): void => {
     admin.queues[action](groupId).then(onChange, (error: unknown) =>
@@ -145,6 +146,7 @@ function Head(props: {
       <span class="fill facts">
         <a href={link(["groups", groupId])}>{plural(workers, "worker")}</a> on{" "}
         {topics.join(", ") || "no topic"}
+        {prioritized && ", by priority"}
         {rateLimit && `, at most ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}`}
         {maxRunning !== undefined && `, at most ${count(maxRunning)} running`}
         {maxRunningPerKey !== undefined && `, at most ${count(maxRunningPerKey)} running per key`}
