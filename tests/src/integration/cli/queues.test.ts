@@ -24,9 +24,6 @@ it("delays, lists and cancels records, and drains a queue", async () => {
   expect((await run("groups describe mailers")).stdout).toMatch(
     /Waiting.*\n +emails +0 +1 +2 +0 +0 /,
   );
-  expect(await output("prioritize mailers")).toContain("start by priority");
-  expect(await output("list")).toContain("600/m, by priority");
-  expect(await output("prioritize mailers --off")).not.toContain("priority");
   const metrics = await (await fetch(`${broker.url.replace("ws", "http")}/metrics`)).text();
   expect(metrics).toContain(
     'millrace_queue_records{group="mailers",topic="emails",state="waiting"} 2',
@@ -103,6 +100,9 @@ it("pauses and limits a queue, and shows its jobs", async () => {
   await run("consume emails --queue -g mailers --max 1");
   await run("queues pause mailers");
   expect(await output("list")).toMatch(/mailers +paused +600\/m +0 +2 +0 +0 +emails/);
+  expect(await output("prioritize mailers")).toContain("start by priority");
+  expect(await output("list")).toContain("600/m, by priority");
+  expect(await output("prioritize mailers --off")).not.toContain("priority");
   const metrics = await (await fetch(`${broker.url.replace("ws", "http")}/metrics`)).text();
   expect(metrics).toContain('millrace_queue_paused{group="mailers"} 1');
   expect(metrics).toContain('millrace_queue_rate_limit{group="mailers"} 10');
