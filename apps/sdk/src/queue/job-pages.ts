@@ -28,7 +28,7 @@ import { type DataSource, withData, withoutData } from "./job-data.js";
 import { refuseUnknown } from "./queue-definition.js";
 import type { QueueParts } from "./queue-parts.js";
 import type { QueueResults } from "./queue-results.js";
-import { isMissing } from "./queue-setup.js";
+import { hasCode, isMissing } from "./queue-setup.js";
 
 /** A state whose jobs `jobs` can list. */
 export type ListedState = "delayed" | "waiting" | "running" | "retrying" | "failed" | "done";
@@ -139,7 +139,7 @@ export async function readJobPage<Result, Data, State extends ListedState>(
     withValue: data,
     withResult,
     checksIds: true,
-  }).catch((error: unknown) => (isMissing(error) ? [] : Promise.reject(error)));
+  }).catch((error: unknown) => (meansNoJobs(error, state) ? [] : Promise.reject(error)));
   const jobs = await mapBounded(listed.slice(0, limit), async (job) => {
     const entry = { ...job.status, ...resultOf(source, job) };
     return data && job.isDeleted !== true
@@ -153,6 +153,10 @@ export async function readJobPage<Result, Data, State extends ListedState>(
     State
   >;
 }
+
+/** Jobs can wait before their group exists, and a broker up to 0.8.0 cannot list those. */
+const meansNoJobs = (error: unknown, state: ListedState): boolean =>
+  state === "waiting" ? hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION") : isMissing(error);
 
 /** One result of an earlier definition must not hide its whole page. */
 function resultOf<Result, Data>(

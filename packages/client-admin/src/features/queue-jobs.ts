@@ -2,6 +2,7 @@
 
 import type { Duration } from "@millrace/client-core";
 import {
+  isMillraceError,
   MillraceError,
   type NodeId,
   type Offset,
@@ -25,6 +26,8 @@ import { describeQueue, type QueuePartition } from "../groups/queues.js";
 import type { JobPosition, ListJobsOptions, QueueJob, RetryAllOptions } from "./queue-types.js";
 
 type Query = Omit<RequestOf<"listQueueJobs">, "topicId"> & { readonly topic: string };
+
+type PartitionName = Pick<JobPosition, "partition" | "topic">;
 
 type Defined<T> = { [Name in keyof T]: Exclude<T[Name], undefined> };
 
@@ -139,7 +142,7 @@ export function askLeader(
 }
 
 /** Returns where a page begins in the partition; null if earlier pages have passed it. */
-function startIn({ partition, topic }: QueuePartition, after?: JobPosition): Offset | null {
+function startIn({ partition, topic }: PartitionName, after?: JobPosition): Offset | null {
   if (topic === after?.topic && partition === after.partition) {
     return after.offset + 1;
   }
@@ -156,6 +159,18 @@ export interface UnfinishedJob {
   readonly isCopy: boolean;
 }
 
+/** The jobs of a defined queue wait here even if their sender had no right to create its group. */
+async function partitionsOfTopic(
+  context: AdminContext,
+  topic: string,
+  options: CallOptions<Duration>,
+): Promise<PartitionName[]> {
+  const { partitions } = await call(context, options, (attempt) =>
+    currentTopic(context, topic, attempt),
+  );
+  return partitions.map((_, partition) => ({ topic, partition }));
+}
+
 export async function listUnfinished(
   context: AdminContext,
   groupId: string,
@@ -163,11 +178,16 @@ export async function listUnfinished(
   details: Pick<Query, "withContent" | "withCopies"> = {},
 ): Promise<UnfinishedJob[]> {
   const { after, limit, state, topic: onlyTopic, ...options } = given;
-  const chosen = await partitionsOfQueue(context, groupId, { ...options, topic: onlyTopic });
+  const mayLackGroup = details.withCopies === true && state === "waiting" && onlyTopic === groupId;
+  const chosen = await partitionsOfQueue(context, groupId, { ...options, topic: onlyTopic }).then(
+    (all) => all.filter((each) => each[state === "retrying" ? "delayed" : state] > 0),
+    (error: unknown) =>
+      mayLackGroup && isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND"
+        ? partitionsOfTopic(context, groupId, options)
+        : Promise.reject(error),
+  );
   const jobs: UnfinishedJob[] = [];
-  for (const figures of chosen.filter(
-    (each) => each[state === "retrying" ? "delayed" : state] > 0,
-  )) {
+  for (const figures of chosen) {
     const { partition, topic } = figures;
     const query = { ...details, groupId, topic, partition, state: jobStates.indexOf(state) };
     for (let offset = startIn(figures, after); offset !== null && jobs.length < limit; ) {

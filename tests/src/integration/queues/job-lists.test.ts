@@ -166,6 +166,20 @@ it("lists jobs whose results do not fit, or whose records are deleted", () =>
     expect(await listAll(queue, "failed")).toMatchObject([{ jobId: "b", data: text }]);
   }));
 
+it("lists the jobs that wait before their queue has a group", () =>
+  simulated(async ({ client }) => {
+    await client.admin().createTopic("mails", { partitions: 2 });
+    await client
+      .producer()
+      .send([0, 0, 1].map((partition, at) => ({ topic: "mails", partition, value: `${at}` })));
+    const queue = client.queue(defineQueue("mails"));
+    for (const state of states) {
+      const jobs = await listAll(queue, state);
+      expect(jobs.map(({ data }) => data)).toEqual(state === "waiting" ? [0, 1, 2] : []);
+    }
+    expect(await client.admin().listGroups()).toEqual([]);
+  }));
+
 it("creates nothing, takes the largest limit, and refuses bad options", () =>
   simulated(async ({ client }) => {
     const queue = client.queue(defineQueue("mails"));

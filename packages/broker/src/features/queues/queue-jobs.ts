@@ -24,6 +24,7 @@ import { type Clock, createTextDecoder } from "@millrace/runtime";
 import { Budget, jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../partitions/partition.js";
+import { definedState } from "./figures/defined-state.js";
 import { currentState } from "./figures/queue-figures.js";
 import { bytesOf, type JobContent, LIST_BYTES, listedContentOf } from "./job-content.js";
 import type { JobNote, QueueNotes } from "./notes/job-notes.js";
@@ -202,6 +203,17 @@ class PageBuilder {
   }
 }
 
+/** Only `queue.jobs` asks for copies. Other lists report a missing group. */
+function stateToList(
+  broker: QueueBroker,
+  { groupId, withCopies }: RequestOf<"listQueueJobs">,
+  partition: Partition,
+): ReturnType<typeof currentState | typeof definedState> {
+  return withCopies === true && groupId === partition.topic
+    ? definedState(broker, partition)
+    : currentState(broker, groupId, partition);
+}
+
 /** @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_LEADER_OR_FOLLOWER`, ... */
 export async function listJobs(
   broker: QueueBroker,
@@ -214,7 +226,7 @@ export async function listJobs(
   if (partition.leader?.isCaughtUp === false) {
     throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
   }
-  const { defaults, window } = await currentState(broker, groupId, partition);
+  const { defaults, window } = await stateToList(broker, request, partition);
   if (window === undefined) {
     return { jobs: [], nextOffset: null };
   }

@@ -2,7 +2,6 @@
 
 import {
   type DecodedRecord,
-  isMillraceError,
   MillraceError,
   type Offset,
   type RequestOf,
@@ -23,15 +22,13 @@ import type { NativeOperation } from "../../../handlers/base/handler.js";
 import { BatchCursor, type OpenBatch } from "../../../partitions/batch-cursor.js";
 import type { Isolation, Partition } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
-import { workerDefaults } from "../control/create-queue.js";
+import { definedState, isMissingGroup } from "../figures/defined-state.js";
 import { currentState } from "../figures/queue-figures.js";
 import { contentOf } from "../job-content.js";
 import { withAdoptingQueue } from "../outcomes/adopting-queue.js";
-import type { QueueHolder } from "../queue-holder.js";
 import { inState, jobOf, type QueueView, startOfWindow, statusOf } from "../queue-jobs.js";
 import { QueueSettings, UNCOMMITTED } from "../queue-settings.js";
 import type { QueueBroker } from "../services.js";
-import { QueueWindow } from "../window/queue-window.js";
 import { hasHeader, jobName, offsetsOfIds, offsetsOfName } from "./named-records.js";
 
 type Request = RequestOf<"readJobs">;
@@ -70,15 +67,8 @@ export async function readOwnJobs<T>(
   read: (reading: Reading) => Promise<T>,
 ): Promise<T> {
   const groupId = partition.topic;
-  const state =
-    broker.queues.find(groupId, partition)?.leasedState ??
-    (await currentState(broker, groupId, partition).catch((error: unknown) =>
-      isMissingGroup(error) ? undefined : Promise.reject(error),
-    ));
-  const {
-    defaults = workerDefaults,
-    window = new QueueWindow<QueueHolder>(partition.logStartOffset),
-  } = state ?? {};
+  const { defaults, window } =
+    broker.queues.find(groupId, partition)?.leasedState ?? (await definedState(broker, partition));
   const queue = broker.queues.find(groupId, partition);
   const result = await read(readingOf(broker, { groupId, partition, window }, defaults));
   if (queue?.window === window) {
@@ -98,9 +88,6 @@ const readingOf = (
     notes: broker.queues.notes.of(view.groupId, view.partition),
     clock: jobClock(broker.runtime.clock),
   });
-
-const isMissingGroup = (error: unknown): boolean =>
-  isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
 
 async function readLed(
   broker: QueueBroker,
