@@ -27,7 +27,7 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
 import { priorityOption, withPriority } from "./job-priority.js";
 import type { JobKey } from "./job-records.js";
-import { passed, refuseUnknown } from "./queue-definition.js";
+import { passed, type QueueDefinition, refuseUnknown } from "./queue-definition.js";
 
 /** The options of a job. */
 export interface AddOptions
@@ -143,6 +143,7 @@ const isDelayed = ({ delayMs, deliverAt }: AddOptions): boolean =>
 
 /** Returns the record of a job with checked options. It has no needless field, because each is copied twice. */
 export function jobRecordOf<Data>(
+  definition: Pick<QueueDefinition, "prioritized">,
   value: Data,
   options: AddOptions & { readonly transaction?: unknown },
 ): TypedProducerRecord<JobKey, Data, Duration> {
@@ -155,7 +156,7 @@ export function jobRecordOf<Data>(
       isDelayed(options) ? {} : { delayMs: 0 },
     );
   }
-  const headers = withPriority(headersOf(options), priority);
+  const headers = withPriority(definition, headersOf(options), priority);
   return headers === undefined
     ? Object.assign(rest, { recordId: id, value })
     : Object.assign(rest, { headers, recordId: id, value });

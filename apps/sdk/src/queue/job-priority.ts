@@ -18,11 +18,18 @@ export function checkPriority(
   }
 }
 
-/** Returns the headers with this priority alone. A handler may pass on those of its own job. */
+/**
+ * Returns the headers with this priority alone, because a handler may pass on those of its own job.
+ * A queue without priorities leaves the headers as they are.
+ */
 export function withPriority<Header extends { readonly key: string }>(
+  { prioritized }: Pick<QueueDefinition, "prioritized">,
   headers: readonly Header[] | undefined,
   priority: number | undefined,
 ): readonly (Header | { key: string; value: string })[] | undefined {
+  if (prioritized !== true) {
+    return headers;
+  }
   // The caller's next step refuses what is no list.
   if (headers === undefined ? priority === undefined : !Array.isArray(headers)) {
     return headers;

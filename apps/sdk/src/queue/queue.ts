@@ -245,7 +245,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
       this.#parts.warnOnce(WITHOUT_KEY);
     }
     const { id, signal, transaction } = options;
-    const record = this.#records.job(jobRecordOf(data, options));
+    const record = this.#records.job(jobRecordOf(this.#definition, data, options));
     if (transaction !== undefined) {
       transaction.send(record);
       await underSignal(this.#creation.ensureForTransaction(), signal);
@@ -275,7 +275,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
     readOptions(given, scheduleOptions, scheduleHints, refuseUnknown);
     const { priority, ...rest } = given;
     checkPriority(this.#definition, priority);
-    const headers = withPriority(rest.headers, priority);
+    const headers = withPriority(this.#definition, rest.headers, priority);
     const schedule = { ...rest, headers, id: this.#scheduleId(id), topic: this.name, value };
     return await this.#call(options, (limit) => this.#admin.schedules.upsert(schedule, limit));
   }
