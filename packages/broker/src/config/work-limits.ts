@@ -5,6 +5,8 @@ export interface WorkLimits {
   readonly queuePlaces?: number;
   /** The parked jobs of a prioritized queue, beyond which it ranks no new job. Default: a million. */
   readonly rankedJobs?: number;
+  /** The bytes of queues' pages that a broker gives to one cut of a mirror. Default: what a cut holds. */
+  readonly cutPageBytes?: number;
   /** The entries of one partition of the schedule, beyond which it takes no delayed record. */
   readonly delayedRecords: number;
   /** The schedules in one partition of the schedule. */

@@ -166,6 +166,26 @@ describe("a prioritized queue", () => {
       ]);
     }));
 
+  it("keeps a unique job's id and priority through its retry and its replay", () =>
+    withQueue({ retry: { attempts: 2, backoffMs: 1_000 } }, async ({ queue, simulation }) => {
+      const isTaken = async () =>
+        (await queue.add(0, { id: "u", unique: true, priority: 3 })).duplicate;
+      const runFor = async (durationMs) => {
+        await queue.resume();
+        await simulation.sleep(durationMs);
+        await queue.pause();
+        await simulation.sleep(2_000);
+      };
+      expect(await isTaken()).toBe(false);
+      const started = work(queue, () => Promise.reject(new Error("down")));
+      await runFor(300);
+      expect([started.length, await isTaken()]).toEqual([1, true]);
+      await runFor(300);
+      expect([await queue.retryFailed(), await isTaken()]).toEqual([1, true]);
+      expect(await queue.job("u")).toMatchObject({ state: "waiting", priority: 3 });
+      expect([await queue.remove("u"), await isTaken()]).toEqual([true, false]);
+    }));
+
   it("goes on when the topic deletes ranked jobs", () =>
     withQueue({}, async ({ queue, simulation, site }) => {
       await queue.pause();
@@ -217,6 +237,52 @@ describe("a prioritized queue", () => {
       },
     ));
 });
+
+it("a queue without the option passes the header on, and ignores it", () =>
+  withQueue({ prioritized: undefined }, async ({ queue, site }) => {
+    await queue.add(0, { headers: [{ key: "__job.priority", value: "9" }] });
+    await queue.add(1);
+    const keys = [];
+    work(queue, ({ headers }) => void keys.push(headers.map(({ key }) => key)));
+    await site.until(() => keys.length === 2);
+    expect(keys).toEqual([["__job.priority"], []]);
+  }));
+
+it("a sender needs only the right to write, and only the first worker that to change the setting", () =>
+  withQueue({}, async ({ queue, site }) => {
+    const { acls, users } = site.admin;
+    const rule = (operation, resourceType, name = TOPIC, principal = "ANONYMOUS") => ({
+      effect: "allow",
+      patternType: "literal",
+      principal,
+      operation,
+      resourceType,
+      name,
+    });
+    await site.admin.createTopics(
+      [TOPIC, `${TOPIC}-dead`].map((name) => ({ name, partitions: 1 })),
+    );
+    await users.create("root", "the superuser's password");
+    await acls.add([
+      rule("all", "everything", "", "root"),
+      rule("alter", "cluster", ""),
+      rule("write", "topic"),
+    ]);
+    await acls.enforce();
+    await addAll(queue, [5, 1]);
+    await acls.add([
+      rule("read", "topic"),
+      rule("read", "group"),
+      rule("write", "topic", `${TOPIC}-dead`),
+    ]);
+    await expect(queueOn(site).work(() => undefined)).rejects.toThrow("alterConfigs");
+    await acls.add([rule("alterConfigs", "group")]);
+    await queueOn(site).ready();
+    await acls.remove([rule("alterConfigs", "group")]);
+    const started = work(queueOn(site));
+    await site.until(() => started.length === 2);
+    expect(started).toEqual([1, 0]);
+  }));
 
 describe("priorities are refused", () => {
   it("outside their range, and without the queue's option", () =>
@@ -287,6 +353,32 @@ describe("ranked jobs", () => {
       await world.prod.admin.backups.create();
       expect(await finish((await world.restore()).site)).toEqual(rest);
     }));
+
+  it("that overfill a cut are reported, and a promotion loses none and runs no removed one", () =>
+    withSites(
+      async ({ eu, simulation, us }) => {
+        const health = async () => JSON.stringify(await us.admin.describeCluster());
+        await us.admin.mirrors.create(TOPIC, { from: eu.address });
+        const queue = queueOn(eu);
+        await queue.pause();
+        work(queue);
+        const added = await addAll(queue, times(800, 5));
+        await simulation.sleep(1_000);
+        await queue.remove(added[700].jobId);
+        await simulation.sleep(15_000);
+        expect(await health()).toContain("finished jobs of these queues again: orders");
+        await us.admin.mirrors.promote(TOPIC, { now: true, consistent: true });
+        await queueOn(us).resume();
+        expect(await finish(us)).toEqual([...added.keys()].toSpliced(700, 1));
+        expect(await queueOn(us).job(added[700].jobId)).toMatchObject({ state: "removed" });
+        expect(await health()).not.toContain("finished jobs");
+      },
+      {
+        eu: {
+          planted: { changeBroker: (parts) => ({ ...parts, limits: { cutPageBytes: 4_096 } }) },
+        },
+      },
+    ));
 
   it.each([{}, { now: true, consistent: true }])(
     "keep their order through a promotion with %j",

@@ -12,6 +12,7 @@ export type MirrorBroker = Needs<
   | "freshMetadata"
   | "groups"
   | "leaderCheck"
+  | "limits"
   | "nodeId"
   | "nodes"
   | "partitions"

@@ -86,25 +86,33 @@ const deliveryFields = {
   baseSequence: integer(0),
 };
 
-export const readMirrorCutResponse = map({
-  /** The number of partitions that this broker led at the cut, and that have kept its records. */
-  intactPartitions: count,
-  /** The transactions that had no marker yet. */
-  open: array(
-    tuple({ topicId, partition: count, producerId: integer(0), firstOffset: integer(0) }),
-    ENTRIES_MAX,
-  ),
-  /** The producers whose last transaction was committed, but lacked markers. */
-  committing: array(integer(0), ENTRIES_MAX),
-  /** The committed positions of the groups that the caller may describe. */
-  positions: array(sourceCutPosition, ENTRIES_MAX),
-  /** The positions that count if their producer is committing. */
-  pending: array(tuple({ producerId: integer(0), position: sourceCutPosition }), ENTRIES_MAX),
-  /** The deliveries that were in flight, with their partition of the schedule. */
-  deliveries: array(map({ ...deliveryFields, schedulePartition: count, tokens }), ENTRIES_MAX),
-  /** The newest deliveries that the partitions had. */
-  delivered: array(tuple(deliveryFields), ENTRIES_MAX),
-});
+export const readMirrorCutResponse = withOptional(
+  map({
+    /** The number of partitions that this broker led at the cut, and that have kept its records. */
+    intactPartitions: count,
+    /** The transactions that had no marker yet. */
+    open: array(
+      tuple({ topicId, partition: count, producerId: integer(0), firstOffset: integer(0) }),
+      ENTRIES_MAX,
+    ),
+    /** The producers whose last transaction was committed, but lacked markers. */
+    committing: array(integer(0), ENTRIES_MAX),
+    /** The committed positions of the groups that the caller may describe. */
+    positions: array(sourceCutPosition, ENTRIES_MAX),
+    /** The positions that count if their producer is committing. */
+    pending: array(tuple({ producerId: integer(0), position: sourceCutPosition }), ENTRIES_MAX),
+    /** The deliveries that were in flight, with their partition of the schedule. */
+    deliveries: array(map({ ...deliveryFields, schedulePartition: count, tokens }), ENTRIES_MAX),
+    /** The newest deliveries that the partitions had. */
+    delivered: array(tuple(deliveryFields), ENTRIES_MAX),
+    /** The queues whose positions lack the end of their backlog, for which the response had no room. */
+    shortenedQueues: sparse<readonly string[] | undefined>(
+      array(text(32_767), ENTRIES_MAX),
+      undefined,
+    ),
+  }),
+  "shortenedQueues",
+);
 
 /** A partition of the schedule at a cut. */
 export const scheduleEnd = map({

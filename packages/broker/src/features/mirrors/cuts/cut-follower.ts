@@ -71,6 +71,7 @@ export class CutFollower implements Worker {
     if (state !== "running" && !(state === "draining" && this.#hasConflict)) {
       this.#failingSinceMs = undefined;
       this.problems.clear("cuts");
+      this.problems.clear("backlogs");
     } else if (clock.monotonicMs() >= this.#dueMs) {
       this.#drainFailingSinceMs = undefined;
       await this.#mutex
@@ -212,9 +213,20 @@ export class CutFollower implements Worker {
         encodeCbor(entry.cut, storedCut),
       );
     const stored = isSame ? entry : await cuts.write(settings.name, { ...entry, cut });
+    this.#reportShortened([...state.shortenedQueues, ...(stored.shortenedQueues ?? [])]);
     this.#waitingSinceMs = undefined;
     await this.#schedule.removeFinished(cut);
     this.#settledRevision = stored.revision;
+  }
+
+  /** The problem stays while the source is away, which is when an operator chooses how to promote. */
+  #reportShortened(queues: readonly string[]): void {
+    if (queues.length === 0) {
+      this.problems.clear("backlogs");
+      return;
+    }
+    const message = `the cut has no room for all waiting jobs, so promote --consistent would run finished jobs of these queues again: ${[...new Set(queues)].join(", ")}. Add workers, or split the mirror by a narrower pattern`;
+    this.problems.report("backlogs", fault("other", message));
   }
 
   async #whenArrived(remote: RemoteCut): Promise<Arrival> {

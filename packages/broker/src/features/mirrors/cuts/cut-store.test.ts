@@ -16,10 +16,9 @@ const place = {
 const pagesOf = (count, jobs) => Array.from({ length: count }, (_, number) => ({ number, jobs }));
 
 function write(positions) {
-  const [submitted, warned] = [[], []];
+  const submitted = [];
   const store = new CutStore({
     shards: { add: () => ({ submit: (it) => ({ revision: submitted.push(it) }) }) },
-    runtime: { logger: { warn: ({ group }) => warned.push(group) } },
     // The cluster has every feature's mark.
     controller: { image: { configs: { get: () => new Map([["enabled", "true"]]) } } },
   });
@@ -40,7 +39,7 @@ function write(positions) {
     scheduleId: null,
     schedule: [],
   };
-  return { submitted, warned, written: store.write("m", { revision: 0, cut }) };
+  return { submitted, written: store.write("m", { revision: 0, cut }) };
 }
 
 it("refuses a cut above its limit, and stores nothing of it", async () => {
@@ -59,11 +58,11 @@ it("stores a cut with eight million ranked jobs, and loses none of them", async 
   }));
   const pages = pagesOf(4_000, pageWith(0, ranked).jobs);
   const backlog = new QueueWindow(4_000 * 256, [], undefined, new ParkedJobs(pages));
-  const { warned, written } = write(
+  const { written } = write(
     Array.from({ length: 8 }, () => ({ ...positionOf(backlog, clock), pages })),
   );
   const { positions } = (await written).cut;
-  expect(warned).toEqual(["q0", "q1"]);
+  expect((await written).shortenedQueues).toEqual(["q0", "q1"]);
   for (const position of positions.slice(0, 2)) {
     const { next, parked } = windowOf(position, clock, () => expect.unreachable());
     expect(parked.count).toBe(next);

@@ -26,6 +26,14 @@ import {
 export interface CutEntry {
   readonly revision: number;
   readonly cut: StoredCut | undefined;
+  /** After a write: the queues whose positions it had to shorten. */
+  readonly shortenedQueues?: readonly string[];
+}
+
+interface FittedCut {
+  readonly cut: StoredCut | undefined;
+  readonly encoded: Uint8Array | null;
+  readonly shortenedQueues?: readonly string[];
 }
 
 export const NO_CUT: CutEntry = { revision: 0, cut: undefined };
@@ -89,25 +97,33 @@ export class CutStore {
 
   /** @throws MillraceError `INVALID_UPDATE_VERSION` unless `revision` is the stored one */
   async write(mirror: string, { cut: whole, revision }: CutEntry): Promise<CutEntry> {
-    const { cut, encoded } =
-      whole === undefined ? { cut: undefined, encoded: null } : this.#fitted(whole);
+    const { cut, encoded, ...losses } = this.#fitted(whole);
     const sizeBytes = encoded?.length ?? 0;
     if (sizeBytes > PART_BYTES_MAX || cut?.positions.some(({ pages }) => pages !== undefined)) {
       await this.#admitLarge(sizeBytes);
     }
     const request = { name: mirror, isWrite: true, entry: { revision, cut: encoded } };
-    return this.#remember(mirror, { cut, revision: (await this.#host.submit(request)).revision });
+    return this.#remember(mirror, {
+      ...losses,
+      cut,
+      revision: (await this.#host.submit(request)).revision,
+    });
   }
 
-  #fitted(whole: StoredCut): { cut: StoredCut; encoded: Uint8Array } {
+  #fitted(whole: StoredCut | undefined): FittedCut {
+    if (whole === undefined) {
+      return { cut: undefined, encoded: null };
+    }
     const encoded = encodeCbor(whole, storedCut);
     if (encoded.length <= CUT_BYTES_MAX) {
       return { cut: whole, encoded };
     }
-    const { logger } = this.#broker.runtime;
-    const positions = shortenBacklogs(whole.positions, encoded.length - CUT_BYTES_MAX, logger);
+    const { positions, shortenedQueues } = shortenBacklogs(
+      whole.positions,
+      encoded.length - CUT_BYTES_MAX,
+    );
     const cut = { ...whole, positions };
-    return { cut, encoded: encodeCbor(cut, storedCut) };
+    return { cut, encoded: encodeCbor(cut, storedCut), shortenedQueues };
   }
 
   /** Earlier releases read neither a cut in parts nor its parked jobs. */

@@ -17,6 +17,8 @@ export interface CutState {
   /** The open transactions that are not. */
   readonly undecided: Reading["open"];
   readonly positions: Reading["positions"];
+  /** The queues whose positions the source has shortened. */
+  readonly shortenedQueues: readonly string[];
   /** The deliveries whose records wait in the schedule although their target has them. */
   readonly arrived: Reading["deliveries"];
 }
@@ -73,6 +75,7 @@ export class RemoteCut {
       committing: [...committing],
       undecided: readings.flatMap((it) => it.open).filter((it) => !committing.has(it.producerId)),
       positions: [...positions.values()],
+      shortenedQueues: readings.flatMap((it) => it.shortenedQueues ?? []),
       arrived: readings.flatMap((it) => it.deliveries).filter((it) => delivered.has(nameOf(it))),
     };
   }

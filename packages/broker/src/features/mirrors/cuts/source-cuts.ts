@@ -85,9 +85,10 @@ export class SourceCuts {
       tokens: await scheduler.tokensAt(offsets),
     }));
     const [part, inFlight] = await Promise.all([groups, Promise.all(deliveries)]);
-    const excessBytes = part.positions.reduce((sum, it) => sum + pageBytesOf(it), -PAGE_BYTES_MAX);
-    const positions = shortenBacklogs(part.positions, excessBytes, this.#broker.runtime.logger);
-    return { ...NOTHING, ...part, positions, open, delivered, deliveries: inFlight };
+    const { cutPageBytes = PAGE_BYTES_MAX } = this.#broker.limits;
+    const excessBytes = part.positions.reduce((sum, it) => sum + pageBytesOf(it), -cutPageBytes);
+    const fitted = excessBytes > 0 ? shortenBacklogs(part.positions, excessBytes) : undefined;
+    return { ...NOTHING, ...part, ...fitted, open, delivered, deliveries: inFlight };
   }
 
   async #take(pattern: string, access: Access): Promise<ResponseOf<"takeMirrorCut">> {

@@ -9,7 +9,7 @@ const ACCEPT = 1;
 const RELEASE = 2;
 
 /** Creates a share group on a topic with one compressed batch of `count` records. */
-async function setUp({ running, world }, count: number) {
+async function setUp({ running, world }, count: number, priorities: number[] = []) {
   const { compute, network } = world.clientRuntime;
   await createUsers(world, running, { names: ["alice", "bob"] });
   await createTopic(await world.client(), "jobs");
@@ -24,6 +24,8 @@ async function setUp({ running, world }, count: number) {
   for (let index = 0; index < count; index++) {
     builder.append({
       key: null,
+      headers:
+        index in priorities ? [{ key: "__job.priority", value: `${priorities[index]}` }] : [],
       value: "x".repeat(5_000),
       timestamp: world.clientRuntime.clock.nowMs(),
     });
@@ -92,6 +94,24 @@ describe("a share fetch", () => {
         [2, 2],
         [4, 4],
       ]);
+    }));
+
+  it("obeys priorities, also for a released record", () =>
+    World.run(async (started) => {
+      const { fetch, kafka, topics } = await setUp(started, 5, [9, 5, 1, 9, 1]);
+      const native = await started.world.client();
+      const limits = { maxRunning: null, maxRunningPerKey: null, prioritized: true };
+      await native.request("limitQueue", { groupId: member.groupId, ...limits });
+      const next = async (epoch: number, batches = []) =>
+        (await fetch(kafka, epoch, { topics: topics(batches) })).acquiredRecords.map(
+          ({ deliveryCount, firstOffset, lastOffset }) =>
+            `${firstOffset}-${lastOffset} x${deliveryCount}`,
+        );
+      expect(await next(0)).toEqual(["2-2 x1", "4-4 x1"]);
+      const release = { firstOffset: 4, lastOffset: 4, acknowledgeTypes: [RELEASE] };
+      expect(await next(1, [release])).toEqual(["4-4 x2"]);
+      expect(await next(2)).toEqual(["1-1 x1"]);
+      expect(await next(3)).toEqual(["0-0 x1", "3-3 x1"]);
     }));
 
   it("obeys the pause and the rate limit, even within a batch", () =>

@@ -1,6 +1,5 @@
 // Makes room in a mirror's cut, which has a limit for the positions of all queues together.
 
-import type { Logger } from "@millrace/runtime";
 import { openPage } from "../parking/job-page.js";
 import { isRemovalPage } from "../removal/removed-jobs.js";
 import type { QueuePosition } from "./queue-progress.js";
@@ -19,29 +18,23 @@ export const pageBytesOf = ({ pages = [] }: QueuePosition): number =>
 export function shortenBacklogs<Position extends QueuePosition & { readonly groupId: string }>(
   positions: readonly Position[],
   excessBytes: number,
-  logger: Pick<Logger, "warn">,
-): readonly Position[] {
-  if (excessBytes <= 0) {
-    return positions;
-  }
+): { positions: readonly Position[]; shortenedQueues: string[] } {
   const longestFirst = positions
     .map((position, index) => ({ position, index, bytes: pageBytesOf(position) }))
     .sort((one, other) => other.bytes - one.bytes);
   const shortened = [...positions];
+  const groupIds: string[] = [];
   let left = excessBytes + SPARE_BYTES;
   for (const { bytes, index, position } of longestFirst) {
     const offset = left > 0 ? endThatFrees(position, left) : undefined;
     if (offset !== undefined) {
-      const truncated = truncateProgress(position, offset);
+      const truncated = truncateProgress(position, offset, { keepsRecords: true });
       shortened[index] = truncated;
       left -= bytes - pageBytesOf(truncated);
-      logger.warn(
-        { group: position.groupId, offset },
-        "a mirror's cut has no room for the queue's whole backlog, so a consistent promotion would run all its jobs from this offset on, also finished and removed ones; add workers, or split the mirror by a narrower pattern",
-      );
+      groupIds.push(position.groupId);
     }
   }
-  return shortened;
+  return { positions: shortened, shortenedQueues: groupIds };
 }
 
 /** Returns undefined if the position holds back no job. */

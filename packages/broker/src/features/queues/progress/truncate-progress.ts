@@ -9,16 +9,19 @@ import {
   type Offset,
 } from "@millrace/protocol";
 import { queueProgress } from "@millrace/protocol/internal";
+import { RemovedJobs } from "../removal/removed-jobs.js";
 import { positionOf, type QueuePosition, windowOf } from "./queue-progress.js";
 
 /**
  * Returns a position that says nothing about offsets from `endOffset` on, because other records
  * will get them. It keeps what is known about earlier offsets: finished records, attempts and due
  * times. Progress in an unknown format is dropped. A position that fits is returned itself.
+ * With `keepsRecords`, the log stays as it is, so the removals of single jobs stay too.
  */
 export function truncateProgress<Position extends QueuePosition>(
   position: Position,
   endOffset: Offset,
+  { keepsRecords = false }: { readonly keepsRecords?: boolean } = {},
 ): Position {
   const { offset, progress } = position;
   const bare = {
@@ -38,7 +41,7 @@ export function truncateProgress<Position extends QueuePosition>(
       return bare;
     }
     const truncated = isQueue
-      ? truncateQueue(position, stored.atMs, endOffset)
+      ? truncateQueue(position, stored.atMs, endOffset, keepsRecords)
       : truncateGroup(progress, endOffset - offset);
     return truncated === undefined ? position : { ...bare, ...truncated };
   } catch (error) {
@@ -58,14 +61,24 @@ export function countFinished(position: QueuePosition): number {
 /** The new progress; undefined if the old one fits. */
 type Truncated = Omit<QueuePosition, "offset"> | undefined;
 
-function truncateQueue(position: QueuePosition, atMs: number, endOffset: Offset): Truncated {
+function truncateQueue(
+  position: QueuePosition,
+  atMs: number,
+  endOffset: Offset,
+  keepsRecords: boolean,
+): Truncated {
   // The clock stands at the time of the stored state, so that all due times stay.
   const clock = { monotonicMs: () => 0, nowMs: () => atMs };
   const window = windowOf(position, clock);
   if (window.next <= endOffset && !window.removed.reaches(endOffset)) {
     return undefined;
   }
+  const removals = window.removed.pages;
   window.truncateTo(endOffset);
+  if (keepsRecords) {
+    window.removed = new RemovedJobs(removals);
+    window.removed.forgetFinishedFrom(endOffset);
+  }
   const pages = [...window.parked.pages, ...window.removed.pages, ...window.outcomes.pages.pages];
   const { progress } = positionOf(window, clock);
   return { progress, pages: pages.length === 0 ? undefined : pages };

@@ -160,7 +160,9 @@ export class JobChanges {
       } else {
         window.set(one(offset), undefined);
       }
-      removed.addFinished([one(offset)]);
+      // With its fingerprint, the removal also holds if the queue's position is shortened or lost.
+      removed.addPending(record);
+      removed.complete(offset);
     }
     this.#keepBound();
     notes.endAttempt(one(offset), true);

@@ -1,7 +1,7 @@
 // The jobs of a queue's partition that a user has removed. The class is pure.
 //
 // A job that waits in the window or in a page is simply finished by its removal. It is listed here
-// only so that its state reads `removed` instead of `done`.
+// so that its state reads `removed` instead of `done`.
 //
 // Two kinds of job cannot be finished at once: one that was never delivered, because the window skips
 // no offset, and one that is running, because it keeps its lock until its worker has been told. Their
@@ -14,7 +14,7 @@
 //
 // The entries are stored in the order of their removal, in pages beside those of the parked jobs. An
 // entry has 16 bytes: its first offset (uint56), its length (uint40), and its fingerprint (uint32),
-// which is 0 for jobs that were finished at once.
+// which is 0 for the jobs of a sweep.
 
 import { type DecodedRecord, murmur2, type Offset } from "@millrace/protocol";
 import type { QueuePage } from "@millrace/protocol/internal";
