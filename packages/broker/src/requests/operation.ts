@@ -19,6 +19,8 @@ export interface Call<C extends Caller = Caller> {
   startedAtMs: number;
   /** False: a fetch gets no records, since its client has read more than its quota allows. */
   mayRead?: boolean;
+  /** The monotonic time at which a quota began to hold this fetch back. Later requests may have overtaken it. */
+  heldSinceMs?: number;
   /** The bytes that a fetch has searched for its records. They count as read. */
   scannedBytes?: number;
   /** The record batches that came with the request. */

@@ -50,6 +50,7 @@ export async function throttled<Reply>(
   // A fetch waits before it reads, so that no records stay in memory meanwhile.
   const turn = isFetch ? quotas.wait([read, own, time], { ...waitLimit, onCancel }) : undefined;
   if (turn !== undefined) {
+    call.heldSinceMs = runtime.clock.monotonicMs();
     const isPaid = await turn;
     assertOpen(caller);
     call.mayRead = isPaid || !isInOrder;

@@ -240,7 +240,9 @@ export class QueueFetcher {
   /** Returns how long a leader may hold a fetch for which no capacity is reserved. */
   #maxWaitMs(nodeId: NodeId): number {
     if (this.#priority?.holdsBackOthers(nodeId) !== true) {
-      return this.#idleWaitMs(nodeId) ?? SHORT_WAIT_MS;
+      // The timeout begins after the wait, so a long wait would defeat a short timeout.
+      const { requestTimeoutMs } = this.#link.config;
+      return Math.max(SHORT_WAIT_MS, Math.min(this.#idleWaitMs(nodeId) ?? 0, requestTimeoutMs));
     }
     return this.#leader(nodeId).isThrottled === true ? THROTTLED_WAIT_MS : 0;
   }

@@ -72,7 +72,11 @@ const withIdleReader = (kind, test) =>
     await simulation.sleep(1_000);
     const [{ leaderId }] = (await site.admin.describeTopic(topic)).partitions;
     const leader = site.host.hosts.findIndex(({ node }) => node.nodeId === leaderId);
-    await test({ ...world, reader, leader, msUntilRead });
+    const forgetConnections = () => {
+      simulation.network.blackHole(world.machine, site.machines[leader]);
+      simulation.network.blackHole(site.machines[leader], world.machine);
+    };
+    await test({ ...world, reader, leader, msUntilRead, forgetConnections });
   });
 
 describe.each(Object.keys(readers))("an idle %s", (kind) => {
@@ -104,9 +108,11 @@ describe.each(Object.keys(readers))("an idle %s", (kind) => {
     }));
 
   it("replaces a connection that a NAT has forgotten", () =>
-    withIdleReader(kind, async ({ leader, machine, msUntilRead, simulation, site }) => {
-      simulation.network.blackHole(machine, site.machines[leader]);
-      expect(await msUntilRead("next")).toBeLessThan(6_000);
+    withIdleReader(kind, async ({ forgetConnections, msUntilRead }) => {
+      forgetConnections();
+      // The job was sent on the dead connection, and its worker gets some time to claim it.
+      const graceMs = kind === "worker" ? 2_000 : 0;
+      expect(await msUntilRead("next")).toBeLessThan(6_000 + graceMs);
     }));
 
   it("learns that it has lost its right", () =>
@@ -144,6 +150,51 @@ it("reports a frozen single broker in an idle consumer's health", () =>
     site.machines[0].pause(4_000);
     expect(await msUntil(() => consumer.health().stalledMs > 0)).toBeLessThan(3_500);
     expect(await msUntil(() => consumer.health().stalledMs === 0)).toBeLessThan(2_000);
+  }));
+
+it("lets an idle worker's short request timeout notice a frozen single broker", () =>
+  withCluster({ nodes: 1 }, async ({ client, msUntil, simulation, site }) => {
+    const worker = client.consumer({
+      mode: "queue",
+      group: "workers",
+      topics: topic,
+      requestTimeoutMs: 1_000,
+    });
+    void worker.run(() => undefined);
+    await simulation.sleep(1_500);
+    site.machines[0].pause(20_000);
+    expect(await msUntil(() => worker.health().stalledMs > 0)).toBeLessThan(2_200);
+  }));
+
+it.each([
+  ["closed", (worker) => worker.close()],
+  ["stopped", (_, stop) => stop.abort()],
+])("ends the fetch of a worker that has %s while its quota held the fetch back", (_, end) =>
+  withCluster({ nodes: 1 }, async ({ client, machine, msUntil, simulation, site }) => {
+    await site.admin.quotas.alter({ user: "*" }, { consumer_byte_rate: 10_000 });
+    const records = [];
+    const onRecord = (record) => void records.push(record);
+    const worker = client.consumer({ mode: "queue", group: "workers", topics: topic });
+    const stop = new AbortController();
+    void worker.run(onRecord, { signal: stop.signal });
+    await site.write(topic, ["x".repeat(50_000)]);
+    await site.until(() => records.length === 1);
+    await simulation.sleep(200);
+    await end(worker, stop);
+    await simulation.sleep(6_000);
+    machine.pause(60_000);
+    await site.write(topic, ["next"]);
+    const runtime = simulation.node("other").runtime();
+    void readers.worker(new Millrace({ runtime, bootstrap: site.host.urls }), onRecord);
+    expect(await msUntil(() => records.length === 2)).toBeLessThan(3_000);
+  }),
+);
+
+it("gives no job to the fetch on a connection that its worker has replaced", () =>
+  withIdleReader("worker", async ({ forgetConnections, msUntilRead, simulation }) => {
+    forgetConnections();
+    await simulation.sleep(7_000);
+    expect(await msUntilRead("next")).toBeLessThan(150);
   }));
 
 it("costs each of 150 idle workers a fetch and a heartbeat in ten seconds", () =>

@@ -1,7 +1,8 @@
 // Tables, stream applications and delayed records on tiered topics.
 
+import { withBudgets } from "@millrace/runtime/internal";
 import { Streams } from "@millrace/streams";
-import { Millrace, text } from "millrace";
+import { defineQueue, Millrace, text } from "millrace";
 import { expect, it } from "vitest";
 import type { Site } from "../../harnesses/sim/site.js";
 import { valuesOf, World } from "../backups/world.js";
@@ -141,3 +142,22 @@ it("a producer's batches fit into small segments", () =>
     await client.producer().send(values(20).map((value) => ({ topic: TOPIC, value })));
     expect(await readValues(world)).toEqual(values(20));
   }, quick()));
+
+it("a waiting worker gets a tiered retry on time although the block cache has no spare room", () =>
+  withBudgets(
+    ({ defaultLimit, name }) => (name === "tier.cache.bytes" ? 1 : defaultLimit),
+    () =>
+      World.run(async (world) => {
+        await withHistory(world);
+        const { prod, simulation } = world;
+        const startsMs: number[] = [];
+        const queue = clientOf(world, prod).queue(defineQueue(TOPIC, { data: text() }));
+        void queue.work(async (job) => {
+          if (job.data === values(1)[0] && startsMs.push(simulation.nowMs) === 1) {
+            await job.release({ delayMs: 32_000 });
+          }
+        });
+        await prod.until(() => startsMs.length === 2);
+        expect(startsMs[1] - startsMs[0]).toBeLessThan(33_000);
+      }, quick()),
+  ));

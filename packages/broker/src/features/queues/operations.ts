@@ -6,7 +6,11 @@ import { mirroredDefaults } from "@millrace/groups/internal";
 import { EARLIEST_TIMESTAMP, MillraceError, type RequestOf } from "@millrace/protocol";
 import { queueActions, queueStateSteps } from "@millrace/protocol/internal";
 import { jobClock } from "@millrace/runtime/internal";
-import type { ConnectionOperation, NativeOperation } from "../../handlers/base/handler.js";
+import type {
+  ConnectionCall,
+  ConnectionOperation,
+  NativeOperation,
+} from "../../handlers/base/handler.js";
 import { refuseRepeats } from "../../handlers/base/repeats.js";
 import { memberAuthorization } from "../../handlers/groups/groups.js";
 import { ofGroup } from "../../requests/authorization.js";
@@ -66,12 +70,26 @@ export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> 
 const resultOf = (error: unknown): { errorCode: number; errorMessage: string | null } =>
   error === undefined ? { errorCode: 0, errorMessage: null } : itemError(error);
 
+/** Whether the worker may have ended this fetch, or left, while a quota held the fetch back. */
+function mayBeWithdrawn(
+  { queues }: QueueBroker,
+  request: RequestOf<"queueFetch">,
+  { caller, heldSinceMs }: ConnectionCall,
+): boolean {
+  if (heldSinceMs === undefined) {
+    return false;
+  }
+  const holder = queues.findHolder(caller, request);
+  return holder === undefined || holder.endAskedAtMs >= heldSinceMs;
+}
+
 export const queueFetch: ConnectionOperation<"queueFetch", QueueBroker> = {
   authorize: { group: "read", topic: "read", whole: ofGroup },
   audit: "none",
   quota: "fetch",
   async handle(broker, request, call) {
-    const { groupId, maxRecords, maxWaitMs, partitions: partitionNames } = request;
+    const { groupId, maxWaitMs, partitions: partitionNames } = request;
+    const maxRecords = mayBeWithdrawn(broker, request, call) ? 0 : request.maxRecords;
     const maxBytes = Math.max(1, request.maxBytes);
     refuseRepeats(partitionNames);
     const holder = broker.queues.holder(call.caller, request);
@@ -119,6 +137,7 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge", QueueBrok
     refuseRepeats(request.partitions);
     const holder = broker.queues.holder(call.caller, request);
     if (request.endsFetch) {
+      holder.endAskedAtMs = broker.runtime.clock.monotonicMs();
       holder.endFetch();
     }
     const partitions = await allSliced(request.partitions, call.caller, async (entry) => {

@@ -1,7 +1,7 @@
 // A worker of a queue, as one of its connections to this broker sees it. A holder owns the locks of
 // the jobs that the worker is running.
 //
-// A holder is open while its connection is. When the connection closes, the holder gets no more jobs.
+// A holder gets no more jobs when its connection closes, or when the worker turns up on a newer one.
 // Its locks end at once, unless the worker claims locks: then they stay for a grace period, in which
 // the worker can reconnect and move them to its new holder.
 //
@@ -28,6 +28,8 @@ export class QueueHolder {
   readonly queues = new Map<HeldQueue, number>();
   /** Counts its fetches. A fetch that is not the newest stops waiting. */
   fetchCount = 0;
+  /** The monotonic time at which the worker last asked for the end of its fetch. */
+  endAskedAtMs: number = Number.NEGATIVE_INFINITY;
   /** Ends its fetch that waits for a job. */
   endWait: (() => void) | undefined;
   /**

@@ -31,6 +31,8 @@ export interface MemberName {
 /** The connection of a member. */
 export interface MemberConnection {
   readonly isOpen: boolean;
+  /** A later connection has a higher number. */
+  readonly number: number;
   readonly clientId?: string | null;
   readonly remoteAddress?: string;
   readonly receiptAgeMs?: number;
@@ -73,6 +75,8 @@ export class Queues {
   /** By partition, then by group. */
   readonly #open = new Map<Partition, Map<string, QueuePartition>>();
   readonly #holders = new WeakMap<MemberConnection, Map<string, QueueHolder>>();
+  /** The newest open connection of each native worker. */
+  readonly #newest = new Map<string, MemberConnection>();
   /** By group, while it has an open queue. */
   readonly #gates = new Map<string, QueueGate>();
   /** Each ends the locks of a holder whose connection has closed. */
@@ -137,6 +141,8 @@ export class Queues {
     holders.set(key, holder);
     if (!connection.isOpen) {
       holder.close();
+    } else if (!holder.isKafkaClient) {
+      this.#noteConnection(key, connection);
     }
     return holder;
   }
@@ -145,6 +151,7 @@ export class Queues {
   leave(connection: MemberConnection, name: MemberName): void {
     this.findHolder(connection, name)?.close();
     this.#holders.get(connection)?.delete(keyOf(name));
+    this.#forgetConnection(keyOf(name), connection);
   }
 
   /**
@@ -255,11 +262,33 @@ export class Queues {
     const holders = new Map<string, QueueHolder>();
     this.#holders.set(connection, holders);
     connection.whenClosed(() => {
-      for (const holder of holders.values()) {
+      for (const [key, holder] of holders) {
+        this.#forgetConnection(key, connection);
         this.#disconnect(holder);
       }
     });
     return holders;
+  }
+
+  /** A worker can replace a dead connection long before the broker sees it close. Its fetch must not take jobs meanwhile. */
+  #noteConnection(key: string, connection: MemberConnection): void {
+    const former = this.#newest.get(key);
+    if (former !== undefined && former.number >= connection.number) {
+      return;
+    }
+    this.#newest.set(key, connection);
+    const holders = former && this.#holders.get(former);
+    const holder = holders?.get(key);
+    if (holder?.claimsLocks === true) {
+      holders?.delete(key);
+      this.#disconnect(holder);
+    }
+  }
+
+  #forgetConnection(key: string, connection: MemberConnection): void {
+    if (this.#newest.get(key) === connection) {
+      this.#newest.delete(key);
+    }
   }
 
   #disconnect(holder: QueueHolder): void {

@@ -30,8 +30,11 @@ export interface PolledPartition extends PartitionName {
 
 /** The approximate memory of one partition of a waiting request. */
 export const PARTITION_NAME_BYTES = 128;
-/** A fetch that waits for a suspect leaves out the other partitions, so it must not last. */
-const SUSPECT_WAIT_MS = 500;
+/**
+ * Two kinds of wait must not last. One for a suspect leaves out the other partitions. A tiered job
+ * that becomes due wakes nobody while the block cache is full, because only a fetch may displace a block.
+ */
+const SHORT_WAIT_MS = 500;
 
 /** Returns the queue, if the caller may read its topic. See `Queues.attach`. */
 export function attachQueue(
@@ -93,8 +96,8 @@ async function takeOrWait(
     for (const queue of queues) {
       queue.wake();
     }
-    if (withSuspect !== undefined) {
-      deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + SUSPECT_WAIT_MS);
+    if (withSuspect !== undefined || queues.some(hasTieredJobs)) {
+      deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + SHORT_WAIT_MS);
     }
     ensureDownload(ordered.flatMap((queue) => queue.remotePosition ?? []));
     const waitMs = Math.ceil(deadlineMs - clock.monotonicMs());
@@ -115,6 +118,10 @@ async function takeOrWait(
     authorizeAgain(holder, call);
   }
 }
+
+const hasTieredJobs = ({ partition, window }: QueuePartition): boolean =>
+  window !== undefined &&
+  partition.wholeLog.isRemote(Math.max(window.start, partition.logStartOffset));
 
 function authorizeAgain({ groupId }: QueueHolder, { access }: Call): void {
   access.refresh();
