@@ -37,7 +37,7 @@ export interface Started {
 /** Hears of a defined queue's worker before it runs. */
 export type WorkerHook = (queue: string, worker: JobWorker<unknown>) => void;
 
-/** What a decorator asks for: a consumer's start, or the workers of a queue. */
+/** A decorator's request: a consumer's start, or the workers of a queue. */
 export type StartHandler =
   | ((client: Millrace, method: Method, onWorker: WorkerHook) => Started)
   | { readonly workersOf: string };

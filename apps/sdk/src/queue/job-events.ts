@@ -1,4 +1,4 @@
-// What a worker tells a program about a job outside its handler: in events, and in `retryFor`.
+// The facts about a job that a program gets outside its handler: in events, and in `retryFor`.
 
 import { type ConsumerRecord, QueueRecord, type RecordFailure } from "@millrace/client-consumer";
 import { failedRecords, jobIdOf } from "@millrace/client-consumer/internal";
@@ -21,7 +21,7 @@ export interface JobCompletion<Data, Result = unknown> {
   readonly jobId: string;
   /** The data that its handler got. */
   readonly data: Data;
-  /** What the handler has returned, or has passed to `accept`. */
+  /** The value that the handler has returned, or has passed to `accept`. */
   readonly result: Result;
 }
 

@@ -16,7 +16,7 @@ export interface Failure {
   readonly attempts: number;
   readonly error: unknown;
   readonly fate: Fate;
-  /** What has gone wrong before the fate was decided. */
+  /** The problems that occurred before the fate was decided. */
   readonly problem?: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-// What a run gets from its consumer.
+// The parts of a consumer that its run uses.
 
 import type { ClientRuntime } from "@millrace/runtime";
 import type { Supervisor } from "../attempts/supervisor.js";

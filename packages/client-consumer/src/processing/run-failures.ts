@@ -1,4 +1,4 @@
-// What a run does with a task whose attempt has not finished: it leaves the task to another member,
+// Handles a task whose attempt has not finished. The run leaves the task to another member,
 // tries it again, splits its list, writes a dead letter, or ends the run.
 
 import type { AbortSignalLike, Timer } from "@millrace/runtime";

@@ -32,7 +32,7 @@ export interface PolledPartition extends PartitionName {
 export const PARTITION_NAME_BYTES = 128;
 /**
  * Two kinds of wait must not last. One for a suspect leaves out the other partitions. A tiered job
- * that becomes due wakes nobody while the block cache is full, because only a fetch may displace a block.
+ * that becomes due ends no wait while the block cache is full, because only a fetch may displace a block.
  */
 const SHORT_WAIT_MS = 500;
 
