@@ -38,8 +38,8 @@ function $1(context) {
 }`;
 
 /** The admin client's rare calls, which it imports by name or as a module. All return promises. */
-const RARE_FUNCTIONS = /import \{ (checkBrokers|findRecord) \} from (".+?");/g;
-const RARE_MODULES = /import \* as (balance|progress|replicas) from (".+?");/g;
+const RARE_FUNCTIONS = /import \{ (checkBrokers|describeQueue|findRecord) \} from (".+?");/g;
+const RARE_MODULES = /import \* as (balance|groups|progress|replicas) from (".+?");/g;
 const LATER_MODULE = `const $1 = new Proxy({}, {
   get: (_, name) => async (...args) => (await import($2))[name](...args),
 });`;
