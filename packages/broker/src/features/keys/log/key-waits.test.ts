@@ -5,7 +5,11 @@ import { askIndex } from "./key-waits.js";
 it("look-ups stop waiting for an index whose build takes long, and its finished part still answers", () => {
   const simulation = new Simulation({ seed: 1 });
   return simulation.run(async () => {
-    const partition = { names: { index: { coveredTo: () => 0 } }, log: { logEndOffset: 10 } };
+    const partition = {
+      reads: {},
+      names: { index: { coveredTo: () => 0 } },
+      log: { logEndOffset: 10 },
+    };
     const log = { partition, runtime: simulation.node("broker").runtime() };
     const ask = (durationMs) =>
       askIndex(log, { from: 0, timeoutMs: 4_000 }, () => simulation.sleep(durationMs)).then(
