@@ -146,6 +146,7 @@ const steps = [
   ],
   ["queues pause mail", async () => (await admin.queues.settings("mail")).paused, true],
   ["queues resume mail", async () => (await admin.queues.settings("mail")).paused, false],
+  ["queues prioritize mail", async () => (await admin.queues.settings("mail")).prioritized, true],
   [
     "queues retry exports later",
     () => statesOf("exports", ["later"]),
