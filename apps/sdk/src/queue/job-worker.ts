@@ -228,10 +228,12 @@ export class JobWorker<Data, Result = unknown> {
       completion ??= { jobId, data, result: value as Result };
       return value as Result;
     };
-    job.accept = ((value: unknown) => {
+    // V8 would allocate a function that is assigned straight to a property as an old object.
+    const accept = (value: unknown): unknown => {
       const result = noteResult(value);
       return results === undefined ? held.record.accept() : results.accept(held, result);
-    }) as typeof job.accept;
+    };
+    job.accept = accept as typeof job.accept;
     held.onSettled((isAccepted) => {
       if (isAccepted && this.#completed.size > 0) {
         this.#completed.tell(completion ?? { jobId, data, result: undefined as Result });
