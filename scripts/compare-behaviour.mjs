@@ -36,20 +36,13 @@ const tables =
 const scratch = mkdtempSync(join(tmpdir(), "millrace-behaviour-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
 
-/** @returns {string} a folder with the release's built SDK and broker, and the packages that bring their own SDK */
+/** @returns {string} a folder with all of the release's packages built, because a table may load any of them */
 function buildRelease() {
   const cwd = extract(planOf(flags.release).commit);
   const env = { ...process.env, TURBO_TELEMETRY_DISABLED: "1" };
   for (const parameters of [
     ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit"],
-    [
-      "run",
-      "build",
-      "--",
-      "--filter=@millrace/streams",
-      "--filter=@millrace/nestjs",
-      "--filter=@millrace/testing",
-    ],
+    ["run", "build", "--", "--filter=./apps/*", "--filter=./packages/*"],
   ]) {
     execFileSync(...npmCommand(...parameters), { cwd, env, encoding: "utf8" });
   }
