@@ -43,7 +43,7 @@ export class OpenBatches {
     options: { readonly timestampMs: TimestampMs; readonly mayUseReserve: boolean },
   ): boolean {
     const timestamp = options.timestampMs;
-    const inputs = records.map((record) => ({ ...record, timestamp }));
+    const inputs = records.map((record) => ({ timestamp, ...record }));
     const sizeBytes = inputs.reduce(
       (sum, input) => sum + RecordBatchBuilder.estimateBytes(input),
       0,

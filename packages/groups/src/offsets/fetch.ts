@@ -45,11 +45,20 @@ export function fetchOffsets(
           return withoutOffset(topicId, partition);
         }
         const progress = request.withProgress ? committed.progress : null;
-        const place = { topicId, partition };
-        const pages = progress && pagesOf(state, { groupId: request.groupId, ...place });
-        const whole = { ...committed, progress, ...(pages && { pages }) };
-        const stored = request.knowsFailures ? whole : withoutFailurePages(whole);
-        return { ...place, ...stored, errorCode: 0, errorMessage: null };
+        const pages = progress && pagesOf(state, { groupId: request.groupId, topicId, partition });
+        const whole = {
+          topicId,
+          partition,
+          offset: committed.offset,
+          leaderEpoch: committed.leaderEpoch,
+          metadata: committed.metadata,
+          progress,
+          committedAtMs: committed.committedAtMs,
+          errorCode: 0,
+          errorMessage: null,
+          ...(pages && { pages }),
+        };
+        return request.knowsFailures ? whole : withoutFailurePages(whole);
       }),
       ...(request.withProgress && group?.share && { queueDefaults: group.share }),
       ...(request.withStandstills &&

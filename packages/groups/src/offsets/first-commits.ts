@@ -11,7 +11,10 @@ export function withFirstCommit({ groups }: GroupState, record: StateRecord): St
   }
   const { body, groupId, partition, topicId } = record;
   const before = groups.get(groupId)?.offsets.get(topicId)?.get(partition);
-  return before?.offset === body.offset
-    ? { ...record, body: { ...body, firstCommittedAtMs: before.reachedAtMs } }
-    : record;
+  if (before?.offset !== body.offset) {
+    return record;
+  }
+  const { leaderEpoch, metadata, offset, progress } = body;
+  const firstCommittedAtMs = before.reachedAtMs;
+  return { ...record, body: { offset, leaderEpoch, metadata, progress, firstCommittedAtMs } };
 }

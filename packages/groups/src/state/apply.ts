@@ -176,7 +176,15 @@ const appliers: Appliers = {
     fill(state, sizeOfOffset(body) - sizeOf(before, sizeOfOffset));
     // Copy `progress`: as a view it would keep the whole buffer alive.
     const progress = body.progress === null ? null : body.progress.slice();
-    topic.set(partition, { ...body, progress, committedAtMs: timestampMs, reachedAtMs });
+    const { leaderEpoch, metadata, offset } = body;
+    topic.set(partition, {
+      offset,
+      leaderEpoch,
+      metadata,
+      progress,
+      committedAtMs: timestampMs,
+      reachedAtMs,
+    });
   },
 
   page(state, record) {
