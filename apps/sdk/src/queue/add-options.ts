@@ -59,6 +59,10 @@ const jobKey = rule<JobKey>(
   "a string or a Uint8Array",
   (key) => key === null || typeof key === "string" || ArrayBuffer.isView(key),
 );
+
+/** The default of `add`, which needs no check. */
+export const NO_OPTIONS: AddOptions = {};
+
 const addOptions = {
   id: optional(textOf("a job's id")),
   delayMs: passed,
@@ -91,6 +95,9 @@ const wrongOptionHints = {
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
 export function checkAddOptions(queue: string, data: unknown, options: AddOptions): void {
+  if (options === NO_OPTIONS) {
+    return;
+  }
   // BullMQ's form is `add(name, data)`, which puts the fields of the data in place of the options.
   const hint = typeof data === "string" ? "; a job has no name, so write add(data, options)" : "";
   const { maxDelayMs } = readOptions(options, addOptions, wrongOptionHints, (message) =>

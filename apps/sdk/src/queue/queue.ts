@@ -31,7 +31,7 @@ import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { recordIdProblem } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { Topic, type TopicClient } from "../typed/topic.js";
-import { type AddOptions, checkAddOptions, jobRecordOf } from "./add-options.js";
+import { type AddOptions, checkAddOptions, jobRecordOf, NO_OPTIONS } from "./add-options.js";
 import {
   type ClearedState,
   cancelDelayed,
@@ -233,7 +233,7 @@ export class Queue<In, Out = In, ResultIn = unknown, ResultOut = ResultIn> {
   add(data: In, options?: AddOptions): Promise<AddedJob>;
   async add(
     data: In,
-    options: AddOptions & { readonly transaction?: Transaction } = {},
+    options: AddOptions & { readonly transaction?: Transaction } = NO_OPTIONS,
     thirdArgument?: unknown,
   ): Promise<unknown> {
     checkAddOptions(this.name, data, options);
