@@ -35,7 +35,7 @@ const isScheduled = is("delayed", "due");
 export const isQueued = is("retrying", "running", "waiting");
 export const isUnfinished = (job: Job): boolean => isScheduled(job) || isQueued(job);
 
-const isTaken = (jobs: Jobs, { keepsIds }: Topic): boolean =>
+export const isTaken = (jobs: Jobs, { keepsIds }: Topic): boolean =>
   keepsIds && jobs.some(({ partition }) => partition !== undefined);
 
 /** Gives the chosen jobs a state. A job that leaves the schedule goes behind the topic's jobs. */

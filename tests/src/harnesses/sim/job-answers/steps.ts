@@ -138,6 +138,12 @@ export class Steps {
         : [this.#topic];
     const apply: Apply = (jobs) =>
       topics.flatMap((topic) => answering(duplicate, (it) => model.add(it, job, topic))(jobs));
+    const appends = (call: Call): boolean =>
+      call.kind === "add" && call.delayMs === undefined && call.id === id;
+    const isChecked = state === "delayed" && !add.isUnique && !replaces;
+    if (isChecked && duplicate === true && this.#history.callsDuring(base).some(appends)) {
+      return this.#ofSuperseded(job, base);
+    }
     const steps = add.isUnique ? this.#ofUnique(add, job, base) : [{ ...base, apply }];
     if (delayMs === undefined || duplicate === true) {
       return steps;
@@ -149,6 +155,22 @@ export class Steps {
       apply: (jobs: Jobs) => [move(jobs, named(name, is("delayed")), "due")[1]],
     };
     return [...steps, due];
+  }
+
+  /**
+   * A delayed job is stored first, and its sender then asks who has the id. A job without a delay that
+   * arrives in between supersedes it, so the sender rightly hears of a duplicate that others have seen.
+   */
+  #ofSuperseded(job: Job, base: Omit<Step, "apply">): Step[] {
+    const isGone = (jobs: Jobs): boolean =>
+      jobs.every(
+        (it) =>
+          it.name !== job.name || (it.state === "dropped" && model.isTaken(jobs, this.#topic)),
+      );
+    return [
+      { ...base, idleAt: undefined, apply: (jobs) => [model.add(jobs, job, this.#topic)[1]] },
+      { ...base, idleAt: undefined, isSecond: true, apply: when(isGone) },
+    ];
   }
 
   /** Only a retry, or an add without `unique`, can come between a unique job's check and its write. */
