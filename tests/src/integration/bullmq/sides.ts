@@ -1,4 +1,4 @@
-// What the two halves of a scenario share: they note the jobs that run, and can hold them.
+// The shared parts of a scenario's two halves. They note the jobs that run, and can hold them.
 
 import { setTimeout } from "node:timers/promises";
 

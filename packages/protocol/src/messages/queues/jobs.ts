@@ -394,7 +394,7 @@ export const readEndedJobsRequest = map({
   groupId,
   /** The topic of the jobs. */
   topic: topicName,
-  /** What the topic of `topicId` holds. */
+  /** The content of the topic of `topicId`. */
   source: oneOf("jobs", "letters", "results"),
   topicId,
   /** A partition that this node leads. */
