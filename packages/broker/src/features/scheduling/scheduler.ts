@@ -13,7 +13,8 @@
 // remember the ids of delivered records. The lanes of a mirror's topic wait until it is promoted.
 //
 // Compaction removes tombstones after a day. A *checkpoint* therefore lists the envelopes that still
-// wait, so that a replica which has missed a tombstone does not deliver its record again.
+// wait, so that a replica which has missed a tombstone does not deliver its record again. A new
+// leader reads only the records that the last checkpoint lists, and those that follow it.
 //
 // A scheduler is created for one leadership, and has two stages:
 //
@@ -38,8 +39,10 @@ import {
   type SchedulerServices,
 } from "./delivery/lane.js";
 import { LabelledEntries } from "./labels/labelled-entries.js";
-import { type CheckpointPage, finishedBy, pageOf } from "./log/checkpoint.js";
+import { type CheckpointPage, finishedBy } from "./log/checkpoint.js";
+import { CheckpointWriter } from "./log/checkpoint-writer.js";
 import { type EntryHead, headOf, openEnvelope } from "./log/entry.js";
+import type { LiveRecords } from "./log/live-records.js";
 import { type ScheduleListener, ScheduleLog } from "./log/schedule-log.js";
 import { ScheduleCopies } from "./mirroring/schedule-copies.js";
 import { ClockCheck } from "./recurring/clock-check.js";
@@ -55,10 +58,6 @@ const LOOK_MS = 500;
 /** Records that become due in one turn of the event loop. */
 const STEP_RECORDS = new Budget("delay.step.records", 10_000);
 const RUNNING_LANES_MAX = new Budget("delay.lanes", 32);
-/** A checkpoint follows each tombstone within this time for each of its pages. */
-const CHECKPOINT_MS = 300_000;
-/** A checkpoint of many pages is rarer, which bounds its writes. Tombstones stay for a day. */
-const CHECKPOINT_MS_MAX = 3_600_000;
 /** A request waits this long for an open transaction in the schedule. */
 const READ_WAIT_MS = 4_000;
 
@@ -69,6 +68,8 @@ type Stage =
       readonly endOffset: Offset;
       /** The newest page of each number that has been read. */
       readonly pages: Map<number, CheckpointPage>;
+      /** Set when the search for the last checkpoint has ended. */
+      found?: { readonly live: LiveRecords | undefined };
     }
   | { readonly name: "loaded" };
 
@@ -81,11 +82,14 @@ export class Scheduler {
   readonly #services: SchedulerServices;
   readonly #counts: ScheduleCounts;
   readonly #clockCheck: ClockCheck;
+  readonly #checkpoints: CheckpointWriter;
   readonly #waiting = new WaitingRecords();
   readonly #listing: Listing<Preview>;
   /** A section's number is its index plus one. */
   readonly #sections: Section[] = [];
   readonly #sectionNumbers = new Map<TopicId, Map<SectionKey, number>>();
+  /** The offset of each lane's last announcement, by its number. */
+  readonly #deliveryOffsets = new Map<number, Offset>();
   /** The lanes that have work and wait for their turn. */
   readonly #ready = new Set<DeliveryLane>();
   /** The lanes that are delivering, or pausing after a failure. */
@@ -101,9 +105,6 @@ export class Scheduler {
   #newestOffset: Offset = -1;
   #following: Promise<void> | undefined;
   #timer: Timer | undefined;
-  #checkpointTimer: Timer | undefined;
-  /** The pages of this leader's last checkpoint. */
-  #pageCount = 1;
 
   constructor(partition: Partition, services: SchedulerServices, counts: ScheduleCounts) {
     this.#services = services;
@@ -129,6 +130,11 @@ export class Scheduler {
     this.records = new RecordRequests(context, this.labelled, this.copies);
     this.unique = new UniqueIds(context, this.labelled, this.records);
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
+    this.#checkpoints = new CheckpointWriter(context, () => [
+      ...this.#deliveryOffsets.values(),
+      ...this.records.calls.offsets(),
+      ...this.unique.calls.offsets(),
+    ]);
     this.#listing = new Listing({
       clock: services.runtime.clock,
       log: this.log,
@@ -228,7 +234,7 @@ export class Scheduler {
     }
     this.#listing.forget();
     this.#timer?.cancel();
-    this.#checkpointTimer?.cancel();
+    this.#checkpoints.stop();
   }
 
   #sectionAt(offset: Offset): Section | undefined {
@@ -268,6 +274,11 @@ export class Scheduler {
   readonly #listener: ScheduleListener = {
     scheduled: (target, envelope) => {
       const { dueAtMs, key, label, offset, sizeBytes } = envelope;
+      if (this.#stage.name === "loading" && this.#stage.found?.live?.others.has(offset)) {
+        // The envelope is finished. Only its sender's call is still of use.
+        this.unique.scheduled(envelope);
+        return;
+      }
       // A read that failed half way is repeated.
       if (offset > this.#newestOffset) {
         const section = this.#numberOf(target.topicId, sectionKeyOf(target, label));
@@ -288,58 +299,23 @@ export class Scheduler {
       this.copies.finished(offset, key);
       this.labelled.names.finished(offset);
       this.#sectionAt(offset)?.remove(offset);
-      this.#checkpointLater();
+      this.#checkpoints.noteTombstone();
     },
-    changedBy: (callId) => this.records.calls.add(callId),
+    changedBy: (callId, offset) => this.records.calls.add(callId, offset, true),
     checkpointed: (page) => {
       if (this.#stage.name === "loading") {
         this.#stage.pages.set(page.number, page);
       }
     },
-    delivering: (target, delivery) => {
+    delivering: (target, delivery, offset) => {
+      const number = this.#numberOf(target.topicId, target.partition);
+      this.#deliveryOffsets.set(number, offset);
       // Later ones are this leader's own.
       if (!this.isLoaded) {
-        const number = this.#numberOf(target.topicId, target.partition);
         (this.#sections[number - 1] as DeliveryLane).last = delivery;
       }
     },
   };
-
-  #checkpointLater(): void {
-    if (this.#checkpointTimer !== undefined || !this.isLed) {
-      return;
-    }
-    const delayMs = Math.min(CHECKPOINT_MS * this.#pageCount, CHECKPOINT_MS_MAX);
-    this.#checkpointTimer = this.#services.runtime.clock.setTimer(delayMs, () => {
-      this.#checkpointTimer = undefined;
-      if (this.isLoaded) {
-        // The write fails only with the leadership, and the next leader reads the same tombstones.
-        this.#writeCheckpoint().catch(() => undefined);
-      } else {
-        this.#checkpointLater();
-      }
-    });
-  }
-
-  async #writeCheckpoint(): Promise<void> {
-    const readEnd = this.#position;
-    const first = pageOf(this.#waiting, { number: 0, startOffset: 0 }, readEnd);
-    let page = first;
-    await this.log.checkpoint(page);
-    while (page.endOffset < readEnd) {
-      page = pageOf(
-        this.#waiting,
-        { number: page.number + 1, startOffset: page.endOffset },
-        readEnd,
-      );
-      await this.log.checkpoint(page);
-    }
-    this.#pageCount = page.number + 1;
-    if (page !== first) {
-      // A leader of 0.5.0 or earlier goes by the newest record alone.
-      await this.log.checkpoint(first);
-    }
-  }
 
   #follow(): void {
     this.#following ??= this.#readToEnd().then(() => {
@@ -361,12 +337,22 @@ export class Scheduler {
     const options = { clock, report: stallReport(stalls, work), isOver: () => !this.isLed };
     while (this.isLed && this.#position < end) {
       await retry(options, async () => {
-        this.#position = await this.log.replay(this.#position, this.#listener);
+        const live =
+          this.#stage.name === "loading" ? await this.#liveRecords(this.#stage) : undefined;
+        this.#position = await this.log.replay(this.#position, this.#listener, live);
         this.#tellReaders();
         this.#deliverDue();
       });
     }
     this.#finishLoading();
+    if (this.isLoaded) {
+      this.#checkpoints.plan();
+    }
+  }
+
+  async #liveRecords(stage: Stage & { name: "loading" }): Promise<LiveRecords | undefined> {
+    stage.found ??= { live: await this.log.findLiveRecords() };
+    return stage.found.live;
   }
 
   #whenRead(): Promise<void> {

@@ -6,9 +6,10 @@ import {
   checkpointKind,
   finishedBy,
   pageIn,
-  pageOf,
+  pagesOf,
   storedForm,
 } from "./checkpoint.js";
+import { LiveRecords } from "./live-records.js";
 
 it("tells a replica that missed tombstones of every finished record, however many wait", () => {
   const first = 2 ** 40;
@@ -25,8 +26,9 @@ it("tells a replica that missed tombstones of every finished record, however man
   }
 
   const found: number[] = [];
-  for (let number = 0, startOffset = 0; startOffset < end; number++) {
-    const written = pageOf(leader, { number, startOffset }, end);
+  const pages = [...pagesOf(leader, [], end)];
+  expect(pages.pop()).toBe(pages[0]);
+  for (const [number, written] of pages.entries()) {
     const bytes = encodeRecordValue(checkpointKind, storedForm(written));
     expect(bytes.length).toBeLessThan(MAX_MESSAGE_BYTES_DEFAULT);
     const stored = openRecordValue(bytes).body.as(checkpointKind.body, "checkpoint");
@@ -34,7 +36,25 @@ it("tells a replica that missed tombstones of every finished record, however man
     expect(stored.endOffset).toBe(number === 0 ? written.endOffset : 0);
     found.push(...finishedBy(pageIn(stored), returned));
     expect(finishedBy(pageIn(stored), leader)).toEqual([]);
-    startOffset = written.endOffset;
   }
   expect(found).toEqual(finished);
+});
+
+it("lets a new leader skip records only by all pages of one checkpoint", () => {
+  const index = new WaitingRecords();
+  const end = 10 * (CHECKPOINT_OFFSETS_MAX + 5);
+  for (let offset = 10; offset < end; offset += 10) {
+    index.add({ offset, dueAtMs: 0, section: 1, sizeBytes: 1 });
+  }
+  const older = [...pagesOf(index, [end - 3, 15, end + 1], end)];
+  const newer = [...pagesOf(index, [15], end + 50)];
+  const nextOffsets = (pages) => {
+    const live = LiveRecords.listedIn(pages);
+    return live && [11, 0, 16, end - 9, end + 7].map((offset) => live.nextFrom(offset));
+  };
+
+  expect(nextOffsets([...older, ...newer])).toEqual([15, 10, 20, end + 50, end + 50]);
+  expect(nextOffsets([...older, newer[0]])).toEqual([15, 10, 20, end - 3, end + 7]);
+  expect(nextOffsets([older[0], newer[1]])).toBeUndefined();
+  expect(nextOffsets(older.map((page) => ({ ...page, replay: undefined })))).toBeUndefined();
 });

@@ -116,7 +116,7 @@ export const copiedHeaders = ({ headers }: DecodedRecord): Entry["headers"] =>
 export function openEnvelope(record: DecodedRecord): Entry {
   const envelope = decodeEnvelope(new Uint8Array(record.value as Uint8Array));
   const headers = copiedHeaders(record);
-  return { ...headFrom(record, envelope), key: envelope.key, value: envelope.value, headers };
+  return { key: envelope.key, value: envelope.value, headers, ...headFrom(record, envelope) };
 }
 
 export const isDeliverable = ({ label }: Pick<Envelope, "label">): boolean =>

@@ -44,6 +44,7 @@ import { InternalProducer } from "../../../partitions/producers/internal-produce
 import type { PartitionName } from "../../../util/partition-map.js";
 import { type CheckpointPage, checkpointKind, pageIn, storedForm } from "./checkpoint.js";
 import type { EntryHead, NewRecord } from "./entry.js";
+import { LiveRecords } from "./live-records.js";
 
 /** A batch for a target. Repeating it under the same producer id and sequence stores it once. */
 const deliveryKind = {
@@ -75,8 +76,8 @@ export interface ScheduleListener {
   /** `key` is a view of the batch. */
   finished?(offset: Offset, key: Uint8Array): void;
   /** The call has cancelled or rescheduled an envelope. */
-  changedBy?(callId: string): void;
-  delivering?(target: PartitionName, delivery: Delivery): void;
+  changedBy?(callId: string, offset: Offset): void;
+  delivering?(target: PartitionName, delivery: Delivery, offset: Offset): void;
   checkpointed?(page: CheckpointPage): void;
 }
 
@@ -85,12 +86,13 @@ const CALL_HEADER = "call";
 const REPLAY_BYTES = new Budget("delay.replay.bytes", 1024 * 1024);
 const WRITE_BYTES = new Budget("delay.write.bytes", 512 * 1024);
 const LOOKUP_BYTES = new Budget("delay.lookup.bytes", 16 * 1024);
+const FIRST_SEARCH = new Budget("delay.search.records", 256);
 
 const decoder = createTextDecoder();
 
 const bytesOf = (records: readonly NewRecord[]): number =>
   records.reduce(
-    (sum, record) => sum + RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 }),
+    (sum, record) => sum + RecordBatchBuilder.estimateBytes({ timestamp: 0, ...record }),
     0,
   );
 
@@ -117,15 +119,60 @@ export class ScheduleLog {
   }
 
   /**
+   * Searches the log from its end for the last whole checkpoint. That need not be committed, because
+   * it describes only records that were.
+   */
+  async findLiveRecords(): Promise<LiveRecords | undefined> {
+    const { log } = this.partition;
+    const pages: CheckpointPage[] = [];
+    let end = log.logEndOffset;
+    for (let span = FIRST_SEARCH.limit; this.isLed && end > log.logStartOffset; span *= 2) {
+      const start = Math.max(end - span, log.logStartOffset);
+      pages.push(...(await this.#pagesBetween(start, end)));
+      const live = LiveRecords.listedIn(pages);
+      // After a checkpoint of an earlier release, the search would only read the log twice.
+      if (live !== undefined || pages.some(({ replay }) => replay === undefined)) {
+        return live;
+      }
+      end = start;
+    }
+    return undefined;
+  }
+
+  async #pagesBetween(start: Offset, endOffset: Offset): Promise<CheckpointPage[]> {
+    const pages: CheckpointPage[] = [];
+    const listener: ScheduleListener = { checkpointed: (page) => void pages.push(page) };
+    const range = { endOffset, maxBytes: REPLAY_BYTES.limit, minOneBatch: true };
+    for (let offset = start; this.isLed && offset < endOffset; ) {
+      const { chunks, nextOffset, release } = await this.partition.log.read({ offset, ...range });
+      await replayBatches(chunks.flatMap(possiblePagesIn), listener, this.#runtime.compute);
+      release?.();
+      // The read omits a batch that crosses `endOffset`, which has several records and is no page.
+      offset = nextOffset > offset ? nextOffset : endOffset;
+    }
+    return pages;
+  }
+
+  /**
    * Passes some committed records from `from` on to the listener. Returns where to go on.
+   * @param live the records to pass on; by default, all
    * @throws MillraceError if the log cannot be read. The listener may have seen a part.
    */
-  async replay(from: Offset, listener: ScheduleListener): Promise<Offset> {
+  async replay(from: Offset, listener: ScheduleListener, live?: LiveRecords): Promise<Offset> {
     const { partition } = this;
-    const offset = Math.max(from, partition.logStartOffset);
-    const range = { offset, maxBytes: REPLAY_BYTES.limit, minOneBatch: true, isolation: COMMITTED };
-    const slice = await partition.read(range);
-    await replayBatches(slice.chunks, listener, this.#runtime.compute);
+    const start = Math.max(from, partition.logStartOffset);
+    const offset = live?.nextFrom(start) ?? start;
+    if (offset > start && offset >= partition.lastStableOffset) {
+      return offset;
+    }
+    const maxBytes = (live?.isSparseAt(offset) ? LOOKUP_BYTES : REPLAY_BYTES).limit;
+    const slice = await partition.read({
+      offset,
+      maxBytes,
+      minOneBatch: true,
+      isolation: COMMITTED,
+    });
+    await replayBatches(slice.chunks, listener, this.#runtime.compute, live);
     slice.release?.();
     if (slice.nextOffset <= offset) {
       throw new MillraceError("CORRUPT_MESSAGE", `the schedule cannot be read at offset ${offset}`);
@@ -209,7 +256,7 @@ export class ScheduleLog {
       });
       const timestamp = clock.nowMs();
       for (const record of records) {
-        builder.append({ ...record, timestamp });
+        builder.append({ timestamp, ...record });
       }
       await InternalProducer.write(this.partition, builder.build({ compute }));
       return true;
@@ -248,19 +295,31 @@ export const tombstoneOfCall = (entry: EntryHead, callId: string): NewRecord =>
 export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): Offset =>
   Number(decoder.decode(headers[0]?.value ?? new Uint8Array(0)));
 
+/** Returns the batches that may be a checkpoint's page, which the leader writes alone. */
+const possiblePagesIn = (chunk: Uint8Array): Uint8Array[] =>
+  [...batchHeaders(chunk)]
+    .filter(({ header }) => header.lastOffsetDelta === 0 && header.producerId < 0)
+    .map(({ header, position }) => chunk.subarray(position, position + header.sizeBytes));
+
 /** Passes the records of whole batches to the listener. */
 export async function replayBatches(
   chunks: readonly Uint8Array[],
   listener: ScheduleListener,
   compute: Compute,
+  live?: LiveRecords,
 ): Promise<void> {
   const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
   for (const chunk of chunks) {
-    for (const { position } of batchHeaders(chunk)) {
+    for (const { header: batch, position } of batchHeaders(chunk)) {
+      if (live !== undefined && live.nextFrom(batch.baseOffset) > batch.lastOffset) {
+        continue;
+      }
       const read = readBatch(chunk, position, options);
       const { header, payload } = read instanceof Promise ? await read : read;
       for (const record = new RecordWalker(header, payload); record.next(); ) {
-        replayRecord(record, listener);
+        if (live === undefined || live.nextFrom(record.offset) === record.offset) {
+          replayRecord(record, listener);
+        }
       }
     }
   }
@@ -272,7 +331,7 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   const key = bytes.subarray(keyStart, keyStart + keyLength);
   if (keyLength !== ENVELOPE_KEY_BYTES) {
     if (value !== null) {
-      replayOwnRecord(key, value, listener);
+      replayOwnRecord(offset, key, value, listener);
     }
   } else if (value === null && hasOnlyOffsetHeader(record)) {
     listener.finished?.(decimalAt(bytes, valueStart + OFFSET_HEADER_START.length + 1, end), key);
@@ -281,7 +340,7 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
     listener.finished?.(finishedOffsetOf({ headers }), key);
     const callId = headers.find((header) => header.key === CALL_HEADER)?.value;
     if (callId) {
-      listener.changedBy?.(decoder.decode(callId));
+      listener.changedBy?.(decoder.decode(callId), offset);
     }
   } else {
     const envelope = decodeEnvelope(value);
@@ -302,7 +361,7 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
 const OFFSET_HEADER_START = [2, 2 * OFFSET_HEADER.length, ...textBytes(OFFSET_HEADER)];
 const DIGIT_ZERO = 0x30;
 
-/** A new leader replays a day of such tombstones, so their header is read without making objects. */
+/** Without a checkpoint, a new leader replays a day of such tombstones, so their header is read without making objects. */
 function hasOnlyOffsetHeader({ bytes, valueStart }: RecordWalker): boolean {
   for (let index = 0; index < OFFSET_HEADER_START.length; index++) {
     if (bytes[valueStart + index] !== OFFSET_HEADER_START[index]) {
@@ -321,11 +380,16 @@ function decimalAt(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /** Passes on a record that a leader wrote: a delivery or a checkpoint. */
-function replayOwnRecord(key: Uint8Array, value: Uint8Array, listener: ScheduleListener): void {
+function replayOwnRecord(
+  offset: Offset,
+  key: Uint8Array,
+  value: Uint8Array,
+  listener: ScheduleListener,
+): void {
   const { body, type, version } = openRecordValue(value);
   if (type === deliveryKind.type && version <= deliveryKind.version) {
     const target = checkedItem(key).as(deliveryKey, "target");
-    listener.delivering?.(target, body.as(deliveryKind.body, "delivery"));
+    listener.delivering?.(target, body.as(deliveryKind.body, "delivery"), offset);
   } else if (type === checkpointKind.type && version <= checkpointKind.version) {
     listener.checkpointed?.(pageIn(body.as(checkpointKind.body, "checkpoint")));
   } else {

@@ -1,20 +1,51 @@
-// The latest calls that have cancelled or rescheduled a record. A call that is repeated after a lost
-// response must not change the id's next record too. Each leader learns the calls from the log's tombstones.
+// The latest calls that have changed the schedule, by their ids. A call that is repeated after a lost
+// response must not have its effect again. Each leader learns the calls from their records in the log.
 
-const REMEMBERED_MIN = 25_000;
+import type { Offset } from "@millrace/protocol";
+import type { Clock } from "@millrace/runtime";
 
-export class RecentCalls {
-  #newer = new Set<string>();
-  #older = new Set<string>();
+/** A checkpoint passes on only the calls of this time, because each costs the next leader a read. */
+const PASSED_ON_MS = 600_000;
 
-  add(callId: string): void {
-    if (this.#newer.add(callId).size >= REMEMBERED_MIN) {
+interface Call<Result> {
+  readonly result: Result;
+  readonly offset: Offset;
+  readonly readAtMs: number;
+}
+
+export class RecentCalls<Result> {
+  readonly #clock: Clock;
+  readonly #rememberedMin: number;
+  #newer = new Map<string, Call<Result>>();
+  #older = new Map<string, Call<Result>>();
+
+  constructor(clock: Clock, rememberedMin: number) {
+    this.#clock = clock;
+    this.#rememberedMin = rememberedMin;
+  }
+
+  /** @param offset the record that shows the call */
+  add(callId: string, offset: Offset, result: Result): void {
+    this.#newer.set(callId, { result, offset, readAtMs: this.#clock.monotonicMs() });
+    if (this.#newer.size >= this.#rememberedMin) {
       this.#older = this.#newer;
-      this.#newer = new Set();
+      this.#newer = new Map();
     }
   }
 
   has(callId: string): boolean {
     return this.#newer.has(callId) || this.#older.has(callId);
+  }
+
+  resultOf(callId: string): Result | undefined {
+    return (this.#newer.get(callId) ?? this.#older.get(callId))?.result;
+  }
+
+  /** Returns the offsets of the records that the next leader must read. */
+  offsets(): Offset[] {
+    const sinceMs = this.#clock.monotonicMs() - PASSED_ON_MS;
+    return [...this.#older.values(), ...this.#newer.values()]
+      .filter(({ readAtMs }) => readAtMs > sinceMs)
+      .map(({ offset }) => offset);
   }
 }

@@ -60,8 +60,11 @@ interface Confirmation {
   readonly isUnchecked: boolean;
 }
 
+const REMEMBERED_CALLS_MIN = 25_000;
+
 export class RecordRequests {
-  readonly calls = new RecentCalls();
+  /** The calls that have cancelled or rescheduled a record. A repeat must not change the id's next record too. */
+  readonly calls: RecentCalls<true>;
   readonly #context: SchedulerContext;
   readonly #labelled: LabelledEntries;
   readonly #copies: ScheduleCopies;
@@ -72,6 +75,7 @@ export class RecordRequests {
     this.#context = context;
     this.#labelled = labelled;
     this.#copies = copies;
+    this.calls = new RecentCalls(context.services.runtime.clock, REMEMBERED_CALLS_MIN);
   }
 
   /** Resolves to the record that waits under a record id, or under the broker's id. */

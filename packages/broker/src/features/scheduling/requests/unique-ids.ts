@@ -10,6 +10,7 @@ import { holderOf } from "../log/dropped-duplicates.js";
 import { type Entry, enclose, isUniqueJob, type NewRecord, nameOf } from "../log/entry.js";
 import type { ScheduledEnvelope } from "../log/schedule-log.js";
 import { demandWritable } from "./change-checks.js";
+import { RecentCalls } from "./recent-calls.js";
 import type { RecordRequests } from "./record-requests.js";
 
 export interface SentJob {
@@ -35,22 +36,24 @@ export class UniqueIds {
   readonly #records: RecordRequests;
   readonly #fences = new Map<TopicId, number>();
   /** The latest unique jobs by token. A repeated request must not bring back one that was cancelled since. */
-  #newer = new Map<string, DelayedJob>();
-  #older = new Map<string, DelayedJob>();
+  readonly calls: RecentCalls<DelayedJob>;
 
   constructor(context: SchedulerContext, labelled: LabelledEntries, records: RecordRequests) {
     this.#context = context;
     this.#labelled = labelled;
     this.#records = records;
+    this.calls = new RecentCalls(context.services.runtime.clock, REMEMBERED_MIN);
   }
 
-  scheduled({ dueAtMs: deliverAt, key: envelopeKey, label }: ScheduledEnvelope): void {
+  scheduled({ dueAtMs: deliverAt, key: envelopeKey, label, offset }: ScheduledEnvelope): void {
     if (label?.origin && isUniqueJob({ envelopeKey, label })) {
-      const { offset, token } = label.origin;
-      this.#newer.set(token, { offset, token, deliverAt, checksum: null });
-      if (this.#newer.size >= REMEMBERED_MIN) {
-        [this.#older, this.#newer] = [this.#newer, new Map()];
-      }
+      const { token } = label.origin;
+      this.calls.add(token, offset, {
+        offset: label.origin.offset,
+        token,
+        deliverAt,
+        checksum: null,
+      });
     }
   }
 
@@ -65,8 +68,7 @@ export class UniqueIds {
     this.#fences.set(topicId, fence);
     const waiting = await this.#waiting(topicId, new Set(jobs.map(({ recordId }) => recordId)));
     const holders = jobs.map(
-      ({ recordId, token }) =>
-        this.#newer.get(token) ?? this.#older.get(token) ?? waiting.get(recordId) ?? null,
+      ({ recordId, token }) => this.calls.resultOf(token) ?? waiting.get(recordId) ?? null,
     );
     return { holders, fence };
   }

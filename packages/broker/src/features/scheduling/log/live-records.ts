@@ -1,0 +1,66 @@
+// Lets a new leader skip the schedule's history, which is mostly a day of tombstones. Before the end of
+// the last whole checkpoint, it reads only the records that the checkpoint lists.
+
+import type { Offset } from "@millrace/protocol";
+import type { CheckpointPage } from "./checkpoint.js";
+
+/** One large read is cheaper than this many lookups among that many offsets. */
+const DENSE = { records: 64, offsets: 10_000 };
+
+export class LiveRecords {
+  /** The listed records that are no waiting envelopes. */
+  readonly others: ReadonlySet<Offset>;
+  readonly #offsets: readonly Offset[];
+  readonly #endOffset: Offset;
+  #index = 0;
+
+  private constructor(pages: readonly CheckpointPage[], endOffset: Offset) {
+    const lists = pages.map(({ replay, waiting }) =>
+      waiting.concat(replay?.others ?? []).sort((a, b) => a - b),
+    );
+    this.others = new Set(pages.flatMap(({ replay }) => replay?.others ?? []));
+    this.#offsets = ([] as Offset[]).concat(...lists);
+    this.#endOffset = endOffset;
+  }
+
+  /**
+   * Returns the records of the newest checkpoint that has all its pages among these. Pages of
+   * different checkpoints do not fit: one may list an envelope whose tombstone the other skips.
+   */
+  static listedIn(pages: readonly CheckpointPage[]): LiveRecords | undefined {
+    const ends = new Set(pages.flatMap(({ replay }) => replay?.from ?? []));
+    for (const end of [...ends].sort((a, b) => b - a)) {
+      const own = pages.filter(({ replay }) => replay?.from === end);
+      const chain: CheckpointPage[] = [];
+      let covered = 0;
+      for (const page of own.sort((a, b) => a.startOffset - b.startOffset)) {
+        if (page.startOffset === covered) {
+          chain.push(page);
+          covered = page.endOffset;
+        }
+      }
+      if (covered === end) {
+        return new LiveRecords(chain, end);
+      }
+    }
+    return undefined;
+  }
+
+  /** Returns the first offset from `offset` on that must be read. It is quick for rising offsets. */
+  nextFrom(offset: Offset): Offset {
+    const offsets = this.#offsets;
+    while (this.#index > 0 && (offsets[this.#index - 1] as Offset) >= offset) {
+      this.#index -= 1;
+    }
+    while (this.#index < offsets.length && (offsets[this.#index] as Offset) < offset) {
+      this.#index += 1;
+    }
+    return offsets[this.#index] ?? Math.max(offset, this.#endOffset);
+  }
+
+  /** Whether few of the records behind `offset` must be read. */
+  isSparseAt(offset: Offset): boolean {
+    const first = this.nextFrom(offset);
+    return (this.#offsets[this.#index + DENSE.records] ?? this.#endOffset) - first > DENSE.offsets;
+  }
+}

@@ -1,0 +1,98 @@
+// A new leader of the schedule loads from the last checkpoint, and still knows all that matters.
+
+import type { BrokerOptions } from "@millrace/broker";
+import { MillraceError, RecordWalker } from "@millrace/protocol";
+import { withBudgets } from "@millrace/runtime/internal";
+import { defineQueue } from "millrace";
+import { Client } from "millrace/internal";
+import { afterEach, expect, it, vi } from "vitest";
+import { simulated } from "../sdk/sdk-world.js";
+
+const reports = defineQueue("reports");
+const later = { id: "report", delayMs: "1h" };
+
+let broker: BrokerOptions;
+const planted = {
+  changeBroker(parts) {
+    broker = parts;
+    return parts;
+  },
+};
+
+afterEach(() => vi.restoreAllMocks());
+
+const withEarlyCheckpoints = (body) =>
+  withBudgets(
+    ({ defaultLimit, name }) => (name === "delay.checkpoint.records" ? 1 : defaultLimit),
+    () => simulated(body, { planted }),
+  );
+
+async function cutPower({ sleep, world }) {
+  await sleep(1_000);
+  world.prod.host.hosts[0].crash({ powerLoss: true }, 500);
+  await sleep(3_000);
+}
+
+it("reads the waiting records, and not the delivered ones", () =>
+  withEarlyCheckpoints(async (scene) => {
+    const { client, sleep } = scene;
+    const admin = client.admin();
+    const producer = client.producer();
+    const send = (length, delayMs) =>
+      producer.send(Array.from({ length }, () => ({ topic: "t", value: "x", delayMs })));
+    const delivered = async () => (await admin.listOffsets("t", "latest"))[0].offset;
+    await admin.createTopic("t", { partitions: 1 });
+    for (let round = 0; round < 3; round++) {
+      await send(1, 30_000);
+      await send(1_000, 1);
+      await sleep(1_000);
+    }
+
+    const walk = vi.spyOn(RecordWalker.prototype, "next");
+    await cutPower(scene);
+    await send(1, 1);
+    await sleep(1_000);
+    expect(walk.mock.calls.length).toBeGreaterThan(3);
+    expect(walk.mock.calls.length).toBeLessThan(100);
+    expect(await delivered()).toBe(3_001);
+    await sleep(30_000);
+    expect(await delivered()).toBe(3_004);
+    // The lane has kept its producer id, under which a repeated batch is recognized.
+    expect(broker.logs.getLog("t", 0).producers.size).toBe(1);
+  }));
+
+it.each([
+  {
+    api: "changeScheduled",
+    call: (queue) => queue.add("May", later).then(() => queue.cancel(later.id)),
+    meanwhile: (queue) => queue.add("June", later),
+    delayed: 1,
+  },
+  {
+    api: "addUniqueJobs",
+    call: (queue) => queue.add("May", { ...later, unique: true }),
+    meanwhile: (queue) => queue.cancel(later.id),
+    delayed: 0,
+  },
+])("recognizes a repeated $api from before the checkpoint", ({ api, call, delayed, meanwhile }) =>
+  withEarlyCheckpoints(async (scene) => {
+    const queue = scene.client.queue(reports);
+    const caller = scene.connect();
+    const cluster = Client.clusterOf(caller);
+    const request = cluster.request.bind(cluster);
+    let attempts = 0;
+    cluster.request = async (...parts) => {
+      const response = await request(...parts);
+      if (parts[1] !== api || ++attempts > 1) {
+        return response;
+      }
+      await scene.sleep(500);
+      await meanwhile(queue);
+      await cutPower(scene);
+      throw new MillraceError("REQUEST_TIMED_OUT");
+    };
+    await call(caller.queue(reports));
+    expect(attempts).toBe(2);
+    expect(await queue.counts()).toMatchObject({ delayed });
+  }),
+);
