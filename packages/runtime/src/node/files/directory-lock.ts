@@ -36,6 +36,20 @@ const locked = (path: string): FileError =>
     `${path} is in use by another process or another open log directory`,
   );
 
+/**
+ * `fs.rm` would leave the socket's status in a buffer that Node's `realpathSync` reads. The next import
+ * through a link, as pnpm makes them, would then load a second copy of its package.
+ */
+async function removeSocket(path: string): Promise<void> {
+  try {
+    await fs.unlink(path);
+  } catch (error) {
+    if (errnoOf(error) !== "ENOENT") {
+      throw error;
+    }
+  }
+}
+
 /** This process's socket in the contest for one directory. */
 class Contender {
   readonly name = `${LOCK_PREFIX}${randomBytes(8).toString("hex")}`;
@@ -71,7 +85,7 @@ class Contender {
 
   async withdraw(): Promise<void> {
     // The name goes first: as long as it is there, the socket behind it is alive.
-    await fs.rm(`${this.#directory}/${this.name}`, { force: true });
+    await removeSocket(`${this.#directory}/${this.name}`);
     for (const socket of this.#waiting) {
       socket.destroy();
     }
@@ -111,7 +125,7 @@ async function isObstacle(directory: string, own: string, name: string): Promise
     probeSocket(path, name > own ? ANSWER_TIMEOUT_MS : 0),
   );
   if (probe === "dead") {
-    await fs.rm(`${directory}/${name}`, { force: true });
+    await removeSocket(`${directory}/${name}`);
   }
   // A smaller contender goes first, whatever becomes of it; a larger one that closed has withdrawn.
   return probe === "alive" || probe === "answered";
@@ -130,7 +144,7 @@ async function lockBySocket(directory: string): Promise<DirectoryLock> {
     contender.hold();
     for (const name of await fs.readdir(directory)) {
       if (name.startsWith(BINDING_PREFIX)) {
-        await fs.rm(`${directory}/${name}`, { force: true });
+        await removeSocket(`${directory}/${name}`);
       }
     }
   } catch (error) {
