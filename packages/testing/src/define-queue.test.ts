@@ -124,6 +124,21 @@ describe("defineQueue", () => {
     expect(await queue.counts()).toMatchObject({ delayed: 0, waiting: 0 });
   });
 
+  it.each([0, 257])("names an id of %i bytes as its caller wrote it", async (length) => {
+    const client = broker.client();
+    const id = "x".repeat(length);
+    const naming = (name: RegExp) => ({
+      code: "INVALID_ARGUMENT",
+      reason: expect.stringMatching(name),
+    });
+    await expect(client.queue(emails).add({ to: "a" }, { id })).rejects.toMatchObject(
+      naming(/^id: /),
+    );
+    await expect(
+      client.admin().queues.job("emails", { topic: "emails", jobId: id }),
+    ).rejects.toMatchObject(naming(/jobId: /));
+  });
+
   it("refuses a wrong name, schema, option or job", async () => {
     expect(() => defineQueue("e:mails")).toThrow("name");
     expect(() => defineQueue("a", { data: { to: "string" } })).toThrow("data");

@@ -13,7 +13,7 @@ import {
 } from "@millrace/client-core";
 import { duration, millisecondsOf } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
-import { UNIQUE } from "@millrace/client-producer/internal";
+import { argumentError, UNIQUE } from "@millrace/client-producer/internal";
 import {
   DELAY_MS_MAX,
   JOB_TOKEN_HEADER,
@@ -22,6 +22,7 @@ import {
   RECORD_COPY_HEADER,
   RECORD_ID_HEADER,
   RECORD_MARK_HEADER,
+  recordIdProblem,
 } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
@@ -93,7 +94,7 @@ const wrongOptionHints = {
   repeat: "call queue.schedule()",
 };
 
-/** @throws MillraceError `INVALID_CONFIG_VALUE` */
+/** @throws MillraceError `INVALID_CONFIG_VALUE`, or `INVALID_ARGUMENT` for an id that no record can have */
 export function checkAddOptions(queue: string, data: unknown, options: AddOptions): void {
   if (options === NO_OPTIONS) {
     return;
@@ -104,6 +105,10 @@ export function checkAddOptions(queue: string, data: unknown, options: AddOption
     refuseUnknown(`${message}${hint}`),
   );
   const { delayMs, id, replace } = options;
+  const problem = id === undefined ? undefined : recordIdProblem(id);
+  if (problem !== undefined) {
+    throw argumentError(`id: ${problem}`);
+  }
   // Every look-up of such an id would find the earlier job, whose position it names.
   if (id !== undefined && parseJobRecord(queue, id) !== undefined) {
     throw refusal(

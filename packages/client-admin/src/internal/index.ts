@@ -6,7 +6,7 @@
 export type { QueueActivity } from "@millrace/protocol/internal";
 export { mapBounded } from "../calls/map-bounded.js";
 export { findDelayedIds } from "../features/jobs/delayed-ids.js";
-export { countJobs, countStates, findJob, resultOf } from "../features/jobs/job-answers.js";
+export { countJobs, countStates, endOf, findJob, resultOf } from "../features/jobs/job-answers.js";
 export {
   type JobList,
   type ListedJob,

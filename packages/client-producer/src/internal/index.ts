@@ -4,6 +4,7 @@
  */
 
 export { BrokerWarnings } from "../batches/broker-warnings.js";
+export { argumentError } from "../batches/delivery-errors.js";
 export { withCopiedBytes } from "../intake/copied-bytes.js";
 export { RoundRobinPartitioner } from "../intake/partitioner.js";
 export {

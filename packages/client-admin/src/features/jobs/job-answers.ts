@@ -87,7 +87,10 @@ export async function findJob(
     "recordId" in name ? { jobId: name.recordId, isRecordId: true } : { jobId: name.jobId };
   const problem = recordIdProblem(id.jobId);
   if (problem !== undefined) {
-    throw new MillraceError("INVALID_ARGUMENT", `recordId: ${problem}`);
+    throw new MillraceError(
+      "INVALID_ARGUMENT",
+      `${id.isRecordId ? "recordId" : "jobId"}: ${problem}`,
+    );
   }
   const question = { topic, ...id, withResult, withValue, ...(withValue && { withContent: true }) };
   return await answerOr(query, topic, ask(query, question), () =>
@@ -101,6 +104,15 @@ export async function resultOf(
   name: JobIdentifier,
   record?: JobRecord,
 ): Promise<StoredResult | undefined> {
+  return (await endOf(query, name, record)).result;
+}
+
+/** As `resultOf`, with a status that has the result's attempt. An older broker may give no status. */
+export function endOf(
+  query: JobQuery,
+  name: JobIdentifier,
+  record?: JobRecord,
+): Promise<Partial<JobOutcome>> {
   const answer = ask(query, {
     ...name,
     place: record ?? null,
@@ -109,7 +121,7 @@ export async function resultOf(
   });
   const older = (): Promise<Pick<JobOutcome, "result">> =>
     record ? findResult(query, name.jobId, record) : newestOutcome(query, name);
-  return (await answerOr(query, name.topic, answer, older)).result;
+  return answerOr(query, name.topic, answer, older);
 }
 
 /** Counts the jobs in these states. Unlike `countJobs`, it waits for a count of failed jobs that is missing. */
