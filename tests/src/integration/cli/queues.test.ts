@@ -49,6 +49,21 @@ it("shows priorities where a job has one", async () => {
   expect((await run("prioritize mails --off")).stderr).toContain("prioritized: true");
 });
 
+it("gives no hint on configuration keys to a queue with several partitions", async () => {
+  await using broker = await createTestBroker();
+  await broker
+    .client()
+    .queue(defineQueue("mails", { partitions: 3 }))
+    .ready();
+  for (const line of ["prioritize mails", "limit mails --max-running 2"]) {
+    const { code, stderr } = await millrace(
+      `queues ${line} --new --json -b ${broker.url}`.split(" "),
+    );
+    expect(code).toBe(1);
+    expect(JSON.parse(stderr).error).toMatchObject({ code: "INVALID_CONFIG", hint: null });
+  }
+});
+
 it("counts delayed jobs, finds a job without its topic, and points to the right command", async () => {
   await using broker = await createTestBroker();
   const run = (line: string) => millrace([...line.split(" "), "--bootstrap", broker.url]);

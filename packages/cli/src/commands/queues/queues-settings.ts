@@ -41,6 +41,13 @@ async function requireKnown(
   }
 }
 
+/** These commands take no configuration key, and the broker's refusal has its own remedy. */
+function withoutHintOnKeys(error: unknown): never {
+  throw isMillraceError(error) && error.code === "INVALID_CONFIG"
+    ? new CliError(error.reason, { code: error.code, cause: error })
+    : error;
+}
+
 async function alter(
   context: CommandContext,
   queue: string,
@@ -52,7 +59,7 @@ async function alter(
     if (options.new !== true) {
       await requireKnown(context, admin, queue);
     }
-    await change(admin.queues);
+    await change(admin.queues).catch(withoutHintOnKeys);
     return await admin.queues.settings(queue, { signal });
   });
   const { paused, rateLimit } = settings;
