@@ -106,6 +106,7 @@ async function readPages(page: Page, { look }: Scene): Promise<void> {
   await search(page, "hooli-1");
   await follow(page, "The job hooli-1 of reports: done");
   await page.getByText("files.example/hooli-1.pdf").waitFor();
+  await page.locator(".job-facts", { hasText: /Attempts1.*Started.*Finished/ }).waitFor();
   await look("result");
   await follow(page, "reports");
   await follow(page, "Done");

@@ -6,7 +6,7 @@ import { admin, cluster, reason } from "./cluster.js";
 import { client } from "./records.js";
 import { readWork } from "./work.js";
 
-export { type ListPosition, listJobs } from "@millrace/client-admin/internal";
+export { endOf, type ListPosition, listJobs } from "@millrace/client-admin/internal";
 
 export interface QueueFigures extends QueueSettings {
   readonly topics: readonly string[];

@@ -1,12 +1,9 @@
-// Shows a job's last error or its result, and the actions that are still possible.
+// Shows a job's last error, and the actions that are still possible.
 
 import type { QueueJob } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { admin } from "../data/cluster.js";
-import { usePolling } from "../data/polling.js";
-import { ValueView } from "../records/value-view.js";
-import { Problem, Snippet } from "../ui/bits.js";
+import { Snippet } from "../ui/bits.js";
 import { JobButtons, RemoveDialog } from "./job-actions.js";
 import { When } from "./job-texts.js";
 
@@ -18,9 +15,6 @@ interface Props {
 
 export function JobReport(props: Props): JSX.Element | null {
   const { state } = props.job;
-  if (state === "done") {
-    return <Result {...props} />;
-  }
   // The page shows the dead letter of a failed job, which also has the stack.
   return state === "failed" || state === "removed" ? null : <Unfinished {...props} />;
 }
@@ -63,20 +57,5 @@ function Unfinished({ groupId, job, onChange }: Props): JSX.Element {
       />
       {isRemoving && <RemoveDialog groupId={groupId} job={job} onClose={close} />}
     </>
-  );
-}
-
-function Result({ groupId, job }: Props): JSX.Element {
-  const { data, error } = usePolling(
-    () => admin.queues.result(groupId, job),
-    0,
-    `${job.partition} ${job.offset}`,
-  );
-  return data === undefined ? (
-    <Problem error={error} />
-  ) : (
-    <div class="job-result">
-      <ValueView bytes={data.value} label="Result" />
-    </div>
   );
 }

@@ -2,13 +2,26 @@
 
 import type { DeadLetterTopic, FailedRecord, ListJobsOptions, QueueJob } from "millrace";
 import { admin, cluster } from "../data/cluster.js";
-import { type ListPosition, listJobs } from "../data/queues.js";
+import { endOf, type ListPosition, listJobs } from "../data/queues.js";
 import { jobIdOfLetter } from "../data/records.js";
 import { shownBytes } from "../schemas/decoded-records.js";
 import type { DeadJob, DelayedJob, JobSource } from "./job-pages.js";
 
 const LIST_TIMEOUT_MS = 10_000;
 const positions = new WeakMap<QueueJob, ListPosition>();
+
+const queryOf = (groupId: string) => ({
+  context: { client: cluster(), timeoutMs: LIST_TIMEOUT_MS, isIdleTimeout: false },
+  groupId,
+  options: {},
+});
+
+/** Reads a done job's result, which also has its attempts and times. */
+export const readEnd = (
+  groupId: string,
+  { jobId, offset, partition, timestamp, topic }: QueueJob,
+): ReturnType<typeof endOf> =>
+  endOf(queryOf(groupId), { jobId, topic }, { offset, partition, timestamp });
 
 /** A list of done jobs is that of one topic. */
 export const storedJobs =
@@ -18,12 +31,7 @@ export const storedJobs =
     topic?: string,
   ): JobSource<QueueJob> =>
   async (last, limit) => {
-    const query = {
-      context: { client: cluster(), timeoutMs: LIST_TIMEOUT_MS, isIdleTimeout: false },
-      groupId,
-      options: {},
-    };
-    const listed = await listJobs(query, {
+    const listed = await listJobs(queryOf(groupId), {
       state,
       topic,
       limit,

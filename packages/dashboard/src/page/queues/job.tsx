@@ -11,11 +11,13 @@ import { link, route } from "../data/router.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { findRecord } from "../records/find-record.js";
 import { RecordPanel } from "../records/record-panel.js";
+import { ValueView } from "../records/value-view.js";
 import { Empty, Pending, Problem, Snippet, State } from "../ui/bits.js";
 import { LetterActions } from "../views/dead-letters/letter-actions.js";
 import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
 import type { DelayedJob } from "./job-pages.js";
 import { JobReport } from "./job-report.js";
+import { readEnd } from "./job-sources.js";
 import { progressText, When } from "./job-texts.js";
 import { shownId } from "./shown-id.js";
 
@@ -134,6 +136,9 @@ function Details(props: {
     return <p>The job was removed while it was delayed.</p>;
   }
   const position = { topic: job.topic, partition: job.partition ?? 0, offset: job.offset ?? 0 };
+  if (job.state === "done") {
+    return <Done groupId={groupId} job={job} />;
+  }
   return (
     <>
       <Facts facts={job.state === "unknown" ? [["Topic", job.topic]] : factsOf(job)} />
@@ -143,6 +148,23 @@ function Details(props: {
         <Failure key={job.offset} groupId={groupId} job={job} {...position} />
       )}
       <StoredRecord {...position} />
+    </>
+  );
+}
+
+function Done({ groupId, job }: { readonly groupId: string; readonly job: QueueJob }): JSX.Element {
+  const { offset, partition, topic } = job;
+  const { data, error } = usePolling(() => readEnd(groupId, job), 0, `${partition} ${offset}`);
+  return (
+    <>
+      <Facts facts={factsOf(data?.status?.state === "done" ? data.status : job)} />
+      <Problem error={error} />
+      {data?.result && (
+        <div class="job-result">
+          <ValueView bytes={data.result.value} label="Result" />
+        </div>
+      )}
+      <StoredRecord topic={topic} partition={partition} offset={offset} />
     </>
   );
 }
@@ -193,6 +215,7 @@ function factsOf(job: QueueJob): Fact[] {
     ["Waits for", job.isHeldBack && "its key's limit"],
     timeFact("Added", job.timestamp),
     timeFact("Started", job.startedAt),
+    timeFact("Finished", job.finishedAt),
     ["Worker", worker && shownId(worker)],
     ["Progress", progress === undefined ? undefined : progressText(progress)],
     timeFact("Next attempt", job.retryAt),
