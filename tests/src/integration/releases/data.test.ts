@@ -6,7 +6,8 @@ import { expect, it } from "vitest";
 import { ownRoot, recordedFiles, recordsFolder } from "./checkout.js";
 import { DATA_DIRECTORY, loadCode, SampleCluster } from "./sample-cluster.js";
 import { sendIdempotentBatch } from "./sample-content.js";
-import { loginOf, readFacts } from "./sample-facts.js";
+import { covers, loginOf, readFacts } from "./sample-facts.js";
+import { jobsOutOfTurn } from "./sample-priorities.js";
 import { loadSample } from "./samples.js";
 
 const code = await loadCode(ownRoot);
@@ -50,6 +51,9 @@ it.each(samples)("%s opens whole, and takes new records", (path) => {
     const client = cluster.client(loginOf(sample.scope));
     const sent = await client.producer().send({ topic: "trimmed", value: "new" });
     expect(sent.offset).toBe(20);
+    if (covers(sample.scope, "priorities")) {
+      expect(await jobsOutOfTurn(cluster, client)).toEqual([]);
+    }
     await client.close();
     await cluster.stop();
     expect(await findingsOf(cluster)).toEqual([]);

@@ -19,6 +19,7 @@ import {
 } from "./sample-facts.js";
 import { writeKeyCredentials, writeKeys } from "./sample-keys.js";
 import { writeOutcomes } from "./sample-outcomes.js";
+import { writePriorities } from "./sample-priorities.js";
 import { writeRepeats } from "./sample-repeats.js";
 
 const NEW_PRODUCER = {
@@ -373,6 +374,9 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   }
   if (covers(scope, "repeats")) {
     await writeRepeats(cluster, client);
+  }
+  if (covers(scope, "priorities")) {
+    await writePriorities(cluster, client);
   }
   if (hasUsers(scope)) {
     await writeTransactions(cluster, client);

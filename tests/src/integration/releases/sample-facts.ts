@@ -6,6 +6,7 @@ import type { Admin, Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
 import { keyFacts } from "./sample-keys.js";
 import { outcomeFacts, REWOUND_GROUP } from "./sample-outcomes.js";
+import { priorityFacts } from "./sample-priorities.js";
 import { repeatFacts } from "./sample-repeats.js";
 
 const SCOPES = [
@@ -18,6 +19,7 @@ const SCOPES = [
   "control",
   "keys",
   "repeats",
+  "priorities",
 ] as const;
 
 /**
@@ -26,7 +28,7 @@ const SCOPES = [
  * cluster settings and pins. `parking` adds the data of `metadata.version` 13: parked jobs, a
  * replacement and a setting of groups. `control` adds that of version 14: removed jobs, limits of
  * running jobs, and results. `keys` adds that of versions 15 and 16: see sample-outcomes.ts and sample-keys.ts.
- * `repeats` adds that of version 17: see sample-repeats.ts.
+ * `repeats` adds that of version 17: see sample-repeats.ts. `priorities` adds that of version 18: see sample-priorities.ts.
  */
 export type Scope = (typeof SCOPES)[number];
 
@@ -256,6 +258,9 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
   }
   if (covers(scope, "repeats")) {
     facts["repeats"] = await repeatFacts(cluster, client);
+  }
+  if (covers(scope, "priorities")) {
+    facts["priorities"] = await priorityFacts(cluster, client);
   }
   await client.close();
   return facts;
