@@ -1,6 +1,6 @@
 // Checks every publishable package as its users get it: packs what is built, looks at what the tarball holds, runs
 // publint (strict) and attw on it, and compiles all type declarations once with the DOM's types only and once
-// with Node's only.
+// with Node's only. The newest and the oldest supported TypeScript each do that.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -18,6 +18,9 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { checkPackage as checkTypes, createPackageFromTarballData } from "@arethetypeswrong/core";
 import { npmCommand, toolCommand } from "./programs.js";
+
+/** The declarations have generic typed arrays, which 5.6 lacks. */
+const OLDEST_TYPESCRIPT = "typescript@5.7.2";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const scratch = mkdtempSync(join(tmpdir(), "millrace-pack-"));
@@ -84,10 +87,11 @@ function contentProblems({ manifest, path }, tarball) {
 }
 
 function tool(packageName, name, args, options = {}) {
-  const result = spawnSync(...toolCommand(packageName, name, args), {
-    encoding: "utf8",
-    ...options,
-  });
+  return problemsOf(name, toolCommand(packageName, name, args), options);
+}
+
+function problemsOf(name, command, options) {
+  const result = spawnSync(...command, { encoding: "utf8", ...options });
   return result.status === 0
     ? []
     : [`${name}: ${(result.stdout + result.stderr).trim().split("\n").slice(-15).join("\n    ")}`];
@@ -149,9 +153,19 @@ function checkDeclarations(entries, { label, compilerOptions, skip }) {
   };
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
-  const problems = tool("native-typescript", "tsc", ["-p", join(folder, "tsconfig.json")], {
-    cwd: root,
-  });
+  const project = ["-p", join(folder, "tsconfig.json")];
+  const oldest = npmCommand(
+    "exec",
+    "--yes",
+    `--package=${OLDEST_TYPESCRIPT}`,
+    "--",
+    "tsc",
+    ...project,
+  );
+  const problems = [
+    ...tool("native-typescript", "tsc", project, { cwd: root }),
+    ...problemsOf(OLDEST_TYPESCRIPT, oldest, { cwd: scratch }),
+  ];
   console.log(
     `${problems.length === 0 ? "ok  " : "FAIL"} declarations with ${label} only (${lines.length} entries)`,
   );

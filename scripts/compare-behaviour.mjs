@@ -6,14 +6,14 @@
 // The default is the newest release, which is built from git unless `--released` names a built checkout.
 // `--checkout` takes another built checkout in the place of today's.
 
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual, parseArgs } from "node:util";
-import { npmCommand, toolCommand } from "./programs.js";
-import { extract, planOf, versions } from "./release-plans.js";
+import { toolCommand } from "./programs.js";
+import { buildRelease, versions } from "./release-plans.js";
 
 /**
  * @typedef {{ table: string, row: string, column: string, isRight: boolean, seen: unknown }} Cell
@@ -35,19 +35,6 @@ const tables =
     : ["reads", "waits", "writes", "callbacks", "deletions", "costs"];
 const scratch = mkdtempSync(join(tmpdir(), "millrace-behaviour-"));
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
-
-/** @returns {string} a folder with all of the release's packages built, because a table may load any of them */
-function buildRelease() {
-  const cwd = extract(planOf(flags.release).commit);
-  const env = { ...process.env, TURBO_TELEMETRY_DISABLED: "1" };
-  for (const parameters of [
-    ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit"],
-    ["run", "build", "--", "--filter=./apps/*", "--filter=./packages/*"],
-  ]) {
-    execFileSync(...npmCommand(...parameters), { cwd, env, encoding: "utf8" });
-  }
-  return cwd;
-}
 
 /**
  * @param {string} checkout whose SDK and broker run the cells
@@ -115,7 +102,7 @@ const list = join("tests", "releases", flags.release, "behaviour.json");
 const entries = existsSync(join(root, list))
   ? JSON.parse(readFileSync(join(root, list), "utf8"))
   : [];
-const released = observe(flags.released ?? buildRelease());
+const released = observe(flags.released ?? buildRelease(flags.release));
 const today = observe(flags.checkout);
 // Two results that both keep the rule differ only where it allows that, as in a message's wording.
 const differences = [...today].filter(([name, { isRight, seen, table }]) => {

@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { npmCommand } from "./programs.js";
 
 /**
  * @typedef {{ file: string, test: string, reason: string, mayPass?: boolean }} Difference
@@ -42,4 +43,21 @@ export function extract(commit) {
   });
   execFileSync("tar", ["-xf", archive], { cwd: folder });
   return folder;
+}
+
+/**
+ * Returns a temporary checkout of a release, with all of its packages built.
+ * @param {string} version
+ * @returns {string}
+ */
+export function buildRelease(version) {
+  const cwd = extract(planOf(version).commit);
+  const env = { ...process.env, TURBO_TELEMETRY_DISABLED: "1" };
+  for (const parameters of [
+    ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit"],
+    ["run", "build", "--", "--filter=./apps/*", "--filter=./packages/*"],
+  ]) {
+    execFileSync(...npmCommand(...parameters), { cwd, env, encoding: "utf8" });
+  }
+  return cwd;
 }

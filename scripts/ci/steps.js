@@ -74,6 +74,7 @@ export const fullSteps = [
   verify("kafka-clients", "kafka-clients --only java@3.4.1,kafka-go", "maven", "go"),
   // What differs between releases of Node.js lies below the clients.
   verify("newest-node", "runtime node apps/sdk/ packages/client-core/ packages/runtime/"),
+  verify("oldest-node", "runtime node --release 20.19.0 releases/programs.test.ts"),
   verify("deno", "runtime deno apps/sdk/"),
   verify("bun", "runtime bun apps/sdk/"),
   verify("windows", "windows", "wine"),
@@ -97,6 +98,7 @@ export const fullSteps = [
   verify("old-cluster", "failover --scenario old-cluster"),
   npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),
   npm("previous-behaviour", "test:behaviour"),
+  npm("mixed-releases", "test:mixed"),
   npm("previous-manual", "docs:run -- --previous", "helm", "python"),
   ...Object.entries(seedCounts).flatMap(([suite, count]) => [
     verify(`sim-${suite}`, `sim --suite ${suite} --seeds ${count} --from 101`),

@@ -9,15 +9,38 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { recordsFolder } from "./checkout.js";
 
+const CLI = "packages/cli/dist/main.cjs";
 const TIMEOUT_MS = 100_000;
 
-/** Returns the program's standard output. @throws Error with its standard error if it fails */
-export async function runFrozenProgram(release: string, root: string): Promise<string> {
+/** Returns the recorded output, with the corrections of results that were wrong. */
+export function expectedOutput(release: string): string {
+  let output = readFileSync(join(recordsFolder, release, "program.out"), "utf8");
+  const file = join(recordsFolder, release, "corrections.json");
+  for (const { recorded, right } of existsSync(file)
+    ? JSON.parse(readFileSync(file, "utf8"))
+    : []) {
+    if (output.split(recorded).length !== 2) {
+      throw new Error(`${file} corrects "${recorded}", which the output must have exactly once`);
+    }
+    output = output.replace(recorded, right);
+  }
+  return output;
+}
+
+/**
+ * Returns the program's standard output.
+ * @param brokerRoot the checkout whose broker serves the SDK and the CLI of `root`
+ * @throws Error with its standard error if it fails
+ */
+export async function runFrozenProgram(
+  release: string,
+  root: string,
+  brokerRoot: string = root,
+): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), "millrace-program-"));
-  const cli = join(root, "packages/cli/dist/main.cjs");
   const env = { PATH: process.env["PATH"], TZ: "UTC", XDG_CONFIG_HOME: directory };
   const config = join(recordsFolder, release, "config.jsonc");
-  const start = [cli, "start", "--port", "0", "--json", "--log-level", "error"];
+  const start = [join(brokerRoot, CLI), "start", "--port", "0", "--json", "--log-level", "error"];
   const broker = spawn(process.execPath, existsSync(config) ? [...start, "-c", config] : start, {
     cwd: directory,
     env,
@@ -27,7 +50,7 @@ export async function runFrozenProgram(release: string, root: string): Promise<s
   try {
     for await (const line of createInterface(broker.stdout)) {
       const { url } = JSON.parse(line) as { readonly url: string };
-      return await run(release, root, { ...env, BROKER: url, CLI: cli });
+      return await run(release, root, { ...env, BROKER: url, CLI: join(root, CLI) });
     }
     throw new Error(`the broker did not start: ${await brokerErrors}`);
   } finally {

@@ -1,0 +1,55 @@
+// npm run test:mixed -- [CHECKOUT...]
+//
+// Runs today's build beside each of the two previous releases, which it builds from git unless built
+// checkouts are named. The recorded programs must print their output with the clients of one release
+// and the broker of the other, and a cluster must lose nothing in a rolling upgrade.
+
+import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { ownRoot, recordedFiles } from "../tests/dist/integration/releases/checkout.js";
+import {
+  expectedOutput,
+  runFrozenProgram,
+} from "../tests/dist/integration/releases/frozen-program.js";
+import { buildRelease, versions } from "./release-plans.js";
+
+/** The page on compatibility states this number. */
+const SUPPORTED_RELEASES = 2;
+
+/** @param {string} name @param {boolean} isRight */
+function report(name, isRight) {
+  console.log(`${isRight ? "ok  " : "FAIL"} ${name}`);
+  process.exitCode ||= isRight ? 0 : 1;
+}
+
+/** Returns the programs that a release can run. The first releases have commits as their names. */
+const programsUpTo = (version) =>
+  recordedFiles("program.out")
+    .map(dirname)
+    .filter(
+      (name) => !name.includes(".") || name.localeCompare(version, "en", { numeric: true }) <= 0,
+    );
+
+const named = process.argv.slice(2).map((path) => resolve(path));
+const checkouts = named.length > 0 ? named : versions.slice(-SUPPORTED_RELEASES).map(buildRelease);
+
+for (const checkout of checkouts) {
+  const { version } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));
+  for (const program of programsUpTo(version)) {
+    for (const [older, clients, broker] of [
+      ["clients", checkout, ownRoot],
+      ["broker", ownRoot, checkout],
+    ]) {
+      const output = await runFrozenProgram(program, clients, broker).catch(String);
+      const isRight = output === expectedOutput(program);
+      report(`the program of ${program}, with the ${older} of ${version}`, isRight);
+      if (!isRight) {
+        console.log(output);
+      }
+    }
+  }
+  const upgrade = ["scripts/verify.mjs", "upgrade", "--from", checkout, "--sdks", checkout];
+  const { status } = spawnSync(process.execPath, upgrade, { cwd: ownRoot, stdio: "inherit" });
+  report(`a rolling upgrade from ${version}`, status === 0);
+}
