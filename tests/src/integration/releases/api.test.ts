@@ -50,8 +50,12 @@ command millrace topics create -> --partitions --gone
 environment -> MILLRACE_PORT MILLRACE_GONE
 route -> /health /gone
 broker-key -> num.partitions gone
+exit-code -> USAGE=64 USAGE=gone
+server-exit-code -> DATA_DIRECTORY=73 DATA_DIRECTORY=gone
+kafka-api -> 18 gone
+kafka-api 18 -> v0 gone
 metric -> millrace_ready millrace_gone`;
   const missing = vanished(parseReport(report), api);
-  expect(missing).toHaveLength(7);
+  expect(missing).toHaveLength(11);
   expect(missing.filter((name) => !/gone$/i.test(name))).toEqual([]);
 });

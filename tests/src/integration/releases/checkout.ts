@@ -38,6 +38,7 @@ interface Modules {
   };
   "packages/simulation": typeof import("@millrace/simulation");
   "packages/storage": typeof import("@millrace/storage");
+  "packages/streams": typeof import("@millrace/streams");
 }
 
 /** Imports a built package. The types are today's, so a release may lack a part of them. */

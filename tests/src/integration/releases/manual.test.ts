@@ -84,6 +84,10 @@ async function startBroker(
     });
     await client.producer().send({ topic: "accounts", key: "acct-18", value: '{"amount":1}' });
   }
+  // The transfer continues the first example of its guide, and would be declined without a balance.
+  if (code.includes("function transfer")) {
+    await client.producer().send({ topic: "accounts", key: "acct-17", value: '{"amount":30}' });
+  }
   return server.url;
 }
 

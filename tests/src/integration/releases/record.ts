@@ -1,8 +1,8 @@
-// npm run record-release -- NAME [CHECKOUT] [--data-only | --program-only]
+// npm run record-release -- NAME [CHECKOUT] [--data-only | --program-only | --commands-only]
 //
 // Records a release in tests/releases/NAME: the report of its public API, its type declarations, its
-// manual's examples, data directories that it wrote, and the output of the program.mjs that is there.
-// CHECKOUT is a built checkout of the release; the default is this one.
+// manual's examples, data directories that it wrote, and the output of its commands and of the
+// program.mjs that is there. CHECKOUT is a built checkout of the release; the default is this one.
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { apiOf, formatReport, isServerPath } from "./api-report.js";
 import { load, ownRoot, recordsFolder } from "./checkout.js";
+import { recordCommands } from "./command-outputs.js";
 import { packDeclarations } from "./declarations.js";
 import { runFrozenProgram } from "./frozen-program.js";
 import { examplesOf } from "./manual-examples.js";
@@ -18,6 +19,9 @@ import { covers, type Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
 
 function scopeOf(): Scope {
+  if ("runBatches" in code.sdk.Consumer.prototype) {
+    return "priorities";
+  }
   if (Object.hasOwn(code.sdk, "checkedText")) {
     return "repeats";
   }
@@ -52,17 +56,28 @@ async function loadAvro(): Promise<void> {
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { "data-only": { type: "boolean" }, "program-only": { type: "boolean" } },
+  options: {
+    "data-only": { type: "boolean" },
+    "program-only": { type: "boolean" },
+    "commands-only": { type: "boolean" },
+  },
 });
 const [name, checkout = ownRoot] = positionals;
 const folder = join(recordsFolder, name ?? "");
-const lastFile = values["program-only"] === true ? "program.out" : "broker-stopped.json";
+const lastFile =
+  (values["program-only"] && "program.out") ||
+  (values["commands-only"] && "commands.json") ||
+  "broker-stopped.json";
 if (name === undefined || existsSync(join(folder, lastFile))) {
   console.error("cannot record the release: give a NAME that tests/releases has no record of");
   process.exit(64);
 }
 
 const root = resolve(checkout);
+if (values["commands-only"] === true) {
+  writeFileSync(join(folder, "commands.json"), await recordCommands(root));
+  process.exit(0);
+}
 if (values["data-only"] !== true) {
   if (!existsSync(join(folder, "program.mjs"))) {
     console.error(`cannot record the release: write ${folder}/program.mjs first`);
@@ -84,6 +99,9 @@ for (const brokers of hasCluster ? [1, 3] : [1]) {
   for (const ending of ["stopped", "killed"] as const) {
     samples.push(await writeSample(code, { brokers, scope, ending }));
   }
+}
+if (values["data-only"] !== true) {
+  writeFileSync(join(folder, "commands.json"), await recordCommands(root));
 }
 const api = values["data-only"] === true ? undefined : await apiOf(root);
 const report = api && formatReport(api.paths().filter((path) => !isServerPath(path)));
