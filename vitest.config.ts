@@ -43,6 +43,7 @@ export const allTests = [
  * crash points, thousands of drawn cases, and real loads. Their subjects also have cheaper tests.
  */
 const longTests = [
+  "packages/broker/src/features/queues/limits/model.test.ts",
   "packages/client-producer/src/delivery-model.test.ts",
   "packages/controller/src/quorum/quorum-storm.test.ts",
   "packages/runtime/src/sim/storm.test.ts",
@@ -50,6 +51,7 @@ const longTests = [
   "packages/storage/src/**/{compaction-property,name-index-model}.test.ts",
   "tests/src/harnesses/exhaustive/**/*.test.ts",
   "tests/src/harnesses/sim/{backups,crowds,formation,http}.test.ts",
+  "tests/src/integration/backups/erasure.test.ts",
   "tests/src/integration/bad-input/{data-directory,long-lists}.test.ts",
   "tests/src/integration/bullmq/**/*.test.ts",
   "tests/src/integration/cli/demo.test.ts",
@@ -166,6 +168,15 @@ const built = {
   test: { server: { deps: { external: [/\/(packages|apps)\/[\w-]+\/dist\//] } }, ...common.test },
 } satisfies ViteUserConfig;
 
+/** Saves garbage collections. A simulation's buffers would start a full one after every 64 MiB. */
+const roomyHeap = [
+  "--min-semi-space-size=32",
+  "--max-semi-space-size=32",
+  "--initial-old-space-size=512",
+  // Node.js refuses a flag that its V8 lacks.
+  ...(process.versions.node.startsWith("24.") ? ["--external-memory-accounted-in-global-limit"] : []),
+];
+
 interface Group {
   readonly name: string;
   readonly include: string[];
@@ -176,8 +187,8 @@ interface Group {
 /** Splits a group of test files into a project on the sources and one on the build. */
 function projects({ name, include, exclude = [], isolate }: Group): ViteUserConfig[] {
   const onBuild = globSync(include, { cwd: source("."), ignore: exclude }).filter(importsBuild);
-  // A large young generation saves garbage collections. Tests of memory have their own process.
-  const execArgv = isolate ? [] : ["--min-semi-space-size=32", "--max-semi-space-size=32"];
+  // Tests of memory have their own process, with the default heap.
+  const execArgv = isolate ? [] : roomyHeap;
   return [
     mergeConfig(common, {
       test: { name, include, exclude: [...exclude, ...onBuild], isolate, execArgv },

@@ -50,11 +50,11 @@ export const gateSteps = [
   npm("tidy", "tidy"),
   vitest("test", "npm test", "helm"),
   vitest("test-system", "npm run test:system", "shipped-node", "gcc", "nginx", "python", "strace"),
+  verify("install", "installs npm tarballs"),
   verify("browser-page", "browser --quick", "chromium"),
   verify("kafka-java", "kafka-clients --only java@4.4.0", "maven"),
   npm("loading", "check:loading"),
   { name: "round-bytes", command: "node bench/dist/round-guard.js" },
-  verify("install", "installs npm tarballs"),
   verify("kill", "crash --rounds 10", "shipped-node"),
   verify("power-cut", "crash --rounds 10 --power-cut", "shipped-node", "gcc"),
 ];
