@@ -174,7 +174,9 @@ const roomyHeap = [
   "--max-semi-space-size=32",
   "--initial-old-space-size=512",
   // Node.js refuses a flag that its V8 lacks.
-  ...(process.versions.node.startsWith("24.") ? ["--external-memory-accounted-in-global-limit"] : []),
+  ...(process.versions.node.startsWith("24.")
+    ? ["--external-memory-accounted-in-global-limit"]
+    : []),
 ];
 
 interface Group {

@@ -9,7 +9,7 @@ import { afterEach, expect, it, vi } from "vitest";
 import { simulated } from "../sdk/sdk-world.js";
 
 const reports = defineQueue("reports");
-const later = { id: "report", delayMs: "1h" };
+const later = { id: "report", delayMs: "2d" };
 
 let broker: BrokerOptions;
 const planted = {
@@ -88,6 +88,11 @@ it.each([
       }
       await scene.sleep(500);
       await meanwhile(queue);
+      // A frozen caller repeats its call much later, when further checkpoints have been written.
+      scene.world.prod.machines[0].jumpClock(20 * 3_600_000);
+      const ids = Array.from({ length: 24 }, (_, index) => `other-${index}`);
+      await Promise.all(ids.map((id) => queue.add("", { ...later, id })));
+      await Promise.all(ids.map((id) => queue.cancel(id)));
       await cutPower(scene);
       throw new MillraceError("REQUEST_TIMED_OUT");
     };

@@ -69,7 +69,7 @@ type Stage =
       /** The newest page of each number that has been read. */
       readonly pages: Map<number, CheckpointPage>;
       /** Set when the search for the last checkpoint has ended. */
-      found?: { readonly live: LiveRecords | undefined };
+      search?: { readonly live: LiveRecords | undefined };
     }
   | { readonly name: "loaded" };
 
@@ -130,10 +130,10 @@ export class Scheduler {
     this.records = new RecordRequests(context, this.labelled, this.copies);
     this.unique = new UniqueIds(context, this.labelled, this.records);
     this.#clockCheck = new ClockCheck(context, this.labelled.schedules);
-    this.#checkpoints = new CheckpointWriter(context, () => [
+    this.#checkpoints = new CheckpointWriter(context, (nowMs) => [
       ...this.#deliveryOffsets.values(),
-      ...this.records.calls.offsets(),
-      ...this.unique.calls.offsets(),
+      ...this.records.calls.offsetsAt(nowMs),
+      ...this.unique.calls.offsetsAt(nowMs),
     ]);
     this.#listing = new Listing({
       clock: services.runtime.clock,
@@ -274,8 +274,7 @@ export class Scheduler {
   readonly #listener: ScheduleListener = {
     scheduled: (target, envelope) => {
       const { dueAtMs, key, label, offset, sizeBytes } = envelope;
-      if (this.#stage.name === "loading" && this.#stage.found?.live?.others.has(offset)) {
-        // The envelope is finished. Only its sender's call is still of use.
+      if (this.#isReadForItsCall(offset)) {
         this.unique.scheduled(envelope);
         return;
       }
@@ -295,13 +294,15 @@ export class Scheduler {
         }
       }
     },
-    finished: (offset, key) => {
+    finished: (offset, key, tombstoneOffset) => {
       this.copies.finished(offset, key);
       this.labelled.names.finished(offset);
       this.#sectionAt(offset)?.remove(offset);
-      this.#checkpoints.noteTombstone();
+      if (!this.#isReadForItsCall(tombstoneOffset)) {
+        this.#checkpoints.noteTombstone();
+      }
     },
-    changedBy: (callId, offset) => this.records.calls.add(callId, offset, true),
+    changedBy: (callId, tombstone) => this.records.calls.add(callId, tombstone, true),
     checkpointed: (page) => {
       if (this.#stage.name === "loading") {
         this.#stage.pages.set(page.number, page);
@@ -316,6 +317,11 @@ export class Scheduler {
       }
     },
   };
+
+  /** Whether the checkpoint lists this finished envelope or tombstone only because its call may be repeated. */
+  #isReadForItsCall(offset: Offset): boolean {
+    return this.#stage.name === "loading" && this.#stage.search?.live?.others.has(offset) === true;
+  }
 
   #follow(): void {
     this.#following ??= this.#readToEnd().then(() => {
@@ -351,8 +357,8 @@ export class Scheduler {
   }
 
   async #liveRecords(stage: Stage & { name: "loading" }): Promise<LiveRecords | undefined> {
-    stage.found ??= { live: await this.log.findLiveRecords() };
-    return stage.found.live;
+    stage.search ??= { live: await this.log.findLiveRecords() };
+    return stage.search.live;
   }
 
   #whenRead(): Promise<void> {

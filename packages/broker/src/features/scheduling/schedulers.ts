@@ -12,6 +12,7 @@ import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { createInternalTopic, takenByUser } from "../../partitions/internal-topic.js";
 import type { Leaderships } from "../../partitions/leaderships.js";
 import type { ScheduleCounts, SchedulerServices } from "./delivery/lane.js";
+import { TOMBSTONE_RETENTION_MS } from "./log/schedule-log.js";
 import { Scheduler } from "./scheduler.js";
 
 const scheduleTopic = {
@@ -25,7 +26,7 @@ const scheduleTopic = {
     "message.timestamp.type": "LogAppendTime",
     // Neither default of the broker may apply: deliveries rely on synced records and on tombstones.
     flush: "sync",
-    "delete.retention.ms": String(86_400_000),
+    "delete.retention.ms": String(TOMBSTONE_RETENTION_MS),
   },
 };
 

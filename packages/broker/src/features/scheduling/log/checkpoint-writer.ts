@@ -2,7 +2,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
-import { Budget } from "@millrace/runtime/internal";
+import { Budget, retry, stallReport } from "@millrace/runtime/internal";
 import type { SchedulerContext } from "../context.js";
 import { pagesOf } from "./checkpoint.js";
 
@@ -15,7 +15,7 @@ const TOMBSTONES_MAX = new Budget("delay.checkpoint.records", 10_000);
 
 export class CheckpointWriter {
   readonly #context: SchedulerContext;
-  readonly #otherOffsets: () => readonly Offset[];
+  readonly #otherOffsets: (nowMs: number) => readonly Offset[];
   /** The tombstones that were read since the last checkpoint began. */
   #tombstoneCount = 0;
   /** The pages of the last checkpoint. */
@@ -24,7 +24,7 @@ export class CheckpointWriter {
   #timer: Timer | undefined;
 
   /** @param otherOffsets returns the records that a new leader needs besides the waiting envelopes */
-  constructor(context: SchedulerContext, otherOffsets: () => readonly Offset[]) {
+  constructor(context: SchedulerContext, otherOffsets: (nowMs: number) => readonly Offset[]) {
     this.#context = context;
     this.#otherOffsets = otherOffsets;
   }
@@ -40,10 +40,10 @@ export class CheckpointWriter {
       return;
     }
     if (this.#tombstoneCount >= TOMBSTONES_MAX.limit + waiting.size / 2) {
-      this.#start();
+      void this.#write();
     } else {
       const delayMs = Math.min(CHECKPOINT_MS * this.#pageCount, CHECKPOINT_MS_MAX);
-      this.#timer ??= services.runtime.clock.setTimer(delayMs, () => this.#start());
+      this.#timer ??= services.runtime.clock.setTimer(delayMs, () => void this.#write());
     }
   }
 
@@ -52,21 +52,22 @@ export class CheckpointWriter {
     this.#timer = undefined;
   }
 
-  #start(): void {
+  /** It ends early with the leadership, and the next leader then reads the same tombstones. */
+  async #write(): Promise<void> {
+    const { log, readEnd, services, waiting } = this.#context;
+    const { clock, stalls } = services.runtime;
+    const subject = String(log.partition.partition);
+    const report = stallReport(stalls, { operation: "writing the schedule", subject });
     this.stop();
     this.#tombstoneCount = 0;
-    this.#isWriting = true;
-    // The write fails only with the leadership, and the next leader reads the same tombstones.
-    this.#write().catch(() => undefined);
-  }
-
-  async #write(): Promise<void> {
-    const { log, readEnd, waiting } = this.#context;
     this.#pageCount = 1;
-    for (const page of pagesOf(waiting, this.#otherOffsets(), readEnd())) {
-      await log.checkpoint(page);
-      this.#pageCount = Math.max(this.#pageCount, page.number + 1);
-    }
+    this.#isWriting = true;
+    await retry({ clock, report, isOver: () => !log.isLed }, async () => {
+      for (const page of pagesOf(waiting, this.#otherOffsets(clock.nowMs()), readEnd())) {
+        await log.checkpoint(page);
+        this.#pageCount = Math.max(this.#pageCount, page.number + 1);
+      }
+    });
     this.#isWriting = false;
     this.plan();
   }

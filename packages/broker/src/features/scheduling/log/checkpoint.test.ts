@@ -58,3 +58,14 @@ it("lets a new leader skip records only by all pages of one checkpoint", () => {
   expect(nextOffsets([older[0], newer[1]])).toBeUndefined();
   expect(nextOffsets(older.map((page) => ({ ...page, replay: undefined })))).toBeUndefined();
 });
+
+it("reads the stored bytes of a page", () => {
+  const text = (name) => [0x60 + name.length, ...Buffer.from(name)];
+  const page = [...text("endOffset"), 9, ...text("waiting"), 0x81, 4];
+  const replay = [...text("replay"), 0xa2, ...text("from"), 9, ...text("others"), 0x81, 7];
+  const read = (...body) =>
+    pageIn(openRecordValue(Uint8Array.of(0x83, 2, 0, ...body)).body.as(checkpointKind.body, ""));
+  const released = { number: 0, startOffset: 0, endOffset: 9, waiting: [4] };
+  expect(read(0xa2, ...page)).toEqual(released);
+  expect(read(0xa3, ...page, ...replay)).toEqual({ ...released, replay: { from: 9, others: [7] } });
+});

@@ -83,7 +83,9 @@ export function* pagesOf(
         break;
       }
     }
-    const [endOffset = readEnd] = offsets.sort((a, b) => a - b).splice(CHECKPOINT_OFFSETS_MAX);
+    offsets.sort((a, b) => a - b);
+    // The first offset that does not fit begins the next page.
+    const [endOffset = readEnd] = offsets.splice(CHECKPOINT_OFFSETS_MAX);
     const waiting = offsets.filter((offset) => !extra.has(offset));
     const listed = offsets.filter((offset) => extra.has(offset));
     return { number, startOffset, endOffset, waiting, replay: { from: readEnd, others: listed } };

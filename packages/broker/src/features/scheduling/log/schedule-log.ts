@@ -71,12 +71,16 @@ export interface ScheduledEnvelope {
   readonly jobToken: Uint8Array | undefined;
 }
 
+export const TOMBSTONE_RETENTION_MS = 86_400_000;
+
+export type RecordPlace = Pick<DecodedRecord, "offset" | "timestamp">;
+
 export interface ScheduleListener {
   scheduled?(target: PartitionName, record: ScheduledEnvelope): void;
   /** `key` is a view of the batch. */
-  finished?(offset: Offset, key: Uint8Array): void;
+  finished?(offset: Offset, key: Uint8Array, tombstoneOffset: Offset): void;
   /** The call has cancelled or rescheduled an envelope. */
-  changedBy?(callId: string, offset: Offset): void;
+  changedBy?(callId: string, tombstone: RecordPlace): void;
   delivering?(target: PartitionName, delivery: Delivery, offset: Offset): void;
   checkpointed?(page: CheckpointPage): void;
 }
@@ -163,6 +167,7 @@ export class ScheduleLog {
     const start = Math.max(from, partition.logStartOffset);
     const offset = live?.nextFrom(start) ?? start;
     if (offset > start && offset >= partition.lastStableOffset) {
+      // A new leader's high watermark may still be behind the checkpoint.
       return offset;
     }
     const maxBytes = (live?.isSparseAt(offset) ? LOOKUP_BYTES : REPLAY_BYTES).limit;
@@ -334,13 +339,17 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
       replayOwnRecord(offset, key, value, listener);
     }
   } else if (value === null && hasOnlyOffsetHeader(record)) {
-    listener.finished?.(decimalAt(bytes, valueStart + OFFSET_HEADER_START.length + 1, end), key);
+    listener.finished?.(
+      decimalAt(bytes, valueStart + OFFSET_HEADER_START.length + 1, end),
+      key,
+      offset,
+    );
   } else if (value === null) {
     const headers = readRecordHeaders({ bytes, start: valueStart, end, offset });
-    listener.finished?.(finishedOffsetOf({ headers }), key);
+    listener.finished?.(finishedOffsetOf({ headers }), key, offset);
     const callId = headers.find((header) => header.key === CALL_HEADER)?.value;
     if (callId) {
-      listener.changedBy?.(decoder.decode(callId), offset);
+      listener.changedBy?.(decoder.decode(callId), { offset, timestamp: record.timestamp });
     }
   } else {
     const envelope = decodeEnvelope(value);

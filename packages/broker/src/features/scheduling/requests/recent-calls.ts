@@ -1,33 +1,24 @@
 // The latest calls that have changed the schedule, by their ids. A call that is repeated after a lost
 // response must not have its effect again. Each leader learns the calls from their records in the log.
 
-import type { Offset } from "@millrace/protocol";
-import type { Clock } from "@millrace/runtime";
+import type { Offset, TimestampMs } from "@millrace/protocol";
+import { type RecordPlace, TOMBSTONE_RETENTION_MS } from "../log/schedule-log.js";
 
-/** A checkpoint passes on only the calls of this time, because each costs the next leader a read. */
-const PASSED_ON_MS = 600_000;
-
-interface Call<Result> {
+interface Call<Result> extends RecordPlace {
   readonly result: Result;
-  readonly offset: Offset;
-  readonly readAtMs: number;
 }
 
 export class RecentCalls<Result> {
-  readonly #clock: Clock;
   readonly #rememberedMin: number;
   #newer = new Map<string, Call<Result>>();
   #older = new Map<string, Call<Result>>();
 
-  constructor(clock: Clock, rememberedMin: number) {
-    this.#clock = clock;
+  constructor(rememberedMin: number) {
     this.#rememberedMin = rememberedMin;
   }
 
-  /** @param offset the record that shows the call */
-  add(callId: string, offset: Offset, result: Result): void {
-    this.#newer.set(callId, { result, offset, readAtMs: this.#clock.monotonicMs() });
-    if (this.#newer.size >= this.#rememberedMin) {
+  add(callId: string, { offset, timestamp }: RecordPlace, result: Result): void {
+    if (this.#newer.set(callId, { offset, timestamp, result }).size >= this.#rememberedMin) {
       this.#older = this.#newer;
       this.#newer = new Map();
     }
@@ -41,11 +32,11 @@ export class RecentCalls<Result> {
     return (this.#newer.get(callId) ?? this.#older.get(callId))?.result;
   }
 
-  /** Returns the offsets of the records that the next leader must read. */
-  offsets(): Offset[] {
-    const sinceMs = this.#clock.monotonicMs() - PASSED_ON_MS;
+  /** Returns the offsets of the calls that the next leader must read, unless compaction may remove them. */
+  offsetsAt(nowMs: TimestampMs): Offset[] {
     return [...this.#older.values(), ...this.#newer.values()]
-      .filter(({ readAtMs }) => readAtMs > sinceMs)
+      .slice(-this.#rememberedMin)
+      .filter(({ timestamp }) => nowMs - timestamp < TOMBSTONE_RETENTION_MS)
       .map(({ offset }) => offset);
   }
 }

@@ -64,7 +64,7 @@ const REMEMBERED_CALLS_MIN = 25_000;
 
 export class RecordRequests {
   /** The calls that have cancelled or rescheduled a record. A repeat must not change the id's next record too. */
-  readonly calls: RecentCalls<true>;
+  readonly calls = new RecentCalls<true>(REMEMBERED_CALLS_MIN);
   readonly #context: SchedulerContext;
   readonly #labelled: LabelledEntries;
   readonly #copies: ScheduleCopies;
@@ -75,7 +75,6 @@ export class RecordRequests {
     this.#context = context;
     this.#labelled = labelled;
     this.#copies = copies;
-    this.calls = new RecentCalls(context.services.runtime.clock, REMEMBERED_CALLS_MIN);
   }
 
   /** Resolves to the record that waits under a record id, or under the broker's id. */

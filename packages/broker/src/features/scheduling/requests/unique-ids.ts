@@ -36,24 +36,20 @@ export class UniqueIds {
   readonly #records: RecordRequests;
   readonly #fences = new Map<TopicId, number>();
   /** The latest unique jobs by token. A repeated request must not bring back one that was cancelled since. */
-  readonly calls: RecentCalls<DelayedJob>;
+  readonly calls = new RecentCalls<DelayedJob>(REMEMBERED_MIN);
 
   constructor(context: SchedulerContext, labelled: LabelledEntries, records: RecordRequests) {
     this.#context = context;
     this.#labelled = labelled;
     this.#records = records;
-    this.calls = new RecentCalls(context.services.runtime.clock, REMEMBERED_MIN);
   }
 
-  scheduled({ dueAtMs: deliverAt, key: envelopeKey, label, offset }: ScheduledEnvelope): void {
+  scheduled(envelope: ScheduledEnvelope): void {
+    const { dueAtMs: deliverAt, key: envelopeKey, label } = envelope;
     if (label?.origin && isUniqueJob({ envelopeKey, label })) {
-      const { token } = label.origin;
-      this.calls.add(token, offset, {
-        offset: label.origin.offset,
-        token,
-        deliverAt,
-        checksum: null,
-      });
+      const { offset, token } = label.origin;
+      const place = { offset: envelope.offset, timestamp: envelope.appendedAtMs };
+      this.calls.add(token, place, { offset, token, deliverAt, checksum: null });
     }
   }
 
