@@ -1,6 +1,6 @@
 // The samples' data of `metadata.version` 18, and the rest that its release began to store: ranked
-// and unique jobs, a result's attempt, the time of an offset's first commit, and the schedule of
-// tombstones.
+// and unique jobs, a result's attempt, the time of an offset's first commit, the schedule of tombstones,
+// and a checkpoint from which the leader of delayed records loads.
 
 import type { Millrace } from "millrace";
 import { ADMIN, DATA_DIRECTORY, type Files, type SampleCluster } from "./sample-cluster.js";
@@ -8,6 +8,8 @@ import { ADMIN, DATA_DIRECTORY, type Files, type SampleCluster } from "./sample-
 const QUEUE = "thumbnails";
 /** The ranked jobs fill more than one page. */
 const JOB_COUNT = 300;
+/** The leader of delayed records writes a checkpoint this long after it has finished one. */
+const CHECKPOINT_MS = 300_000;
 const STANDING_GROUP = "standing";
 
 const queueOf = ({ code: { sdk } }: SampleCluster, client: Millrace) =>
@@ -45,6 +47,8 @@ export async function writePriorities(cluster: SampleCluster, client: Millrace):
     await client.admin().alterGroupOffsets(STANDING_GROUP, [offset]);
     await cluster.clientRuntime.clock.sleep(2_000);
   }
+  await cluster.clientRuntime.clock.sleep(CHECKPOINT_MS);
+  await queue.add("", { id: "after the checkpoint", delayMs: "1d" });
 }
 
 async function firstCommitTime(cluster: SampleCluster): Promise<number | undefined> {
@@ -89,9 +93,17 @@ export async function jobsOutOfTurn(cluster: SampleCluster, client: Millrace): P
   return started.filter((id, index) => id !== `rank-${index + 1}`);
 }
 
-export function demandRemovalSchedule(files: Files): void {
+export function demandCheckpoints(files: Files): void {
   const path = `${DATA_DIRECTORY}/compacted-0/tombstone-removal-checkpoint`;
   if (!(path in files)) {
     throw new Error(`cannot write the sample: ${path} is missing`);
+  }
+  const hasReplayPlan = Object.entries(files).some(
+    ([name, content]) =>
+      name.startsWith(`${DATA_DIRECTORY}/__millrace_scheduled-`) &&
+      Buffer.from(content ?? "", "base64").includes("replay"),
+  );
+  if (!hasReplayPlan) {
+    throw new Error("cannot write the sample: the delayed records have no checkpoint to load from");
   }
 }

@@ -7,7 +7,7 @@ import { type Code, DATA_DIRECTORY, type Files, SampleCluster } from "./sample-c
 import { sendIdempotentBatch, writeContent, writeThroughJournal } from "./sample-content.js";
 import { covers, readFacts, type Scope } from "./sample-facts.js";
 import { demandIndexFile } from "./sample-keys.js";
-import { demandRemovalSchedule } from "./sample-priorities.js";
+import { demandCheckpoints } from "./sample-priorities.js";
 
 export interface SamplePlan {
   readonly brokers: number;
@@ -67,7 +67,7 @@ export function writeSample(code: Code, plan: SamplePlan): Promise<Sample> {
       directories.forEach(demandIndexFile);
     }
     if (covers(scope, "priorities")) {
-      directories.forEach(demandRemovalSchedule);
+      directories.forEach(demandCheckpoints);
     }
     return { ...plan, producerId, facts, directories };
   });
