@@ -12,12 +12,19 @@ import { breaksOf, fieldsOf, type Outcome, runCommands } from "./command-outputs
 /** The page on compatibility names these too. They need a login or several brokers, run until Ctrl-C, or measure. */
 const UNRECORDED = /^(audit$|bench |brokers (drain|remove)$|cluster start$|dev$|partitions elect$)/;
 
-it.each(recordedFiles("commands.json"))("the commands in %s keep their results", async (file) => {
-  const recorded: Outcome[] = JSON.parse(readFileSync(join(recordsFolder, file), "utf8"));
-  expect(recorded.length).toBeGreaterThan(100);
-  const today = await runCommands(ownRoot, recorded);
-  expect(recorded.flatMap((each, index) => breaksOf(each, today[index]))).toEqual([]);
-});
+/** Three brokers and more than a hundred commands, on a machine that does other things too. */
+const TIMEOUT_MS = 600_000;
+
+it.each(recordedFiles("commands.json"))(
+  "the commands in %s keep their results",
+  { timeout: TIMEOUT_MS },
+  async (file) => {
+    const recorded: Outcome[] = JSON.parse(readFileSync(join(recordsFolder, file), "utf8"));
+    expect(recorded.length).toBeGreaterThan(100);
+    const today = await runCommands(ownRoot, recorded);
+    expect(recorded.flatMap((each, index) => breaksOf(each, today[index]))).toEqual([]);
+  },
+);
 
 it("the next release records each command that has --json", async () => {
   const program = await createProgram({ terminal: {}, env: {}, defaults: {} } as CommandContext);
