@@ -21,7 +21,7 @@ export const readEnd = (
   groupId: string,
   { jobId, offset, partition, timestamp, topic }: QueueJob,
 ): ReturnType<typeof endOf> =>
-  endOf(queryOf(groupId), { jobId, topic }, { offset, partition, timestamp });
+  endOf(queryOf(groupId), { jobId, topic }, { offset, partition, timestamp, topic });
 
 /** A list of done jobs is that of one topic. */
 export const storedJobs =
