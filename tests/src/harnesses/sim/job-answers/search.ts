@@ -109,10 +109,14 @@ function extended(
     if (!isPossible(jobs)) {
       return;
     }
-    const open = begun.filter((index) => {
+    const open: number[] = [];
+    for (const index of begun) {
       const step = steps[index] as Step;
-      return step.idleAt !== "first" || !isIdle(step, jobs);
-    });
+      const isBlocked = step.isSecond === true && open.includes(index - 1);
+      if (isBlocked || step.idleAt !== "first" || !isIdle(step, jobs)) {
+        open.push(index);
+      }
+    }
     all.set(`${keyOf(jobs)} ${open.join()}`, { jobs, open });
   };
   for (const { jobs, open } of orders) {

@@ -140,7 +140,7 @@ export class Steps {
       topics.flatMap((topic) => answering(duplicate, (it) => model.add(it, job, topic))(jobs));
     const appends = (call: Call): boolean =>
       call.kind === "add" && call.delayMs === undefined && call.id === id;
-    const isChecked = state === "delayed" && !add.isUnique && !replaces;
+    const isChecked = state === "delayed" && !add.isUnique && !replaces && this.#topic.keepsIds;
     if (isChecked && duplicate === true && this.#history.callsDuring(base).some(appends)) {
       return this.#ofSuperseded(job, base);
     }
@@ -167,9 +167,12 @@ export class Steps {
         (it) =>
           it.name !== job.name || (it.state === "dropped" && model.isTaken(jobs, this.#topic)),
       );
+    // Until the topic has the id, a later moment may still store the job, so the step is not idle.
+    const store: Apply = (jobs) =>
+      model.isTaken(jobs, this.#topic) ? [jobs] : [[...model.add(jobs, job, this.#topic)[1]]];
     return [
-      { ...base, idleAt: undefined, apply: (jobs) => [model.add(jobs, job, this.#topic)[1]] },
-      { ...base, idleAt: undefined, isSecond: true, apply: when(isGone) },
+      { ...base, apply: store },
+      { ...base, isSecond: true, apply: when(isGone) },
     ];
   }
 
