@@ -7,7 +7,7 @@ import { createSecureContext } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer, TlsIdentity } from "@millrace/runtime";
-import type { StallMonitor } from "@millrace/runtime/internal";
+import { CERTIFICATE_RENEWAL, type StallMonitor } from "@millrace/runtime/internal";
 import { readSettingFile } from "../settings/setting-files.js";
 
 const LOOK_MS = 10_000;
@@ -16,7 +16,6 @@ const DAY_MS = 86_400_000;
 const WARN_MS = 14 * DAY_MS;
 /** Tools renew a short-lived certificate after two thirds of its life, so health waits for longer. */
 const OVERDUE_SHARE = 1 / 4;
-const RENEWAL = { operation: "finding a renewed TLS certificate" };
 const CRL = /-----BEGIN X509 CRL-----.*?-----END X509 CRL-----/gs;
 
 export interface TlsPaths {
@@ -119,11 +118,11 @@ export class TlsFiles {
     if (endsAtMs - nowMs < Math.min(WARN_MS, lastPartMs)) {
       const end = new Date(endsAtMs).toISOString();
       stalls?.blocked(
-        RENEWAL,
+        CERTIFICATE_RENEWAL,
         `clients refuse it from ${end} on; replace the files of --tls-cert and --tls-key`,
       );
     } else {
-      stalls?.resolved(RENEWAL);
+      stalls?.resolved(CERTIFICATE_RENEWAL);
     }
     if (endsAtMs - nowMs < WARN_MS && nowMs - this.#warnedAtMs >= DAY_MS) {
       this.#warnedAtMs = nowMs;

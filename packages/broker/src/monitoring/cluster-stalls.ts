@@ -2,9 +2,10 @@
 // answers. A broker sends its own to the others while it has any; a healthy cluster exchanges nothing.
 
 import type { ClusterMetadata, ClusterProblem } from "@millrace/controller";
+import { allBrokersSupport } from "@millrace/controller/internal";
 import type { NodeId } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import type { Stall, StallMonitor } from "@millrace/runtime/internal";
+import { CERTIFICATE_RENEWAL, type Stall, type StallMonitor } from "@millrace/runtime/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import type { CoordinatorLoads } from "../partitions/coordinator-loads.js";
 import type { HiddenNames } from "../security/hidden-names.js";
@@ -44,12 +45,16 @@ export class ClusterStalls {
   publish(): void {
     const { controller, nodes } = this.#options;
     const own = this.#ownReport();
-    const hasStalls = own.stalls.length + own.loading.length > 0;
+    // An earlier release would report a notice as a warning, which stops a rolling upgrade.
+    const stalls = own.stalls.filter(
+      (stall) => !isNotice(stall) || allBrokersSupport(controller.image, "certificateNotices"),
+    );
+    const hasStalls = stalls.length + own.loading.length > 0;
     if (!hasStalls && !this.#hadStalls) {
       return;
     }
     this.#hadStalls = hasStalls;
-    const request = { ...own, stalls: own.stalls.slice(0, STALLS_MAX) };
+    const request = { ...own, stalls: stalls.slice(0, STALLS_MAX) };
     const options = { channel: "control", timeoutMs: REPORT_LIFETIME_MS } as const;
     for (const { nodeId, isFenced } of controller.image.brokers.values()) {
       if (nodeId !== controller.nodeId && !isFenced) {
@@ -65,7 +70,7 @@ export class ClusterStalls {
     this.#reports.set(report.nodeId, { ...report, expiresMs });
   }
 
-  /** Returns one warning for each stall of each broker. */
+  /** Returns one problem for each stall of each broker. */
   problems(hidden?: HiddenNames): ClusterProblem[] {
     return this.#allReports().flatMap(({ nodeId, stalls }) =>
       stalls.map((stall) => problemOf(nodeId, stall, hidden)),
@@ -96,6 +101,8 @@ export class ClusterStalls {
   }
 }
 
+const isNotice = ({ operation }: Stall): boolean => operation === CERTIFICATE_RENEWAL.operation;
+
 function shownPart(stall: Stall, hidden: HiddenNames): Stall {
   const secrets = stall.subjects.filter((subject) => !hidden.showsSubject(subject));
   const subjects = stall.subjects.filter((subject) => !secrets.includes(subject));
@@ -105,7 +112,7 @@ function shownPart(stall: Stall, hidden: HiddenNames): Stall {
 function problemOf(nodeId: NodeId, stall: Stall, hidden: HiddenNames | undefined): ClusterProblem {
   return {
     code: "stalled",
-    severity: "warning",
+    severity: isNotice(stall) ? "notice" : "warning",
     message: `Broker ${nodeId}: ${describeStall(hidden === undefined ? stall : shownPart(stall, hidden))}.`,
   };
 }

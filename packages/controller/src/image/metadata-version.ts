@@ -88,6 +88,8 @@ export const versionOf = {
   jobPriorities: 18,
   /** Any broker lists a queue's done and failed jobs, by asking the others. */
   jobLists: 18,
+  /** Health reports another broker's expiring certificate as a notice. */
+  certificateNotices: 18,
 } as const;
 
 export type VersionedFeature = keyof typeof versionOf;

@@ -73,7 +73,10 @@ export function clusterProblems(
     ...(takesCommands ? configurationProblems(image) : []),
     ...(takesCommands ? withoutSpare(image, partitions) : []),
     ...(takesCommands ? stoppedDrains(image, partitions) : []),
-    ...moving(partitions, stalls.length > 0),
+    ...moving(
+      partitions,
+      stalls.some(({ severity }) => severity !== "notice"),
+    ),
     ...(takesCommands ? single(image, partitions, hasBackups) : []),
   ];
   return worstFirst([...suspicions, ...brokerFaults(image, partitions)], problems);

@@ -18,7 +18,13 @@ export { Mutex } from "../timing/mutex.js";
 export { RETRY_PAUSE_MS, type RetryReport, retry, stallReport } from "../timing/retry.js";
 export { SharedRun } from "../timing/shared-run.js";
 export { sleepOn } from "../timing/sleep.js";
-export { type Stall, StallMonitor, type Work, withStallMonitor } from "../timing/stall-monitor.js";
+export {
+  CERTIFICATE_RENEWAL,
+  type Stall,
+  StallMonitor,
+  type Work,
+  withStallMonitor,
+} from "../timing/stall-monitor.js";
 export { timeSlices, yieldToEventLoop } from "../timing/time-slices.js";
 export { raceTimeout, settlesWithin } from "../timing/timeouts.js";
 export { counted } from "../util/counted.js";

@@ -20,6 +20,9 @@ export interface Work {
   readonly subject?: string;
 }
 
+/** Health reports this stall as a notice, because the broker works until its certificate expires. */
+export const CERTIFICATE_RENEWAL: Work = { operation: "finding a renewed TLS certificate" };
+
 /** An operation that keeps failing, for one or more subjects. */
 export interface Stall {
   readonly operation: string;

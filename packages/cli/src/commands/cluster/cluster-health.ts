@@ -170,9 +170,10 @@ async function showHealth(context: CommandContext, options: HealthOptions): Prom
   const { problems } = cluster;
   const isHealthy = problems.every(({ severity }) => severity === "notice");
   // A stalled consumer is no reason to stop a rolling update of the brokers.
-  const hasFailed =
-    !isHealthy ||
-    (options.strict === true && trouble.some(({ kind }) => !informational.includes(kind)));
+  const needsAttention =
+    problems.some(({ code }) => code === "stalled") ||
+    trouble.some(({ kind }) => !informational.includes(kind));
+  const hasFailed = !isHealthy || (options.strict === true && needsAttention);
   context.exitCode = hasFailed ? exitCodes.FAILURE : exitCodes.OK;
   if (options.json) {
     terminal.out(jsonText({ isHealthy, problems, work }));
