@@ -79,7 +79,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/instance: "millrace"
   annotations:
-    millrace/pod-settings: "359972f1b1b03100"
+    millrace/pod-settings: "e81ec9ff11fc0163"
 spec:
   serviceName: millrace-nodes
   replicas: 3
@@ -126,7 +126,7 @@ spec:
               app: millrace
       containers:
         - name: millrace
-          image: "registry.invalid/millrace:0.8.0"
+          image: "registry.invalid/millrace:0.9.0"
           ports:
             - { name: ws, containerPort: 9092 }
           env:
