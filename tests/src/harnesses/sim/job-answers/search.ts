@@ -2,6 +2,7 @@
 // taken effect, each at one moment of its period, and fails when no order is left.
 
 import type { Jobs } from "./model.js";
+import { type Change, type State, States } from "./states.js";
 
 const ORDERS_MAX = 1_000_000;
 
@@ -21,8 +22,7 @@ export interface Step extends Period {
    * An answer is explained by the first such moment, and a timer can still act until its last.
    */
   readonly idleAt?: "first" | "last" | undefined;
-  /** Returns the possible jobs after the step: none if it cannot happen now, `jobs` if it changes nothing. */
-  readonly apply: (jobs: Jobs) => Jobs[];
+  readonly apply: Change;
 }
 
 /** All states that the jobs can have had in a period. */
@@ -31,7 +31,7 @@ export interface Stretch extends Period {
 }
 
 interface Order {
-  readonly jobs: Jobs;
+  readonly state: State;
   /** The steps that have begun, and have not taken effect. */
   readonly open: readonly number[];
 }
@@ -54,28 +54,31 @@ export function search(steps: readonly Step[], rules: Rules): Verdict {
     ...steps.map(({ toMs }, index) => ({ atMs: toMs, index, isEnd: true })),
   ].sort((one, other) => one.atMs - other.atMs);
   const stretches: Stretch[] = [];
-  let orders: Order[] = [{ jobs: [], open: [] }];
+  const states = new States(rules.isPossible);
+  let orders: Order[] = [{ state: states.of([]), open: [] }];
   let fromMs = 0;
   for (const { atMs, index, isEnd } of borders) {
     const step = steps[index] as Step;
-    orders = extended(orders, steps, rules);
-    stretches.push({ fromMs, toMs: atMs, states: orders.map(({ jobs }) => jobs) });
+    orders = extended(orders, steps, states, rules.unseen);
+    stretches.push({
+      fromMs,
+      toMs: atMs,
+      states: [...new Set(orders.map(({ state }) => state.jobs))],
+    });
     fromMs = atMs;
+    const mayEnd = ({ open, state }: Order): boolean =>
+      !open.includes(index) ||
+      step.isOptional === true ||
+      states.effectOf(step.apply, state).isIdle;
     orders = isEnd
-      ? orders
-          .filter(
-            ({ jobs, open }) => !open.includes(index) || step.isOptional || isIdle(step, jobs),
-          )
-          .map(({ jobs, open }) => ({ jobs, open: without(open, index) }))
-      : orders.map(({ jobs, open }) => ({ jobs, open: [...open, index] }));
+      ? orders.filter(mayEnd).map(({ state, open }) => ({ state, open: without(open, index) }))
+      : orders.map(({ state, open }) => ({ state, open: [...open, index] }));
     if (orders.length === 0) {
       return { stretches, unexplained: step };
     }
   }
   return { stretches };
 }
-
-const isIdle = (step: Step, jobs: Jobs): boolean => step.apply(jobs).includes(jobs);
 
 const without = (list: readonly number[], item: number): number[] =>
   list.filter((it) => it !== item);
@@ -85,55 +88,41 @@ export const describe = (jobs: Jobs): string =>
     .map(({ name, partition, state }) => `${name} ${state} in ${partition ?? "the schedule"}`)
     .join(", ");
 
-/** The log fixes the order within a partition, so only a job's place among the delayed ones counts. */
-function keyOf(jobs: Jobs): string {
-  let place = 0;
-  return jobs
-    .filter(({ state, waits }) => state !== "dropped" || waits.length > 0)
-    .map(({ name, partition, state, waits }) => {
-      place += Number(partition === undefined);
-      return `${name}${state}${place}/${waits.join()}`;
-    })
-    .sort()
-    .join();
-}
-
 /** Returns the orders, and all that follow from them without the end of a step. */
 function extended(
   orders: readonly Order[],
   steps: readonly Step[],
-  { isPossible, unseen }: Rules,
+  states: States,
+  unseen: Change,
 ): Order[] {
   const all = new Map<string, Order>();
-  const note = (jobs: Jobs, begun: readonly number[]): void => {
-    if (!isPossible(jobs)) {
-      return;
-    }
+  const note = (state: State, begun: readonly number[]): void => {
     const open: number[] = [];
     for (const index of begun) {
       const step = steps[index] as Step;
       const isBlocked = step.isSecond === true && open.includes(index - 1);
-      if (isBlocked || step.idleAt !== "first" || !isIdle(step, jobs)) {
+      if (isBlocked || step.idleAt !== "first" || !states.effectOf(step.apply, state).isIdle) {
         open.push(index);
       }
     }
-    all.set(`${keyOf(jobs)} ${open.join()}`, { jobs, open });
+    all.set(`${state.number} ${String.fromCharCode(...open)}`, { state, open });
   };
-  for (const { jobs, open } of orders) {
-    note(jobs, open);
+  for (const { state, open } of orders) {
+    note(state, open);
   }
   // The iterator also visits the entries that are added meanwhile.
-  for (const { jobs, open } of all.values()) {
+  for (const { state, open } of all.values()) {
     if (all.size > ORDERS_MAX) {
       const texts = orders[0]?.open.map((index) => steps[index]?.text);
-      throw new Error(`too many orders to judge ${describe(jobs)}, in ${texts?.join("; ")}`);
+      throw new Error(`too many orders to judge ${describe(state.jobs)}, in ${texts?.join("; ")}`);
     }
-    for (const next of unseen(jobs)) {
+    for (const next of states.effectOf(unseen, state).others) {
       note(next, open);
     }
     for (const index of open.filter((it) => !(steps[it]?.isSecond && open.includes(it - 1)))) {
       const { apply, idleAt } = steps[index] as Step;
-      for (const next of apply(jobs).filter((it) => it !== jobs || idleAt === undefined)) {
+      const { isIdle, others } = states.effectOf(apply, state);
+      for (const next of isIdle && idleAt === undefined ? [state, ...others] : others) {
         note(next, without(open, index));
       }
     }

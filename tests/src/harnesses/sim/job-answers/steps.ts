@@ -66,8 +66,9 @@ export class Steps {
       toMs: fromMs,
       apply: answering(true, (jobs) => move(jobs, named(name, isReady), "running")),
     };
-    const runsAgain = this.#history.runs.some((run) => run.name === name && run.fromMs > fromMs);
-    const states = mayLoseLock && runsAgain ? ([outcome, "waiting"] as const) : [outcome];
+    const laterRuns = this.#history.runs.filter((run) => run.name === name && run.fromMs > fromMs);
+    const states =
+      mayLoseLock && laterRuns.length > 0 ? ([outcome, "waiting"] as const) : [outcome];
     const end = {
       text: `${name} ends as ${outcome}`,
       ...this.#settling({ fromMs: toMs, toMs }),
@@ -78,7 +79,11 @@ export class Steps {
       ...this.#settling({ fromMs: toMs + BACKOFF_MS / 2, toMs: end.toMs + BACKOFF_MS }),
       apply: (jobs: Jobs) => [move(jobs, named(name, is("retrying")), "waiting")[1]],
     };
-    return outcome === "retrying" ? [start, end, retry] : [start, end];
+    // The next attempt shows that both steps are over. Through an outage they would stay open for long.
+    const nextMs = Math.min(...laterRuns.map((run) => run.fromMs));
+    const untilNext = (step: Step): Step =>
+      nextMs > step.fromMs ? { ...step, toMs: Math.min(step.toMs, nextMs) } : step;
+    return outcome === "retrying" ? [start, untilNext(end), untilNext(retry)] : [start, end];
   }
 
   ofCall(call: Call): Step[] {
