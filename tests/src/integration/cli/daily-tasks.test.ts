@@ -45,6 +45,19 @@ it("produce refuses ids that collide through {line}, and numbers the items", asy
   expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe("778899");
 });
 
+it.each([
+  ["[7,\n8,9]", "789"],
+  ["[\n7,8,9\n]", "7789"],
+  ["[\n7,\n8,9\n]", "77889"],
+])("produce loses no item of %j under the ids that its hint names", async (input, stored) => {
+  const topic = await keyed.create();
+  const send = (id) => run(["produce", topic, "-i", "json", "--record-id", id], input);
+  const { stderr } = await send("{line}");
+  expect((await send(/Write (\S+) in place/.exec(stderr)[1])).code).toBe(0);
+  expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe(stored);
+  expect(stderr.includes("stored again")).toBe(stored !== "789");
+});
+
 it("consume reads several topics, in each of its modes", async () => {
   const topics = [await keyed.create({}, 1), await keyed.create({}, 1)];
   await keyed.client.producer().send(topics.map((topic) => ({ topic, key: "k", value: topic })));

@@ -10,6 +10,13 @@ const PLACEHOLDER = /\{([^{}]*)\}/g;
 const KNOWN = /^(item|line|key|value|(value|header)\..+)$/;
 const CHOICES = "{key}, {value}, {value.FIELD}, {header.NAME}, {line} or {item}";
 
+/** The records before a refused one are stored, so a second run must not give their ids to others. */
+const collisionHints = {
+  sameIds: "Write {item} in place of {line}.",
+  newIds:
+    "Write {line}-{item} in place of {line}, and remove the stored records from the input. Otherwise they are stored again under their new ids.",
+};
+
 function parseTemplate(template: string): string {
   for (const [placeholder, name = ""] of template.matchAll(PLACEHOLDER)) {
     if (!KNOWN.test(name)) {
@@ -54,6 +61,7 @@ export async function* withRecordIds(
   const isConstant = template.search(PLACEHOLDER) < 0;
   const hasLine = template.includes("{line}");
   let item = 0;
+  let areItemsLines = true;
   // Several items of an array can begin in one line.
   let last = { line: 0, ids: new Set<string>() };
   for await (const input of inputs) {
@@ -77,14 +85,14 @@ export async function* withRecordIds(
     if (hasLine) {
       last = last.line === line ? last : { line, ids: new Set() };
       if (last.ids.has(recordId)) {
-        const hint = "Write {item} in place of {line}.";
         throw lineError(
           line,
           `Item ${item} would have the id of an earlier item in this line, and be dropped.`,
-          hint,
+          areItemsLines ? collisionHints.sameIds : collisionHints.newIds,
         );
       }
       last.ids.add(recordId);
+      areItemsLines &&= item === line;
     }
     yield { line, record: { ...record, recordId } };
   }
