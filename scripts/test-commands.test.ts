@@ -1,5 +1,6 @@
 // Guards the checks that could pass without looking: a package's test command, and type assertions.
 
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { globSync } from "tinyglobby";
@@ -20,6 +21,24 @@ it.each(find("{packages,apps}/*/package.json"))("%s has a test command that fits
     "test:all": "node ../../scripts/test-package.mjs --all",
   });
   expect(testsOfPackage(`${dirname(path)}/`).some(hasTests)).toBe(true);
+});
+
+it.each([
+  [["./src/apis.test.ts", "--bail", "1"], 0, /Test Files +1 passed \(1\)/],
+  [["apis.test", "daily-tasks"], 2, /No test of packages\/protocol\/ matches "daily-tasks"/],
+  [["--bail", "1", "apis.test"], 2, /Write the filter "apis.test" before/],
+])("narrows a package's tests by %j", { timeout: 60_000 }, (words, code, output) => {
+  const { status, stderr, stdout } = spawnSync(
+    process.execPath,
+    [join(root, "scripts/test-package.mjs"), ...words],
+    {
+      cwd: join(root, "packages/protocol"),
+      env: { ...process.env, NO_COLOR: "1" },
+      encoding: "utf8",
+    },
+  );
+  expect(stdout + stderr).toMatch(output);
+  expect(status).toBe(code);
 });
 
 it("gives each integration test an owner among the packages", () => {
