@@ -1,4 +1,4 @@
-# Publishes each package whose version the registry lacks. CONTRIBUTING.md has the steps before it.
+# Publishes each package whose version the registry lacks. docs/internals/releasing.md has the steps before it.
 name: Publish
 
 on:
