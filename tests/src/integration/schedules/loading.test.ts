@@ -61,6 +61,37 @@ it("reads the waiting records, and not the delivered ones", () =>
     expect(broker.logs.getLog("t", 0).producers.size).toBe(1);
   }));
 
+it("reads the waiting records of every page", { timeout: 120_000 }, () =>
+  withEarlyCheckpoints(async (scene) => {
+    const { client, sleep } = scene;
+    const admin = client.admin();
+    const producer = client.producer();
+    const delivered = async () => (await admin.listOffsets("t", "latest"))[0].offset;
+    const send = (length, delayMs) =>
+      producer.send(Array.from({ length }, () => ({ topic: "t", value: "x", delayMs })));
+    await admin.createTopic("t", { partitions: 1 });
+    for (let round = 0; round < 11; round++) {
+      await send(10_000, 400_000);
+      await send(1_000, 1);
+    }
+    // So few tombstones get their checkpoint after five minutes.
+    await sleep(310_000);
+
+    const walk = vi.spyOn(RecordWalker.prototype, "next");
+    await cutPower(scene);
+    await send(1, 1);
+    await sleep(1_000);
+    const walked = walk.mock.calls.length;
+    walk.mockRestore();
+    // A load without the checkpoint would also read 11,000 envelopes and their tombstones.
+    expect(walked).toBeGreaterThan(110_000);
+    expect(walked).toBeLessThan(111_000);
+    expect(await delivered()).toBe(11_001);
+    await sleep(120_000);
+    expect(await delivered()).toBe(121_001);
+  }),
+);
+
 it.each([
   {
     api: "changeScheduled",

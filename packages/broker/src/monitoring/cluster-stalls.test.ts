@@ -1,0 +1,27 @@
+import { CERTIFICATE_RENEWAL } from "@millrace/runtime/internal";
+import { expect, it } from "vitest";
+import { ClusterStalls } from "./cluster-stalls.js";
+
+const operations = [CERTIFICATE_RENEWAL.operation, "writing the schedule"];
+const details = { subjects: [], count: 1, cause: "it fails", durationMs: 60_000 };
+
+it.each([
+  [17, ["writing the schedule"]],
+  [18, operations],
+])("tells a broker of metadata.version %i about %j", (maxMetadataVersion, expected) => {
+  const sent = [];
+  const brokers = new Map([
+    [0, { nodeId: 0, isFenced: false, maxMetadataVersion: 18 }],
+    [1, { nodeId: 1, isFenced: false, maxMetadataVersion }],
+  ]);
+  const stalls = new ClusterStalls({
+    clock: { monotonicMs: () => 0 },
+    monitor: { list: () => operations.map((operation) => ({ operation, ...details })) },
+    loads: { slow: () => [] },
+    controller: { nodeId: 0, image: { brokers } },
+    nodes: { request: async (_nodeId, _api, report) => sent.push(...report.stalls) },
+  });
+  stalls.publish();
+  expect(sent.map(({ operation }) => operation)).toEqual(expected);
+  expect(stalls.problems().map(({ severity }) => severity)).toEqual(["notice", "warning"]);
+});
