@@ -191,7 +191,10 @@ async function showHealth(context: CommandContext, options: HealthOptions): Prom
 
 export const clusterHealthCommand: Definition = (command) =>
   command
-    .option("--strict", "exit with 1 also for stalled groups and open dead letters")
+    .option(
+      "--strict",
+      "exit with 1 also for stalled groups, open dead letters and expiring certificates",
+    )
     .addOption(
       new Option("--brokers-only", "do not check groups, dead letters and schedules").conflicts(
         "strict",
