@@ -42,12 +42,12 @@ export async function runSteps(steps, results, { resumes = false } = {}) {
       console.log(`==> ${step.name} has passed already`);
       continue;
     }
-    while (running.size >= (step.isVitest ? 1 : CONCURRENCY)) {
+    while (running.size >= (step.runsAlone ? 1 : CONCURRENCY)) {
       await Promise.race(running);
     }
     const work = runStep(step, results).finally(() => running.delete(work));
     running.add(work);
-    if (step.isVitest) {
+    if (step.runsAlone) {
       await work;
     }
   }

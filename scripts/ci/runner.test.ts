@@ -31,6 +31,18 @@ it.skipIf(process.platform === "win32")(
   },
 );
 
+it.skipIf(process.platform === "win32")("starts no step beside one that runs alone", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "millrace-ci-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const steps = ["a", "b", "c"].map((name) => ({
+    name,
+    command: `cd "${folder}" && printf ${name} >> order && sleep 0.2 && printf ${name} >> order`,
+    runsAlone: name === "b",
+  }));
+  await runSteps(steps, new Results(join(folder, "results"), "one"));
+  expect(readFileSync(join(folder, "order"), "utf8")).toBe("aabbcc");
+});
+
 it("gives each step its own name, and only tools that it can install", () => {
   expect(new Set(fullSteps.map(({ name }) => name)).size).toBe(fullSteps.length);
   expect(new Set(fullSteps.flatMap((step) => step.tools ?? []))).toEqual(

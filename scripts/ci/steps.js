@@ -6,7 +6,8 @@
  * @property {string} name
  * @property {string} command a line for bash
  * @property {string[]} [tools] the programs of tools.js that it needs
- * @property {boolean} [isVitest] it runs alone, because it uses all cores, and its tests are counted
+ * @property {boolean} [isVitest] its tests are counted
+ * @property {boolean} [runsAlone] it uses all cores, or its limits of time need them
  */
 
 /** @type {(name: string, script: string, ...tools: string[]) => Step} */
@@ -16,7 +17,13 @@ const npm = (name, script, ...tools) => ({ name, command: `npm run --silent ${sc
 const verify = (name, harness, ...tools) => npm(name, `verify -- ${harness}`, ...tools);
 
 /** @type {(name: string, command: string, ...tools: string[]) => Step} */
-const vitest = (name, command, ...tools) => ({ name, command, tools, isVitest: true });
+const vitest = (name, command, ...tools) => ({
+  name,
+  command,
+  tools,
+  isVitest: true,
+  runsAlone: true,
+});
 
 /** The number of fixed seeds that the full run plays of each simulation. */
 export const seedCounts = {
@@ -63,6 +70,7 @@ export const gateSteps = [
 export const fullSteps = [
   ...gateSteps,
   vitest("test-long", "npm run test:long", "shipped-node", "gcc", "redis"),
+  { ...verify("old-cluster", "failover --scenario old-cluster"), runsAlone: true },
   npm("chart", "chart -- --check", "helm"),
   npm("packages", "check:packages"),
   npm("docs", "docs:api"),
@@ -95,7 +103,6 @@ export const fullSteps = [
   verify("fitness", "fitness --minutes 1", "gcc"),
   verify("memory", "memory"),
   verify("year", "year"),
-  verify("old-cluster", "failover --scenario old-cluster"),
   npm("previous-tests", "test:previous", "gcc", "helm", "nginx", "python", "strace"),
   npm("previous-behaviour", "test:behaviour"),
   npm("mixed-releases", "test:mixed"),

@@ -187,6 +187,14 @@ const calm = (seconds: number): Promise<boolean> =>
     { arguments: calmArguments },
   );
 
+/** Reports a time that exceeds its limit. */
+function keepsLimit(subject: string, tookMs: number, limitMs: number): boolean {
+  if (tookMs > limitMs) {
+    console.error(`${subject} took ${tookMs} ms. The limit is ${limitMs} ms, on an idle machine.`);
+  }
+  return tookMs <= limitMs;
+}
+
 async function playOldCluster(rig: Rig): Promise<boolean> {
   const { client, cluster } = rig;
   const indexes = [...cluster.urls.keys()];
@@ -217,7 +225,8 @@ async function playOldCluster(rig: Rig): Promise<boolean> {
   }
   const { errors, isJobAborted } = work;
   print({ worstMs, isJobAborted, errors: errors.map(String) });
-  const isFine = worstMs <= COORDINATED_MS_MAX && !isJobAborted && errors.length === 0;
+  const isInTime = keepsLimit("The longest wait after a kill", worstMs, COORDINATED_MS_MAX);
+  const isFine = isInTime && !isJobAborted && errors.length === 0;
 
   await cluster.killAll();
   const startedAtMs = performance.now();
@@ -227,7 +236,7 @@ async function playOldCluster(rig: Rig): Promise<boolean> {
   const restartMs = Math.round(performance.now() - startedAtMs);
   print({ servingMs, restartMs, longestMs, megabytes: await storedMegabytes(client) });
   await work.stop();
-  return isFine && restartMs <= RESTART_MS_MAX;
+  return keepsLimit("The restart", restartMs, RESTART_MS_MAX) && isFine;
 }
 
 if (values.scenario === "old-cluster") {
