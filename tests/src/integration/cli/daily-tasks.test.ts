@@ -46,16 +46,28 @@ it("produce refuses ids that collide through {line}, and numbers the items", asy
 });
 
 it.each([
-  ["[7,\n8,9]", "789"],
-  ["[\n7,8,9\n]", "7789"],
-  ["[\n7,\n8,9\n]", "77889"],
-])("produce loses no item of %j under the ids that its hint names", async (input, stored) => {
+  ["[7,8,9]", "[8,9]", "789"],
+  ["[\n7,\n8,9\n]", "[9]", "789"],
+  ["[\n7,8,9\n]", "[\n7,8,9\n]", "7789"],
+])("produce loses no item of %j if %j follows its hint", async (first, second, stored) => {
   const topic = await keyed.create();
-  const send = (id) => run(["produce", topic, "-i", "json", "--record-id", id], input);
-  const { stderr } = await send("{line}");
-  expect((await send(/Write (\S+) in place/.exec(stderr)[1])).code).toBe(0);
+  const send = (id, input) => run(["produce", topic, "-i", "json", "--record-id", id], input);
+  const { stderr } = await send("{line}", first);
+  expect(stderr).toContain("or they are stored again");
+  expect((await send(/Write (\S+) in place/.exec(stderr)[1], second)).code).toBe(0);
   expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe(stored);
-  expect(stderr.includes("stored again")).toBe(stored !== "789");
+});
+
+it.each([
+  ["{item}", ["needs the whole input"]],
+  ["{line}", ["needs the whole input"]],
+  ["{value}", null],
+  ["constant", ["stored again"]],
+])("produce says how an import with the ids %s can go on", async (id, advice) => {
+  const words = ["produce", await keyed.create(), "-i", "json", "--record-id", id];
+  const { stderr } = await run(words, "[1,\n2,\nx]");
+  expect(stderr).toContain("Stored: ");
+  expect(stderr.match(/needs the whole input|stored again/g)).toEqual(advice);
 });
 
 it("consume reads several topics, in each of its modes", async () => {

@@ -5,8 +5,12 @@ import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
 import { describeError } from "../../describe-error.js";
 import type { FailedLine, InputUnit, LineSender } from "./line-sender.js";
+import { isPositional } from "./record-ids.js";
 
 type Outcome = Pick<LineSender, "acknowledged" | "failures" | "lastPosition" | "unit">;
+
+const WHOLE_INPUT =
+  "With the same --record-id, another run needs the whole input, because the ids count from its start.";
 
 /** `line 2`, or `items 2-5, 9`. */
 function positionList(failures: readonly FailedLine[], unit: InputUnit): string {
@@ -23,8 +27,14 @@ function positionList(failures: readonly FailedLine[], unit: InputUnit): string 
   return `${failures.length === 1 ? unit : `${unit}s`} ${texts.join(", ")}`;
 }
 
-/** Says which lines or items are stored, so that the user can send exactly the others. */
-export function storedText({ acknowledged, failures, lastPosition, unit }: Outcome): string {
+/**
+ * Says which lines or items are stored, so that the user can send exactly the others.
+ * @param recordId the template of `--record-id`
+ */
+export function storedText(
+  { acknowledged, failures, lastPosition, unit }: Outcome,
+  recordId = "",
+): string {
   const refused = failures.filter(({ isDefinite }) => isDefinite);
   const unanswered = failures.filter(({ isDefinite }) => !isDefinite);
   if (acknowledged === 0 && unanswered.length === 0) {
@@ -35,11 +45,12 @@ export function storedText({ acknowledged, failures, lastPosition, unit }: Outco
     ...(refused.length === 0 ? [] : [`Not stored: ${positionList(refused, unit)}.`]),
     ...(unanswered.length === 0 ? [] : [`Stored or not: ${positionList(unanswered, unit)}.`]),
     `No record after that of ${unit} ${lastPosition} was sent.`,
+    ...(isPositional(recordId) ? [WHOLE_INPUT] : []),
   ].join(" ");
 }
 
 /** Returns the error for the first record that failed, else for `inputError`. */
-export function produceError(outcome: Outcome, inputError: unknown): CliError {
+export function produceError(outcome: Outcome, inputError: unknown, recordId?: string): CliError {
   const [first] = outcome.failures.toSorted((a, b) => a.position - b.position);
   const cause = first === undefined ? inputError : first.error;
   const { code, exitCode, hint, message, cause: reason } = describeError(cause);
@@ -49,10 +60,11 @@ export function produceError(outcome: Outcome, inputError: unknown): CliError {
     ? "Add partitions to the topic, or let --repartition or --partition choose others."
     : hint;
   const place = first === undefined ? "" : `Line ${first.line}: `;
+  const stored = storedText(outcome, recordId);
   return new CliError(`${place}${message}${reason === undefined ? "" : `: ${reason}`}`, {
     code,
     exitCode,
-    hint: advice === undefined ? storedText(outcome) : `${storedText(outcome)} ${advice}`,
+    hint: advice === undefined ? stored : `${stored} ${advice}`,
     cause,
   });
 }

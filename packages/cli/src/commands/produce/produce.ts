@@ -97,6 +97,7 @@ async function sendAll(
   input: {
     readonly records: AsyncIterable<InputRecord>;
     readonly max: number | undefined;
+    readonly recordId: string | undefined;
     readonly note: Note;
   },
 ): Promise<void> {
@@ -124,9 +125,9 @@ async function sendAll(
   progress.stop();
   if (inputError !== undefined || sender.failures.length > 0) {
     if (signal.aborted) {
-      input.note(storedText(sender));
+      input.note(storedText(sender, input.recordId));
     }
-    throw produceError(sender, inputError);
+    throw produceError(sender, inputError, input.recordId);
   }
 }
 
@@ -200,7 +201,7 @@ function chooseSource(
       metadata,
       options.inputFormat === "json" ? "item" : "line",
     );
-    await sendAll(context, sender, { records, max: options.max, note });
+    await sendAll(context, sender, { records, max: options.max, recordId, note });
     return sender;
   };
 }

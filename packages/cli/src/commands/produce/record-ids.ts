@@ -9,13 +9,11 @@ import { FIELD_HINT, fieldOf } from "./input/json-field.js";
 const PLACEHOLDER = /\{([^{}]*)\}/g;
 const KNOWN = /^(item|line|key|value|(value|header)\..+)$/;
 const CHOICES = "{key}, {value}, {value.FIELD}, {header.NAME}, {line} or {item}";
+const STORED_AGAIN =
+  "That changes the ids, so remove the stored records from the input, or they are stored again.";
 
-/** The records before a refused one are stored, so a second run must not give their ids to others. */
-const collisionHints = {
-  sameIds: "Write {item} in place of {line}.",
-  newIds:
-    "Write {line}-{item} in place of {line}, and remove the stored records from the input. Otherwise they are stored again under their new ids.",
-};
+/** Whether the ids depend on the records' places in the input. */
+export const isPositional = (template: string): boolean => /\{(item|line)\}/.test(template);
 
 function parseTemplate(template: string): string {
   for (const [placeholder, name = ""] of template.matchAll(PLACEHOLDER)) {
@@ -61,13 +59,12 @@ export async function* withRecordIds(
   const isConstant = template.search(PLACEHOLDER) < 0;
   const hasLine = template.includes("{line}");
   let item = 0;
-  let areItemsLines = true;
   // Several items of an array can begin in one line.
   let last = { line: 0, ids: new Set<string>() };
   for await (const input of inputs) {
     const { line, record } = input;
     if (isConstant && item > 0) {
-      const hint = `Put ${CHOICES} into --record-id.`;
+      const hint = `Put ${CHOICES} into --record-id. ${STORED_AGAIN}`;
       throw lineError(line, "The record would have the first record's id, and be dropped.", hint);
     }
     item += 1;
@@ -85,14 +82,15 @@ export async function* withRecordIds(
     if (hasLine) {
       last = last.line === line ? last : { line, ids: new Set() };
       if (last.ids.has(recordId)) {
+        // With {item} alone, other items would get the ids of the lines that are stored already.
+        const hint = `Write {line}-{item} in place of {line}. ${STORED_AGAIN}`;
         throw lineError(
           line,
           `Item ${item} would have the id of an earlier item in this line, and be dropped.`,
-          areItemsLines ? collisionHints.sameIds : collisionHints.newIds,
+          hint,
         );
       }
       last.ids.add(recordId);
-      areItemsLines &&= item === line;
     }
     yield { line, record: { ...record, recordId } };
   }
