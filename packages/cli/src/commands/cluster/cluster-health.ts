@@ -193,7 +193,7 @@ export const clusterHealthCommand: Definition = (command) =>
   command
     .option(
       "--strict",
-      "exit with 1 also for stalled groups, open dead letters and expiring certificates",
+      "exit with 1 also for stalled groups, open dead letters, nearly full disks and expiring certificates",
     )
     .addOption(
       new Option("--brokers-only", "do not check groups, dead letters and schedules").conflicts(
