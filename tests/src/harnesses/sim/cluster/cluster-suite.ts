@@ -11,8 +11,7 @@ export const clusterSuite: Suite = {
   plantedSeedsMax: 60,
   rareBugs: {
     "forgets-a-batch-that-does-not-fit": 5,
-    "says-flushed-when-fetched": 57,
-    "shows-what-only-the-leader-has": 21,
+    "shows-what-only-the-leader-has": 38,
   },
   requiredFaults: [],
   faultsSeenWithin: 200,

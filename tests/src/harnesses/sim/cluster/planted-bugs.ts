@@ -175,18 +175,24 @@ function cleaningAlone(parts: BrokerOptions): BrokerOptions {
   return parts;
 }
 
+const claimingFlushed = <Body extends RequestOf<"fetch" | "replicaProgress">>(
+  body: Body,
+): Body => ({
+  ...body,
+  partitions: body.partitions.map((place) => ({
+    ...place,
+    // -1 is another matter: the log is damaged.
+    flushedOffset: place.flushedOffset < 0 ? -1 : Number.MAX_SAFE_INTEGER,
+  })),
+});
+
 const bugs: Readonly<Record<string, Planted>> = {
   "forgets-a-batch-that-does-not-fit": { changeBroker: forgettingMisfits },
   "followers-forget-the-producers": { createProducerState: () => new LeadersProducerState() },
   "says-flushed-when-fetched": {
-    changeBroker: asking("replicaProgress", (body) => ({
-      ...body,
-      partitions: body.partitions.map((place) => ({
-        ...place,
-        // -1 is another matter: the log is damaged.
-        flushedOffset: place.flushedOffset < 0 ? -1 : Number.MAX_SAFE_INTEGER,
-      })),
-    })),
+    // A follower's flushed offset travels in its fetches, and in the reports between them.
+    changeBroker: (parts) =>
+      asking("fetch", claimingFlushed)(asking("replicaProgress", claimingFlushed)(parts)),
   },
   "followers-keep-lent-records": {
     changeBroker: logging((log) => {
