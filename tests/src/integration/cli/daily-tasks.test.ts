@@ -59,15 +59,15 @@ it.each([
 });
 
 it.each([
-  ["{item}", ["needs the whole input"]],
-  ["{line}", ["needs the whole input"]],
+  ["{item}", ["needs the whole input", "window.ms"]],
+  ["{line}", ["needs the whole input", "window.ms"]],
   ["{value}", null],
   ["constant", ["stored again"]],
 ])("produce says how an import with the ids %s can go on", async (id, advice) => {
   const words = ["produce", await keyed.create(), "-i", "json", "--record-id", id];
   const { stderr } = await run(words, "[1,\n2,\nx]");
   expect(stderr).toContain("Stored: ");
-  expect(stderr.match(/needs the whole input|stored again/g)).toEqual(advice);
+  expect(stderr.match(/needs the whole input|window\.ms|stored again/g)).toEqual(advice);
 });
 
 it("consume reads several topics, in each of its modes", async () => {

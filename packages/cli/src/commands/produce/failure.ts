@@ -10,7 +10,8 @@ import { isPositional } from "./record-ids.js";
 type Outcome = Pick<LineSender, "acknowledged" | "failures" | "lastPosition" | "unit">;
 
 const WHOLE_INPUT =
-  "With the same --record-id, another run needs the whole input, because the ids count from its start.";
+  "With the same --record-id, another run needs the whole input, because the ids count from its start. " +
+  "It skips the stored records only within the topic's deduplication.window.ms.";
 
 /** `line 2`, or `items 2-5, 9`. */
 function positionList(failures: readonly FailedLine[], unit: InputUnit): string {

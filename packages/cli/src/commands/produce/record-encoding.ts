@@ -140,7 +140,7 @@ async function renew(lease: SchemaLease): Promise<void> {
       `Version ${deleted.version} of ${deleted.subject} was deleted permanently.`,
       {
         exitCode: exitCodes.DATA,
-        hint: "Run the command again to store the other records.",
+        hint: "Another run looks up the topic's schemas again.",
       },
     );
   }
