@@ -115,6 +115,10 @@ export const queuesPrioritizeCommand: Definition = (command) =>
   command
     .with(addQueue)
     .option("--off", "ignore the priorities again")
+    .addHelpText(
+      "after",
+      "\nThe first prioritized queue prevents a rollback to 0.8.0, even after --off.",
+    )
     .examples(["millrace queues prioritize reports", "millrace queues prioritize reports --off"])
     .runs(prioritizeQueue);
 
