@@ -24,15 +24,22 @@ it.each(find("{packages,apps}/*/package.json"))("%s has a test command that fits
 });
 
 it.each([
-  [["./src/apis.test.ts", "--bail", "1"], 0, /Test Files +1 passed \(1\)/],
-  [["apis.test", "daily-tasks"], 2, /No test of packages\/protocol\/ matches "daily-tasks"/],
-  [["--bail", "1", "apis.test"], 2, /Write the filter "apis.test" before/],
-])("narrows a package's tests by %j", { timeout: 60_000 }, (words, code, output) => {
+  ["protocol", ["./src/apis.test.ts", "--bail", "1"], 0, /Test Files +1 passed \(1\)/],
+  [
+    "protocol",
+    ["apis.test", "daily-tasks"],
+    2,
+    /No test of packages\/protocol\/ matches "daily-tasks"/,
+  ],
+  ["protocol", ["--bail", "1", "apis.test"], 2, /Write the filter "apis.test" before/],
+  // This slow file is only loaded.
+  ["client-producer", ["delivery-model", "-t", "no such test"], 0, /Test Files .* \(1\)/],
+])("narrows the tests of %s by %j", { timeout: 60_000 }, (name, words, code, output) => {
   const { status, stderr, stdout } = spawnSync(
     process.execPath,
     [join(root, "scripts/test-package.mjs"), ...words],
     {
-      cwd: join(root, "packages/protocol"),
+      cwd: join(root, "packages", name),
       env: { ...process.env, NO_COLOR: "1" },
       encoding: "utf8",
     },

@@ -2,8 +2,8 @@
 // npm run test:all -w PACKAGE [-- FILTER... OPTION...]
 //
 // `test` runs the quick tests beside the package's sources. `test:all` adds their slow ones, and the
-// tests that test-owners.json gives the package. A filter is a part of a test file's path. The options
-// go to vitest.
+// tests that test-owners.json gives the package. A filter is a part of a test file's path, and chooses
+// slow tests too. The options go to vitest.
 
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -23,8 +23,9 @@ const ownTests = readdirSync("src", { recursive: true, encoding: "utf8" })
   .filter((path) => path.endsWith(".test.ts"))
   .map((path) => `src/${path}`);
 // Some packages are tested only from tests/.
-const tests = isAll || ownTests.length === 0 ? testsOfPackage(folder) : [folder];
-const quick = isAll || ownTests.length === 0 ? [] : ["--project=shared*", "--project=isolated*"];
+const isWide = isAll || ownTests.length === 0;
+const tests = isWide ? testsOfPackage(folder) : [folder];
+const quick = isWide || filters.length > 0 ? [] : ["--project=shared*", "--project=isolated*"];
 
 /** @returns {string[]} the options of setup.mjs that build what the tests import */
 function setupOptions() {
@@ -61,14 +62,16 @@ async function chosenTests() {
   if (late !== undefined) {
     refuse(`Write the filter "${late}" before the options.`);
   }
+  if (filters.length === 0) {
+    return tests;
+  }
   const files = globSync("**/*.test.ts", { cwd: root, ignore: "**/{dist,node_modules}" }).filter(
     (path) => tests.some((prefix) => path.startsWith(prefix)),
   );
-  const chosen = filters.flatMap((filter) => {
+  return filters.flatMap((filter) => {
     const matching = files.filter((path) => normalize(path).includes(normalize(filter)));
     return matching.length > 0 ? matching : refuse(`No test of ${folder} matches "${filter}".`);
   });
-  return filters.length > 0 ? chosen : tests;
 }
 
 process.exitCode =
