@@ -33,15 +33,21 @@ async function cutPower({ sleep, world }) {
   await sleep(3_000);
 }
 
+async function createTopic({ client }) {
+  const admin = client.admin();
+  const producer = client.producer();
+  await admin.createTopic("t", { partitions: 1 });
+  return {
+    send: (length, delayMs) =>
+      producer.send(Array.from({ length }, () => ({ topic: "t", value: "x", delayMs }))),
+    delivered: async () => (await admin.listOffsets("t", "latest"))[0].offset,
+  };
+}
+
 it("reads the waiting records, and not the delivered ones", () =>
   withEarlyCheckpoints(async (scene) => {
-    const { client, sleep } = scene;
-    const admin = client.admin();
-    const producer = client.producer();
-    const send = (length, delayMs) =>
-      producer.send(Array.from({ length }, () => ({ topic: "t", value: "x", delayMs })));
-    const delivered = async () => (await admin.listOffsets("t", "latest"))[0].offset;
-    await admin.createTopic("t", { partitions: 1 });
+    const { sleep } = scene;
+    const { delivered, send } = await createTopic(scene);
     for (let round = 0; round < 3; round++) {
       await send(1, 30_000);
       await send(1_000, 1);
@@ -63,13 +69,8 @@ it("reads the waiting records, and not the delivered ones", () =>
 
 it("reads the waiting records of every page", { timeout: 120_000 }, () =>
   withEarlyCheckpoints(async (scene) => {
-    const { client, sleep } = scene;
-    const admin = client.admin();
-    const producer = client.producer();
-    const delivered = async () => (await admin.listOffsets("t", "latest"))[0].offset;
-    const send = (length, delayMs) =>
-      producer.send(Array.from({ length }, () => ({ topic: "t", value: "x", delayMs })));
-    await admin.createTopic("t", { partitions: 1 });
+    const { sleep } = scene;
+    const { delivered, send } = await createTopic(scene);
     for (let round = 0; round < 11; round++) {
       await send(10_000, 400_000);
       await send(1_000, 1);
