@@ -30,6 +30,16 @@ describe("the rules for replicas", () => {
     ]);
   });
 
+  it("allow a follower to claim less than it has synced, and no more", () => {
+    const rules = new ReplicaRules(1);
+    for (const claimedOffset of [-1, 10, 11]) {
+      rules.claimed({ ...state(2), claimedOffset });
+    }
+    expect(rules.problems).toEqual([
+      "t-0: broker 2 claims to have synced to 11, and has synced to 10",
+    ]);
+  });
+
   it("allow one leader for each epoch", () => {
     expect(judge(state(1), state(2, { isLeader: true, leaderEpoch: 5 }))).toEqual([]);
     expect(judge(state(1), state(2, { isLeader: true }))).toEqual([

@@ -15,6 +15,12 @@ export interface ReplicaState {
   readonly highWatermark: number;
 }
 
+/** A follower tells its leader that it has synced all below `claimedOffset`. */
+export interface FlushClaim
+  extends Pick<ReplicaState, "nodeId" | "topic" | "partition" | "flushedOffset"> {
+  readonly claimedOffset: number;
+}
+
 /** What all replicas of a partition said until now. */
 interface PartitionFacts {
   /** By node. */
@@ -74,6 +80,14 @@ export class ReplicaRules {
       );
     } else if (highWatermark > highest) {
       this.#checkHolders(name, facts, highWatermark);
+    }
+  }
+
+  claimed({ claimedOffset, flushedOffset, nodeId, partition, topic }: FlushClaim): void {
+    if (claimedOffset > flushedOffset) {
+      this.#report(
+        `${topic}-${partition}: broker ${nodeId} claims to have synced to ${claimedOffset}, and has synced to ${flushedOffset}`,
+      );
     }
   }
 

@@ -15,6 +15,7 @@ import { hurryBalancer, reportingRemovals, unbalance } from "./balancing.js";
 import { brokerLog } from "./broker-log.js";
 import { ClusterHost } from "./cluster-host.js";
 import { describeSchedule, type Fault, losesRecords } from "./faults.js";
+import { reportingFlushClaims } from "./flush-claims.js";
 import { groupId, SimGroup } from "./group.js";
 import { drawPlan, type Plan, STORM_MS } from "./plan.js";
 import { type Planted, planted } from "./planted-bugs.js";
@@ -85,11 +86,12 @@ class World {
     const { broker, nodes } = plan;
     this.#minInsyncReplicas = nodes > 2 ? 2 : 1;
     this.rules = new ReplicaRules(this.#minInsyncReplicas);
+    const watched = reportingFlushClaims(this.#planted, (claim) => this.rules.claimed(claim));
     this.host = new ClusterHost({
       simulation,
       nodes,
       broker,
-      planted: reportingRemovals(this.#planted, (removal) => {
+      planted: reportingRemovals(watched, (removal) => {
         // The checks of these topics lower their replication factors.
         if (removal.topic !== "trimmed" && removal.topic !== "compacted") {
           const nodeIds = removal.nodeIds.flatMap((id) => this.#machines.get(id) ?? []);

@@ -189,11 +189,8 @@ const claimingFlushed = <Body extends RequestOf<"fetch" | "replicaProgress">>(
 const bugs: Readonly<Record<string, Planted>> = {
   "forgets-a-batch-that-does-not-fit": { changeBroker: forgettingMisfits },
   "followers-forget-the-producers": { createProducerState: () => new LeadersProducerState() },
-  "says-flushed-when-fetched": {
-    // A follower's flushed offset travels in its fetches, and in the reports between them.
-    changeBroker: (parts) =>
-      asking("fetch", claimingFlushed)(asking("replicaProgress", claimingFlushed)(parts)),
-  },
+  "says-flushed-when-fetched": { changeBroker: asking("fetch", claimingFlushed) },
+  "reports-more-than-is-flushed": { changeBroker: asking("replicaProgress", claimingFlushed) },
   "followers-keep-lent-records": {
     changeBroker: logging((log) => {
       const append = log.appendAsFollower.bind(log);
