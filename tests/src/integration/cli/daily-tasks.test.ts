@@ -46,28 +46,18 @@ it("produce refuses ids that collide through {line}, and numbers the items", asy
 });
 
 it.each([
-  ["[7,8,9]", "[8,9]", "789"],
-  ["[\n7,\n8,9\n]", "[9]", "789"],
-  ["[\n7,8,9\n]", "[\n7,8,9\n]", "7789"],
-])("produce loses no item of %j if %j follows its hint", async (first, second, stored) => {
+  ["{line}", "[7,8,9]", "{line}-{item}", "[8,9]"],
+  ["{line}", "[\n7,\n8,9\n]", "{line}-{item}", "[9]"],
+  ["{line}", "[7,\nx,\n8,\n9]", "{line}", "[8,\n9]"],
+  ["{item}", "[7,8,x]", "{item}", "[9]"],
+  ["order-1", "[7,8,9]", "order-{item}", "[8,9]"],
+])("produce says how to go on after the ids %s and %j", async (id, input, nextId, rest) => {
   const topic = await keyed.create();
   const send = (id, input) => run(["produce", topic, "-i", "json", "--record-id", id], input);
-  const { stderr } = await send("{line}", first);
-  expect(stderr).toContain("or they are stored again");
-  expect((await send(/Write (\S+) in place/.exec(stderr)[1], second)).code).toBe(0);
-  expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe(stored);
-});
-
-it.each([
-  ["{item}", ["needs the whole input", "window.ms"]],
-  ["{line}", ["needs the whole input", "window.ms"]],
-  ["{value}", null],
-  ["constant", ["stored again"]],
-])("produce says how an import with the ids %s can go on", async (id, advice) => {
-  const words = ["produce", await keyed.create(), "-i", "json", "--record-id", id];
-  const { stderr } = await run(words, "[1,\n2,\nx]");
-  expect(stderr).toContain("Stored: ");
-  expect(stderr.match(/needs the whole input|window\.ms|stored again/g)).toEqual(advice);
+  const { stderr } = await send(id, input);
+  const [, prefix] = /send only the other records, and put "(.+?)" before/.exec(stderr);
+  expect((await send(`${prefix}${nextId}`, rest)).code).toBe(0);
+  expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe("789");
 });
 
 it("consume reads several topics, in each of its modes", async () => {

@@ -9,9 +9,12 @@ import { isPositional } from "./record-ids.js";
 
 type Outcome = Pick<LineSender, "acknowledged" | "failures" | "lastPosition" | "unit">;
 
-const WHOLE_INPUT =
-  "With the same --record-id, another run needs the whole input, because the ids count from its start. " +
-  "It skips the stored records only within the topic's deduplication.window.ms.";
+// Unlike a repetition, this works at any later time, in other partitions, and without a bad line.
+const SEND_REST =
+  'To go on, send only the other records, and put "rest-" before the --record-id, or they get ids that are taken.';
+const REPEAT =
+  "To store each record once, repeat the command with the unchanged input, within the topic's " +
+  "deduplication.window.ms. Any other input needs a new prefix in --record-id.";
 
 /** `line 2`, or `items 2-5, 9`. */
 function positionList(failures: readonly FailedLine[], unit: InputUnit): string {
@@ -34,19 +37,20 @@ function positionList(failures: readonly FailedLine[], unit: InputUnit): string 
  */
 export function storedText(
   { acknowledged, failures, lastPosition, unit }: Outcome,
-  recordId = "",
+  recordId?: string,
 ): string {
   const refused = failures.filter(({ isDefinite }) => isDefinite);
   const unanswered = failures.filter(({ isDefinite }) => !isDefinite);
   if (acknowledged === 0 && unanswered.length === 0) {
     return "Nothing was stored.";
   }
+  const advice = unanswered.length === 0 ? SEND_REST : REPEAT;
   return [
     `Stored: ${counted(acknowledged, "record")}.`,
     ...(refused.length === 0 ? [] : [`Not stored: ${positionList(refused, unit)}.`]),
     ...(unanswered.length === 0 ? [] : [`Stored or not: ${positionList(unanswered, unit)}.`]),
     `No record after that of ${unit} ${lastPosition} was sent.`,
-    ...(isPositional(recordId) ? [WHOLE_INPUT] : []),
+    ...(recordId !== undefined && isPositional(recordId) ? [advice] : []),
   ].join(" ");
 }
 

@@ -140,7 +140,7 @@ async function renew(lease: SchemaLease): Promise<void> {
       `Version ${deleted.version} of ${deleted.subject} was deleted permanently.`,
       {
         exitCode: exitCodes.DATA,
-        hint: "Another run looks up the topic's schemas again.",
+        hint: "Make sure that the subject has a schema, or further records are stored without one.",
       },
     );
   }

@@ -9,11 +9,12 @@ import { FIELD_HINT, fieldOf } from "./input/json-field.js";
 const PLACEHOLDER = /\{([^{}]*)\}/g;
 const KNOWN = /^(item|line|key|value|(value|header)\..+)$/;
 const CHOICES = "{key}, {value}, {value.FIELD}, {header.NAME}, {line} or {item}";
-const STORED_AGAIN =
-  "That changes the ids, so remove the stored records from the input, or they are stored again.";
 
-/** Whether the ids depend on the records' places in the input. */
-export const isPositional = (template: string): boolean => /\{(item|line)\}/.test(template);
+const isConstant = (template: string): boolean => template.search(PLACEHOLDER) < 0;
+
+/** Whether the ids depend on the records' places in the input. A constant names the first place. */
+export const isPositional = (template: string): boolean =>
+  isConstant(template) || /\{(item|line)\}/.test(template);
 
 function parseTemplate(template: string): string {
   for (const [placeholder, name = ""] of template.matchAll(PLACEHOLDER)) {
@@ -56,15 +57,14 @@ export async function* withRecordIds(
   inputs: AsyncIterable<InputRecord>,
   template: string,
 ): AsyncGenerator<InputRecord> {
-  const isConstant = template.search(PLACEHOLDER) < 0;
   const hasLine = template.includes("{line}");
   let item = 0;
   // Several items of an array can begin in one line.
   let last = { line: 0, ids: new Set<string>() };
   for await (const input of inputs) {
     const { line, record } = input;
-    if (isConstant && item > 0) {
-      const hint = `Put ${CHOICES} into --record-id. ${STORED_AGAIN}`;
+    if (item === 1 && isConstant(template)) {
+      const hint = `Put ${CHOICES} into --record-id.`;
       throw lineError(line, "The record would have the first record's id, and be dropped.", hint);
     }
     item += 1;
@@ -83,7 +83,7 @@ export async function* withRecordIds(
       last = last.line === line ? last : { line, ids: new Set() };
       if (last.ids.has(recordId)) {
         // With {item} alone, other items would get the ids of the lines that are stored already.
-        const hint = `Write {line}-{item} in place of {line}. ${STORED_AGAIN}`;
+        const hint = "Write {line}-{item} in place of {line}.";
         throw lineError(
           line,
           `Item ${item} would have the id of an earlier item in this line, and be dropped.`,
