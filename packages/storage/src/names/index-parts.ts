@@ -109,6 +109,17 @@ export class IndexParts {
     }
   }
 
+  /** Drops the parts below `start`. An open table is trimmed once half of its range lies below. */
+  dropBefore(start: number): void {
+    this.drop(({ to }) => to <= start);
+    const [first] = this.#all;
+    if (first instanceof NameTable && !first.isSealed && start - first.from >= first.to - start) {
+      const rest = first.copyFrom(start);
+      this.replace([first], [rest]);
+      this.#context.tableBytes += rest.sizeBytes;
+    }
+  }
+
   /** Forgets the offsets from `end` on. A run that has some of them goes as a whole. */
   cutTo(end: number): void {
     this.generation++;

@@ -285,3 +285,24 @@ it("marks missing records whose placeholder reaches into an indexed range", () =
     await named.manager.close();
     expect(await findingsOf(node)).toEqual([]);
   }));
+
+it("keeps few names of deleted records in a table that is never full or idle", () =>
+  onNode(async (node) => {
+    const named = await NamedLog.open(node.runtime(), 60_000);
+    const { index, log, manager } = named;
+    await index.load();
+    for (let round = 0; round < 50; round++) {
+      const names = numbered(100, 100 * round);
+      await named.append(names, { told: names });
+      await log.deleteRecordsBefore(Math.max(0, log.logEndOffset - 150));
+      await manager.names.maintain();
+      await named.check(numbered(300, 100 * round - 200));
+    }
+    expect(named.readBytes).toBe(0);
+    expect(index.tableBytes).toBeLessThan(20_000);
+    expect(manager.names.sizeBytes).toBe(index.tableBytes);
+    await named.settle();
+    await named.check(numbered(300, 4_700));
+    await manager.close();
+    expect(await findingsOf(node)).toEqual([]);
+  }));

@@ -236,8 +236,7 @@ export class NameIndex implements LogDependent {
   /** Drops what retention has overtaken, stores the idle tables, and merges. Never rejects. */
   async maintain(): Promise<void> {
     const store = this.#store;
-    const start = this.#source.startOffset();
-    store.parts.drop(({ to }) => to <= start);
+    store.parts.dropBefore(this.#source.startOffset());
     this.#dropCompactedRun();
     for (const table of store.parts.tables) {
       table.isSealed ||= this.#lastEnds.get(table) === table.to && isWorthAFile(table);

@@ -85,6 +85,21 @@ export class NameTable {
     this.to = end;
   }
 
+  /** Returns an open table with the offsets from `start` on. */
+  copyFrom(start: number): NameTable {
+    const copy = new NameTable(start, this.#multiplier);
+    for (let entry = 0; entry < this.count; entry++) {
+      const offset = this.#field(entry, OFFSET);
+      if (offset >= start) {
+        copy.add(this.#field(entry, HASH), offset, this.#field(entry, SECOND));
+      }
+    }
+    copy.to = this.to;
+    // The size of the dropped batches is unknown, so this is an upper bound.
+    copy.logBytes = this.logBytes;
+    return copy;
+  }
+
   hasKind(kind: number): boolean {
     return this.#kindCounts[kind] !== 0;
   }
