@@ -4,6 +4,7 @@ import { altered, appendKeyed, headersOf, recordsOf } from "../testdata/keyed-lo
 import { segmentPath, withLog } from "../testdata/log-scene.js";
 import { batchFor, readCommitted } from "../testdata/transactional-log.js";
 import { CompactionPacer } from "./compaction-pacer.js";
+import { CompactionSource } from "./compaction-source.js";
 
 const topic = { "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0" };
 const now = { nowMs: 5_000 };
@@ -166,3 +167,33 @@ it("rests as long as it has worked while appends wait", () =>
     await pacer.breathe();
     expect(clock.monotonicMs() - beforeMs).toBeCloseTo(50, -1);
   }));
+
+it("reads into the same memory in every pass", () =>
+  withLog({ topic }, async (scene) => {
+    const next = vi.spyOn(CompactionSource.prototype, "next");
+    for (let pass = 0; pass < 3; pass++) {
+      await overwrite(scene);
+      expect(await scene.manager.cleaner.clean(now)).toHaveLength(1);
+    }
+    const buffers = next.mock.settledResults.flatMap(({ value }) => value?.bytes.buffer ?? []);
+    next.mockRestore();
+    expect(new Set(buffers).size).toBe(1);
+  }));
+
+it("can yield after every batch, also if it is a marker or rolled back", () =>
+  withLog({ topic }, async ({ log, manager }) => {
+    const entries = [];
+    for (let count = 0; count < 20; count++) {
+      const kind = count % 2 === 0 ? "record" : "rollBack";
+      const entry = { kind, key: "key", value: "value", producerId: 7, epoch: 0 };
+      log.append(batchFor(entries, entry), { leaderEpoch: 0 });
+      entries.push(entry);
+    }
+    await log.whenFlushed(19);
+    await log.rollSegment();
+    vi.spyOn(CompactionPacer.prototype, "isDue", "get").mockReturnValue(true);
+    const breathe = vi.spyOn(CompactionPacer.prototype, "breathe");
+    await manager.cleaner.clean(now);
+    // A pass reads each batch for its map of keys, and again for the new segment.
+    expect(breathe).toHaveBeenCalledTimes(2 * entries.length);
+  }).finally(() => vi.restoreAllMocks()));

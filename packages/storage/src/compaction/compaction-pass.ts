@@ -13,7 +13,6 @@ import {
 } from "@millrace/protocol";
 import { countsFor, isPlaceholder, readers } from "@millrace/protocol/internal";
 import type { LogWriter } from "../append/log-writer.js";
-import { CHUNK_BYTES } from "../files/files.js";
 import { isCompacted } from "../log-config.js";
 import type { LogDamage } from "../read/log-damage.js";
 import type { Segment } from "../segment/segment.js";
@@ -38,10 +37,17 @@ export interface CompactedLog {
   readonly damage: LogDamage;
 }
 
+/** Each has `CHUNK_BYTES`, and belongs to the pass until `run` has settled. */
+export interface PassBuffers {
+  readonly read: Uint8Array;
+  readonly write: Uint8Array;
+}
+
 export interface PassOptions {
   readonly log: CompactedLog;
   readonly plan: CompactionPlan;
   readonly pacer: CompactionPacer;
+  readonly buffers: PassBuffers;
   /** Bound of the offset map. */
   readonly mapBytesMax: number;
   readonly nowMs: number;
@@ -82,8 +88,6 @@ export class CompactionPass {
   readonly #log: LogState;
   readonly #map: OffsetMap;
   readonly #truncations: number;
-  readonly #readBuffer = new Uint8Array(CHUNK_BYTES);
-  readonly #writeBuffer = new Uint8Array(CHUNK_BYTES);
   #endOffset: number;
   #recordsRead = 0;
   #recordsKept = 0;
@@ -171,6 +175,9 @@ export class CompactionPass {
         if (hasKeys && !(await this.#mapBatch(batch))) {
           return false;
         }
+        if (this.#options.pacer.isDue) {
+          await this.#options.pacer.breathe();
+        }
       }
       return true;
     });
@@ -206,9 +213,6 @@ export class CompactionPass {
         await pacer.breathe();
       }
     }
-    if (pacer.isDue) {
-      await pacer.breathe();
-    }
     return true;
   }
 
@@ -219,7 +223,7 @@ export class CompactionPass {
       location: segmentLocation(this.#log, first.baseOffset),
       indexIntervalBytes: config.indexIntervalBytes,
       pacer: this.#options.pacer,
-      buffer: this.#writeBuffer,
+      buffer: this.#options.buffers.write,
     });
     let isSwapped = false;
     try {
@@ -360,13 +364,11 @@ export class CompactionPass {
   async #reading<T>(segment: Segment, use: (source: CompactionSource) => Promise<T>): Promise<T> {
     const { epochs, runtime } = this.#log;
     const { compute } = runtime;
-    const { pacer } = this.#options;
+    const { buffers, pacer } = this.#options;
     this.#assertCurrent([segment]);
     try {
       return await segment.reading((file) =>
-        use(
-          new CompactionSource({ segment, file, epochs, compute, pacer, buffer: this.#readBuffer }),
-        ),
+        use(new CompactionSource({ segment, file, epochs, compute, pacer, buffer: buffers.read })),
       );
     } catch (error) {
       if (error instanceof SegmentDamage) {

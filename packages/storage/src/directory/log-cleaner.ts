@@ -8,6 +8,7 @@ import { CompactionPacer, CompactionStopped } from "../compaction/compaction-pac
 import {
   CompactionOvertaken,
   CompactionPass,
+  type PassBuffers,
   type PassOutcome,
 } from "../compaction/compaction-pass.js";
 import {
@@ -16,7 +17,7 @@ import {
   type SealedSegment,
 } from "../compaction/compaction-plan.js";
 import { CoordinatedLog, type OtherReplicas, type Round } from "../compaction/coordinated-log.js";
-import { isFileError } from "../files/files.js";
+import { CHUNK_BYTES, isFileError } from "../files/files.js";
 import type { PendingRemoval } from "../files/text-checkpoints.js";
 import type { Log } from "../log/log.js";
 import { compactionLagMs, isCompacted } from "../log-config.js";
@@ -89,6 +90,8 @@ export class LogCleaner {
   readonly #totals = { passes: 0, removedBytes: 0, lastPassMs: -1 };
   readonly #coordinated = new WeakMap<Log, CoordinatedLog>();
   #running: Promise<readonly CompactionReport[]> | undefined;
+  /** All passes share them. Those of a long pass would otherwise stay until a full collection. */
+  #buffers: PassBuffers | undefined;
   #isStopped = false;
   /** A log could not be cleaned in the current round. */
   #hasFailed = false;
@@ -203,10 +206,12 @@ export class LogCleaner {
   ): Promise<CompactionReport | undefined> {
     const { clock, logger } = this.#options.runtime;
     const startedMs = clock.monotonicMs();
+    this.#buffers ??= { read: new Uint8Array(CHUNK_BYTES), write: new Uint8Array(CHUNK_BYTES) };
     try {
       const pass = new CompactionPass({
         log: log.compacted,
         plan,
+        buffers: this.#buffers,
         pacer: new CompactionPacer({
           clock,
           maxBytesPerSecond: options.maxBytesPerSecond ?? Number.POSITIVE_INFINITY,
