@@ -2,19 +2,21 @@
 
 import type { ServerRuntime } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { NamedLog, numbered } from "../testdata/named-log.js";
+import { NameTable } from "./name-table.js";
 
 const names = numbered(12);
 const TIMEOUT_MS = 240_000;
 const SEEDS = 25;
 
-async function randomHistory(simulation: Simulation): Promise<void> {
+async function randomHistory(simulation: Simulation, hasRoomyTables: boolean): Promise<void> {
   const node = simulation.node("broker");
   const { disk } = node;
   disk.useWindowsRules();
   const below = (end: number) => disk.prng.below(end);
-  const open = () => NamedLog.open(node.runtime(), 1 + below(8), { "segment.bytes": "2000" });
+  const tableEntries = () => (hasRoomyTables ? 200 : 1 + below(8));
+  const open = () => NamedLog.open(node.runtime(), tableEntries(), { "segment.bytes": "2000" });
   let named = await open();
   let [leaderEpoch, timestamp] = [0, 1_000];
   const anyOffset = () =>
@@ -56,6 +58,10 @@ async function randomHistory(simulation: Simulation): Promise<void> {
     await truncate();
     await appends(false);
   };
+  const trim = async () => {
+    await named.log.deleteRecordsBefore(anyOffset());
+    void named.manager.names.maintain();
+  };
   const steps: [number, () => unknown][] = [
     [8, () => appends(true)],
     [4, () => appends(false)],
@@ -64,6 +70,7 @@ async function randomHistory(simulation: Simulation): Promise<void> {
     [4, () => void named.index.follow(anyOffset())],
     [3, () => void named.manager.names.maintain()],
     [3, () => simulation.sleep(below(200))],
+    [hasRoomyTables ? 5 : 0, trim],
     [3, truncate],
     [2, restart],
     [2, damage],
@@ -84,8 +91,17 @@ it("equals a map through truncations, crashes, damage and earlier releases", {
 }, async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const simulation = new Simulation({ seed });
-    await simulation.run(() => randomHistory(simulation));
+    await simulation.run(() => randomHistory(simulation, false));
   }
+});
+
+it("equals a map while its open tables are trimmed", { timeout: TIMEOUT_MS }, async () => {
+  const trims = vi.spyOn(NameTable.prototype, "copyFrom");
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const simulation = new Simulation({ seed });
+    await simulation.run(() => randomHistory(simulation, true));
+  }
+  expect(trims.mock.calls.length).toBeGreaterThan(SEEDS);
 });
 
 /** Stores and merges runs, cuts a merged run, writes other names at its offsets, and trims the front. */

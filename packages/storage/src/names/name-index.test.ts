@@ -293,10 +293,10 @@ it("keeps few names of deleted records in a table that is never full or idle", (
     await index.load();
     for (let round = 0; round < 50; round++) {
       const names = numbered(100, 100 * round);
-      await named.append(names, { told: names });
+      await named.append(names, { told: names, timestamp: 90_000 });
       await log.deleteRecordsBefore(Math.max(0, log.logEndOffset - 150));
       await manager.names.maintain();
-      await named.check(numbered(300, 100 * round - 200));
+      await named.check(numbered(300, 100 * round - 200), { sinceMs: 90_000 });
     }
     expect(named.readBytes).toBe(0);
     expect(index.tableBytes).toBeLessThan(20_000);
