@@ -45,23 +45,43 @@ it("produce refuses ids that collide through {line}, and numbers the items", asy
   expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe("778899");
 });
 
+/** Returns the --record-id of a user who does all that the hint says. */
+function advisedId(hint) {
+  const [, id] = /send only the other records, .*\(--record-id ['"]?([^'")]+)/.exec(hint);
+  const [, placeholders = "{line}"] = /Write (\S+) in place of \{line\}/.exec(hint) ?? [];
+  return hint.includes("Put {key}")
+    ? id.replace("1", "{item}")
+    : id.replace("{line}", placeholders);
+}
+
 it.each([
-  ["{line}", "[7,8,9]", "{line}-{item}", "[8,9]"],
-  ["{line}", "[\n7,\n8,9\n]", "{line}-{item}", "[9]"],
-  ["{line}", "[7,\nx,\n8,\n9]", "{line}", "[8,\n9]"],
-  ["{item}", "[7,8,x]", "{item}", "[9]"],
-  ["order-1", "[7,8,9]", "order-{item}", "[8,9]"],
-])("produce says how to go on after the ids %s and %j", async (id, input, nextId, rest) => {
+  ["{line}", ["[7,8,9]", "[8,9]"]],
+  ["{line}", ["[\n7,\n8,9\n]", "[9]"]],
+  ["{line}", ["[7,\nx,\n8,\n9]", "[8,\n9]"]],
+  ["{item}", ["[7,x,8,x,9]", "[8,x,9]", "[9]"]],
+  ["order-1", ["[7,8,9]", "[8,9]"]],
+])("produce says how to go on from the ids %s, through %j", async (firstId, inputs) => {
   const topic = await keyed.create();
   const send = (id, input) => run(["produce", topic, "-i", "json", "--record-id", id], input);
-  const { stderr } = await send(id, input);
-  const [, prefix] = /send only the other records, and put "(.+?)" before/.exec(stderr);
-  expect((await send(`${prefix}${nextId}`, rest)).code).toBe(0);
+  let result = await send(firstId, inputs[0]);
+  for (const rest of inputs.slice(1)) {
+    result = await send(advisedId(result.stderr), rest);
+  }
+  expect(result.code).toBe(0);
+  expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe("789");
+});
+
+it("produce advises a repetition if an earlier run may have got further", async () => {
+  const topic = await keyed.create();
+  const send = (input) => run(["produce", topic, "-i", "json", "--record-id", "{item}"], input);
+  await send("[7,8,x]");
+  expect((await send("[7,x]")).stderr).toContain("repeat the command with every record");
+  await send("[7,8,9]");
   expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe("789");
 });
 
 it("consume reads several topics, in each of its modes", async () => {
-  const topics = [await keyed.create({}, 1), await keyed.create({}, 1)];
+  const topics = [await keyed.create({}, 1), await keyed.create({}, 1)].sort();
   await keyed.client.producer().send(topics.map((topic) => ({ topic, key: "k", value: topic })));
   for (const flags of [[], ["-p", "0"], ["--key", "k"], ["--queue", "-g", "q"]]) {
     expect((await consumed(...topics, ...flags)).sort(), `${flags}`).toEqual(topics);

@@ -1,20 +1,31 @@
 // The report of a `produce` that ended early: the line, the cause, and what is stored.
 
 import { isMillraceError } from "@millrace/protocol";
+import { pasteable } from "@millrace/protocol/internal";
 import { counted } from "@millrace/runtime/internal";
 import { CliError } from "../../cli-error.js";
 import { describeError } from "../../describe-error.js";
 import type { FailedLine, InputUnit, LineSender } from "./line-sender.js";
 import { isPositional } from "./record-ids.js";
 
-type Outcome = Pick<LineSender, "acknowledged" | "failures" | "lastPosition" | "unit">;
+type Outcome = Pick<
+  LineSender,
+  "acknowledged" | "duplicates" | "failures" | "lastPosition" | "unit"
+>;
 
-// Unlike a repetition, this works at any later time, in other partitions, and without a bad line.
-const SEND_REST =
-  'To go on, send only the other records, and put "rest-" before the --record-id, or they get ids that are taken.';
-const REPEAT =
-  "To store each record once, repeat the command with the unchanged input, within the topic's " +
-  "deduplication.window.ms. Any other input needs a new prefix in --record-id.";
+/** Says how an import goes on whose ids count from the input's start. */
+function resumeAdvice({ duplicates, failures }: Outcome, recordId: string): string {
+  // A duplicate shows an earlier run, which may have got further than this one.
+  if (duplicates > 0 || failures.some(({ isDefinite }) => !isDefinite)) {
+    return (
+      "To store each record once, repeat the command with every record in its place, within the topic's " +
+      "deduplication.window.ms. Any other input must omit the stored records, and needs ids that no run has used."
+    );
+  }
+  // Unlike a repetition, this works at any later time, in other partitions, and without a bad line.
+  const option = pasteable`--record-id rest-${recordId}`;
+  return `To go on, send only the other records, under ids that no run has used (${option}).`;
+}
 
 /** `line 2`, or `items 2-5, 9`. */
 function positionList(failures: readonly FailedLine[], unit: InputUnit): string {
@@ -35,22 +46,19 @@ function positionList(failures: readonly FailedLine[], unit: InputUnit): string 
  * Says which lines or items are stored, so that the user can send exactly the others.
  * @param recordId the template of `--record-id`
  */
-export function storedText(
-  { acknowledged, failures, lastPosition, unit }: Outcome,
-  recordId?: string,
-): string {
+export function storedText(outcome: Outcome, recordId?: string): string {
+  const { acknowledged, failures, lastPosition, unit } = outcome;
   const refused = failures.filter(({ isDefinite }) => isDefinite);
   const unanswered = failures.filter(({ isDefinite }) => !isDefinite);
   if (acknowledged === 0 && unanswered.length === 0) {
     return "Nothing was stored.";
   }
-  const advice = unanswered.length === 0 ? SEND_REST : REPEAT;
   return [
     `Stored: ${counted(acknowledged, "record")}.`,
     ...(refused.length === 0 ? [] : [`Not stored: ${positionList(refused, unit)}.`]),
     ...(unanswered.length === 0 ? [] : [`Stored or not: ${positionList(unanswered, unit)}.`]),
     `No record after that of ${unit} ${lastPosition} was sent.`,
-    ...(recordId !== undefined && isPositional(recordId) ? [advice] : []),
+    ...(recordId !== undefined && isPositional(recordId) ? [resumeAdvice(outcome, recordId)] : []),
   ].join(" ");
 }
 
