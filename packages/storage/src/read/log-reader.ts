@@ -20,7 +20,7 @@ import { visibleSlice } from "./visible-slice.js";
 const CURSORS_MAX = new Budget("log.cursors", 64);
 
 interface Cursor {
-  readonly segment: Segment;
+  readonly segment: Segment["identity"];
   readonly position: number;
   /** The size of the batch at `position`; 0 when it is unknown. */
   readonly batchBytes: number;
@@ -97,7 +97,7 @@ export class LogReader {
     const cursor = this.#cursors.get(offset);
     const { segments, truncations } = this.#log;
     const isValid =
-      cursor?.truncations === truncations.count && cursor.segment === segments.at(offset);
+      cursor?.truncations === truncations.count && cursor.segment === segments.at(offset).identity;
     return isValid ? cursor : undefined;
   }
 
@@ -198,7 +198,7 @@ export class LogReader {
       if (isPlaced && !options.isLookUp && !isDisturbed()) {
         const { nextBatchBytes: batchBytes, nextPosition: position, nextOffset } = slice;
         const truncations = log.truncations.count;
-        this.#remember(nextOffset, { segment, position, batchBytes, truncations });
+        this.#remember(nextOffset, segment, { position, batchBytes, truncations });
       }
       return slice;
     } finally {
@@ -230,7 +230,7 @@ export class LogReader {
     run: UndamagedRun | undefined,
   ): Promise<Start> {
     const cursor = isLookUp ? undefined : this.#cursorAt(offset);
-    if (cursor?.segment === segment) {
+    if (cursor?.segment === segment.identity) {
       this.#cursors.delete(offset);
       return { from: cursor.position, fromOffset: offset, slackBytes: 0 };
     }
@@ -257,12 +257,12 @@ export class LogReader {
   }
 
   /** A reader may ask for `offset` next; one that reads in order will. */
-  #remember(offset: number, cursor: Cursor): void {
-    if (cursor.position >= cursor.segment.sizeBytes) {
+  #remember(offset: number, segment: Segment, place: Omit<Cursor, "segment">): void {
+    if (place.position >= segment.sizeBytes) {
       return;
     }
     this.#cursors.delete(offset);
-    this.#cursors.set(offset, cursor);
+    this.#cursors.set(offset, { segment: segment.identity, ...place });
     const [oldest] = this.#cursors.keys();
     if (this.#cursors.size > CURSORS_MAX.limit && oldest !== undefined) {
       this.#cursors.delete(oldest);

@@ -60,6 +60,8 @@ export class SegmentClosed extends Error {
 
 export class Segment {
   readonly baseOffset: number;
+  /** Names this segment without keeping it and its indexes in memory after its deletion. */
+  readonly identity: symbol = Symbol("segment");
   /** Called when the last reader has left a sealed segment, whose file and indexes may now `rest`. */
   onUsed: ((segment: Segment) => void) | undefined;
   readonly #location: SegmentLocation;
