@@ -175,9 +175,6 @@ export class CompactionPass {
         if (hasKeys && !(await this.#mapBatch(batch))) {
           return false;
         }
-        if (this.#options.pacer.isDue) {
-          await this.#options.pacer.breathe();
-        }
       }
       return true;
     });
@@ -257,9 +254,6 @@ export class CompactionPass {
           await cleaned.drop(batch.header);
         } else {
           await cleaned.add(kept);
-        }
-        if (this.#options.pacer.isDue) {
-          await this.#options.pacer.breathe();
         }
       }
       return hasChanged;

@@ -1,5 +1,5 @@
 // The batches of one segment for a cleaning pass, in order and verified: CRC, offsets, epochs.
-// Reads ahead by a chunk.
+// Reads ahead by a chunk, and yields to other work between batches.
 
 import {
   type BatchHeader,
@@ -51,6 +51,9 @@ export class CompactionSource {
   async next(): Promise<SourceBatch | undefined> {
     if (this.#position === this.#sizeBytes) {
       return undefined;
+    }
+    if (this.#options.pacer.isDue) {
+      await this.#options.pacer.breathe();
     }
     let at = await this.#load(RECORD_BATCH_HEADER_BYTES);
     const header = this.#header(at);

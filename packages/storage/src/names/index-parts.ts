@@ -94,6 +94,11 @@ export class IndexParts {
     const overlap = all.find(({ to }, at) => to > (all[at + 1]?.from ?? to));
     assertInvariant(overlap === undefined, "the parts of an index do not overlap", overlap?.to);
     this.#all = all;
+    for (const part of fresh) {
+      if (part instanceof NameTable) {
+        this.#context.tableBytes += part.sizeBytes;
+      }
+    }
     for (const part of old) {
       if (part instanceof NameTable) {
         this.#context.tableBytes -= part.sizeBytes;
@@ -114,9 +119,7 @@ export class IndexParts {
     this.drop(({ to }) => to <= start);
     const [first] = this.#all;
     if (first instanceof NameTable && !first.isSealed && start - first.from >= first.to - start) {
-      const rest = first.copyFrom(start);
-      this.replace([first], [rest]);
-      this.#context.tableBytes += rest.sizeBytes;
+      this.replace([first], [first.copyFrom(start)]);
     }
   }
 
