@@ -27,6 +27,17 @@ function resumeAdvice({ duplicates, failures }: Outcome, recordId: string): stri
   return `To go on, send only the other records, under ids that no run has used (${option}).`;
 }
 
+/** Says what to do about a record whose partition the topic lacks. */
+function partitionAdvice(recordId: string | undefined): string {
+  if (recordId === undefined) {
+    return "Add partitions to the topic, or let --repartition or --partition choose others.";
+  }
+  return (
+    "Add partitions to the topic. Use --repartition or --partition only for records that no run has stored, " +
+    "because an id prevents duplicates only within one partition."
+  );
+}
+
 /** `line 2`, or `items 2-5, 9`. */
 function positionList(failures: readonly FailedLine[], unit: InputUnit): string {
   const ranges: { readonly first: number; last: number }[] = [];
@@ -69,9 +80,7 @@ export function produceError(outcome: Outcome, inputError: unknown, recordId?: s
   const { code, exitCode, hint, message, cause: reason } = describeError(cause);
   const isPartitionMissing =
     isMillraceError(cause) && code === "INVALID_ARGUMENT" && "partition" in cause.details;
-  const advice = isPartitionMissing
-    ? "Add partitions to the topic, or let --repartition or --partition choose others."
-    : hint;
+  const advice = isPartitionMissing ? partitionAdvice(recordId) : hint;
   const place = first === undefined ? "" : `Line ${first.line}: `;
   const stored = storedText(outcome, recordId);
   return new CliError(`${place}${message}${reason === undefined ? "" : `: ${reason}`}`, {
