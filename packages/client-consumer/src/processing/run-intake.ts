@@ -76,7 +76,7 @@ export class RunIntake {
       return;
     }
     try {
-      if (cursor.failure === undefined) {
+      if (cursor.failure === undefined && this.#mayTake(cursor)) {
         this.#takeIn(cursor);
       }
     } catch (error) {
@@ -105,10 +105,18 @@ export class RunIntake {
     this.#cursors.clear();
   }
 
-  #takeIn({ batch, generation, records, state }: Cursor): void {
+  #mayTake({ generation, state }: Cursor): boolean {
+    return (
+      state.generation === generation && !state.isPaused && this.#options.schedule.hasRoom(state)
+    );
+  }
+
+  /** Takes in the next record, and then as many as fit. */
+  #takeIn(cursor: Cursor): void {
+    const { batch, records, state } = cursor;
     const { deadLetterTopic, journal, onBatchEnd, schedule } = this.#options;
     const found = journal?.found(state);
-    while (state.generation === generation && !state.isPaused && schedule.hasRoom(state)) {
+    do {
       const { done, value: record } = records.next();
       if (done === true) {
         state.handedOut(batch.lastOffset + 1);
@@ -124,7 +132,7 @@ export class RunIntake {
       } else {
         schedule.add(state, record, found?.attemptsOf(record.offset));
       }
-    }
+    } while (this.#mayTake(cursor));
   }
 
   /** Drops the batches of partitions that were sent elsewhere, or went to other members. */
