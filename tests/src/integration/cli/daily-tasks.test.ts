@@ -75,7 +75,7 @@ it("produce advises a repetition if an earlier run may have got further", async 
   const topic = await keyed.create();
   const send = (input) => run(["produce", topic, "-i", "json", "--record-id", "{item}"], input);
   await send("[7,8,x]");
-  expect((await send("[7,x]")).stderr).toContain("repeat the command with every record");
+  expect((await send("[7,x]")).stderr).toContain("repeat the command without adding");
   await send("[7,8,9]");
   expect((await consumed(topic, "-f", "%v\\n")).sort().join("")).toBe("789");
 });

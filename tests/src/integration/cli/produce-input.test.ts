@@ -187,6 +187,28 @@ describe("a failed produce", () => {
     expect(error?.hint).toContain("--repartition");
     expect((await produce(input, "-i records --repartition")).pairs).toHaveLength(3);
   });
+
+  it.each([
+    [[], false],
+    [["--record-id", "{line}"], true],
+    [["--record-id", "{value}"], true],
+  ])(
+    "with %j, stores each record once by the advice for a missing partition",
+    async (ids, warns) => {
+      const topic = await newTopic(2);
+      const lines = [0, 1, 2, 3].map(
+        (partition) => `{"value":"v${partition}","partition":${partition}}\n`,
+      );
+      const argv = ["produce", topic, "-i", "records"];
+      const { hint } = (await run([...argv, ...ids], lines)).error;
+      expect(hint.includes("only for records that no run has stored")).toBe(warns);
+      const rest = lines.slice(Number(/Stored: (\d+)/.exec(hint)[1]));
+      const nextIds = /(--record-id) '?(rest-\{line\})/.exec(hint)?.slice(1) ?? ids;
+      await run([...argv, ...nextIds, "--partition", "0"], rest);
+      const values = (await broker.records(topic)).map((record) => record.text());
+      expect(values.sort()).toEqual(["v0", "v1", "v2", "v3"]);
+    },
+  );
 });
 
 it("any records survive consume into produce", async () => {

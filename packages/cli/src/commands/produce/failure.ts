@@ -13,12 +13,21 @@ type Outcome = Pick<
   "acknowledged" | "duplicates" | "failures" | "lastPosition" | "unit"
 >;
 
-/** Says how an import goes on whose ids count from the input's start. */
-function resumeAdvice({ duplicates, failures }: Outcome, recordId: string): string {
+/** Says how an import goes on, unless its ids come from the records' content. */
+function resumeAdvice(
+  { duplicates, failures, unit }: Outcome,
+  recordId?: string,
+): string | undefined {
+  if (recordId === undefined) {
+    return "To go on, send only the other records, because a repetition would store duplicates.";
+  }
+  if (!isPositional(recordId)) {
+    return undefined;
+  }
   // A duplicate shows an earlier run, which may have got further than this one.
   if (duplicates > 0 || failures.some(({ isDefinite }) => !isDefinite)) {
     return (
-      "To store each record once, repeat the command with every record in its place, within the topic's " +
+      `To store each record once, repeat the command without adding, removing or moving any ${unit}, within the topic's ` +
       "deduplication.window.ms. Any other input must omit the stored records, and needs ids that no run has used."
     );
   }
@@ -29,13 +38,11 @@ function resumeAdvice({ duplicates, failures }: Outcome, recordId: string): stri
 
 /** Says what to do about a record whose partition the topic lacks. */
 function partitionAdvice(recordId: string | undefined): string {
-  if (recordId === undefined) {
-    return "Add partitions to the topic, or let --repartition or --partition choose others.";
-  }
-  return (
-    "Add partitions to the topic. Use --repartition or --partition only for records that no run has stored, " +
-    "because an id prevents duplicates only within one partition."
-  );
+  const advice =
+    "First add partitions to the topic, or let --repartition or --partition choose others.";
+  return recordId === undefined
+    ? advice
+    : `${advice} Choose others only for records that no run has stored, because an id prevents duplicates only within one partition.`;
 }
 
 /** `line 2`, or `items 2-5, 9`. */
@@ -64,12 +71,13 @@ export function storedText(outcome: Outcome, recordId?: string): string {
   if (acknowledged === 0 && unanswered.length === 0) {
     return "Nothing was stored.";
   }
+  const advice = resumeAdvice(outcome, recordId);
   return [
     `Stored: ${counted(acknowledged, "record")}.`,
     ...(refused.length === 0 ? [] : [`Not stored: ${positionList(refused, unit)}.`]),
     ...(unanswered.length === 0 ? [] : [`Stored or not: ${positionList(unanswered, unit)}.`]),
     `No record after that of ${unit} ${lastPosition} was sent.`,
-    ...(recordId !== undefined && isPositional(recordId) ? [resumeAdvice(outcome, recordId)] : []),
+    ...(advice === undefined ? [] : [advice]),
   ].join(" ");
 }
 
