@@ -68,3 +68,19 @@ it("a leader that removes itself does not count, and resigns when that is commit
   expect([hear(raft, 2, hasFlushedAll()), raft.isResigning]).toEqual([0, false]);
   expect([hear(raft, 3, hasFlushedAll()), raft.isResigning]).toEqual([3, true]);
 });
+
+it.each([
+  [2, 2],
+  [1, 0],
+  [4, 3],
+])(
+  "new voters commit only what their leader has flushed (%i), until it has them",
+  (flushedOffset, committed) => {
+    // After a power cut the leader would not know them, and could lead without their entries.
+    const voters = [...before.voters, { offset: 3, voters: [1, 2, 3, 4].map(voter) }];
+    const raft = leaderWith({ endOffset: 4, writtenOffset: 4, flushedOffset, voters });
+    hear(raft, 2, hasFlushedAll());
+    hear(raft, 3, hasFlushedAll());
+    expect(hear(raft, 4, hasFlushedAll())).toBe(committed);
+  },
+);

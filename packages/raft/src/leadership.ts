@@ -2,7 +2,7 @@
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 import type { AppendResponse } from "./following.js";
-import { epochBefore, isSameVoter, votersOf } from "./log-view.js";
+import { epochBefore, isSameVoter, unflushedVoters, votersOf } from "./log-view.js";
 import { type Moment, Progress, sendableEnd } from "./progress.js";
 import type { LogState, Outgoing, Voter } from "./types.js";
 
@@ -41,11 +41,16 @@ export class Leadership {
    *
    * The voter without a `Progress` is the leader. It counts like any other, so followers can make
    * the majority before its own sync has ended. A leader that has removed itself does not count.
+   *
+   * While the newest voters are not flushed, only flushed entries are committed. After a power cut
+   * this node could be the only voter again, and lead without what the others had.
    */
   committedOffset(log: LogState): Offset {
-    const reached = reachedByMajority(
+    const counted = reachedByMajority(
       votersOf(log).map((voter) => this.#find(voter)?.matchedOffset ?? log.flushedOffset),
     );
+    const mayForgetVoters = unflushedVoters(log) !== undefined;
+    const reached = mayForgetVoters ? Math.min(counted, log.flushedOffset) : counted;
     return epochBefore(log, reached) === this.#term ? Math.min(reached, log.writtenOffset) : 0;
   }
 

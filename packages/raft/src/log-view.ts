@@ -1,7 +1,7 @@
 // Queries on a log: its epochs at offsets, its voters, and how two logs compare.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
-import type { LogEnd, LogState, Voter } from "./types.js";
+import type { LogEnd, LogState, Voter, VotersEntry } from "./types.js";
 
 /**
  * The epoch of the batch that ends at an offset; -1 at offset 0. Undefined: the log does not know,
@@ -63,4 +63,10 @@ export function isSameVoter(one: Voter, other: Voter): boolean {
 
 export function includesVoter(voters: readonly Voter[], voter: Voter): boolean {
   return voters.some((one) => isSameVoter(one, voter));
+}
+
+/** Returns the newest voters if a power cut can still take their entry. */
+export function unflushedVoters(log: LogState): VotersEntry | undefined {
+  const newest = log.voters.at(-1);
+  return newest !== undefined && newest.offset >= log.flushedOffset ? newest : undefined;
 }

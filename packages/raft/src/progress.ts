@@ -11,7 +11,7 @@
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 import type { AppendResponse } from "./following.js";
-import { epochBefore, lastCommonPlace } from "./log-view.js";
+import { epochBefore, lastCommonPlace, unflushedVoters } from "./log-view.js";
 import type { LogState, Message, Voter } from "./types.js";
 
 export interface Moment {
@@ -111,8 +111,5 @@ export class Progress {
  * node has them, so this node must not forget them: that entry waits until it is flushed.
  */
 export function sendableEnd(log: LogState): Offset {
-  const voters = log.voters.at(-1);
-  return voters !== undefined && voters.offset >= log.flushedOffset
-    ? Math.min(log.writtenOffset, voters.offset)
-    : log.writtenOffset;
+  return Math.min(log.writtenOffset, unflushedVoters(log)?.offset ?? log.writtenOffset);
 }

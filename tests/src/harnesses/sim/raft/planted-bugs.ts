@@ -131,7 +131,12 @@ const bugs: Readonly<Record<string, Change>> = {
   },
   "tells-new-voters-before-the-disk": {
     file: "progress",
-    line: "voters !== undefined && voters.offset >= log.flushedOffset",
+    line: "unflushedVoters(log)?.offset",
+    becomes: "undefined",
+  },
+  "counts-new-voters-before-the-disk": {
+    file: "leadership",
+    line: "unflushedVoters(log) !== undefined",
     becomes: "false",
   },
 };

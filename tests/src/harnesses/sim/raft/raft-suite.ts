@@ -19,6 +19,7 @@ export const raftSuite: Suite = {
     "changes-voters-before-an-entry-of-its-term": 819,
     "changes-several-voters": 816,
     "tells-new-voters-before-the-disk": 458,
+    "counts-new-voters-before-the-disk": 25_590_721,
   },
   requiredFaults: events.map(({ name }) => name),
   faultsSeenWithin: 200,
