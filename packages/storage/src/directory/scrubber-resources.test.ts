@@ -1,14 +1,16 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { createSimRuntime } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import type { Log } from "../index.js";
-import { collectGarbage } from "../testdata/garbage.js";
 import { appendFlushed, createLog, openManager } from "../testdata/harness.js";
 import { Scrubber } from "./scrubber.js";
 
 const MINUTE_MS = 60_000;
 
 function liveBytes(): number {
-  collectGarbage();
+  setFlagsFromString("--expose-gc");
+  (runInNewContext("gc") as () => void)();
   return process.memoryUsage().heapUsed;
 }
 

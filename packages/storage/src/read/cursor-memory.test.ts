@@ -1,7 +1,8 @@
 import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { createSimRuntime } from "@millrace/simulation";
 import { expect, it } from "vitest";
-import { collectGarbage } from "../testdata/garbage.js";
 import { appendFlushed, createLog, openManager } from "../testdata/harness.js";
 
 it("frees a deleted segment in which a reader had stopped", async () => {
@@ -21,7 +22,8 @@ it("frees a deleted segment in which a reader had stopped", async () => {
 
   // A weak reference keeps its target until the current task has ended.
   await setImmediate();
-  collectGarbage();
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc")();
   expect(segment.deref()?.path).toBeUndefined();
   expect(log.logStartOffset).toBe(2);
 });

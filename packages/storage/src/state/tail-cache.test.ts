@@ -1,10 +1,17 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { readBatchHeader } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
-import { collectGarbage } from "../testdata/garbage.js";
 import { batchOf } from "../testdata/harness.js";
 import { LogTail, TailCache } from "./tail-cache.js";
 
 const MESSAGE_BYTES = 1024 * 1024;
+
+/** V8's own, which Node only hides. */
+function collectGarbage(): void {
+  setFlagsFromString("--expose-gc");
+  (runInNewContext("gc") as () => void)();
+}
 
 /** A tail for every batch, as when one message brings batches for many partitions, or junk beside them. */
 function hold(cache: TailCache, buffers: readonly ArrayBuffer[]): LogTail[] {
