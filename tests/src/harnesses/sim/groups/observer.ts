@@ -28,10 +28,14 @@ export interface Facts {
 
 export class Observer {
   #held = new Map<string, Held>();
+  /** By "member epoch": what it had when last seen there. The log may take it back to that epoch. */
+  readonly #heldAt = new Map<string, Held>();
   /** "member partition epoch" of what was rightly taken away: from a member that took too long, or was removed. */
   readonly #takenAway = new Set<string>();
   /** Clients that are members no more, rightly, and do not know it yet. */
   readonly #removed = new Set<Client>();
+  /** The last epoch of clients that were rightly removed while the answer to their join was on its way. */
+  readonly #removedWhileJoining = new Map<Client, number>();
   /** The highest offset whose commit was answered, by partition. */
   readonly #committed = new Map<string, number>();
 
@@ -47,12 +51,14 @@ export class Observer {
   /** Another broker loaded the log: it knows only what was committed, and gives all members time. */
   newLeader(): void {
     this.#held = new Map();
+    this.#heldAt.clear();
   }
 
   /** In words, when something is wrong. */
   problem(facts: Facts): string | undefined {
     const group = facts.state.groups.get("g");
     const before = this.#held;
+    const restored = this.#restored(facts);
     const now = new Map<string, Held>();
     for (const [memberId, { epoch, partitions, releasing }] of group?.holdings ?? []) {
       const held = new Map<string, { since: number; toldAtMs: number | undefined }>();
@@ -63,20 +69,50 @@ export class Observer {
       }
       for (const list of releasing) {
         for (const name of namesIn([list])) {
-          const toldAtMs = before.get(memberId)?.partitions.get(name)?.toldAtMs ?? facts.nowMs;
+          const toldAtMs =
+            restored.get(memberId)?.partitions.get(name)?.toldAtMs ??
+            before.get(memberId)?.partitions.get(name)?.toldAtMs ??
+            facts.nowMs;
           held.set(name, { since: list.epoch, toldAtMs });
         }
       }
       now.set(memberId, { epoch, partitions: held });
+      this.#heldAt.set(`${memberId} ${epoch}`, { epoch, partitions: held });
     }
     this.#held = now;
     this.#noteTakenAway(before, now, facts.nowMs);
+    this.#noteTakenAway(restored, now, facts.nowMs);
+    this.#noteRemovedWhileJoining(before, facts);
     return (
       twoOwners(now) ??
       this.#needlesslyMoved(facts, before, now) ??
       facts.clients.map((client) => this.#lossOf(client, facts)).find(Boolean) ??
       this.#lostOffset(facts)
     );
+  }
+
+  /** Members that the log took back to an earlier epoch, with what they had then: those deadlines hold again. */
+  #restored({ state }: Facts): ReadonlyMap<string, Held> {
+    const restored = new Map<string, Held>();
+    for (const [memberId, { epoch }] of state.groups.get("g")?.holdings ?? []) {
+      const earlier = this.#heldAt.get(`${memberId} ${epoch}`);
+      if (earlier !== undefined && epoch < (this.#held.get(memberId)?.epoch ?? 0)) {
+        restored.set(memberId, earlier);
+      }
+    }
+    return restored;
+  }
+
+  /** A removal is judged when it happens: a request that arrives later does not make it wrong. */
+  #noteRemovedWhileJoining(before: ReadonlyMap<string, Held>, facts: Facts): void {
+    for (const client of facts.clients) {
+      const was = before.get(client.id);
+      if (this.#held.has(client.id)) {
+        this.#removedWhileJoining.delete(client);
+      } else if (was !== undefined && client.epoch === 0 && facts.mayBeRemoved(client)) {
+        this.#removedWhileJoining.set(client, was.epoch);
+      }
+    }
   }
 
   #noteTakenAway(
@@ -128,7 +164,9 @@ export class Observer {
       return undefined;
     }
     if (held === undefined) {
-      if (!this.#removed.has(client) && !facts.mayBeRemoved(client)) {
+      const isJudged =
+        this.#removed.has(client) || client.epoch <= (this.#removedWhileJoining.get(client) ?? 0);
+      if (!isJudged && !facts.mayBeRemoved(client)) {
         return `${client.id} was removed, though it was heard and is connected`;
       }
       this.#removed.add(client);
