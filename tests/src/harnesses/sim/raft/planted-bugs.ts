@@ -101,8 +101,9 @@ const bugs: Readonly<Record<string, Change>> = {
   },
   "sends-what-a-full-disk-takes-back": {
     file: "progress",
-    line: ": log.writtenOffset;",
-    becomes: ": log.endOffset;",
+    line: "log.writtenOffset, unflushedVoters(log)?.offset ?? log.writtenOffset",
+    becomes:
+      "unflushedVoters(log) ? log.writtenOffset : log.endOffset, unflushedVoters(log)?.offset ?? log.endOffset",
   },
   "replaces-its-log-by-an-old-snapshot": {
     file: "raft",
