@@ -1,6 +1,6 @@
 import { batchHeaders } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { createSimRuntime, Simulation } from "@millrace/simulation";
+import { createSimRuntime, type SimNode, Simulation } from "@millrace/simulation";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
@@ -81,6 +81,31 @@ async function openLog(runtime: ServerRuntime) {
     throw new Error("the log is gone");
   }
   return { manager, log };
+}
+
+/** Kills a repair of the last segment after its rename. Often, as chance decides what a power cut loses. */
+async function afterKilledRepair(work: (node: SimNode) => Promise<void>): Promise<void> {
+  await withStoredLog(async ({ restart, simulation, bases, peek }) => {
+    const node = simulation.node("broker");
+    const base = bases.at(-1) ?? 0;
+    for (let attempt = 0; attempt < 20; attempt++) {
+      const runtime = restart();
+      node.disk.flipBit(segment(base), (batchAt(peek(base), base).from + 70) * 8);
+      const killed = new Promise<string>((resolve) => {
+        let isRenamed = false;
+        const stop = node.disk.onOperation(({ kind }) => {
+          if (isRenamed) {
+            stop();
+            node.crash();
+            resolve("killed");
+          }
+          isRenamed = kind === "rename";
+        });
+      });
+      expect(await Promise.race([repair(runtime, true), killed])).toBe("killed");
+      await work(node);
+    }
+  });
 }
 
 describe("repairLog", () => {
@@ -257,6 +282,24 @@ describe("repairLog", () => {
           return;
         }
       }
+    });
+  });
+
+  it("outlasts a power failure when it was killed after its rename and repeated", async () => {
+    await afterKilledRepair(async (node) => {
+      await repair(node.runtime(), true);
+      node.crash({ powerLoss: true });
+      expect((await repair(node.runtime(), false)).ranges).toEqual([]);
+    });
+  });
+
+  it("loses no later append to a power failure when it was killed after its rename", async () => {
+    await afterKilledRepair(async (node) => {
+      const { log } = await openLog(node.runtime());
+      log.append(batchOf({ values: ["new"] }), { leaderEpoch: 1 });
+      await log.whenFlushed(COUNT);
+      node.crash({ powerLoss: true });
+      expect((await openLog(node.runtime())).log.logEndOffset).toBe(COUNT + 1);
     });
   });
 

@@ -182,6 +182,8 @@ async function repair(options: RepairOptions): Promise<RepairReport> {
   }
   if (apply) {
     await removeQuarantine(fileSystem, directory);
+    // Also when nothing was left to do: a repair that was killed may not have synced its rename.
+    await fileSystem.syncDirectory(directory);
   }
   return {
     topic,
