@@ -16,3 +16,29 @@ it("has caught up once its high watermark covers the log with which it began", (
   leadership.ownLog({ flushedOffset: 10, endOffset: 10 });
   expect([leadership.highWatermark, leadership.isCaughtUp]).toEqual([10, true]);
 });
+
+// Found by seed 52167523 of the replication simulation.
+it.each([
+  { heir: "late replicas if all are late", offsetOfSecond: 7, isr: [2, 3] },
+  { heir: "a replica that keeps up rather than a late one", offsetOfSecond: 10, isr: [2] },
+])("with a damaged log, hands over to $heir", ({ offsetOfSecond, isr }) => {
+  const partition = {
+    replicas: [1, 2, 3],
+    isr: [1, 2, 3],
+    eligibleLeaderReplicas: [],
+    leaderEpoch: 2,
+    partitionEpoch: 2,
+  };
+  const start = { startOffset: 10, highWatermark: 7, minInsyncReplicas: 2 };
+  const leadership = new Leadership({ nodeId: 1, partition, ...start });
+  const session = { nodeId: 2, brokerEpoch: 1, number: 1, order: 1 };
+  leadership.fetched(session, { offset: offsetOfSecond, flushedOffset: offsetOfSecond });
+  for (const nowMs of [0, 5_000]) {
+    leadership.checkLag({ nowMs, writtenOffset: 10, lagMaxMs: 5_000 });
+  }
+  leadership.ownLogIsDamaged();
+  expect(leadership.propose(() => true)).toMatchObject({
+    isr: isr.map((nodeId) => ({ nodeId })),
+    damaged: [1],
+  });
+});

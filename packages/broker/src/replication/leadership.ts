@@ -245,7 +245,11 @@ export class Leadership {
   propose(isLive: (follower: FollowerSession) => boolean): IsrProposal | undefined {
     const { isr, eligibleLeaderReplicas: eligible, partitionEpoch, replicas } = this.#partition;
     const damaged = [...isr, ...eligible].filter((nodeId) => this.#isDamagedReplica(nodeId));
-    const staying = isr.filter((nodeId) => !this.#late.has(nodeId) && !damaged.includes(nodeId));
+    const intact = isr.filter((nodeId) => !damaged.includes(nodeId));
+    const keepingUp = intact.filter((nodeId) => !this.#late.has(nodeId));
+    // If only late ones are left, this leader is damaged, and they may never get past the damage.
+    // They have all that was committed, so one of them takes over.
+    const staying = keepingUp.length > 0 ? keepingUp : intact;
     // Perhaps the controller has added them by now, perhaps it will. Once it has taken this one, it
     // no longer can.
     const isUnsettled = this.#proposed.size > 0;
