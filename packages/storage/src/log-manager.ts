@@ -17,6 +17,7 @@ import { adoptLog, storeTopicId } from "./directory/partition-identity.js";
 import { Scrubber, type ScrubTotals } from "./directory/scrubber.js";
 import { SpaceReserve } from "./directory/space-reserve.js";
 import { WriteBehind } from "./directory/write-behind.js";
+import { markCleanShutdown, takeCleanShutdownMark } from "./files/clean-shutdown-mark.js";
 import { emptyDirectory } from "./files/files.js";
 import { forEachBounded } from "./files/for-each-bounded.js";
 import {
@@ -125,7 +126,7 @@ export class LogManager {
   static async open(options: LogManagerOptions): Promise<LogManager> {
     const directory = await DataDirectory.open(options);
     try {
-      const wasClean = await directory.takeCleanShutdownMark();
+      const wasClean = await takeCleanShutdownMark(options.runtime.fileSystem, options.path);
       const manager = new LogManager(options, directory, wasClean);
       try {
         await manager.#recover(options);
@@ -289,7 +290,7 @@ export class LogManager {
       if (this.#firstFailure.failure === undefined) {
         await this.#reserve.useForHints(async () => {
           await this.#checkpointer.store();
-          await this.#directory.markCleanShutdown();
+          await markCleanShutdown(this.#runtime.fileSystem, this.path);
         });
       }
     } finally {

@@ -1,5 +1,5 @@
-// The content of a data directory besides its logs: its identity, the lock, the two offset
-// checkpoints and the clean-shutdown marker. Knows nothing about logs.
+// The content of a data directory besides its logs: its identity, the lock and the offset
+// checkpoints. Knows nothing about logs.
 
 import { MillraceError } from "@millrace/protocol";
 import { type DirectoryLock, randomUuid } from "@millrace/runtime";
@@ -9,11 +9,9 @@ import {
   exists,
   isFileError,
   readTextIfPresent,
-  removeIfPresent,
   replaceFile,
 } from "../files/files.js";
 import {
-  CLEAN_SHUTDOWN_FILE,
   CLEANER_OFFSET_FILE,
   COMMITTED_OFFSET_FILE,
   DIRECTORY_METADATA_FILE,
@@ -104,20 +102,6 @@ export class DataDirectory implements DirectoryIdentity {
       await lock.release();
       throw error;
     }
-  }
-
-  /** Whether the last stop was a clean one. The mark is gone, durably, when this resolves. */
-  async takeCleanShutdownMark(): Promise<boolean> {
-    const { fileSystem } = this.#runtime;
-    const wasThere = await removeIfPresent(fileSystem, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
-    if (wasThere) {
-      await fileSystem.syncDirectory(this.path);
-    }
-    return wasThere;
-  }
-
-  async markCleanShutdown(): Promise<void> {
-    await this.#replace(CLEAN_SHUTDOWN_FILE, "version=1\n");
   }
 
   async storeCleanerOffsets(offsets: OffsetCheckpoint): Promise<void> {

@@ -303,6 +303,22 @@ describe("repairLog", () => {
     });
   });
 
+  it("counts as an unclean stop when it was killed, also after it was repeated", async () => {
+    await afterKilledRepair(async (node) => {
+      await repair(node.runtime(), true);
+      expect((await openLog(node.runtime())).manager.wasCleanShutdown).toBe(false);
+    });
+  });
+
+  it("keeps a clean stop when it has finished", async () => {
+    await withStoredLog(async ({ restart, simulation }) => {
+      const runtime = restart();
+      simulation.node("broker").disk.flipBit(segment(0), 70 * 8);
+      expect((await repair(runtime, true)).applied).toBe(true);
+      expect((await openLog(runtime)).manager.wasCleanShutdown).toBe(true);
+    });
+  });
+
   it("does not take batches inside a damaged record for batches of the log", async () => {
     const inner = batchOf({ values: ["smuggled"] });
     new DataView(inner.buffer, inner.byteOffset).setBigInt64(0, 3n);

@@ -8,7 +8,14 @@ import { placeholderBatches } from "@millrace/protocol/internal";
 import type { FileHandle } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { hasFiles } from "../directory/found-log.js";
-import { CHUNK_BYTES, readFully, removeIfPresent, writeFully } from "../files/files.js";
+import { markCleanShutdown, takeCleanShutdownMark } from "../files/clean-shutdown-mark.js";
+import {
+  CHUNK_BYTES,
+  isFileError,
+  readFully,
+  removeIfPresent,
+  writeFully,
+} from "../files/files.js";
 import { removeQuarantine } from "../files/quarantine-marker.js";
 import {
   LOG_SUFFIX,
@@ -85,9 +92,26 @@ export async function repairLog(options: RepairOptions): Promise<RepairReport> {
   }
   const lock = await runtime.fileSystem.lockDirectory(path);
   try {
-    return await repair(options);
+    const wasClean = await takeCleanShutdownMark(runtime.fileSystem, path);
+    const report = await repair(options);
+    if (wasClean) {
+      await restoreCleanShutdownMark(options);
+    }
+    return report;
   } finally {
     await lock.release();
+  }
+}
+
+/** A full disk does not fail a finished repair, because a start needs no mark. */
+async function restoreCleanShutdownMark({ path, runtime }: RepairOptions): Promise<void> {
+  try {
+    await markCleanShutdown(runtime.fileSystem, path);
+  } catch (error) {
+    if (!isFileError(error, "STORAGE_FULL")) {
+      throw error;
+    }
+    runtime.logger.warn({ path, error }, "the next start will take longer");
   }
 }
 

@@ -29,12 +29,10 @@ import {
   parseSegmentFileName,
   partitionDirectoryName,
   QUARANTINE_FILE,
-  segmentFileName,
   TEMPORARY_SUFFIX,
 } from "../files/segment-name.js";
 import type { LogConfig } from "../log-config.js";
 import type { LogId, RecoveryReport } from "../log-types.js";
-import { INDEX_STATE_SUFFIX } from "../segment/index-state.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 import { Segment } from "../segment/segment.js";
 import type { SegmentLocation } from "../segment/segment-indexes.js";
@@ -104,25 +102,6 @@ const compactionAtStart = (cleanedTo: number): LogState["compaction"] => ({
   problem: undefined,
 });
 
-/**
- * A killed repair leaves the mark of a clean stop in place. But before it replaces a segment, it
- * removes that segment's index state.
- */
-function mayHaveUnsyncedNames(
-  { areNamesDurable }: RecoverLogOptions,
-  segments: readonly Segment[],
-  names: readonly string[],
-): boolean {
-  if (!areNamesDurable) {
-    return true;
-  }
-  const present = new Set(names);
-  return segments.some(
-    ({ baseOffset, sizeBytes }) =>
-      sizeBytes > 0 && !present.has(segmentFileName(baseOffset, INDEX_STATE_SUFFIX)),
-  );
-}
-
 export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredLog> {
   const { environment, id, directory } = options;
   const { fileSystem, compute } = environment.runtime;
@@ -136,7 +115,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   const isAlone = names.every((name) => parseSegmentFileName(name) === undefined);
   const found = await recoverSegments({ ...options, bases, epochs, marked, storedFlush, isAlone });
   const { active, segments } = found;
-  if (mayHaveUnsyncedNames(options, segments, names)) {
+  if (!options.areNamesDurable) {
     // A process that was killed may have left a segment's file whose name no power cut would spare.
     await fileSystem.syncDirectory(directory);
   }
