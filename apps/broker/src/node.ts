@@ -258,12 +258,12 @@ async function openController(
   }
 }
 
-function openLogs(
+async function openLogs(
   options: StartNodeOptions,
   { figures, identify }: { figures: BrokerMetrics; identify: LogManagerOptions["identify"] },
 ): Promise<LogManager> {
   const { runtime, config } = options;
-  return LogManager.open({
+  const logs = await LogManager.open({
     runtime,
     createProducerState: options.createProducerState,
     onCommit: (round) => figures.committed(round),
@@ -291,6 +291,8 @@ function openLogs(
       }
     },
   });
+  logs.hasUnreportedUncleanStop = !logs.wasCleanShutdown;
+  return logs;
 }
 
 /**

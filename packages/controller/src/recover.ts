@@ -4,7 +4,7 @@
 
 import { MillraceError, type NodeId, type Offset, RecordBatchBuilder } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import { CLEAN_SHUTDOWN_FILE, LogManager } from "@millrace/storage";
+import { LogManager } from "@millrace/storage";
 import { encodeMetadataRecord, type MetadataRecord } from "./image/metadata-record.js";
 import { versionOf, versionRecords } from "./image/metadata-version.js";
 import { MetadataStore } from "./log/metadata-store.js";
@@ -42,15 +42,11 @@ export async function recoverQuorum(options: RecoverQuorumOptions): Promise<Reco
     throw new MillraceError("INVALID_ARGUMENT", `${path} is empty: name the directory of a broker`);
   }
   const logs = await LogManager.open({ runtime, path });
+  logs.hasUnreportedUncleanStop = !logs.wasCleanShutdown;
   try {
     return await recover(logs, { apply, runtime });
   } finally {
     await logs.close();
-    if (!logs.wasCleanShutdown) {
-      // The broker itself has yet to find out what its own stop has cost.
-      await fileSystem.removeFile(`${path}/${CLEAN_SHUTDOWN_FILE}`).catch(() => undefined);
-      await fileSystem.syncDirectory(path);
-    }
   }
 }
 

@@ -48,6 +48,11 @@ const LOGS_AT_ONCE_MAX = 16;
 
 export class LogManager {
   readonly wasCleanShutdown: boolean;
+  /**
+   * @internal While this is true, `close` leaves no mark of a clean stop. The next start then
+   * reports the unclean stop, which can have cost records with `flush=os`.
+   */
+  hasUnreportedUncleanStop = false;
   /** Whether the directory's identity says that this node decides the cluster's metadata. */
   readonly isController: boolean;
   readonly cleaner: LogCleaner;
@@ -290,7 +295,9 @@ export class LogManager {
       if (this.#firstFailure.failure === undefined) {
         await this.#reserve.useForHints(async () => {
           await this.#checkpointer.store();
-          await markCleanShutdown(this.#runtime.fileSystem, this.path);
+          if (!this.hasUnreportedUncleanStop) {
+            await markCleanShutdown(this.#runtime.fileSystem, this.path);
+          }
         });
       }
     } finally {

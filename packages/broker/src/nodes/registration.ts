@@ -53,6 +53,8 @@ export interface RegistrationOptions {
   readonly fitness: ConditionSource;
   /** Builds the request from the current state. */
   readonly createRequest: () => CommandRequest<"registerBroker">;
+  /** Runs when the controller has accepted that request. */
+  readonly onRegistered: () => void;
 }
 
 export class Registration {
@@ -137,6 +139,7 @@ export class Registration {
     const request = createRequest();
     try {
       this.#incarnation = await controller.submit("registerBroker", request);
+      this.#options.onRegistered();
       this.#succeeded();
     } catch (error) {
       const isFull = isMillraceError(error) && error.code === "STORAGE_FULL";
