@@ -21,15 +21,16 @@ it("has caught up once its high watermark covers the log with which it began", (
 it.each([
   { heir: "late replicas if all are late", offsetOfSecond: 7, isr: [2, 3] },
   { heir: "a replica that keeps up rather than a late one", offsetOfSecond: 10, isr: [2] },
-])("with a damaged log, hands over to $heir", ({ offsetOfSecond, isr }) => {
+  { heir: "the controller's choice if one is eligible", offsetOfSecond: 7, isr: [], eligible: [4] },
+])("with a damaged log, hands over to $heir", ({ offsetOfSecond, isr, eligible = [] }) => {
   const partition = {
-    replicas: [1, 2, 3],
+    replicas: [1, 2, 3, ...eligible],
     isr: [1, 2, 3],
-    eligibleLeaderReplicas: [],
+    eligibleLeaderReplicas: eligible,
     leaderEpoch: 2,
     partitionEpoch: 2,
   };
-  const start = { startOffset: 10, highWatermark: 7, minInsyncReplicas: 2 };
+  const start = { startOffset: 10, highWatermark: 7, minInsyncReplicas: partition.replicas.length };
   const leadership = new Leadership({ nodeId: 1, partition, ...start });
   const session = { nodeId: 2, brokerEpoch: 1, number: 1, order: 1 };
   leadership.fetched(session, { offset: offsetOfSecond, flushedOffset: offsetOfSecond });

@@ -248,8 +248,10 @@ export class Leadership {
     const intact = isr.filter((nodeId) => !damaged.includes(nodeId));
     const keepingUp = intact.filter((nodeId) => !this.#late.has(nodeId));
     // If only late ones are left, this leader is damaged, and they may never get past the damage.
-    // They have all that was committed, so one of them takes over.
-    const staying = keepingUp.length > 0 ? keepingUp : intact;
+    // They have all that was committed, so one of them takes over. An eligible replica may be
+    // fitter, though: an empty ISR lets the controller choose among them all.
+    const hasEligible = eligible.some((nodeId) => !damaged.includes(nodeId));
+    const staying = keepingUp.length > 0 || hasEligible ? keepingUp : intact;
     // Perhaps the controller has added them by now, perhaps it will. Once it has taken this one, it
     // no longer can.
     const isUnsettled = this.#proposed.size > 0;
@@ -259,7 +261,7 @@ export class Leadership {
     const isChanged = staying.length < isr.length || damaged.length > 0 || joining.length > 0;
     // Eligible ones have all that was committed. Without them, the last one in sync has it, or what
     // is left of it.
-    const hasHeirs = staying.length > 0 || eligible.some((nodeId) => !damaged.includes(nodeId));
+    const hasHeirs = staying.length > 0 || hasEligible;
     if (!hasHeirs || !(isChanged || isUnsettled)) {
       return undefined;
     }
