@@ -111,10 +111,13 @@ export class OwnFitness implements ConditionSource {
     if (fault === undefined) {
       return this.isCutOff;
     }
-    // The record of a fault comes with the changes of the leaders, and a bad disk delays both.
+    return this.isCutOff || !this.isFaultRecorded || fault.kind === "stalled-disk";
+  }
+
+  /** The record of a fault comes with the changes of the leaders, and a bad disk delays both. */
+  get isFaultRecorded(): boolean {
     const { image, nodeId } = this.#options.controller;
-    const isRecorded = isFault(image.brokers.get(nodeId)?.fault);
-    return this.isCutOff || !isRecorded || fault.kind === "stalled-disk";
+    return isFault(image.brokers.get(nodeId)?.fault);
   }
 
   /** Whether this broker is outdated, and the cluster is known to go on without it. */

@@ -39,6 +39,7 @@ import type { HandlerResponse, NativeOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { joinTransaction } from "../transactions/transactions.js";
 import { inAppendOrder, inRequestOrder } from "./append-order.js";
+import { refuseIfReplaced } from "./replaced-leader.js";
 
 export type Services = Needs<
   | "extensions"
@@ -313,17 +314,6 @@ function routeWhenLogIsReady(incoming: IncomingBatch): BatchInProgress {
     : ready.then(routeToPartition.bind(undefined, incoming));
 }
 
-/**
- * A broker without room for the metadata does not learn of its successor. `STORAGE_FULL` would make
- * producers wait for it, so they need an error after which they look for the leader.
- */
-const mayBeReplacedForSpace = (
-  { controller, fitness }: Services,
-  { partition, topicId }: Target,
-): boolean =>
-  fitness.fault?.error === "STORAGE_FULL" &&
-  (controller.image.topicsById.get(topicId)?.partitions[partition]?.replicas.length ?? 0) > 1;
-
 /** Finds the partition, joins the batch's transaction if it has one, and calls the appender. */
 function routeToPartition(incoming: IncomingBatch): BatchInProgress {
   const { broker, entry, mayBeInternal, target } = incoming;
@@ -339,9 +329,9 @@ function routeToPartition(incoming: IncomingBatch): BatchInProgress {
   if (!broker.registration.isDone) {
     return refuse(target, "STORAGE_FULL", "the disk is so full that this broker only reads");
   }
-  if (mayBeReplacedForSpace(broker, target)) {
-    broker.figures.refused("produce", "STORAGE_FULL");
-    return refuse(target, "KAFKA_STORAGE_ERROR", "the disk is full, and another replica may lead");
+  const refusal = refuseIfReplaced(broker, target);
+  if (refusal !== undefined) {
+    return refuse(target, refusal.error, refusal.message);
   }
   const { partition } = lookup;
   const { appender } = partition;

@@ -1,10 +1,12 @@
 // Disks that fail at once, or only for one kind of operation, under every kind of user.
 
+import { ClusterClient } from "@millrace/client-core";
+import { errorCode, RecordBatchBuilder } from "@millrace/protocol";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { asking } from "../cluster/planted-bugs.js";
 import { loadModules } from "../everything/load-modules.js";
-import { Cluster } from "./cluster.js";
+import { Cluster, urlOf } from "./cluster.js";
 import { checkBlame, checkProgress, checkReadiness } from "./judge.js";
 import { Progress } from "./progress.js";
 import { Users } from "./users.js";
@@ -64,6 +66,26 @@ describe.each(["controller", "other"])("the disk of the %s broker", (role) => {
     }),
   );
 });
+
+it("sends a producer away at once if it cannot store the news of its successor", () =>
+  withUsers(async ({ cluster, other, simulation }) => {
+    const { partitions, topicId } = await cluster.command((_, raw) => raw.metadata.topic("jobs"));
+    const partition = partitions.findIndex(({ leaderId }) => leaderId === other.nodeId);
+    const endFault = other.files.inflict({ operation: "sync", effect: "hang" });
+    await simulation.sleep(8_000);
+
+    const runtime = simulation.node("late").runtime();
+    const client = new ClusterClient({ runtime, bootstrap: urlOf(other) });
+    const builder = new RecordBatchBuilder();
+    builder.append({ key: null, value: "1", timestamp: runtime.clock.nowMs() });
+    const batch = builder.build({ compute: runtime.compute });
+    const target = { topicId, partition, recordsLength: batch.length };
+    const request = { acks: -1, timeoutMs: 200, partitions: [target] };
+    const { body } = await client.request("any", "produce", request, { records: [batch] });
+    expect(body.partitions[0].errorCode).toBe(errorCode("NOT_LEADER_OR_FOLLOWER"));
+    await client.close();
+    endFault();
+  }));
 
 it("keeps the brokers ready when all disks are full, so that users can delete records", () =>
   withUsers(async ({ cluster, simulation }) => {
