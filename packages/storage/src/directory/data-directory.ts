@@ -2,7 +2,7 @@
 // checkpoints. Knows nothing about logs.
 
 import { MillraceError } from "@millrace/protocol";
-import { type DirectoryLock, randomUuid } from "@millrace/runtime";
+import { type DirectoryLock, type FileSystem, randomUuid } from "@millrace/runtime";
 import { splitPath } from "@millrace/runtime/internal";
 import {
   emptyDirectory,
@@ -237,7 +237,19 @@ async function syncAncestors(options: OpenDirectoryOptions): Promise<void> {
   }
 }
 
-function assertFormat({ path, formats = FORMATS }: OpenDirectoryOptions, version: number): void {
+/**
+ * Checks the format without opening the directory. A missing or damaged identity passes.
+ * @throws MillraceError `UNSUPPORTED_VERSION`
+ */
+export async function assertKnownFormat(fileSystem: FileSystem, path: string): Promise<void> {
+  const text = await readTextIfPresent(fileSystem, `${path}/${DIRECTORY_METADATA_FILE}`);
+  assertFormat({ path }, Number(decodeProperties(text ?? "")?.get("millrace.format.version")));
+}
+
+function assertFormat(
+  { path, formats = FORMATS }: Pick<OpenDirectoryOptions, "path" | "formats">,
+  version: number,
+): void {
   const { oldest, newest } = formats;
   if (version > newest) {
     throw new MillraceError(

@@ -73,12 +73,12 @@ export async function assertLogIsThere(fileSystem: FileSystem, directory: string
 /**
  * Whether a partition's directory is there and holds a log. One whose creation was interrupted does
  * not: nothing had been promised before its metadata was in place. An empty directory and one with
- * that file under its temporary name are the same: a power cut may turn either into the other.
+ * only temporary files are the same: a power cut may turn either into the other.
  */
 export async function hasFiles(fileSystem: FileSystem, directory: string): Promise<boolean> {
   try {
     const entries = await fileSystem.readDirectory(directory);
-    return entries.some(({ name }) => name !== PARTITION_METADATA_FILE + TEMPORARY_SUFFIX);
+    return entries.some(({ name }) => !name.endsWith(TEMPORARY_SUFFIX));
   } catch (error) {
     if (isFileError(error, "NOT_FOUND")) {
       return false;

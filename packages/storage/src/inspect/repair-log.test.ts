@@ -3,6 +3,7 @@ import type { ServerRuntime } from "@millrace/runtime";
 import { createSimRuntime, type SimNode, Simulation } from "@millrace/simulation";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { replaceFile } from "../files/files.js";
 import {
   appendFlushed,
   batchOf,
@@ -309,6 +310,38 @@ describe("repairLog", () => {
       expect((await openLog(node.runtime())).manager.wasCleanShutdown).toBe(false);
     });
   });
+
+  it("reports the offsets of a missing log whose start is unknown, as its plan does", async () => {
+    await withStoredLog(async ({ restart }) => {
+      const runtime = restart();
+      await runtime.fileSystem.removeDirectory(DIRECTORY);
+      await runtime.fileSystem.removeFile("/data/log-start-offset-checkpoint");
+      const { ranges } = await repair(runtime, false);
+      expect(await repair(runtime, true)).toMatchObject({ lostOffsets: COUNT, ranges });
+      const { log } = await openLog(runtime);
+      expect([log.logStartOffset, log.logEndOffset]).toEqual([0, COUNT]);
+    });
+  });
+
+  it.each([false, true])(
+    "refuses a newer format, which could look like damage (apply: %s)",
+    async (apply) => {
+      await withStoredLog(async ({ restart, simulation }) => {
+        const runtime = restart();
+        const content = "millrace.format.version=99\n";
+        await replaceFile(runtime.fileSystem, {
+          directory: "/data",
+          name: "meta.properties",
+          content,
+        });
+        const { disk } = simulation.node("broker");
+        disk.flipBit(segment(0), 70 * 8);
+        const paths = disk.paths();
+        await expect(repair(runtime, apply)).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION" });
+        expect(disk.paths()).toEqual(paths);
+      });
+    },
+  );
 
   it("keeps a clean stop when it has finished", async () => {
     await withStoredLog(async ({ restart, simulation }) => {

@@ -7,6 +7,7 @@ import { MillraceError } from "@millrace/protocol";
 import { placeholderBatches } from "@millrace/protocol/internal";
 import type { FileHandle } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
+import { assertKnownFormat } from "../directory/data-directory.js";
 import { hasFiles } from "../directory/found-log.js";
 import { markCleanShutdown, takeCleanShutdownMark } from "../files/clean-shutdown-mark.js";
 import {
@@ -78,13 +79,14 @@ export interface RepairReport {
 
 /**
  * @throws MillraceError `KAFKA_STORAGE_ERROR` when only a start can tell what the log holds, after
- *   a kill
+ *   a kill; `UNSUPPORTED_VERSION` when this release cannot read the directory
  * @throws FileError `LOCKED` when a broker uses the directory (with `apply`), `NOT_FOUND` when
  *   there is no such partition, and what reading and writing may throw; a repair that was
  *   interrupted can be repeated.
  */
 export async function repairLog(options: RepairOptions): Promise<RepairReport> {
   const { apply, path, runtime } = options;
+  await assertKnownFormat(runtime.fileSystem, path);
   // An unknown partition is told before a lock is left in a directory that is none of ours.
   await assertKnown(options);
   if (!apply) {
@@ -152,8 +154,6 @@ async function assertKnown(options: RepairOptions): Promise<void> {
 async function beginAgain(options: RepairOptions, recoveryPoint: number): Promise<void> {
   const { fileSystem } = options.runtime;
   const directory = `${options.path}/${partitionName(options)}`;
-  await fileSystem.createDirectory(directory);
-  await fileSystem.syncDirectory(options.path);
   const path = `${directory}/${segmentFileName(recoveryPoint, LOG_SUFFIX)}`;
   await (await fileSystem.open(path, "createNew")).close();
   await fileSystem.syncDirectory(directory);
@@ -180,7 +180,8 @@ async function repair(options: RepairOptions): Promise<RepairReport> {
   const offsets = await openDirectoryAtRest(runtime, path);
   const isMissing = !(await hasFiles(fileSystem, directory));
   if (apply && isMissing) {
-    await beginAgain(options, offsets.recoveryPoints?.get(name) ?? 0);
+    await fileSystem.createDirectory(directory);
+    await fileSystem.syncDirectory(path);
   } else if (apply) {
     await finishSwaps({ fileSystem, compute, directory });
   }
@@ -203,6 +204,10 @@ async function repair(options: RepairOptions): Promise<RepairReport> {
       await replaceSegment(options, plan);
     }
     ranges.push(...plan.ranges.map((range, index) => repaired(plan, range, saved[index])));
+  }
+  if (apply && isMissing) {
+    // After the placeholders: without a stored log start, the first segment counts as the start.
+    await beginAgain(options, log.recoveryPoint);
   }
   if (apply) {
     await removeQuarantine(fileSystem, directory);
