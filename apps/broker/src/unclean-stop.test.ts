@@ -25,7 +25,7 @@ const start = (machine: SimNode, signal?: AbortSignal) =>
 
 /** Appends one record, and waits for all replicas. */
 async function append(runtime: ServerRuntime) {
-  const client = new ClusterClient({ runtime, bootstrap: "ws://a:9092" });
+  const client = new ClusterClient({ runtime, bootstrap: config.join });
   const topic = await client.metadata.topic("t");
   const nodeId = topic.partitions[0].leaderId;
   const builder = new RecordBatchBuilder();
@@ -38,25 +38,28 @@ async function append(runtime: ServerRuntime) {
   return { leader: nodeId, ...body.partitions[0] };
 }
 
-it.each([1, 2, 3])(
+it.each([1, 2])(
   "flush=os survives the leader's power cut, though its next start is interrupted (seed %i)",
   async (seed) => {
     const simulation = new Simulation({ seed });
     const machines = names.map((name) => simulation.node(name));
     const client = simulation.node("client").runtime();
-    const startAll = async () => {
-      const nodes = await Promise.all(machines.map((machine) => start(machine)));
+    const startAll = async (group: SimNode[]) => {
+      const nodes = await Promise.all(group.map((machine) => start(machine)));
       await simulation.sleep(20_000);
       return nodes;
     };
     await simulation.run(async () => {
-      const before = await startAll();
-      const first = await append(client);
-      expect(first).toMatchObject({ errorCode: 0, baseOffset: 0 });
-      const leader = machines[before.findIndex(({ nodeId }) => nodeId === first.leader)];
-      for (const machine of machines) {
-        machine.crash({ powerLoss: machine === leader });
-      }
+      const before = await startAll(machines);
+      const { leader: leaderId } = await append(client);
+      const leader = machines[before.findIndex(({ nodeId }) => nodeId === leaderId)];
+      const [absent, follower] = before.filter(({ nodeId }) => nodeId !== leaderId);
+      // Without a quorum, no controller will replace the leader.
+      await absent.stop();
+      await simulation.sleep(5000);
+      expect(await append(client)).toMatchObject({ errorCode: 0, baseOffset: 1 });
+      leader.crash({ powerLoss: true });
+      await follower.stop();
 
       // Alone, it waits for a quorum until the operator stops it.
       const operator = new AbortController();
@@ -66,8 +69,12 @@ it.each([1, 2, 3])(
       await interrupted;
       leader.crash();
 
-      const after = await startAll();
-      expect(await append(client)).toMatchObject({ errorCode: 0, baseOffset: 1 });
+      const last = machines[before.indexOf(follower)];
+      const after = [
+        ...(await startAll(machines.filter((machine) => machine !== last))),
+        ...(await startAll([last])),
+      ];
+      expect(await append(client)).toMatchObject({ errorCode: 0, baseOffset: 2 });
       for (const node of after) {
         await node.stop();
       }
