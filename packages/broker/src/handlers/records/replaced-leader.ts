@@ -28,9 +28,9 @@ export function refuseIfReplaced(
     };
   }
   if (!fitness.isFaultRecorded && state.isr.length > 1) {
-    figures.refused("produce", "NOT_LEADER_OR_FOLLOWER");
+    figures.refused("produce", "LEADER_NOT_AVAILABLE");
     return {
-      error: "NOT_LEADER_OR_FOLLOWER",
+      error: "LEADER_NOT_AVAILABLE",
       message: `${fitness.whyUnfit}, so another replica may lead`,
     };
   }

@@ -82,7 +82,7 @@ it("sends a producer away at once if it cannot store the news of its successor",
     const target = { topicId, partition, recordsLength: batch.length };
     const request = { acks: -1, timeoutMs: 200, partitions: [target] };
     const { body } = await client.request("any", "produce", request, { records: [batch] });
-    expect(body.partitions[0].errorCode).toBe(errorCode("NOT_LEADER_OR_FOLLOWER"));
+    expect(body.partitions[0].errorCode).toBe(errorCode("LEADER_NOT_AVAILABLE"));
     await client.close();
     endFault();
   }));
