@@ -88,12 +88,12 @@ export async function openLogAtRest(
 /** Offsets before the first segment that should be there; undefined when none are missing. */
 export function missingFront({
   bases,
-  isMissing,
+  epochs,
   logStartOffset,
   recoveryPoint,
 }: LogAtRest): { readonly from: number; readonly to: number } | undefined {
   const to = bases[0] ?? recoveryPoint;
-  const from = logStartOffset ?? (isMissing ? 0 : to);
+  const from = logStartOffset ?? bases[0] ?? epochs.entries[0]?.startOffset ?? 0;
   return from < to ? { from, to } : undefined;
 }
 

@@ -311,17 +311,31 @@ describe("repairLog", () => {
     });
   });
 
-  it("reports the offsets of a missing log whose start is unknown, as its plan does", async () => {
-    await withStoredLog(async ({ restart }) => {
-      const runtime = restart();
-      await runtime.fileSystem.removeDirectory(DIRECTORY);
-      await runtime.fileSystem.removeFile("/data/log-start-offset-checkpoint");
-      const { ranges } = await repair(runtime, false);
-      expect(await repair(runtime, true)).toMatchObject({ lostOffsets: COUNT, ranges });
-      const { log } = await openLog(runtime);
-      expect([log.logStartOffset, log.logEndOffset]).toEqual([0, COUNT]);
-    });
-  });
+  it.each([
+    ["nothing else", () => Promise.resolve()],
+    ["a start", async (runtime: ServerRuntime) => (await openLog(runtime)).manager.close()],
+    [
+      "a killed repair",
+      async ({ fileSystem }: ServerRuntime) => {
+        await fileSystem.createDirectory(DIRECTORY);
+        await (await fileSystem.open(`${segment(0)}.tmp`, "createNew")).close();
+      },
+    ],
+  ])(
+    "reports the offsets of a missing log whose start is unknown, after %s",
+    async (_, prepare) => {
+      await withStoredLog(async ({ restart }) => {
+        const runtime = restart();
+        await runtime.fileSystem.removeDirectory(DIRECTORY);
+        await runtime.fileSystem.removeFile("/data/log-start-offset-checkpoint");
+        await prepare(runtime);
+        const { ranges } = await repair(runtime, false);
+        expect(await repair(runtime, true)).toMatchObject({ lostOffsets: COUNT, ranges });
+        const { log } = await openLog(runtime);
+        expect([log.logStartOffset, log.logEndOffset]).toEqual([0, COUNT]);
+      });
+    },
+  );
 
   it.each([false, true])(
     "refuses a newer format, which could look like damage (apply: %s)",

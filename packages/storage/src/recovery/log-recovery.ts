@@ -122,8 +122,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   const end = segments.at(-1)?.endOffset ?? 0;
   // Segments that are missing at the front are still part of the log: who reads there is told.
   const start =
-    options.logStartOffset ??
-    Math.max(knownStart(options, storedEpochs), segments[0]?.baseOffset ?? 0);
+    options.logStartOffset ?? Math.max(knownStart(options, storedEpochs), bases[0] ?? 0);
   // The epochs begin at the log start; when all records were deleted, none is left. Records before
   // that are back because the log start is lost, or an earlier start has stored what it made of
   // that, or a truncation to below it was interrupted: they have theirs.
