@@ -156,7 +156,8 @@ async function firstCaught(suite: Suite, bug: string): Promise<SeedResult | unde
   const { plantedSeedsMax, rareBugs } = suite;
   const first = rareBugs?.[bug] ?? 1;
   for (let tried = 0; tried < plantedSeedsMax; tried++) {
-    const seed = ((first - 1 + tried) % plantedSeedsMax) + 1;
+    // A pinned seed may lie beyond the range that is searched.
+    const seed = tried === 0 ? first : ((first - 1 + tried) % plantedSeedsMax) + 1;
     const result = await suite.run({ seed, bug });
     if (result.problem !== undefined) {
       return result;
