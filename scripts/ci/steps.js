@@ -94,7 +94,7 @@ export const fullSteps = [
   verify("outbox", "outbox", "postgresql"),
   verify("chaos", "chaos --minutes 0.5 --seed 2704", "iproute", "gcc"),
   verify("linearizable", "linearizable --rounds 1", "go", "iproute", "gcc"),
-  verify("kubernetes", "kubernetes", "helm", "iproute"),
+  { ...verify("kubernetes", "kubernetes", "helm", "iproute"), runsAlone: true },
   verify("first-five-minutes", "first-five-minutes", "chromium"),
   verify("package-managers", "installs"),
   verify("deploys", "deploys"),
