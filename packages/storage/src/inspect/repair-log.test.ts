@@ -517,7 +517,10 @@ describe("repairLog", () => {
     await withStoredLog(async ({ restart }) => {
       const runtime = restart();
       const options = { runtime, path: "/data", topic: "events", partition: 9, apply: true };
-      await expect(repairLog(options)).rejects.toMatchObject({ code: "NOT_FOUND" });
+      await expect(repairLog(options)).rejects.toMatchObject({
+        code: "NOT_FOUND",
+        message: "/data has no partition events-9",
+      });
       await (await openManager({ runtime })).close();
     });
   });

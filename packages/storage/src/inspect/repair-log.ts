@@ -5,7 +5,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { placeholderBatches } from "@millrace/protocol/internal";
-import type { FileHandle } from "@millrace/runtime";
+import { FileError, type FileHandle } from "@millrace/runtime";
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { assertKnownFormat } from "../directory/data-directory.js";
 import { hasFiles } from "../directory/found-log.js";
@@ -140,10 +140,13 @@ async function assertNotJournaled(
 
 /** Its files may be gone. @throws FileError `NOT_FOUND` */
 async function assertKnown(options: RepairOptions): Promise<void> {
-  const { fileSystem } = options.runtime;
+  const { path, runtime } = options;
   const name = partitionName(options);
-  if (!(await loadStoredOffsets(fileSystem, options.path)).names.has(name)) {
-    await fileSystem.status(`${options.path}/${name}`);
+  const isKnown =
+    (await loadStoredOffsets(runtime.fileSystem, path)).names.has(name) ||
+    (await runtime.fileSystem.readDirectory(path)).some((entry) => entry.name === name);
+  if (!isKnown) {
+    throw new FileError("NOT_FOUND", `${path}/${name}`, `${path} has no partition ${name}`);
   }
 }
 
