@@ -166,7 +166,7 @@ export const topicConfigKeys = {
   ),
   flush: choice(
     ["sync", "os"],
-    "sync: an acknowledgement waits for fdatasync. os: it waits for the write only, and the sync follows within about 5 seconds. A power cut may lose what was acknowledged in that time; a broker that is killed loses nothing. For one second instead of five set flush.ms=1000.",
+    "sync: an acknowledgement waits for fdatasync. os: it waits for the write only, and the sync follows within about 5 seconds. A power cut may lose what was acknowledged in that time; a kill alone loses nothing. For one second instead of five set flush.ms=1000.",
   ),
   "flush.messages": integer(
     { default: UNLIMITED, min: 1, example: 10_000 },
