@@ -17,12 +17,13 @@ import {
   remoteStorageUrl,
   startUpValues,
 } from "@millrace/broker/internal";
-import { Controller, METADATA_TOPIC, type OtherNodes } from "@millrace/controller";
+import { Controller, type OtherNodes } from "@millrace/controller";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { pasteable } from "@millrace/protocol/internal";
 import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
 import { withStallMonitor } from "@millrace/runtime/internal";
 import { LogManager, type LogManagerOptions } from "@millrace/storage";
+import { METADATA_LOG } from "@millrace/storage/internal";
 import { StorageFailedError } from "./exit-codes.js";
 import { Membership } from "./membership.js";
 import type { NodeConfig } from "./node-config.js";
@@ -80,9 +81,6 @@ export interface Node extends NodeIdentity {
   /** Resolves when the node had to stop by itself, after it did. Never rejects. */
   readonly failed: Promise<Error>;
 }
-
-/** Names every topic; the directory of its only partition. */
-const METADATA_LOG = `${METADATA_TOPIC}-0`;
 
 /** Closes one opened resource; they are closed in reverse order. */
 type Closing = () => Promise<void>;
@@ -263,7 +261,7 @@ async function openLogs(
   { figures, identify }: { figures: BrokerMetrics; identify: LogManagerOptions["identify"] },
 ): Promise<LogManager> {
   const { runtime, config } = options;
-  const logs = await LogManager.open({
+  return await LogManager.open({
     runtime,
     createProducerState: options.createProducerState,
     onCommit: (round) => figures.committed(round),
@@ -291,8 +289,6 @@ async function openLogs(
       }
     },
   });
-  logs.hasUnreportedUncleanStop = !logs.wasCleanShutdown;
-  return logs;
 }
 
 /**

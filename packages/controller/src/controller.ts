@@ -372,6 +372,7 @@ export class Controller implements ClusterMetadata {
       await this.#store.log.whenFlushed(brokerEpoch);
       this.#brokerEpoch = brokerEpoch;
       this.#openedOffset = undefined;
+      this.#options.logs.markStopAsReported();
     }
   }
 }

@@ -42,7 +42,6 @@ export async function recoverQuorum(options: RecoverQuorumOptions): Promise<Reco
     throw new MillraceError("INVALID_ARGUMENT", `${path} is empty: name the directory of a broker`);
   }
   const logs = await LogManager.open({ runtime, path });
-  logs.hasUnreportedUncleanStop = !logs.wasCleanShutdown;
   try {
     return await recover(logs, { apply, runtime });
   } finally {

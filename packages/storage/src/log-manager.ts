@@ -22,6 +22,7 @@ import { emptyDirectory } from "./files/files.js";
 import { forEachBounded } from "./files/for-each-bounded.js";
 import {
   deletedDirectoryName,
+  METADATA_LOG,
   partitionDirectoryName,
   setAsideDirectoryName,
 } from "./files/segment-name.js";
@@ -49,10 +50,10 @@ const LOGS_AT_ONCE_MAX = 16;
 export class LogManager {
   readonly wasCleanShutdown: boolean;
   /**
-   * @internal While this is true, `close` leaves no mark of a clean stop. The next start then
-   * reports the unclean stop, which can have cost records with `flush=os`.
+   * While this is true, `close` leaves no mark of a clean stop. A broker's next start then reports
+   * the unclean stop to its cluster, because it can have cost records with `flush=os`.
    */
-  hasUnreportedUncleanStop = false;
+  #hasUnreportedUncleanStop = false;
   /** Whether the directory's identity says that this node decides the cluster's metadata. */
   readonly isController: boolean;
   readonly cleaner: LogCleaner;
@@ -145,6 +146,11 @@ export class LogManager {
       await directory.release();
       throw error;
     }
+  }
+
+  /** @internal Called when the broker has registered, and so has reported how it last stopped. */
+  markStopAsReported(): void {
+    this.#hasUnreportedUncleanStop = false;
   }
 
   /** @internal Where what is read from files lies. */
@@ -295,7 +301,7 @@ export class LogManager {
       if (this.#firstFailure.failure === undefined) {
         await this.#reserve.useForHints(async () => {
           await this.#checkpointer.store();
-          if (!this.hasUnreportedUncleanStop) {
+          if (!this.#hasUnreportedUncleanStop) {
             await markCleanShutdown(this.#runtime.fileSystem, this.path);
           }
         });
@@ -313,6 +319,7 @@ export class LogManager {
     const offsets = await loadStoredOffsets(this.#runtime.fileSystem, this.path);
     const found = await this.#directory.partitionDirectories();
     const names = [...new Set([...found, ...offsets.names])].sort();
+    this.#hasUnreportedUncleanStop = !this.wasCleanShutdown && names.includes(METADATA_LOG);
     const { indispensable } = options;
     // The first start may have ended while it created that log.
     const wasUsed = offsets.names.size > 0 || found.some((name) => name !== indispensable);

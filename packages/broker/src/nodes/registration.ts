@@ -53,8 +53,6 @@ export interface RegistrationOptions {
   readonly fitness: ConditionSource;
   /** Builds the request from the current state. */
   readonly createRequest: () => CommandRequest<"registerBroker">;
-  /** Runs when the controller has accepted that request. */
-  readonly onRegistered: () => void;
 }
 
 export class Registration {
@@ -139,7 +137,6 @@ export class Registration {
     const request = createRequest();
     try {
       this.#incarnation = await controller.submit("registerBroker", request);
-      this.#options.onRegistered();
       this.#succeeded();
     } catch (error) {
       const isFull = isMillraceError(error) && error.code === "STORAGE_FULL";

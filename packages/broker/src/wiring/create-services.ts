@@ -100,9 +100,6 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
       missingLogs: missingLogs(controller, logs),
       configuration: options.configuration,
     }),
-    onRegistered: () => {
-      logs.hasUnreportedUncleanStop = false;
-    },
   });
   await registration.begin();
   const lagMaxMs = config["replica.lag.time.max.ms"];

@@ -26,6 +26,9 @@ export const CLEANED_SUFFIX = ".cleaned";
  */
 export const SWAP_SUFFIX = ".swap";
 
+/** Every broker's data directory has this log. */
+export const METADATA_LOG = "__cluster_metadata-0";
+
 export const EPOCH_CHECKPOINT_FILE = "leader-epoch-checkpoint";
 /** In a compacted partition's directory: see removal-schedule.ts. */
 export const REMOVAL_CHECKPOINT_FILE = "tombstone-removal-checkpoint";
