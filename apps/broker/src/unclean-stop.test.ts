@@ -1,9 +1,9 @@
 import { parseBrokerConfig } from "@millrace/broker";
 import { ClusterClient } from "@millrace/client-core";
 import { RecordBatchBuilder } from "@millrace/protocol";
-import type { ServerRuntime } from "@millrace/runtime";
+import { type ServerRuntime, silentLogger } from "@millrace/runtime";
 import { type SimNode, Simulation } from "@millrace/simulation";
-import { CLEAN_SHUTDOWN_FILE } from "@millrace/storage";
+import { CLEAN_SHUTDOWN_FILE, LogManager } from "@millrace/storage";
 import { expect, it } from "vitest";
 import { startNode } from "./node.js";
 import type { NodeConfig } from "./node-config.js";
@@ -38,9 +38,24 @@ async function append(runtime: ServerRuntime) {
   return { leader: nodeId, ...body.partitions[0] };
 }
 
-it.each([1, 2])(
-  "flush=os survives the leader's power cut, though its next start is interrupted (seed %i)",
-  async (seed) => {
+const interludes = {
+  // Alone, it waits for a quorum until the operator stops it.
+  "its next start is interrupted": async (machine: SimNode, simulation: Simulation) => {
+    const operator = new AbortController();
+    const interrupted = expect(start(machine, operator.signal)).rejects.toThrow();
+    await simulation.sleep(5000);
+    operator.abort();
+    await interrupted;
+  },
+  "a program opens and closes its logs": async (machine: SimNode) => {
+    const logs = await LogManager.open({ runtime: machine.runtime(), path: "/data" });
+    await logs.close();
+  },
+};
+
+it.each(Object.keys(interludes).flatMap((interlude) => [1, 2].map((seed) => [interlude, seed])))(
+  "flush=os survives the leader's power cut, though %s (seed %i)",
+  async (interlude, seed) => {
     const simulation = new Simulation({ seed });
     const machines = names.map((name) => simulation.node(name));
     const client = simulation.node("client").runtime();
@@ -61,12 +76,7 @@ it.each([1, 2])(
       leader.crash({ powerLoss: true });
       await follower.stop();
 
-      // Alone, it waits for a quorum until the operator stops it.
-      const operator = new AbortController();
-      const interrupted = expect(start(leader, operator.signal)).rejects.toThrow();
-      await simulation.sleep(5000);
-      operator.abort();
-      await interrupted;
+      await interludes[interlude](leader, simulation);
       leader.crash();
 
       const last = machines[before.indexOf(follower)];
@@ -82,3 +92,64 @@ it.each([1, 2])(
     });
   },
 );
+
+/** Starts three brokers, and collects their warnings. */
+async function watchedCluster(simulation: Simulation) {
+  const warnings = [];
+  const logger = {
+    ...silentLogger,
+    warn: (fields, message) => warnings.push({ ...fields, message }),
+    child: () => logger,
+  };
+  const startAll = async (group: SimNode[]) => {
+    const nodes = await Promise.all(
+      group.map((machine) => startNode({ runtime: { ...machine.runtime(), logger }, config })),
+    );
+    await simulation.sleep(20_000);
+    return nodes;
+  };
+  const machines = names.map((name) => simulation.node(name));
+  const nodes = await startAll(machines);
+  const client = simulation.node("client").runtime();
+  const { leader: leaderId } = await append(client);
+  const leader = machines[nodes.findIndex(({ nodeId }) => nodeId === leaderId)];
+  const followers = machines.filter((machine) => machine !== leader);
+  const warningsOf = (text: string) => warnings.filter(({ message }) => message.includes(text));
+  return { client, followers, leader, leaderId, startAll, warningsOf };
+}
+
+it("warns when the last replica of a flush=os topic leads after a crash of all", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  await simulation.run(async () => {
+    const { followers, leader, leaderId, startAll, warningsOf } = await watchedCluster(simulation);
+    for (const machine of [leader, ...followers]) {
+      machine.crash({ powerLoss: machine === leader });
+    }
+    await startAll(followers);
+    expect(warningsOf("may lack acknowledged records")).toEqual([]);
+    await startAll([leader]);
+    expect(warningsOf("may lack acknowledged records")).toMatchObject([
+      { nodeId: leaderId, partitionCount: 1, partitions: ["t-0"] },
+    ]);
+  });
+});
+
+it("names the committed offsets that a leader on an old copy of its disk has lost", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  await simulation.run(async () => {
+    const { client, followers, leader, startAll, warningsOf } = await watchedCluster(simulation);
+    await simulation.sleep(10_000);
+    const copy = leader.disk.snapshot();
+    await append(client);
+    await append(client);
+    await simulation.sleep(20_000);
+    for (const machine of [leader, ...followers]) {
+      machine.crash();
+    }
+    leader.disk.restore(copy);
+    await startAll(followers);
+    await startAll([leader]);
+    const lost = { topic: "t", partition: 0, firstOffset: 1, lastOffset: 2 };
+    expect(warningsOf("committed records")).toMatchObject([lost, lost]);
+  });
+});

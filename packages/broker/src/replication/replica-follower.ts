@@ -13,8 +13,9 @@ import {
   type ResponseOf,
   readBatchHeader,
 } from "@millrace/protocol";
+import type { Logger } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
-import type { Log } from "@millrace/storage";
+import type { EpochEnd, Log } from "@millrace/storage";
 import type { ProducerEntries } from "@millrace/storage/internal";
 import { followerStep } from "./follower-step.js";
 import type { MoveGate } from "./move-gate.js";
@@ -25,6 +26,7 @@ const FETCH_BYTES_MAX = new Budget("replica.partition.bytes", 1024 * 1024);
 
 export interface ReplicaFollowerOptions {
   readonly log: Log;
+  readonly logger: Logger;
   readonly leaderId: NodeId;
   readonly leaderEpoch: LeaderEpoch;
   /** As far as this node knew it before. */
@@ -69,6 +71,7 @@ export class ReplicaFollower {
   isKeepingUp: boolean;
   /** Its truncation still waits for another node, so `end` cancels it before the log changes. */
   isAskingForStart = false;
+  readonly #logger: Logger;
   readonly #askLocalStart: ReplicaFollowerOptions["askLocalStart"];
   readonly #delaysJoin: ReplicaFollowerOptions["delaysJoin"];
   readonly #history: HistoryCheck | undefined;
@@ -89,6 +92,7 @@ export class ReplicaFollower {
     this.leaderEpoch = options.leaderEpoch;
     this.gate = options.gate;
     this.isKeepingUp = options.isInSync;
+    this.#logger = options.logger;
     this.#askLocalStart = options.askLocalStart;
     this.#delaysJoin = options.delaysJoin;
     this.#history = options.history;
@@ -181,10 +185,7 @@ export class ReplicaFollower {
           refusal: new MillraceError(errorName(answer.errorCode), answer.errorMessage ?? undefined),
         };
       case "truncate":
-        // The leader has no epochs before its local start, so the logs may differ there too.
-        return log.uploadedOffset !== undefined && step.leaderEnd.endOffset <= answer.logStartOffset
-          ? this.#cut(() => this.#startAgain(answer.logStartOffset))
-          : this.#cut(() => log.truncateToEpochEnd(step.leaderEnd));
+        return this.#truncate(step.leaderEnd, answer.logStartOffset);
       case "start again":
         return this.#cut(() => this.#startAgain(step.offset));
       case "append": {
@@ -201,6 +202,28 @@ export class ReplicaFollower {
         this.isKeepingUp ||= log.logEndOffset >= answer.highWatermark;
         return "wait";
     }
+  }
+
+  /** Removes the records that the leader does not have, and warns if some were committed. */
+  #truncate(leaderEnd: EpochEnd, leaderStart: Offset): Promise<Next> {
+    const { highWatermark, leaderId, log } = this;
+    // The leader has no epochs before its local start, so the logs may differ there too.
+    const work =
+      log.uploadedOffset !== undefined && leaderEnd.endOffset <= leaderStart
+        ? () => this.#startAgain(leaderStart)
+        : () => log.truncateToEpochEnd(leaderEnd);
+    return this.#cut(work, () => {
+      const { logEndOffset, partition, topic } = log;
+      // The records before the leader's start were deleted on purpose, or are in the tier.
+      const firstOffset = Math.max(logEndOffset, leaderStart);
+      if (firstOffset < highWatermark) {
+        this.#logger.warn(
+          { topic, partition, leaderId, firstOffset, lastOffset: highWatermark - 1 },
+          "this replica has removed committed records that its leader does not have",
+        );
+      }
+      return "ask";
+    });
   }
 
   /** The missing records may include tombstones, unless the replicas have waited for this log. */

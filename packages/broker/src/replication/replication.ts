@@ -126,6 +126,7 @@ export class Replication {
     const askLocalStart = () => this.#askLocalStart(partition);
     const follower = new ReplicaFollower({
       log,
+      logger: this.#logger,
       leaderId,
       leaderEpoch,
       highWatermark,

@@ -25,7 +25,7 @@ import {
 import { missingVersionRecords } from "../required-version.js";
 import { missingReplayBounds } from "../topics/replayed-topics.js";
 import { sessionTimer } from "./broker-session.js";
-import { type DiskState, returnRecords } from "./returning-replicas.js";
+import { type DiskState, returnRecords, returnWarnings } from "./returning-replicas.js";
 
 const GROWTH_DELAY_MS = 1000;
 
@@ -115,6 +115,7 @@ export function registerBroker(
         }
       : { heardBrokerEpoch: -1, heardMetadataOffset: -1 }),
   };
+  const returning = { broker, disk: request, policy: context.policy };
   return {
     ok: true,
     records: [
@@ -122,10 +123,11 @@ export function registerBroker(
       { kind: "registerBroker", body: broker },
       ...(configuration === undefined ? [] : reportRecords(image, broker, configuration)),
       ...(removedBrokers.has(image, directoryId) ? [removedBrokers.record(directoryId, null)] : []),
-      ...returnRecords(image, { broker, disk: request, policy: context.policy }),
+      ...returnRecords(image, returning),
       ...missingReplayBounds(image),
     ],
     response: { nodeId, brokerEpoch },
+    warnings: returnWarnings(image, returning),
     // A million partitions are more than one batch can hold. Those that a failure leaves out are
     // elected at the next try.
     isDivisible: true,

@@ -19,7 +19,10 @@ import {
   replicationRules,
   without,
 } from "../../partitions/partition-state.js";
-import type { TopicPolicy } from "../command.js";
+import type { CommandWarning, TopicPolicy } from "../command.js";
+
+/** The number of partitions that a warning names. */
+const NAMED_PARTITIONS_MAX = 20;
 
 export interface PartitionsOfTopic {
   readonly topicId: string;
@@ -72,26 +75,47 @@ export function* returnRecords(image: MetadataImage, given: Return): Iterable<Me
   }
 }
 
+/** Warns of the replicated partitions that go on with this broker's log, though it may be incomplete. */
+export function returnWarnings(image: MetadataImage, given: Return): readonly CommandWarning[] {
+  const { nodeId } = given.broker;
+  const isLost = lossOf(image, given);
+  const isInDoubt = doubtOf(image, given);
+  const isAtRisk = (partition: PartitionImage): boolean =>
+    partition.replicas.length > 1 &&
+    isLastComplete(partition, nodeId) &&
+    isInDoubt(partition) &&
+    !isLost(partition);
+  const names = [...image.topicsById.values()].flatMap(({ name, partitions }) =>
+    partitions.filter(isAtRisk).map(({ partition }) => `${name}-${partition}`),
+  );
+  const partitions = names.slice(0, NAMED_PARTITIONS_MAX);
+  const fields = { nodeId, partitionCount: names.length, partitions };
+  const cause = wasSetBack(image, given) ? "its disk is out of date" : "it crashed with flush=os";
+  const message = `the last in-sync replica leads, and may lack acknowledged records: ${cause}`;
+  return names.length === 0 ? [] : [{ fields, message }];
+}
+
 function wishesOf(
   image: MetadataImage,
   given: Return,
 ): (partition: PartitionImage) => PartitionProposal | undefined {
   const { broker, disk } = given;
   const { nodeId } = broker;
-  const missing = new Map(
-    disk.missingLogs?.map(({ topicId, partitions }) => [topicId, new Set(partitions)]),
-  );
+  const isMissing = missingOn(disk);
   const isAlone = image.brokers.size === (image.brokers.has(nodeId) ? 1 : 0);
-  const mayLackRecords = lossOf(image, given);
+  const isLost = lossOf(image, given);
   return (partition) => {
     const { isr, leader, replicasWithLog } = partition;
-    const isMissing = missing.get(partition.topicId)?.has(partition.partition) === true;
     // As after any other start, the last complete replica must do.
-    if (!isMissing && complete(partition).length === 0 && isStrandedOn(image, broker, partition)) {
+    if (
+      !isMissing(partition) &&
+      complete(partition).length === 0 &&
+      isStrandedOn(image, broker, partition)
+    ) {
       return { regained: [nodeId] };
     }
     // A node that is alone goes on with what it has.
-    if (!isAlone && (isMissing || mayLackRecords(partition))) {
+    if (!isAlone && isLost(partition)) {
       return { lost: [nodeId], replicasWithLog: without(replicasWithLog, [nodeId]) };
     }
     if (broker.isFenced) {
@@ -101,23 +125,46 @@ function wishesOf(
   };
 }
 
-/** Returns whether the node's log may lack records that it was counted for. */
-function lossOf(
-  image: MetadataImage,
-  { broker: { directoryId, nodeId }, disk, policy }: Return,
-): (partition: PartitionImage) => boolean {
-  const known = image.brokers.get(nodeId);
-  if (known?.directoryId !== directoryId) {
+type PartitionTest = (partition: PartitionImage) => boolean;
+
+function missingOn({ missingLogs }: DiskState): PartitionTest {
+  const missing = new Map(
+    missingLogs?.map(({ topicId, partitions }) => [topicId, new Set(partitions)]),
+  );
+  return ({ partition, topicId }) => missing.get(topicId)?.has(partition) === true;
+}
+
+/** Returns whether the node's replica stops counting as complete. */
+function lossOf(image: MetadataImage, given: Return): PartitionTest {
+  const { directoryId, nodeId } = given.broker;
+  if (image.brokers.get(nodeId)?.directoryId !== directoryId) {
     return () => true;
   }
-  const { previousBrokerEpoch = known.brokerEpoch, isAfterUncleanStop = false } = disk;
-  const wasSetBack =
-    previousBrokerEpoch < known.heardBrokerEpoch ||
-    (disk.metadataOffset ?? known.heardMetadataOffset) < known.heardMetadataOffset;
+  const isMissing = missingOn(given.disk);
+  const isInDoubt = doubtOf(image, given);
   // The last replica must do, whatever it lacks: after a power cut everywhere, say.
   return (partition) =>
-    (wasSetBack || (isAfterUncleanStop && isFlushedByOs(partition))) &&
-    complete(partition).some((node) => node !== nodeId);
+    isMissing(partition) ||
+    (isInDoubt(partition) && complete(partition).some((node) => node !== nodeId));
+}
+
+/** Whether the disk is older than the broker's last heartbeat. */
+function wasSetBack(image: MetadataImage, { broker, disk }: Return): boolean {
+  const known = image.brokers.get(broker.nodeId);
+  if (known === undefined) {
+    return false;
+  }
+  return (
+    (disk.previousBrokerEpoch ?? known.brokerEpoch) < known.heardBrokerEpoch ||
+    (disk.metadataOffset ?? known.heardMetadataOffset) < known.heardMetadataOffset
+  );
+}
+
+/** Returns whether the node's log may lack records that it was counted for. */
+function doubtOf(image: MetadataImage, given: Return): PartitionTest {
+  const { disk, policy } = given;
+  const isOld = wasSetBack(image, given);
+  return (partition) => isOld || (disk.isAfterUncleanStop === true && isFlushedByOs(partition));
 
   function isFlushedByOs({ topicId }: PartitionImage): boolean {
     const name = image.topicsById.get(topicId)?.name ?? "";
@@ -132,3 +179,8 @@ const complete = ({ eligibleLeaderReplicas, isr }: PartitionImage): readonly Nod
   ...isr,
   ...eligibleLeaderReplicas,
 ];
+
+function isLastComplete(partition: PartitionImage, nodeId: NodeId): boolean {
+  const nodes = complete(partition);
+  return nodes.length === 1 && nodes[0] === nodeId;
+}
