@@ -15,6 +15,12 @@ for (const format of ["json", "text"] as const) {
   });
 }
 
+it("names the broker that a line of text is about", () => {
+  const { logger, lines } = subject("text");
+  logger.warn({ nodeId: 2 }, "a broker has stopped");
+  expect(lines()[0]).toContain('a broker has stopped {"nodeId":2}');
+});
+
 describe("pino as json", () => {
   it("writes level, time, message and fields by name", () => {
     const { logger, lines } = subject("json");

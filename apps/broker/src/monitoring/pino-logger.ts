@@ -55,7 +55,8 @@ function textStream({ write }: PinoLoggerOptions): DestinationStream {
     customPrettifiers: { name: headText, hostname: headText, pid: headText, caller: headText },
     errorLikeObjectKeys: [],
     translateTime: "SYS:HH:MM:ss.l",
-    ignore: "nodeId",
+    // The default hides `hostname`.
+    ignore: "",
   });
 }
 
