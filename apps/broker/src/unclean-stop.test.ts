@@ -111,7 +111,9 @@ async function watchedCluster(simulation: Simulation) {
   const machines = names.map((name) => simulation.node(name));
   const nodes = await startAll(machines);
   const client = simulation.node("client").runtime();
-  const { leader: leaderId } = await append(client);
+  const reader = new ClusterClient({ runtime: client, bootstrap: config.join });
+  const [{ leaderId }] = (await reader.metadata.topic("t")).partitions;
+  await reader.close();
   const leader = machines[nodes.findIndex(({ nodeId }) => nodeId === leaderId)];
   const followers = machines.filter((machine) => machine !== leader);
   const warningsOf = (text: string) => warnings.filter(({ message }) => message.includes(text));
@@ -134,22 +136,28 @@ it("warns when the last replica of a flush=os topic leads after a crash of all",
   });
 });
 
-it("names the committed offsets that a leader on an old copy of its disk has lost", async () => {
-  const simulation = new Simulation({ seed: 1 });
-  await simulation.run(async () => {
-    const { client, followers, leader, startAll, warningsOf } = await watchedCluster(simulation);
-    await simulation.sleep(10_000);
-    const copy = leader.disk.snapshot();
-    await append(client);
-    await append(client);
-    await simulation.sleep(20_000);
-    for (const machine of [leader, ...followers]) {
-      machine.crash();
-    }
-    leader.disk.restore(copy);
-    await startAll(followers);
-    await startAll([leader]);
-    const lost = { topic: "t", partition: 0, firstOffset: 1, lastOffset: 2 };
-    expect(warningsOf("committed records")).toMatchObject([lost, lost]);
-  });
-});
+it.each([0, 1])(
+  "names the lost offsets after a start on an old copy with %i records",
+  async (kept) => {
+    const simulation = new Simulation({ seed: 1 });
+    await simulation.run(async () => {
+      const { client, followers, leader, startAll, warningsOf } = await watchedCluster(simulation);
+      if (kept > 0) {
+        await append(client);
+      }
+      await simulation.sleep(10_000);
+      const copy = leader.disk.snapshot();
+      await append(client);
+      await append(client);
+      await simulation.sleep(20_000);
+      for (const machine of [leader, ...followers]) {
+        machine.crash();
+      }
+      leader.disk.restore(copy);
+      await startAll(followers);
+      await startAll([leader]);
+      const lost = { topic: "t", partition: 0, firstOffset: kept, lastOffset: kept + 1 };
+      expect(warningsOf("committed records")).toMatchObject([lost, lost]);
+    });
+  },
+);

@@ -15,7 +15,7 @@ import {
 } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import { Budget } from "@millrace/runtime/internal";
-import type { EpochEnd, Log } from "@millrace/storage";
+import type { Log } from "@millrace/storage";
 import type { ProducerEntries } from "@millrace/storage/internal";
 import { followerStep } from "./follower-step.js";
 import type { MoveGate } from "./move-gate.js";
@@ -185,9 +185,12 @@ export class ReplicaFollower {
           refusal: new MillraceError(errorName(answer.errorCode), answer.errorMessage ?? undefined),
         };
       case "truncate":
-        return this.#truncate(step.leaderEnd, answer.logStartOffset);
+        // The leader has no epochs before its local start, so the logs may differ there too.
+        return log.uploadedOffset !== undefined && step.leaderEnd.endOffset <= answer.logStartOffset
+          ? this.#cutToLeader(answer, () => this.#startAgain(answer.logStartOffset))
+          : this.#cutToLeader(answer, () => log.truncateToEpochEnd(step.leaderEnd));
       case "start again":
-        return this.#cut(() => this.#startAgain(step.offset));
+        return this.#cutToLeader(answer, () => this.#startAgain(step.offset));
       case "append": {
         if (this.#history?.returned.missesRecords(records, answer.highWatermark) === true) {
           return this.#takeCompacted(this.#history, answer, records);
@@ -205,21 +208,17 @@ export class ReplicaFollower {
   }
 
   /** Removes the records that the leader does not have, and warns if some were committed. */
-  #truncate(leaderEnd: EpochEnd, leaderStart: Offset): Promise<Next> {
+  #cutToLeader(answer: PartitionResponse, work: () => Promise<unknown>): Promise<Next> {
     const { highWatermark, leaderId, log } = this;
-    // The leader has no epochs before its local start, so the logs may differ there too.
-    const work =
-      log.uploadedOffset !== undefined && leaderEnd.endOffset <= leaderStart
-        ? () => this.#startAgain(leaderStart)
-        : () => log.truncateToEpochEnd(leaderEnd);
+    // Earlier records were deleted on purpose, or are in the tier.
+    const start = Math.max(log.logStartOffset, answer.logStartOffset);
     return this.#cut(work, () => {
       const { logEndOffset, partition, topic } = log;
-      // The records before the leader's start were deleted on purpose, or are in the tier.
-      const firstOffset = Math.max(logEndOffset, leaderStart);
+      const firstOffset = Math.max(logEndOffset, start);
       if (firstOffset < highWatermark) {
         this.#logger.warn(
           { topic, partition, leaderId, firstOffset, lastOffset: highWatermark - 1 },
-          "this replica has removed committed records that its leader does not have",
+          "committed records are lost: the leader lacks them, so this replica has removed them too",
         );
       }
       return "ask";

@@ -90,8 +90,10 @@ export function returnWarnings(image: MetadataImage, given: Return): readonly Co
   );
   const partitions = names.slice(0, NAMED_PARTITIONS_MAX);
   const fields = { nodeId, partitionCount: names.length, partitions };
-  const cause = wasSetBack(image, given) ? "its disk is out of date" : "it crashed with flush=os";
-  const message = `the last in-sync replica leads, and may lack acknowledged records: ${cause}`;
+  const cause = wasSetBack(image, given)
+    ? "because its disk is out of date"
+    : "with flush=os, if its machine crashed or lost power";
+  const message = `the last in-sync replica leads, and may lack acknowledged records ${cause}`;
   return names.length === 0 ? [] : [{ fields, message }];
 }
 
