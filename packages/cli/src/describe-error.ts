@@ -89,7 +89,7 @@ const systemHints: Partial<Record<string, string>> = {
   NOT_FOUND: "Check the path.",
   PERMISSION_DENIED: "Check who may read and write it.",
   STORAGE_FULL: "The disk is full; free some space.",
-  LOCKED: "A broker uses this directory; stop it, or choose another directory.",
+  LOCKED: "A broker uses this directory; stop it first. A second broker needs its own --data-dir.",
   ENOSPC: "The disk is full; free some space.",
 };
 
