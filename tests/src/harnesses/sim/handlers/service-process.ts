@@ -69,12 +69,15 @@ export class ServiceProcess extends UserProcess {
     this.machine.crash();
   }
 
-  /** Does the work of some records, and tells the ledger when that is complete. */
-  async work(ids: readonly number[]): Promise<void> {
+  /**
+   * Does the work of some records, and tells the ledger when that is complete.
+   * @param calledAtMs when the SDK called the handler, which may have waited for a broker since
+   */
+  async work(ids: readonly number[], calledAtMs: number = this.nowMs): Promise<void> {
     const inputs = ids.map((id) => this.service.inputs[id] as PlannedInput);
     const started = inputs.map((input) => this.service.ledger.start(input));
     const [{ durationMs, habit, lateMs, reader }] = inputs as [PlannedInput];
-    if (isMember(reader) && this.nowMs > (this.#stop?.sinceMs ?? this.nowMs) + SLACK_MS) {
+    if (isMember(reader) && calledAtMs > (this.#stop?.sinceMs ?? calledAtMs) + SLACK_MS) {
       this.service.ledger.report("work began during a shutdown", reader.name);
     }
     await new Promise<void>((resolve) => {

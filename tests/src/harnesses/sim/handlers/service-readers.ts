@@ -122,9 +122,10 @@ export class ServiceReader {
   #append(): Promise<void> {
     return this.#join().run(
       async ({ value }, tx) => {
+        const calledAtMs = this.#process.nowMs;
         const account = this.#process.client.key(outputOf(this.#plan), `account-${value % 3}`);
         const { version } = await account.latest();
-        await this.#process.work([value]);
+        await this.#process.work([value], calledAtMs);
         tx.append(account, { value: `${value}` }, { expect: version });
       },
       { ...this.#runOptions, transactional: true },
