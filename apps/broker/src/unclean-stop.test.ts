@@ -94,16 +94,19 @@ it.each(Object.keys(interludes).flatMap((interlude) => [1, 2].map((seed) => [int
 );
 
 /** Starts three brokers, and collects their warnings. */
-async function watchedCluster(simulation: Simulation) {
+async function watchedCluster(simulation: Simulation, topic: Record<string, string>) {
   const warnings = [];
   const logger = {
     ...silentLogger,
     warn: (fields, message) => warnings.push({ ...fields, message }),
     child: () => logger,
   };
+  const topics = [{ ...config.topics[0], config: topic }];
   const startAll = async (group: SimNode[]) => {
     const nodes = await Promise.all(
-      group.map((machine) => startNode({ runtime: { ...machine.runtime(), logger }, config })),
+      group.map((machine) =>
+        startNode({ runtime: { ...machine.runtime(), logger }, config: { ...config, topics } }),
+      ),
     );
     await simulation.sleep(20_000);
     return nodes;
@@ -111,37 +114,75 @@ async function watchedCluster(simulation: Simulation) {
   const machines = names.map((name) => simulation.node(name));
   const nodes = await startAll(machines);
   const client = simulation.node("client").runtime();
-  const reader = new ClusterClient({ runtime: client, bootstrap: config.join });
-  const [{ leaderId }] = (await reader.metadata.topic("t")).partitions;
-  await reader.close();
+  const state = async () => {
+    const reader = new ClusterClient({ runtime: client, bootstrap: config.join });
+    const [partition] = (await reader.metadata.topic("t")).partitions;
+    await reader.close();
+    return partition;
+  };
+  const { leaderId } = await state();
   const leader = machines[nodes.findIndex(({ nodeId }) => nodeId === leaderId)];
   const followers = machines.filter((machine) => machine !== leader);
   const warningsOf = (text: string) => warnings.filter(({ message }) => message.includes(text));
-  return { client, followers, leader, leaderId, startAll, warningsOf };
+  /** The next record follows the acknowledged ones, and the former leader leads all replicas. */
+  const expectWhole = async (count: number) => {
+    expect(await append(client)).toMatchObject({ errorCode: 0, baseOffset: count });
+    expect(await state()).toMatchObject({ leaderId, isr: { length: 3 } });
+    expect([...warningsOf("are lost"), ...warningsOf("unclean leader")]).toEqual([]);
+  };
+  return { client, expectWhole, followers, leader, leaderId, startAll, warningsOf };
 }
 
-it("warns when the last replica of a flush=os topic leads after a crash of all", async () => {
-  const simulation = new Simulation({ seed: 1 });
-  await simulation.run(async () => {
-    const { followers, leader, leaderId, startAll, warningsOf } = await watchedCluster(simulation);
-    for (const machine of [leader, ...followers]) {
-      machine.crash({ powerLoss: machine === leader });
-    }
-    await startAll(followers);
-    expect(warningsOf("may lack acknowledged records")).toEqual([]);
-    await startAll([leader]);
-    expect(warningsOf("may lack acknowledged records")).toMatchObject([
-      { nodeId: leaderId, partitionCount: 1, partitions: ["t-0"] },
-    ]);
-  });
-});
+const segmentOf = ({ disk }: SimNode) => disk.peek("/data/t-0/00000000000000000000.log");
+const hasSameSegment = (one: SimNode, other: SimNode) =>
+  Buffer.compare(segmentOf(one), segmentOf(other)) === 0;
 
-it.each([0, 1])(
-  "names the lost offsets after a start on an old copy with %i records",
-  async (kept) => {
-    const simulation = new Simulation({ seed: 1 });
+it.each([1, 2, 3])(
+  "flush=os survives a crash of all, though the last to return lost power (seed %i)",
+  async (seed) => {
+    const simulation = new Simulation({ seed });
     await simulation.run(async () => {
-      const { client, followers, leader, startAll, warningsOf } = await watchedCluster(simulation);
+      const cluster = await watchedCluster(simulation, { flush: "os" });
+      const { client, followers, leader, leaderId, startAll, warningsOf } = cluster;
+      for (let count = 0; count < 5; count++) {
+        await append(client);
+      }
+      for (const machine of [leader, ...followers]) {
+        machine.crash({ powerLoss: machine === leader });
+      }
+      await startAll(followers);
+      expect(warningsOf("may lack acknowledged records")).toEqual([]);
+      expect(hasSameSegment(leader, followers[0])).toBe(false);
+      await startAll([leader]);
+      await cluster.expectWhole(5);
+      expect(hasSameSegment(leader, followers[0])).toBe(true);
+      // The controller cannot know that the others kept their power.
+      expect(warningsOf("may lack acknowledged records")).toMatchObject([
+        { nodeId: leaderId, partitionCount: 1, partitions: ["t-0"] },
+      ]);
+    });
+  },
+);
+
+/** The brokers that crash, in the groups in which they return. `old` starts on the old copy. */
+const returns = {
+  "all at once": (old, one, other) => [[old, one, other]],
+  first: (old, one, other) => [[old, one], [other]],
+  last: (old, one, other) => [[one, other], [old]],
+  "beside a broker that has kept running": (old, one) => [[old], [one]],
+};
+
+it.each(
+  Object.keys(returns).flatMap((order) =>
+    ["sync", "os"].flatMap((flush) => [0, 1].map((kept) => ({ order, flush, kept }))),
+  ),
+)(
+  "flush=$flush survives a leader that returns $order, on an old copy with $kept records",
+  async ({ order, flush, kept }) => {
+    const simulation = new Simulation({ seed: 1 + kept });
+    await simulation.run(async () => {
+      const cluster = await watchedCluster(simulation, { flush });
+      const { client, followers, leader, startAll } = cluster;
       if (kept > 0) {
         await append(client);
       }
@@ -150,14 +191,42 @@ it.each([0, 1])(
       await append(client);
       await append(client);
       await simulation.sleep(20_000);
-      for (const machine of [leader, ...followers]) {
+      const groups = returns[order](leader, ...followers);
+      for (const machine of groups.flat()) {
         machine.crash();
       }
       leader.disk.restore(copy);
-      await startAll(followers);
-      await startAll([leader]);
-      const lost = { topic: "t", partition: 0, firstOffset: kept, lastOffset: kept + 1 };
-      expect(warningsOf("committed records")).toMatchObject([lost, lost]);
+      for (const group of groups) {
+        await startAll(group);
+      }
+      await cluster.expectWhole(kept + 2);
     });
   },
 );
+
+it("names the lost offsets after two brokers have started on old copies", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  await simulation.run(async () => {
+    const { client, followers, leader, startAll, warningsOf } = await watchedCluster(
+      simulation,
+      {},
+    );
+    const [intact, other] = followers;
+    await append(client);
+    await simulation.sleep(10_000);
+    const copies = new Map([leader, other].map((machine) => [machine, machine.disk.snapshot()]));
+    await append(client);
+    await append(client);
+    await simulation.sleep(20_000);
+    intact.crash();
+    for (const [machine, copy] of copies) {
+      machine.crash();
+      machine.disk.restore(copy);
+    }
+    await startAll([leader, other]);
+    await startAll([intact]);
+    expect(warningsOf("committed records")).toMatchObject([
+      { topic: "t", partition: 0, firstOffset: 1, lastOffset: 2 },
+    ]);
+  });
+});

@@ -4,20 +4,14 @@
 // had, takes no records (its partitions have no epoch of this start yet), and repeats the
 // registration until it is written.
 
-import type {
-  ClusterMetadata,
-  CommandRequest,
-  PartitionImage,
-  PartitionsOfTopic,
-} from "@millrace/controller";
-import { isStrandedOn, reportOf, supports } from "@millrace/controller/internal";
+import type { ClusterMetadata, CommandRequest } from "@millrace/controller";
+import { reportOf, supports } from "@millrace/controller/internal";
 import type { MillraceError } from "@millrace/protocol";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { BrokerCondition, BrokerFault } from "@millrace/protocol/internal";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
 import { RETRY_PAUSE_MS, retry } from "@millrace/runtime/internal";
-import type { LogManager } from "@millrace/storage";
 import { type NodeRequests, noNodes } from "./node-requests.js";
 
 /**
@@ -313,24 +307,4 @@ export class Registration {
       this.#options.logger.error({ reason }, message);
     }
   }
-}
-
-/** Returns the partitions that the controller assigns to this node and whose logs are missing. */
-export function missingLogs(
-  { image, nodeId }: ClusterMetadata,
-  logs: Pick<LogManager, "directoryId" | "getLog">,
-): readonly PartitionsOfTopic[] {
-  const disk = { nodeId, directoryId: logs.directoryId };
-  const isExpected = (partition: PartitionImage): boolean =>
-    partition.replicasWithLog.includes(nodeId) || isStrandedOn(image, disk, partition);
-  const missing: PartitionsOfTopic[] = [];
-  for (const { name, topicId, partitions } of image.topicsById.values()) {
-    const gone = partitions.filter(
-      (partition) => isExpected(partition) && logs.getLog(name, partition.partition) === undefined,
-    );
-    if (gone.length > 0) {
-      missing.push({ topicId, partitions: gone.map(({ partition }) => partition) });
-    }
-  }
-  return missing;
 }

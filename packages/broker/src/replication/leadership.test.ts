@@ -43,3 +43,21 @@ it.each([
     damaged: [1],
   });
 });
+
+it.each([
+  { offset: 6, isr: [1, 3] },
+  { offset: 7, isr: undefined },
+])("proposes $isr at once if a follower is at $offset, and 7 is committed", ({ offset, isr }) => {
+  const partition = {
+    replicas: [1, 2, 3],
+    isr: [1, 2, 3],
+    eligibleLeaderReplicas: [],
+    leaderEpoch: 2,
+    partitionEpoch: 2,
+  };
+  const start = { startOffset: 10, highWatermark: 7, minInsyncReplicas: 2 };
+  const leadership = new Leadership({ nodeId: 1, partition, ...start });
+  const session = { nodeId: 2, brokerEpoch: 1, number: 1, order: 1 };
+  leadership.fetched(session, { offset, flushedOffset: offset });
+  expect(leadership.propose(() => true)?.isr.map(({ nodeId }) => nodeId)).toEqual(isr);
+});

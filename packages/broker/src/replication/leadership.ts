@@ -246,7 +246,7 @@ export class Leadership {
     const { isr, eligibleLeaderReplicas: eligible, partitionEpoch, replicas } = this.#partition;
     const damaged = [...isr, ...eligible].filter((nodeId) => this.#isDamagedReplica(nodeId));
     const intact = isr.filter((nodeId) => !damaged.includes(nodeId));
-    const keepingUp = intact.filter((nodeId) => !this.#late.has(nodeId));
+    const keepingUp = intact.filter((nodeId) => !this.#late.has(nodeId) && !this.#wentBack(nodeId));
     // If only late ones are left, this leader is damaged, and they may never get past the damage.
     // They have all that was committed, so one of them takes over. An eligible replica may be
     // fitter, though: an empty ISR lets the controller choose among them all.
@@ -331,6 +331,12 @@ export class Leadership {
       this.#countedOffset(nodeId) >= Math.max(this.#highWatermark, this.#startOffset) &&
       isLive(session);
     return isReady ? [{ nodeId, brokerEpoch: session.brokerEpoch }] : [];
+  }
+
+  /** Whether an in-sync replica lacks committed records, as after a start on an old disk. */
+  #wentBack(nodeId: NodeId): boolean {
+    const follower = this.#followers.get(nodeId);
+    return follower !== undefined && follower.matchedOffset < this.#highWatermark;
   }
 
   #isDamagedReplica(nodeId: NodeId): boolean {

@@ -26,8 +26,9 @@ import { AllNodes } from "../network/own-node.js";
 import { BrokerWatch } from "../nodes/broker-watch.js";
 import { FreshMetadata } from "../nodes/fresh-metadata.js";
 import { noNodes } from "../nodes/node-requests.js";
+import { logEnds, missingLogs } from "../nodes/own-logs.js";
 import { RefusedNodes } from "../nodes/refused-nodes.js";
-import { missingLogs, Registration } from "../nodes/registration.js";
+import { Registration } from "../nodes/registration.js";
 import { PartitionSet } from "../partitions/partition-set.js";
 import { ProducerIds } from "../partitions/producers/producer-ids.js";
 import { Replication } from "../replication/replication.js";
@@ -98,6 +99,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
       isAfterUncleanStop: !logs.wasCleanShutdown,
       isDiskFull: controller.image.brokers.size > 1 && logs.isDiskFull,
       missingLogs: missingLogs(controller, logs),
+      logEnds: logEnds(controller, logs),
       configuration: options.configuration,
     }),
   });

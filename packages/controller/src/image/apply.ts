@@ -156,6 +156,7 @@ function applyPartitionChange(
     ...body,
     replicas: body.replicas ?? before.replicas,
     replicasWithLog: body.replicasWithLog ?? before.replicasWithLog,
+    reportedLogs: body.reportedLogs,
   };
   onUndo(() => {
     topic.partitions[body.partition] = before;

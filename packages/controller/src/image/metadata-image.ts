@@ -57,6 +57,21 @@ export interface BrokerImage {
   readonly heardMetadataOffset: number;
 }
 
+/** @internal Where a replica's log ends. */
+export interface LogEnd {
+  readonly endOffset: number;
+  /** The leader epoch of its last record; -1 if it knows none. */
+  readonly epoch: LeaderEpoch;
+  /** The offset at which that epoch begins in this log; -1 if there is none. */
+  readonly epochStartOffset: number;
+}
+
+/** @internal The end of a replica's log when its broker registered with `brokerEpoch`. */
+export interface ReportedLog extends LogEnd {
+  readonly nodeId: NodeId;
+  readonly brokerEpoch: number;
+}
+
 export interface PartitionImage {
   readonly topicId: TopicId;
   readonly partition: number;
@@ -80,6 +95,8 @@ export interface PartitionImage {
   readonly removingReplicas: readonly NodeId[];
   /** Their log exists on disk. If it is missing at a start, it was lost. */
   readonly replicasWithLog: readonly NodeId[];
+  /** @internal The logs of restarted replicas, which wait to be compared with the others. */
+  readonly reportedLogs?: readonly ReportedLog[] | undefined;
 }
 
 export interface TopicImage {

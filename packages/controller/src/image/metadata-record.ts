@@ -25,7 +25,8 @@ import { type BrokerFault, brokerFault } from "@millrace/protocol/internal";
 const int32 = integer(-0x80000000, 0x7fffffff);
 const count = integer(0, 0x7fffffff);
 const epoch = integer(0, 0x7fffffff);
-const replicas = array(int32, 1000);
+const REPLICAS_MAX = 1000;
+const replicas = array(int32, REPLICAS_MAX);
 
 const kind = <Body>(type: number, body: Schema<Body>): RecordValueKind<Body> => ({
   type,
@@ -57,6 +58,15 @@ const brokerState = {
   heardMetadataOffset: sparse(integer(), -1),
 } as const;
 
+/** The end of a replica's log when its broker registered. */
+const reportedLog = map({
+  nodeId: int32,
+  brokerEpoch: integer(),
+  endOffset: integer(),
+  epoch: int32,
+  epochStartOffset: integer(),
+});
+
 /** A partition's replica fields besides leader and ISR; each holds the whole new value. */
 const replicaState = {
   /**
@@ -68,6 +78,11 @@ const replicaState = {
   addingReplicas: sparse(replicas, []),
   /** The replicas that a reassignment removes once all new ones are in sync. */
   removingReplicas: sparse(replicas, []),
+  /** The logs of restarted replicas. A release that drops them elects without comparing logs. */
+  reportedLogs: sparse<readonly Infer<typeof reportedLog>[] | undefined>(
+    array(reportedLog, REPLICAS_MAX),
+    undefined,
+  ),
 } as const;
 
 /**
@@ -186,7 +201,7 @@ export const recordKinds = {
 
 export type MetadataRecordKind = keyof typeof recordKinds;
 export type MetadataRecordBody<K extends MetadataRecordKind> = WithOptional<
-  WithOptional<Infer<(typeof recordKinds)[K]["body"]>, "fault">,
+  WithOptional<WithOptional<Infer<(typeof recordKinds)[K]["body"]>, "fault">, "reportedLogs">,
   "listeners" | "hostId"
 >;
 /**

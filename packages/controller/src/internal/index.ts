@@ -29,6 +29,7 @@ export {
 export { balanceHints } from "../balancer/balance-hints.js";
 export { BALANCER_ROUND_MS, Balancer } from "../balancer/balancer.js";
 export { ConfigurationKeeper } from "../balancer/configuration-keeper.js";
+export type { LogEndsOfTopic } from "../commands/brokers/returning-replicas.js";
 export type { AlterMirrorRequest } from "../commands/features/alter-mirror.js";
 export {
   changedQueue,
@@ -154,6 +155,7 @@ export {
 export { isStrandedOn } from "../partitions/former-disks.js";
 export { brokerNames } from "../partitions/health-text.js";
 export { problemCodes } from "../partitions/problem.js";
+export { hasReported } from "../partitions/reported-logs.js";
 export { stopObstacles } from "../partitions/stop-obstacles.js";
 export { LEADER_SILENCE_MS } from "../replication/metadata-follower.js";
 export {

@@ -12,7 +12,7 @@ const TOPIC = "t";
 
 class Model {
   readonly cluster = TestCluster.of(BROKERS);
-  /** By broker: what its replica holds. */
+  /** By broker: what its replica holds, each record as `EPOCH/NUMBER`. */
   readonly logs: string[][] = Array.from({ length: BROKERS }, () => []);
   readonly disks: number[] = Array(BROKERS).fill(0);
   readonly leaders = new Map<number, number>();
@@ -20,10 +20,12 @@ class Model {
   isUnclean = false;
   lossCount = 0;
   electionCount = 0;
+  /** The crashes in which the last broker to return had lost committed records. */
+  rescueCount = 0;
   #written = 0;
 
-  constructor(replicas: number) {
-    this.cluster.create(TOPIC, { replicas });
+  constructor(replicas: number, flush: string) {
+    this.cluster.create(TOPIC, { replicas, config: { flush } });
     // The controller's own broker is never fenced: the others shall lead.
     const nodes = [1, 2, 3].slice(0, replicas);
     this.cluster.run("alterPartitionReassignments", {
@@ -54,7 +56,8 @@ class Model {
   }
 
   write(): void {
-    this.logs[this.partition.leader]?.push(`record ${++this.#written}`);
+    const { leader, leaderEpoch } = this.partition;
+    this.logs[leader]?.push(`${leaderEpoch}/${++this.#written}`);
     this.replicate();
   }
 
@@ -91,6 +94,49 @@ class Model {
     const end = Math.min(...isr.map((node) => commonLength(this.logs[node] ?? [], leaderLog)));
     if (end > this.committed.length) {
       this.committed = leaderLog.slice(0, end);
+    }
+  }
+
+  restart(node: number, isAfterUncleanStop = false): void {
+    const { partition, topicId } = this.partition;
+    const epochs = this.logs[node].map((record) => Number.parseInt(record, 10));
+    const epoch = epochs.at(-1) ?? -1;
+    const end = { endOffset: epochs.length, epoch, epochStartOffset: epochs.indexOf(epoch) };
+    const logEnds = [{ topicId, partitions: [{ partition, ...end }] }];
+    this.cluster.register(node, { disk: this.disks[node], state: { isAfterUncleanStop, logEnds } });
+    this.report(node);
+  }
+
+  /** The broker sends a heartbeat, and has all the metadata. */
+  report(node: number): void {
+    const { cluster } = this;
+    const metadataOffset = cluster.records.length;
+    cluster.run("brokerHeartbeat", { ...cluster.incarnation(node), metadataOffset });
+  }
+
+  /**
+   * All brokers crash, and return in this order. One has lost its newest records, as far as another
+   * replica that counts still has them. Then the followers catch up, as the guarantees require.
+   */
+  crashAll(order: readonly number[], victim: number, lostCount: number): void {
+    const { eligibleLeaderReplicas: eligible, isr } = this.partition;
+    const counted = [...isr, ...eligible];
+    if (!counted.some((node) => node !== victim) || isr.length === 0) {
+      return;
+    }
+    for (const node of isr) {
+      this.report(node);
+    }
+    const log = this.logs[victim];
+    log.length = Math.max(0, log.length - lostCount);
+    const isLast = order.findLast((node) => counted.includes(node)) === victim;
+    this.rescueCount += isLast && log.length < this.committed.length ? 1 : 0;
+    for (const node of order) {
+      this.restart(node, true);
+    }
+    this.#checkElection(this.logs[this.partition.leader] ?? []);
+    for (const node of order) {
+      this.copy(node);
     }
   }
 
@@ -147,6 +193,7 @@ function commonLength(one: readonly string[], other: readonly string[]): number 
 
 const node = fc.nat({ max: BROKERS - 1 });
 const other = node.filter((nodeId) => nodeId !== 0);
+const order = fc.uniqueArray(node, { minLength: BROKERS, maxLength: BROKERS });
 const step = (name: string, arbitrary: fc.Arbitrary<unknown>, weight = 1) => ({
   arbitrary: arbitrary.map((value) => ({ name, value })),
   weight,
@@ -159,6 +206,7 @@ const steps = fc.array(
     step("fence", other, 4),
     step("heartbeat", other, 5),
     step("restart", node, 2),
+    step("crash", fc.tuple(order, node, fc.nat({ max: 5 })), 2),
     step("wipe", other, 1),
     step("shutdown", other, 1),
     step("drain", fc.tuple(other, fc.boolean()), 1),
@@ -186,7 +234,8 @@ function apply(model: Model, { name, value }: { name: string; value: unknown }):
     isr: () => model.followIsr(nodeId),
     fence: () => cluster.fence(nodeId),
     heartbeat: () => cluster.heartbeat(nodeId),
-    restart: () => void cluster.register(nodeId, { disk: model.disks[nodeId] ?? 0 }),
+    restart: () => model.restart(nodeId),
+    crash: () => model.crashAll(...(value as [number[], number, number])),
     wipe: () => model.wipe(nodeId),
     shutdown: () => void cluster.run("controlledShutdown", cluster.incarnation(nodeId)),
     drain: () => {
@@ -224,14 +273,17 @@ it("loses no committed record, whatever happens to the brokers (Jepsen: RabbitMQ
   let elections = 0;
   let losses = 0;
   let committed = 0;
+  let rescues = 0;
+  const flushes = fc.constantFrom("sync", "os");
   fc.assert(
-    fc.property(fc.integer({ min: 1, max: 3 }), steps, (replicas, schedule) => {
-      const model = new Model(replicas);
+    fc.property(fc.integer({ min: 1, max: 3 }), flushes, steps, (replicas, flush, schedule) => {
+      const model = new Model(replicas, flush);
       for (const item of schedule) {
         apply(model, item);
       }
       elections += model.electionCount;
       losses += model.lossCount;
+      rescues += model.rescueCount;
       committed += model.committed.length;
     }),
     { numRuns: 1500 },
@@ -240,4 +292,5 @@ it("loses no committed record, whatever happens to the brokers (Jepsen: RabbitMQ
   expect(elections).toBeGreaterThan(1000);
   expect(committed).toBeGreaterThan(1000);
   expect(losses).toBeGreaterThan(0);
+  expect(rescues).toBeGreaterThan(0);
 });

@@ -13,10 +13,12 @@ import {
   type MetadataImage,
   minInsyncReplicas,
   type PartitionImage,
+  type ReportedLog,
   topicConfig,
 } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { type Fitness, fitnessLevels, fitnessOf } from "./fitness.js";
+import { hasReported } from "./reported-logs.js";
 
 /**
  * The change that a command requests for a partition. An omitted field stays, or follows from the
@@ -32,6 +34,8 @@ export interface PartitionProposal {
   readonly lost?: readonly NodeId[];
   /** Replicas that counted as lost, and have returned with every committed record. */
   readonly regained?: readonly NodeId[];
+  /** The logs of restarted replicas. Default: each stays until its replica's standing changes. */
+  readonly reportedLogs?: readonly ReportedLog[];
   /** It leads if it may. */
   readonly leader?: NodeId;
   /** The leader gets a new epoch even if it stays: it is a new incarnation. */
@@ -80,10 +84,13 @@ export function* uncleanElections(
       const { leader, partition } = body;
       const topic = image.topicsById.get(body.topicId);
       const before = topic?.partitions[partition];
-      const complete = [...(before?.isr ?? []), ...(before?.eligibleLeaderReplicas ?? [])];
+      // A replica that wins a comparison of logs keeps its report. An unclean election keeps none.
+      const isComplete =
+        (before !== undefined && completeReplicas(before).includes(leader)) ||
+        hasReported(body, leader);
       // A reassignment may hand over to a replica in the same change that adds it to the ISR.
       const hasCaughtUp = body.isr.length > 1 || body.replicas !== null;
-      if (topic !== undefined && !complete.includes(leader) && !hasCaughtUp) {
+      if (topic !== undefined && !isComplete && !hasCaughtUp) {
         yield { topic: topic.name, partition, leader };
       }
     }
@@ -92,6 +99,12 @@ export function* uncleanElections(
 
 export const without = (nodes: readonly NodeId[], gone: readonly NodeId[]): readonly NodeId[] =>
   gone.length === 0 ? nodes : nodes.filter((node) => !gone.includes(node));
+
+/** Returns the replicas that have every committed record. */
+export const completeReplicas = (partition: PartitionImage): readonly NodeId[] => [
+  ...partition.isr,
+  ...partition.eligibleLeaderReplicas,
+];
 
 /** Returns the ISR without its unfit replicas, as far as enough others remain. */
 export function withoutUnfit(
@@ -152,8 +165,10 @@ export function changedPartition(
     next.isr = next.isr.filter(isReplica);
   }
   finishReassignment(rules, next);
-  const members = [...before.isr, ...before.eligibleLeaderReplicas, ...(proposed.regained ?? none)];
+  const members = [...completeReplicas(before), ...(proposed.regained ?? none)];
   next.eligibleLeaderReplicas = without(eligibleReplicas(rules, members, next), lost);
+  const reports = proposed.reportedLogs ?? remainingReports(before, next, proposed);
+  next.reportedLogs = reports?.length === 0 ? undefined : reports;
   elect(rules, next, proposed);
   // An unclean election may have made the last of the new replicas the only one in sync.
   if (finishReassignment(rules, next)) {
@@ -168,6 +183,23 @@ export function changedPartition(
   next.partitionEpoch += 1;
   assertSound(next);
   return next;
+}
+
+/**
+ * A report ends when its replica becomes complete or stops being so, or when a leader, which asks
+ * for the new epoch, has found it in sync.
+ */
+function remainingReports(
+  before: PartitionImage,
+  next: PartitionImage,
+  { isNewEpoch = false }: PartitionProposal,
+): readonly ReportedLog[] | undefined {
+  return before.reportedLogs?.filter(
+    ({ nodeId }) =>
+      next.replicas.includes(nodeId) &&
+      completeReplicas(before).includes(nodeId) === completeReplicas(next).includes(nodeId) &&
+      !(isNewEpoch && next.isr.includes(nodeId)),
+  );
 }
 
 function assertSound(partition: PartitionImage): void {
@@ -263,7 +295,7 @@ function eligibleReplicas(
 
 /**
  * The leader stays while it is in sync, unless a fitter replica is in sync too. Without any in
- * sync, one that is eligible leads.
+ * sync, one that is eligible leads. A restarted replica whose log awaits comparison comes last.
  */
 function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal): void {
   const { leader, replicas, isr, eligibleLeaderReplicas: eligible } = next;
@@ -273,8 +305,9 @@ function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal
     mayLead(node) ? fitnessLevels.indexOf(rules.fitnessOf(node)) : 0;
   const first = (nodes: readonly NodeId[], isAllowed: (node: NodeId) => boolean) =>
     nodes.filter(isAllowed).sort((one, other) => rankOf(one) - rankOf(other))[0];
+  const proven = replicas.filter((node) => !hasReported(next, node));
   const inSync = first(
-    [proposed.leader ?? leader, leader, ...replicas],
+    [proposed.leader ?? leader, leader, ...proven, ...replicas],
     (node) => isr.includes(node) && (node === leader || mayLead(node)),
   );
   if (inSync !== undefined) {
@@ -290,14 +323,15 @@ function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal
       : undefined);
   next.leader = other ?? -1;
   if (other !== undefined) {
+    next.reportedLogs = eligible.includes(other) ? next.reportedLogs : undefined;
     next.isr = [other];
     next.eligibleLeaderReplicas = eligibleReplicas(rules, [...isr, ...eligible], next);
   }
 }
 
-export const isEqual = (one: readonly NodeId[], other: readonly NodeId[]): boolean =>
+export const isEqual = <Item>(one: readonly Item[], other: readonly Item[]): boolean =>
   one === other ||
-  (one.length === other.length && one.every((node, index) => node === other[index]));
+  (one.length === other.length && one.every((item, index) => item === other[index]));
 
 function isSame(one: PartitionImage, other: PartitionImage): boolean {
   return (
@@ -306,6 +340,7 @@ function isSame(one: PartitionImage, other: PartitionImage): boolean {
     isEqual(one.eligibleLeaderReplicas, other.eligibleLeaderReplicas) &&
     isEqual(one.addingReplicas, other.addingReplicas) &&
     isEqual(one.removingReplicas, other.removingReplicas) &&
-    isEqual(one.replicasWithLog, other.replicasWithLog)
+    isEqual(one.replicasWithLog, other.replicasWithLog) &&
+    isEqual(one.reportedLogs ?? [], other.reportedLogs ?? [])
   );
 }

@@ -1,6 +1,7 @@
 // A cluster's metadata without a log: commands are decided and take effect at once, and time moves
 // on request. For tests.
 
+import type { DiskState } from "../commands/brokers/returning-replicas.js";
 import type { CommandHandler, Doubts, MetadataCommand, TopicPolicy } from "../commands/command.js";
 import {
   type CommandName,
@@ -30,6 +31,7 @@ export interface BrokerOptions {
   readonly port?: number;
   readonly isDiskFull?: boolean;
   readonly configuration?: Readonly<Record<string, string>> | undefined;
+  readonly state?: DiskState;
 }
 
 const uuidOf = (first: number, second = 0): string =>
@@ -106,6 +108,7 @@ export class TestCluster {
       softwareVersion: "1.0.0",
       nodeUrl: `ws://node-${nodeId}:${port}`,
       isDiskFull,
+      ...options.state,
       ...(options.configuration && { configuration: options.configuration }),
     }).brokerEpoch;
   }

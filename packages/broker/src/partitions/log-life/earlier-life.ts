@@ -2,17 +2,21 @@
 // meanwhile still has the deleted topic's log under that id, and its epochs do not tell the two apart.
 
 import type { ClusterMetadata, PartitionImage } from "@millrace/controller";
-import { mirroredTopics } from "@millrace/controller/internal";
+import { hasReported, mirroredTopics } from "@millrace/controller/internal";
 
 /** Returns whether a log that this node found at its start may belong to a deleted topic. */
 export function mayBeOfEarlierLife(
   { image, nodeId, removalHistory }: ClusterMetadata,
-  { eligibleLeaderReplicas, isr, replicasWithLog, topicId }: PartitionImage,
+  partition: PartitionImage,
 ): boolean {
+  const { eligibleLeaderReplicas, isr, replicasWithLog, topicId } = partition;
   if (!mirroredTopics(image).has(topicId) || replicasWithLog.includes(nodeId)) {
     return false;
   }
   // An unconfirmed log may also be new. It is given up only if no committed record depends on it.
-  const isCountedOn = isr.includes(nodeId) || eligibleLeaderReplicas.includes(nodeId);
+  const isCountedOn =
+    isr.includes(nodeId) ||
+    eligibleLeaderReplicas.includes(nodeId) ||
+    hasReported(partition, nodeId);
   return !isCountedOn || removalHistory?.sinceStart.has(topicId) === true;
 }

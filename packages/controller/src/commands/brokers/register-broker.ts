@@ -22,10 +22,11 @@ import {
   type MetadataCommand,
   refusal,
 } from "../command.js";
+import { balanceTimer } from "../replicas/elect-leaders.js";
 import { missingVersionRecords } from "../required-version.js";
 import { missingReplayBounds } from "../topics/replayed-topics.js";
 import { sessionTimer } from "./broker-session.js";
-import { type DiskState, returnRecords, returnWarnings } from "./returning-replicas.js";
+import { type DiskState, returnChanges } from "./returning-replicas.js";
 
 const GROWTH_DELAY_MS = 1000;
 
@@ -115,7 +116,7 @@ export function registerBroker(
         }
       : { heardBrokerEpoch: -1, heardMetadataOffset: -1 }),
   };
-  const returning = { broker, disk: request, policy: context.policy };
+  const replicas = returnChanges(image, { broker, disk: request, policy: context.policy });
   return {
     ok: true,
     records: [
@@ -123,17 +124,21 @@ export function registerBroker(
       { kind: "registerBroker", body: broker },
       ...(configuration === undefined ? [] : reportRecords(image, broker, configuration)),
       ...(removedBrokers.has(image, directoryId) ? [removedBrokers.record(directoryId, null)] : []),
-      ...returnRecords(image, returning),
+      ...replicas.records,
       ...missingReplayBounds(image),
     ],
     response: { nodeId, brokerEpoch },
-    warnings: returnWarnings(image, returning),
+    warnings: replicas.warnings,
     // A million partitions are more than one batch can hold. Those that a failure leaves out are
     // elected at the next try.
     isDivisible: true,
     timers: broker.isFenced
       ? []
-      : [...sessionTimer(broker, context), ...growthTimer(joins, context)],
+      : [
+          ...sessionTimer(broker, context),
+          ...growthTimer(joins, context),
+          ...balanceTimer(replicas.changed, context),
+        ],
   };
 }
 

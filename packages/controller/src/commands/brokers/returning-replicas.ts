@@ -6,20 +6,24 @@ import { parseLogConfig } from "@millrace/storage";
 import { clusterTopicDefaults } from "../../image/cluster-settings.js";
 import {
   type BrokerImage,
+  type LogEnd,
   type MetadataImage,
   type PartitionImage,
+  type ReportedLog,
   topicConfig,
 } from "../../image/metadata-image.js";
 import type { MetadataRecord } from "../../image/metadata-record.js";
 import { isStrandedOn, outdatedStrandings, strandedRecord } from "../../partitions/former-disks.js";
 import {
   changedPartition,
+  completeReplicas,
   type PartitionProposal,
   partitionChanges,
   replicationRules,
   without,
 } from "../../partitions/partition-state.js";
 import type { CommandWarning, TopicPolicy } from "../command.js";
+import { type Comparison, compareComplete, keepReport, longerReplicas } from "./compare-logs.js";
 
 /** The number of partitions that a warning names. */
 const NAMED_PARTITIONS_MAX = 20;
@@ -27,6 +31,12 @@ const NAMED_PARTITIONS_MAX = 20;
 export interface PartitionsOfTopic {
   readonly topicId: string;
   readonly partitions: readonly number[];
+}
+
+/** @internal */
+export interface LogEndsOfTopic {
+  readonly topicId: string;
+  readonly partitions: readonly (LogEnd & { readonly partition: number })[];
 }
 
 /** The state of a starting broker's data directory. */
@@ -45,6 +55,8 @@ export interface DiskState {
   readonly isAfterUncleanStop?: boolean;
   /** Partitions whose logs should be there, and are not. Default none. */
   readonly missingLogs?: readonly PartitionsOfTopic[];
+  /** @internal The ends of its undamaged logs. Default none: they are compared with no others. */
+  readonly logEnds?: readonly LogEndsOfTopic[];
 }
 
 interface Return {
@@ -54,76 +66,149 @@ interface Return {
   readonly policy: TopicPolicy;
 }
 
+interface ReturnChanges {
+  readonly records: readonly MetadataRecord[];
+  /** The new state of each partition that changes. */
+  readonly changed: readonly PartitionImage[];
+  readonly warnings: readonly CommandWarning[];
+}
+
 /** Returns the changes of the partitions that have a replica on the broker. */
-export function* returnRecords(image: MetadataImage, given: Return): Iterable<MetadataRecord> {
+export function returnChanges(image: MetadataImage, given: Return): ReturnChanges {
   const { broker } = given;
   const { directoryId, nodeId } = broker;
   const known = image.brokers.get(nodeId);
   const formerDisk = known?.directoryId === directoryId ? undefined : known;
   const rules = replicationRules(image, broker);
-  const wishOf = wishesOf(image, given);
-  yield* outdatedStrandings(image, nodeId);
-  for (const { partitions } of image.topicsById.values()) {
-    for (const before of partitions) {
-      const proposed = before.replicas.includes(nodeId) ? wishOf(before) : undefined;
-      const after = proposed === undefined ? before : changedPartition(rules, before, proposed);
-      if (formerDisk !== undefined && after.leader === -1 && complete(before).includes(nodeId)) {
-        yield strandedRecord(formerDisk, after);
+  const standingOf = standingsOf(image, given);
+  const logOf = logsOn(given);
+  const records = outdatedStrandings(image, nodeId);
+  const changed: PartitionImage[] = [];
+  const atRisk: string[] = [];
+  for (const [topic, before] of replicasOn(image, nodeId)) {
+    const standing = standingOf(before);
+    const own = logOf(before);
+    const comparison = own && { image, rules, partition: before, own };
+    const proposed = proposalFor(before, { broker, standing, comparison });
+    const after = proposed === undefined ? before : changedPartition(rules, before, proposed);
+    const isStranded = after.leader === -1 && completeReplicas(before).includes(nodeId);
+    if (formerDisk !== undefined && isStranded) {
+      records.push(strandedRecord(formerDisk, after));
+    }
+    if (after !== before) {
+      records.push(...partitionChanges(before, after));
+      changed.push(after);
+    }
+    if (standing.isLastInDoubt && before.replicas.length > 1) {
+      atRisk.push(`${topic}-${before.partition}`);
+    }
+  }
+  const warnings = atRisk.length === 0 ? [] : [riskWarning(image, given, atRisk)];
+  return { records, changed, warnings };
+}
+
+/** Yields each partition that has a replica on the node, with the name of its topic. */
+function* replicasOn(image: MetadataImage, nodeId: NodeId): Iterable<[string, PartitionImage]> {
+  for (const { name, partitions } of image.topicsById.values()) {
+    for (const partition of partitions) {
+      if (partition.replicas.includes(nodeId)) {
+        yield [name, partition];
       }
-      yield* partitionChanges(before, after);
     }
   }
 }
 
-/** Warns of the replicated partitions that go on with this broker's log, though it may be incomplete. */
-export function returnWarnings(image: MetadataImage, given: Return): readonly CommandWarning[] {
-  const { nodeId } = given.broker;
-  const isLost = lossOf(image, given);
-  const isInDoubt = doubtOf(image, given);
-  const isAtRisk = (partition: PartitionImage): boolean =>
-    partition.replicas.length > 1 &&
-    isLastComplete(partition, nodeId) &&
-    isInDoubt(partition) &&
-    !isLost(partition);
-  const names = [...image.topicsById.values()].flatMap(({ name, partitions }) =>
-    partitions.filter(isAtRisk).map(({ partition }) => `${name}-${partition}`),
-  );
+/** Names the replicated partitions that go on with a log that may be incomplete. */
+function riskWarning(image: MetadataImage, given: Return, names: string[]): CommandWarning {
   const partitions = names.slice(0, NAMED_PARTITIONS_MAX);
-  const fields = { nodeId, partitionCount: names.length, partitions };
   const cause = wasSetBack(image, given)
-    ? "because its disk is out of date"
-    : "with flush=os, if its machine crashed or lost power";
-  const message = `the last in-sync replica leads, and may lack acknowledged records ${cause}`;
-  return names.length === 0 ? [] : [{ fields, message }];
+    ? "because this broker's disk is out of date"
+    : "with flush=os, if all their machines crashed or lost power";
+  return {
+    fields: { nodeId: given.broker.nodeId, partitionCount: names.length, partitions },
+    message: `the last in-sync replica has returned, and the longest of their logs leads. It may lack acknowledged records ${cause}`,
+  };
 }
 
-function wishesOf(
-  image: MetadataImage,
-  given: Return,
-): (partition: PartitionImage) => PartitionProposal | undefined {
+/** What the restart has made of a replica. */
+interface Standing {
+  /** It stops counting as complete. */
+  readonly isLost: boolean;
+  /** It is the only complete replica, and was on a disk that has now returned. */
+  readonly isRegained: boolean;
+  /** It may lack records, and no other replica counts as complete. */
+  readonly isLastInDoubt: boolean;
+}
+
+function standingsOf(image: MetadataImage, given: Return): (partition: PartitionImage) => Standing {
   const { broker, disk } = given;
-  const { nodeId } = broker;
-  const isMissing = missingOn(disk);
+  const { directoryId, nodeId } = broker;
+  const isNewDisk = image.brokers.get(nodeId)?.directoryId !== directoryId;
+  // A node that is alone goes on with what it has.
   const isAlone = image.brokers.size === (image.brokers.has(nodeId) ? 1 : 0);
-  const isLost = lossOf(image, given);
+  const isMissing = missingOn(disk);
+  const isInDoubt = doubtOf(image, given);
   return (partition) => {
-    const { isr, leader, replicasWithLog } = partition;
-    // As after any other start, the last complete replica must do.
-    if (
-      !isMissing(partition) &&
-      complete(partition).length === 0 &&
-      isStrandedOn(image, broker, partition)
-    ) {
-      return { regained: [nodeId] };
-    }
-    // A node that is alone goes on with what it has.
-    if (!isAlone && isLost(partition)) {
-      return { lost: [nodeId], replicasWithLog: without(replicasWithLog, [nodeId]) };
-    }
-    if (broker.isFenced) {
-      return { isr: without(isr, [nodeId]) };
-    }
-    return leader === nodeId ? { isNewLeadership: true } : leader === -1 ? {} : undefined;
+    const complete = completeReplicas(partition);
+    const hasOthers = complete.some((node) => node !== nodeId);
+    const isRegained =
+      !isMissing(partition) && complete.length === 0 && isStrandedOn(image, broker, partition);
+    const isGone = !isRegained && (isNewDisk || isMissing(partition));
+    const isLast = isRegained || (!isGone && !hasOthers && complete.length > 0);
+    return {
+      isLost: !isAlone && (isGone || (hasOthers && isInDoubt(partition))),
+      isRegained,
+      isLastInDoubt: isLast && isInDoubt(partition),
+    };
+  };
+}
+
+interface ReturningReplica {
+  readonly broker: BrokerImage;
+  readonly standing: Standing;
+  /** Undefined if the broker has not reported the log. */
+  readonly comparison: Comparison | undefined;
+}
+
+function proposalFor(
+  partition: PartitionImage,
+  { broker, standing, comparison }: ReturningReplica,
+): PartitionProposal | undefined {
+  const { nodeId } = broker;
+  const { isr, leader, replicasWithLog } = partition;
+  const longer = comparison && standing.isLastInDoubt ? longerReplicas(comparison) : [];
+  if (standing.isLost || longer.length > 0) {
+    return {
+      lost: [nodeId],
+      regained: longer,
+      replicasWithLog: without(replicasWithLog, [nodeId]),
+      ...(comparison && keepReport(comparison)),
+    };
+  }
+  if (standing.isRegained) {
+    return { regained: [nodeId] };
+  }
+  if (broker.isFenced) {
+    return { isr: without(isr, [nodeId]) };
+  }
+  const isComplete = completeReplicas(partition).includes(nodeId);
+  const compared = comparison && (isComplete ? compareComplete : keepReport)(comparison);
+  const needsElection = leader === nodeId || leader === -1;
+  return needsElection ? { ...compared, isNewLeadership: leader === nodeId } : compared;
+}
+
+/** Returns the broker's report of a replicated partition's log. */
+function logsOn({ broker, disk }: Return): (partition: PartitionImage) => ReportedLog | undefined {
+  const { brokerEpoch, nodeId } = broker;
+  const topics = new Map(
+    disk.logEnds?.map(({ topicId, partitions }) => [
+      topicId,
+      new Map(partitions.map(({ partition, ...end }) => [partition, end])),
+    ]),
+  );
+  return ({ partition, replicas, topicId }) => {
+    const end = replicas.length > 1 ? topics.get(topicId)?.get(partition) : undefined;
+    return end && { nodeId, brokerEpoch, ...end };
   };
 }
 
@@ -134,20 +219,6 @@ function missingOn({ missingLogs }: DiskState): PartitionTest {
     missingLogs?.map(({ topicId, partitions }) => [topicId, new Set(partitions)]),
   );
   return ({ partition, topicId }) => missing.get(topicId)?.has(partition) === true;
-}
-
-/** Returns whether the node's replica stops counting as complete. */
-function lossOf(image: MetadataImage, given: Return): PartitionTest {
-  const { directoryId, nodeId } = given.broker;
-  if (image.brokers.get(nodeId)?.directoryId !== directoryId) {
-    return () => true;
-  }
-  const isMissing = missingOn(given.disk);
-  const isInDoubt = doubtOf(image, given);
-  // The last replica must do, whatever it lacks: after a power cut everywhere, say.
-  return (partition) =>
-    isMissing(partition) ||
-    (isInDoubt(partition) && complete(partition).some((node) => node !== nodeId));
 }
 
 /** Whether the disk is older than the broker's last heartbeat. */
@@ -174,15 +245,4 @@ function doubtOf(image: MetadataImage, given: Return): PartitionTest {
     const defaults = { ...policy.topicDefaults, ...clusterTopicDefaults(image, name) };
     return parseLogConfig({ ...defaults, ...own }).flush === "os";
   }
-}
-
-/** Returns the replicas that have every committed record. */
-const complete = ({ eligibleLeaderReplicas, isr }: PartitionImage): readonly NodeId[] => [
-  ...isr,
-  ...eligibleLeaderReplicas,
-];
-
-function isLastComplete(partition: PartitionImage, nodeId: NodeId): boolean {
-  const nodes = complete(partition);
-  return nodes.length === 1 && nodes[0] === nodeId;
 }

@@ -1,0 +1,51 @@
+// What a broker tells the controller about its logs when it registers.
+
+import {
+  type ClusterMetadata,
+  METADATA_TOPIC,
+  type PartitionImage,
+  type PartitionsOfTopic,
+} from "@millrace/controller";
+import { isStrandedOn, type LogEndsOfTopic } from "@millrace/controller/internal";
+import type { LogManager } from "@millrace/storage";
+
+/** Returns the partitions that the controller assigns to this node and whose logs are missing. */
+export function missingLogs(
+  { image, nodeId }: ClusterMetadata,
+  logs: Pick<LogManager, "directoryId" | "getLog">,
+): readonly PartitionsOfTopic[] {
+  const disk = { nodeId, directoryId: logs.directoryId };
+  const isExpected = (partition: PartitionImage): boolean =>
+    partition.replicasWithLog.includes(nodeId) || isStrandedOn(image, disk, partition);
+  const missing: PartitionsOfTopic[] = [];
+  for (const { name, topicId, partitions } of image.topicsById.values()) {
+    const gone = partitions.filter(
+      (partition) => isExpected(partition) && logs.getLog(name, partition.partition) === undefined,
+    );
+    if (gone.length > 0) {
+      missing.push({ topicId, partitions: gone.map(({ partition }) => partition) });
+    }
+  }
+  return missing;
+}
+
+/**
+ * Returns the ends of the logs that could lead. It goes by the disk, because this node's metadata
+ * may be out of date. A node that is alone has no logs to compare with.
+ */
+export function logEnds(
+  { image }: ClusterMetadata,
+  logs: Pick<LogManager, "logs">,
+): readonly LogEndsOfTopic[] {
+  const topics = new Map<string, LogEndsOfTopic["partitions"][number][]>();
+  for (const log of image.brokers.size > 1 ? logs.logs() : []) {
+    if (log.state === "online" && log.topic !== METADATA_TOPIC) {
+      const { epoch = -1, startOffset = -1 } = log.leaderEpochs.at(-1) ?? {};
+      const partitions = topics.get(log.topicId) ?? [];
+      const { logEndOffset: endOffset, partition } = log;
+      partitions.push({ partition, endOffset, epoch, epochStartOffset: startOffset });
+      topics.set(log.topicId, partitions);
+    }
+  }
+  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
+}

@@ -1,0 +1,162 @@
+import { describe, expect, it } from "vitest";
+import { decodeMetadataRecord, encodeMetadataRecord } from "../../image/metadata-record.js";
+import { continues } from "../../partitions/reported-logs.js";
+import { TestCluster } from "../../test-support/cluster.js";
+
+const log = (endOffset: number, epoch = 0, epochStartOffset = 0) => ({
+  endOffset,
+  epoch,
+  epochStartOffset,
+});
+
+it.each([
+  ["is longer in the same epoch", log(10), log(9), true],
+  ["is as long", log(10), log(10), false],
+  ["goes on in a newer epoch", log(12, 1, 10), log(10), true],
+  ["began a newer epoch before the other's end", log(12, 1, 9), log(10), false],
+  ["is longer in an older epoch", log(12), log(10, 1, 9), false],
+  ["has records beside an empty log", log(1), log(0, -1, -1), true],
+  ["has deleted more than the other has", log(10, -1, -1), log(9), true],
+])("a log that %s", (_, longer, shorter, expected) => {
+  expect(continues(longer, shorter)).toBe(expected);
+});
+
+/** Brokers 1, 2 and 3 have the replicas, and have crashed together. Broker 1 was the leader. */
+function crashed(flush: string) {
+  const cluster = TestCluster.of(4);
+  cluster.create("t", { replicas: 3, config: { flush } });
+  const partitions = [{ partition: 0, replicas: [1, 2, 3] }];
+  cluster.run("alterPartitionReassignments", {
+    topics: [{ name: "t", replicationFactor: -1, partitions }],
+  });
+  cluster.alterIsr("t", cluster.partition("t").replicas);
+  cluster.run("balanceLeaders", null);
+  const back = (nodeId: number, endOffset?: number) => {
+    const { topicId } = cluster.partition("t");
+    const ends = endOffset === undefined ? [] : [{ partition: 0, ...log(endOffset) }];
+    const logEnds = [{ topicId, partitions: ends }];
+    cluster.register(nodeId, { state: { isAfterUncleanStop: true, logEnds } });
+  };
+  const state = () => {
+    const { eligibleLeaderReplicas: eligible, isr, leader } = cluster.partition("t");
+    return { leader, isr: isr.toSorted(), eligible };
+  };
+  return { back, cluster, state };
+}
+
+describe("after a crash of all with flush=os", () => {
+  it.each([
+    { ends: [10, 10, 10], leader: 3 },
+    { ends: [10, 9, 8], leader: 1 },
+    { ends: [8, 10, 9], leader: 2 },
+    { ends: [10, 10, 8], leader: 1 },
+    { ends: [undefined, 9, 8], leader: 2 },
+    { ends: [10, 10, undefined], leader: 3 },
+  ])("broker $leader leads if the logs return with the ends $ends", ({ ends, leader }) => {
+    const { back, state } = crashed("os");
+    for (const [index, end] of ends.entries()) {
+      back(index + 1, end);
+    }
+    expect(state()).toMatchObject({ leader, isr: [leader] });
+  });
+
+  it("waits for the longest log, and compares again if its broker has crashed once more", () => {
+    const { back, cluster, state } = crashed("os");
+    back(1, 10);
+    back(2, 9);
+    cluster.fence(1);
+    back(3, 8);
+    expect(state()).toEqual({ leader: -1, isr: [], eligible: [1] });
+    back(1, 7);
+    expect(state()).toMatchObject({ leader: 2, isr: [2] });
+  });
+
+  it("ignores the report of a disk that has been replaced since", () => {
+    const { back, cluster, state } = crashed("os");
+    back(1, 10);
+    cluster.fence(1);
+    cluster.register(1, { disk: 1 });
+    back(2, 9);
+    back(3, 8);
+    expect(state().leader).toBe(2);
+  });
+
+  it("compares the last replica's own disk, which returns after a start on an empty one", () => {
+    const { back, cluster, state } = crashed("os");
+    back(1, 10);
+    back(2, 9);
+    cluster.fence(3);
+    cluster.register(3, { disk: 1 });
+    expect(state().leader).toBe(-1);
+    cluster.fence(3);
+    back(3, 8);
+    expect(state().leader).toBe(1);
+  });
+
+  it("stores the reports, until their replicas are in sync", () => {
+    const { back, cluster } = crashed("os");
+    back(1, 2 ** 40);
+    const stored = cluster.records.findLast(({ kind }) => kind === "partitionChange");
+    expect(decodeMetadataRecord(encodeMetadataRecord(stored)).body).toMatchObject({
+      reportedLogs: [{ ...cluster.incarnation(1), ...log(2 ** 40) }],
+    });
+    cluster.alterIsr("t", [1, 2, 3]);
+    expect(cluster.partition("t").reportedLogs).toBeUndefined();
+  });
+});
+
+describe("after a crash of all with flush=sync", () => {
+  const orders = ["123", "132", "213", "231", "312", "321"];
+
+  it.each(orders)("equal logs keep the ISR and the leader, in the order %s", (order) => {
+    const { back, cluster, state } = crashed("sync");
+    for (const nodeId of order) {
+      back(Number(nodeId), 10);
+    }
+    expect(state()).toEqual({ leader: 1, isr: [1, 2, 3], eligible: [] });
+    expect(cluster.partition("t").reportedLogs).toBeUndefined();
+  });
+
+  it.each(orders)("an old copy leaves the ISR, in the order %s", (order) => {
+    const { back, state } = crashed("sync");
+    for (const nodeId of order) {
+      back(Number(nodeId), nodeId === "1" ? 5 : 10);
+    }
+    expect(state()).toEqual({ leader: 2, isr: [2, 3], eligible: [] });
+  });
+
+  it("two brokers go on when the session of the third has ended", () => {
+    const { back, cluster, state } = crashed("sync");
+    back(1, 5);
+    back(2, 10);
+    cluster.fence(3);
+    expect(state()).toMatchObject({ leader: 2, isr: [2] });
+  });
+
+  it("a replica that has kept running leads before one that has restarted", () => {
+    const { back, cluster, state } = crashed("sync");
+    back(1, 5);
+    cluster.fence(2);
+    expect(state().leader).toBe(3);
+  });
+
+  it("a broker that has worked since another's report is not compared with it", () => {
+    const { back, cluster, state } = crashed("sync");
+    back(2, 5);
+    const metadataOffset = cluster.records.length;
+    cluster.run("brokerHeartbeat", { ...cluster.incarnation(3), metadataOffset });
+    back(3, 10);
+    expect(state()).toEqual({ leader: 1, isr: [1, 2, 3], eligible: [] });
+  });
+});
+
+it("a leader that restarts alone leads again after the next preferred election", () => {
+  const { back, cluster, state } = crashed("sync");
+  back(1, 10);
+  expect(state().leader).toBe(2);
+  for (let second = 0; second < 10; second++) {
+    cluster.heartbeat(1, 2, 3);
+    cluster.advance(1000);
+  }
+  expect(state()).toEqual({ leader: 1, isr: [1, 2, 3], eligible: [] });
+});
