@@ -45,19 +45,30 @@ it.each([
 });
 
 it.each([
-  { offset: 6, isr: [1, 3] },
-  { offset: 7, isr: undefined },
-])("proposes $isr at once if a follower is at $offset, and 7 is committed", ({ offset, isr }) => {
+  { follower: "lacks committed records", offset: 6, proposal: { isr: [1, 3], damaged: [2] } },
+  { follower: "has all committed records", offset: 7 },
+  { follower: "has restarted, and may lack some", offset: 9, reportedLogs: [{ nodeId: 2 }] },
+  {
+    follower: "has restarted, and has all",
+    offset: 10,
+    reportedLogs: [{ nodeId: 2 }],
+    proposal: { isr: [1, 2, 3], damaged: [] },
+  },
+])("proposes $proposal if a follower $follower", ({ offset, proposal, reportedLogs }) => {
   const partition = {
     replicas: [1, 2, 3],
     isr: [1, 2, 3],
     eligibleLeaderReplicas: [],
     leaderEpoch: 2,
     partitionEpoch: 2,
+    reportedLogs,
   };
   const start = { startOffset: 10, highWatermark: 7, minInsyncReplicas: 2 };
   const leadership = new Leadership({ nodeId: 1, partition, ...start });
   const session = { nodeId: 2, brokerEpoch: 1, number: 1, order: 1 };
   leadership.fetched(session, { offset, flushedOffset: offset });
-  expect(leadership.propose(() => true)?.isr.map(({ nodeId }) => nodeId)).toEqual(isr);
+  const made = leadership.propose(() => true);
+  expect(made && { isr: made.isr.map(({ nodeId }) => nodeId), damaged: made.damaged }).toEqual(
+    proposal,
+  );
 });

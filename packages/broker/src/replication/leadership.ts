@@ -19,6 +19,8 @@ export interface ReplicatedPartition {
   readonly eligibleLeaderReplicas: readonly NodeId[];
   readonly leaderEpoch: LeaderEpoch;
   readonly partitionEpoch: number;
+  /** @internal Restarted replicas. They are the last choice as leader until the next proposal. */
+  readonly reportedLogs?: readonly { readonly nodeId: NodeId }[] | undefined;
 }
 
 /** A connection on which a follower fetches. */
@@ -44,7 +46,7 @@ export interface IsrProposal {
   /** The partition epoch that the proposal is based on. */
   readonly partitionEpoch: number;
   readonly isr: readonly IsrMember[];
-  /** Replicas whose logs are corrupt and will be rebuilt. They may not lead. */
+  /** Replicas whose logs are corrupt, or lack committed records. They may not lead. */
   readonly damaged: readonly NodeId[];
 }
 
@@ -244,9 +246,11 @@ export class Leadership {
    */
   propose(isLive: (follower: FollowerSession) => boolean): IsrProposal | undefined {
     const { isr, eligibleLeaderReplicas: eligible, partitionEpoch, replicas } = this.#partition;
-    const damaged = [...isr, ...eligible].filter((nodeId) => this.#isDamagedReplica(nodeId));
+    const damaged = [...isr, ...eligible].filter(
+      (nodeId) => this.#isDamagedReplica(nodeId) || this.#wentBack(nodeId),
+    );
     const intact = isr.filter((nodeId) => !damaged.includes(nodeId));
-    const keepingUp = intact.filter((nodeId) => !this.#late.has(nodeId) && !this.#wentBack(nodeId));
+    const keepingUp = intact.filter((nodeId) => !this.#late.has(nodeId));
     // If only late ones are left, this leader is damaged, and they may never get past the damage.
     // They have all that was committed, so one of them takes over. An eligible replica may be
     // fitter, though: an empty ISR lets the controller choose among them all.
@@ -262,7 +266,7 @@ export class Leadership {
     // Eligible ones have all that was committed. Without them, the last one in sync has it, or what
     // is left of it.
     const hasHeirs = staying.length > 0 || hasEligible;
-    if (!hasHeirs || !(isChanged || isUnsettled)) {
+    if (!hasHeirs || !(isChanged || isUnsettled || this.#hasCheckedRestarts)) {
       return undefined;
     }
     for (const { nodeId } of joining) {
@@ -326,14 +330,23 @@ export class Leadership {
   /** The replica, if it may join. */
   #ready(nodeId: NodeId, isLive: (follower: FollowerSession) => boolean): readonly IsrMember[] {
     const session = this.#followers.get(nodeId)?.session;
-    const isReady =
-      session !== undefined &&
-      this.#countedOffset(nodeId) >= Math.max(this.#highWatermark, this.#startOffset) &&
-      isLive(session);
+    const isReady = session !== undefined && this.#hasAll(nodeId) && isLive(session);
     return isReady ? [{ nodeId, brokerEpoch: session.brokerEpoch }] : [];
   }
 
-  /** Whether an in-sync replica lacks committed records, as after a start on an old disk. */
+  /** Whether replicas have restarted, and those in the ISR have proved to be complete. */
+  get #hasCheckedRestarts(): boolean {
+    const { isr, reportedLogs } = this.#partition;
+    const isChecked = (nodeId: NodeId): boolean => !isr.includes(nodeId) || this.#hasAll(nodeId);
+    return reportedLogs?.every(({ nodeId }) => isChecked(nodeId)) === true;
+  }
+
+  /** Whether the replica has all that this leader, or an earlier one, may have acknowledged. */
+  #hasAll(nodeId: NodeId): boolean {
+    return this.#countedOffset(nodeId) >= Math.max(this.#highWatermark, this.#startOffset);
+  }
+
+  /** Whether a follower lacks committed records, as after a start on an old disk. */
   #wentBack(nodeId: NodeId): boolean {
     const follower = this.#followers.get(nodeId);
     return follower !== undefined && follower.matchedOffset < this.#highWatermark;

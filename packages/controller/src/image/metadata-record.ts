@@ -18,6 +18,7 @@ import {
   type Schema,
   sparse,
   text,
+  tuple,
   uuid,
 } from "@millrace/protocol";
 import { type BrokerFault, brokerFault } from "@millrace/protocol/internal";
@@ -59,7 +60,7 @@ const brokerState = {
 } as const;
 
 /** The end of a replica's log when its broker registered. */
-const reportedLog = map({
+const reportedLog = tuple({
   nodeId: int32,
   brokerEpoch: integer(),
   endOffset: integer(),

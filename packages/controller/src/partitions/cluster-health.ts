@@ -165,7 +165,10 @@ function* leaderless(
       takesCommands && hasSurvivor && verb === "start"
         ? " Only if it is permanently lost, let another replica lead and lose what it lacks: millrace partitions elect --unclean"
         : "";
-    const message = `${what(waiting)}: ${verb} ${brokerNames(nodes, "or")}, which has all that was committed.${otherwise}`;
+    const reason = waiting.some(({ partition }) => partition.reportedLogs !== undefined)
+      ? "whose log may have records that the others lack"
+      : "which has all that was committed";
+    const message = `${what(waiting)}: ${verb} ${brokerNames(nodes, "or")}, ${reason}.${otherwise}`;
     yield { code: "offline", severity: "error", message };
   }
   if (lost.length > 0) {

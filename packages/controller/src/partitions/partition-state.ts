@@ -18,7 +18,7 @@ import {
 } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { type Fitness, fitnessLevels, fitnessOf } from "./fitness.js";
-import { hasReported } from "./reported-logs.js";
+import { byLength, hasReported } from "./reported-logs.js";
 
 /**
  * The change that a command requests for a partition. An omitted field stays, or follows from the
@@ -145,6 +145,8 @@ export function reassignmentTo(
 type Draft = { -readonly [Key in keyof PartitionImage]: PartitionImage[Key] };
 
 const none: readonly NodeId[] = [];
+/** A restarted replica may lack records. Until a leader has checked it, it only beats an unfit one. */
+const RESTARTED_RANK = fitnessLevels.indexOf("unfit") - 0.5;
 
 /** The partition after the change; the same object when nothing changes. */
 export function changedPartition(
@@ -167,7 +169,7 @@ export function changedPartition(
   finishReassignment(rules, next);
   const members = [...completeReplicas(before), ...(proposed.regained ?? none)];
   next.eligibleLeaderReplicas = without(eligibleReplicas(rules, members, next), lost);
-  const reports = proposed.reportedLogs ?? remainingReports(before, next, proposed);
+  const reports = proposed.reportedLogs ?? remainingReports(before, next);
   next.reportedLogs = reports?.length === 0 ? undefined : reports;
   elect(rules, next, proposed);
   // An unclean election may have made the last of the new replicas the only one in sync.
@@ -185,20 +187,15 @@ export function changedPartition(
   return next;
 }
 
-/**
- * A report ends when its replica becomes complete or stops being so, or when a leader, which asks
- * for the new epoch, has found it in sync.
- */
+/** A report ends when its replica goes, becomes complete, or stops being so. */
 function remainingReports(
   before: PartitionImage,
   next: PartitionImage,
-  { isNewEpoch = false }: PartitionProposal,
 ): readonly ReportedLog[] | undefined {
   return before.reportedLogs?.filter(
     ({ nodeId }) =>
       next.replicas.includes(nodeId) &&
-      completeReplicas(before).includes(nodeId) === completeReplicas(next).includes(nodeId) &&
-      !(isNewEpoch && next.isr.includes(nodeId)),
+      completeReplicas(before).includes(nodeId) === completeReplicas(next).includes(nodeId),
   );
 }
 
@@ -295,19 +292,20 @@ function eligibleReplicas(
 
 /**
  * The leader stays while it is in sync, unless a fitter replica is in sync too. Without any in
- * sync, one that is eligible leads. A restarted replica whose log awaits comparison comes last.
+ * sync, one that is eligible leads.
  */
 function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal): void {
   const { leader, replicas, isr, eligibleLeaderReplicas: eligible } = next;
   const mayLead = (node: NodeId): boolean => rules.fitnessOf(node) !== "down";
   // A leader that is about to stop keeps its place until its controlled shutdown takes it.
-  const rankOf = (node: NodeId): number =>
-    mayLead(node) ? fitnessLevels.indexOf(rules.fitnessOf(node)) : 0;
+  const rankOf = (node: NodeId): number => {
+    const rank = fitnessLevels.indexOf(rules.fitnessOf(node));
+    return mayLead(node) ? Math.max(rank, hasReported(next, node) ? RESTARTED_RANK : 0) : 0;
+  };
   const first = (nodes: readonly NodeId[], isAllowed: (node: NodeId) => boolean) =>
     nodes.filter(isAllowed).sort((one, other) => rankOf(one) - rankOf(other))[0];
-  const proven = replicas.filter((node) => !hasReported(next, node));
   const inSync = first(
-    [proposed.leader ?? leader, leader, ...proven, ...replicas],
+    [proposed.leader ?? leader, leader, ...replicas],
     (node) => isr.includes(node) && (node === leader || mayLead(node)),
   );
   if (inSync !== undefined) {
@@ -316,10 +314,11 @@ function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal
   }
   // Only an operator elects a half-made copy: that ends the move, and deletes the complete replica.
   const unclean = proposed.isUnclean === true ? replicas : without(replicas, next.addingReplicas);
+  const mayTakeOver = (node: NodeId): boolean => unclean.includes(node) && mayLead(node);
   const other =
     first(replicas, (node) => eligible.includes(node) && mayLead(node)) ??
     (proposed.isUnclean === true || rules.allowsUnclean?.(next) === true
-      ? first(unclean, mayLead)
+      ? (byLength(next).find(mayTakeOver) ?? first(unclean, mayLead))
       : undefined);
   next.leader = other ?? -1;
   if (other !== undefined) {

@@ -2,16 +2,11 @@
 // cost a replica records: with `flush=os` after a power cut, or on an old copy of its disk. Pure.
 
 import type { NodeId } from "@millrace/protocol";
-import type {
-  LogEnd,
-  MetadataImage,
-  PartitionImage,
-  ReportedLog,
-} from "../image/metadata-image.js";
+import type { LogEnd, PartitionImage } from "../image/metadata-image.js";
 
 /**
- * Whether `longer` has all records of `shorter`, and more. Logs that have diverged do not continue
- * each other, because a newer epoch does not prove that its records were committed.
+ * Whether `longer` goes on beyond `shorter`, and their last epochs show no divergence. A newer epoch
+ * alone does not count, because its records may never have been committed.
  */
 export function continues(longer: LogEnd, shorter: LogEnd): boolean {
   if (longer.endOffset <= shorter.endOffset) {
@@ -24,16 +19,11 @@ export function continues(longer: LogEnd, shorter: LogEnd): boolean {
   return longer.epoch > shorter.epoch && longer.epochStartOffset >= shorter.endOffset;
 }
 
-/** Returns the reports of the other replicas, without those of a broker's former incarnation. */
-export function reportsBesides(
-  { brokers }: MetadataImage,
-  { reportedLogs = [] }: PartitionImage,
-  nodeId: NodeId,
-): readonly ReportedLog[] {
-  return reportedLogs.filter(
-    (log) => log.nodeId !== nodeId && brokers.get(log.nodeId)?.brokerEpoch === log.brokerEpoch,
-  );
-}
+/** Returns the replicas that have reported their logs, the longest first. */
+export const byLength = ({ reportedLogs = [] }: PartitionImage): readonly NodeId[] =>
+  reportedLogs
+    .toSorted((one, other) => other.endOffset - one.endOffset)
+    .map(({ nodeId }) => nodeId);
 
 export const hasReported = (
   { reportedLogs }: Pick<PartitionImage, "reportedLogs">,

@@ -1,5 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { decodeMetadataRecord, encodeMetadataRecord } from "../../image/metadata-record.js";
+import { clusterProblems } from "../../partitions/cluster-health.js";
+import { RECOVERING } from "../../partitions/fitness.js";
 import { continues } from "../../partitions/reported-logs.js";
 import { TestCluster } from "../../test-support/cluster.js";
 
@@ -31,17 +33,22 @@ function crashed(flush: string) {
   });
   cluster.alterIsr("t", cluster.partition("t").replicas);
   cluster.run("balanceLeaders", null);
-  const back = (nodeId: number, endOffset?: number) => {
+  const back = (nodeId: number, endOffset?: number, isAfterUncleanStop = true) => {
     const { topicId } = cluster.partition("t");
     const ends = endOffset === undefined ? [] : [{ partition: 0, ...log(endOffset) }];
     const logEnds = [{ topicId, partitions: ends }];
-    cluster.register(nodeId, { state: { isAfterUncleanStop: true, logEnds } });
+    cluster.register(nodeId, { state: { isAfterUncleanStop, logEnds } });
   };
   const state = () => {
     const { eligibleLeaderReplicas: eligible, isr, leader } = cluster.partition("t");
     return { leader, isr: isr.toSorted(), eligible };
   };
-  return { back, cluster, state };
+  /** The broker runs, and has all the metadata. */
+  const hear = (nodeId: number) => {
+    const metadataOffset = cluster.records.length;
+    cluster.run("brokerHeartbeat", { ...cluster.incarnation(nodeId), metadataOffset });
+  };
+  return { back, cluster, hear, state };
 }
 
 describe("after a crash of all with flush=os", () => {
@@ -93,14 +100,63 @@ describe("after a crash of all with flush=os", () => {
     expect(state().leader).toBe(1);
   });
 
-  it("stores the reports, until their replicas are in sync", () => {
+  it("ignores a report if a complete replica has run since, which that log may have followed", () => {
+    const { back, hear, state } = crashed("os");
+    back(1, 11);
+    hear(2);
+    back(2, 10);
+    back(3, 10);
+    expect(state().leader).toBe(3);
+  });
+
+  it("compares the winner again if it returns with less, even after a clean stop", () => {
+    const { back, cluster, state } = crashed("os");
+    back(1, 10);
+    back(2, 9);
+    cluster.fence(1);
+    back(3, 8);
+    back(1, 0, false);
+    expect(state().leader).toBe(2);
+  });
+
+  it("also compares a replica that was fenced before the others", () => {
+    const { back, cluster, state } = crashed("os");
+    cluster.fence(1, 2, 3);
+    back(1, 10);
+    back(2, 5);
+    back(3, 5);
+    expect(state().leader).toBe(1);
+  });
+
+  it("says in its health why the last replica is awaited", () => {
+    const { back, cluster } = crashed("os");
+    back(1, 10);
+    back(2, 10);
+    cluster.fence(3);
+    expect(JSON.stringify(clusterProblems(cluster.image))).toContain(
+      "start broker 3, whose log may have records that the others lack.",
+    );
+  });
+
+  it("prefers the longest log that is there in an unclean election", () => {
+    const { back, cluster, state } = crashed("os");
+    back(1, 11);
+    back(2, 2);
+    cluster.fence(1);
+    back(3, 10);
+    cluster.register(1, { disk: 1 });
+    cluster.run("electLeaders", { electionType: "unclean", topics: null });
+    expect(state().leader).toBe(3);
+  });
+
+  it("stores the reports, until a leader asks for an ISR", () => {
     const { back, cluster } = crashed("os");
     back(1, 2 ** 40);
     const stored = cluster.records.findLast(({ kind }) => kind === "partitionChange");
     expect(decodeMetadataRecord(encodeMetadataRecord(stored)).body).toMatchObject({
       reportedLogs: [{ ...cluster.incarnation(1), ...log(2 ** 40) }],
     });
-    cluster.alterIsr("t", [1, 2, 3]);
+    cluster.alterIsr("t", [2, 3]);
     expect(cluster.partition("t").reportedLogs).toBeUndefined();
   });
 });
@@ -140,20 +196,44 @@ describe("after a crash of all with flush=sync", () => {
     expect(state().leader).toBe(3);
   });
 
-  it("a broker that has worked since another's report is not compared with it", () => {
+  it("a recovering replica leads before one that has restarted", () => {
     const { back, cluster, state } = crashed("sync");
+    for (const nodeId of [2, 3]) {
+      cluster.run("setFault", { ...cluster.incarnation(nodeId), fault: RECOVERING });
+    }
+    back(1, 5);
+    expect(state().leader).toBe(2);
+  });
+
+  it("a broker that has run since another's report is not compared with it", () => {
+    const { back, hear, state } = crashed("sync");
     back(2, 5);
-    const metadataOffset = cluster.records.length;
-    cluster.run("brokerHeartbeat", { ...cluster.incarnation(3), metadataOffset });
+    hear(3);
     back(3, 10);
     expect(state()).toEqual({ leader: 1, isr: [1, 2, 3], eligible: [] });
   });
+
+  it.each([
+    { hasWorked: false, expected: { leader: 1, isr: [1], eligible: [2] } },
+    { hasWorked: true, expected: { leader: 2, isr: [2], eligible: [1] } },
+  ])("a longer eligible log replaces only a leader that has not worked: %j", (row) => {
+    const { back, cluster, state } = crashed("sync");
+    cluster.fence(3, 2, 1);
+    back(2, 10);
+    if (row.hasWorked) {
+      cluster.alterIsr("t", [2]);
+    }
+    back(1, 11);
+    expect(state()).toEqual(row.expected);
+  });
 });
 
-it("a leader that restarts alone leads again after the next preferred election", () => {
+it("a leader that restarts alone leads again when its successor has checked its log", () => {
   const { back, cluster, state } = crashed("sync");
   back(1, 10);
+  cluster.run("balanceLeaders", null);
   expect(state().leader).toBe(2);
+  cluster.alterIsr("t", [1, 2, 3]);
   for (let second = 0; second < 10; second++) {
     cluster.heartbeat(1, 2, 3);
     cluster.advance(1000);

@@ -9,42 +9,59 @@ import {
   type ReplicationRules,
   without,
 } from "../../partitions/partition-state.js";
-import { continues, hasReported, reportsBesides } from "../../partitions/reported-logs.js";
+import { continues, hasReported } from "../../partitions/reported-logs.js";
 
 export interface Comparison {
-  /** The metadata before the registration. */
-  readonly image: MetadataImage;
   readonly rules: ReplicationRules;
   readonly partition: PartitionImage;
   /** The log of the broker that registers. */
   readonly own: ReportedLog;
+  /** The other replicas' reports that still hold. */
+  readonly reports: readonly ReportedLog[];
 }
 
 const nodesOf = (logs: readonly ReportedLog[]): readonly NodeId[] =>
   logs.map(({ nodeId }) => nodeId);
 
 /**
- * Keeps the report of a replica that no longer counts as complete, because it may still have the
- * longest log. The reports stay in the order in which their replicas stopped counting.
+ * Returns the other replicas' reports that still hold when this node registers. A log changes when
+ * it leads or follows, which is possible while a complete replica runs. So a report ends if this
+ * replica is complete and has run since. It also ends with the incarnation that has sent it.
  */
-export function keepReport({ partition, own }: Comparison): PartitionProposal | undefined {
-  const { reportedLogs = [] } = partition;
-  const isOwn = ({ nodeId }: ReportedLog): boolean => nodeId === own.nodeId;
-  const complete = completeReplicas(partition);
-  if (complete.length === 0 || complete.includes(own.nodeId)) {
-    return { reportedLogs: [...reportedLogs.filter((log) => !isOwn(log)), own] };
-  }
-  return hasReported(partition, own.nodeId)
-    ? { reportedLogs: reportedLogs.map((log) => (isOwn(log) ? own : log)) }
-    : undefined;
+export function currentReports(
+  { brokers }: MetadataImage,
+  partition: PartitionImage,
+  nodeId: NodeId,
+): readonly ReportedLog[] {
+  const isComplete = completeReplicas(partition).includes(nodeId);
+  const heardOffset = isComplete ? (brokers.get(nodeId)?.heardMetadataOffset ?? -1) : -1;
+  return (partition.reportedLogs ?? []).filter(
+    (log) =>
+      log.nodeId !== nodeId &&
+      log.brokerEpoch >= heardOffset &&
+      log.brokerEpoch === brokers.get(log.nodeId)?.brokerEpoch,
+  );
 }
 
 /**
- * Returns the replicas that take the place of the last complete one, because their logs continue
- * its log. No record can have been committed since it stopped, so they have all that it has.
+ * Adds the broker's report if its log may turn out to be the longest. The replicas that were
+ * complete most recently come last.
+ * @param isLost the restart may have cost it records, and it does not count as complete afterwards
  */
-export function longerReplicas({ image, partition, own }: Comparison): readonly NodeId[] {
-  const reports = reportsBesides(image, partition, own.nodeId);
+export function keptReports(
+  { partition, own, reports }: Comparison,
+  isLost: boolean,
+): readonly ReportedLog[] {
+  const complete = completeReplicas(partition);
+  if (complete.includes(own.nodeId)) {
+    return isLost || complete.length > 1 ? [...reports, own] : reports;
+  }
+  const isKept = hasReported(partition, own.nodeId) || (isLost && partition.leader === -1);
+  return isKept ? [own, ...reports] : reports;
+}
+
+/** Returns the replicas that take the last complete one's place, because their logs continue its log. */
+export function longerReplicas({ own, reports }: Comparison): readonly NodeId[] {
   const longest = reports.reduceRight((best, log) => (continues(log, best) ? log : best), own);
   const isAsLong = ({ endOffset, epoch }: ReportedLog): boolean =>
     endOffset === longest.endOffset && epoch === longest.epoch;
@@ -52,40 +69,28 @@ export function longerReplicas({ image, partition, own }: Comparison): readonly 
 }
 
 /**
- * Compares a replica that counts as complete with the others that do. A shorter log leaves the ISR
- * until it has caught up. The replica gives its leadership to one that has not restarted, or else
- * to the first with the longest log. No step waits for a broker that is fenced.
+ * Compares a complete replica with the other complete ones that have returned before it. Shorter logs
+ * leave the ISR until they have caught up. If the leader has restarted or is shorter, the first
+ * replica with the longest log is proposed. The election still prefers one that has not restarted.
  */
-export function compareComplete(comparison: Comparison): PartitionProposal {
-  const { image, rules, partition, own } = comparison;
+export function compareComplete({ rules, partition, own, reports }: Comparison): PartitionProposal {
   const { leader, replicas } = partition;
-  const isLive = (nodeId: NodeId): boolean => rules.fitnessOf(nodeId) !== "down";
-  const others = without(completeReplicas(partition), [own.nodeId]);
-  const reports = reportsBesides(image, partition, own.nodeId);
-  // A log may have grown since its report, unless this broker has been away all that time.
-  const heardOffset = image.brokers.get(own.nodeId)?.heardMetadataOffset ?? -1;
-  const current = reports.filter(
-    ({ brokerEpoch, nodeId }) => others.includes(nodeId) && brokerEpoch >= heardOffset,
-  );
-  const compared = [...current, own];
-  const live = compared.filter(({ nodeId }) => isLive(nodeId));
+  const complete = completeReplicas(partition);
+  const compared = [...reports.filter(({ nodeId }) => complete.includes(nodeId)), own];
+  const live = compared.filter(({ nodeId }) => rules.fitnessOf(nodeId) !== "down");
   const shorter = nodesOf(compared.filter((log) => live.some((other) => continues(other, log))));
-  const awaited = without(others, nodesOf(compared));
-  const reportedLogs = [
-    ...reports.filter(({ nodeId }) => !others.includes(nodeId)),
-    ...(awaited.length > 0 ? compared : []),
-  ];
   const isr = without(partition.isr, shorter);
-  if (leader !== -1 && leader !== own.nodeId && !shorter.includes(leader)) {
-    return { isr, reportedLogs };
+  if (leader !== own.nodeId && !shorter.includes(leader)) {
+    return { isr, reportedLogs: [...reports, own] };
   }
+  const reportedLogs =
+    compared.length < complete.length
+      ? [...reports, own]
+      : reports.filter(({ nodeId }) => !complete.includes(nodeId));
   const longest = without(nodesOf(live), shorter);
-  const firstInSync = (nodes: readonly NodeId[]): NodeId | undefined =>
-    replicas.find((nodeId) => nodes.includes(nodeId) && isr.includes(nodeId) && isLive(nodeId));
-  const best = firstInSync(longest) ?? longest[0] ?? own.nodeId;
-  return {
-    isr: isr.includes(best) ? isr : [...isr, best],
-    leader: firstInSync(awaited) ?? best,
-    reportedLogs,
-  };
+  const inSync = replicas.find((nodeId) => longest.includes(nodeId) && isr.includes(nodeId));
+  const [eligible = own.nodeId] = longest;
+  return inSync === undefined
+    ? { isr: [...isr, eligible], leader: eligible, reportedLogs }
+    : { isr, leader: inSync, reportedLogs };
 }

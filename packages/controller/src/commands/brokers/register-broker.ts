@@ -22,7 +22,6 @@ import {
   type MetadataCommand,
   refusal,
 } from "../command.js";
-import { balanceTimer } from "../replicas/elect-leaders.js";
 import { missingVersionRecords } from "../required-version.js";
 import { missingReplayBounds } from "../topics/replayed-topics.js";
 import { sessionTimer } from "./broker-session.js";
@@ -134,11 +133,7 @@ export function registerBroker(
     isDivisible: true,
     timers: broker.isFenced
       ? []
-      : [
-          ...sessionTimer(broker, context),
-          ...growthTimer(joins, context),
-          ...balanceTimer(replicas.changed, context),
-        ],
+      : [...sessionTimer(broker, context), ...growthTimer(joins, context)],
   };
 }
 

@@ -17,13 +17,16 @@ import { isStrandedOn, outdatedStrandings, strandedRecord } from "../../partitio
 import {
   changedPartition,
   completeReplicas,
+  isEqual,
   type PartitionProposal,
   partitionChanges,
+  type ReplicationRules,
   replicationRules,
   without,
 } from "../../partitions/partition-state.js";
+import { hasReported } from "../../partitions/reported-logs.js";
 import type { CommandWarning, TopicPolicy } from "../command.js";
-import { type Comparison, compareComplete, keepReport, longerReplicas } from "./compare-logs.js";
+import { compareComplete, currentReports, keptReports, longerReplicas } from "./compare-logs.js";
 
 /** The number of partitions that a warning names. */
 const NAMED_PARTITIONS_MAX = 20;
@@ -68,8 +71,6 @@ interface Return {
 
 interface ReturnChanges {
   readonly records: readonly MetadataRecord[];
-  /** The new state of each partition that changes. */
-  readonly changed: readonly PartitionImage[];
   readonly warnings: readonly CommandWarning[];
 }
 
@@ -83,28 +84,22 @@ export function returnChanges(image: MetadataImage, given: Return): ReturnChange
   const standingOf = standingsOf(image, given);
   const logOf = logsOn(given);
   const records = outdatedStrandings(image, nodeId);
-  const changed: PartitionImage[] = [];
   const atRisk: string[] = [];
   for (const [topic, before] of replicasOn(image, nodeId)) {
     const standing = standingOf(before);
-    const own = logOf(before);
-    const comparison = own && { image, rules, partition: before, own };
-    const proposed = proposalFor(before, { broker, standing, comparison });
+    const proposed = proposalFor(image, before, { broker, rules, standing, own: logOf(before) });
     const after = proposed === undefined ? before : changedPartition(rules, before, proposed);
     const isStranded = after.leader === -1 && completeReplicas(before).includes(nodeId);
     if (formerDisk !== undefined && isStranded) {
       records.push(strandedRecord(formerDisk, after));
     }
-    if (after !== before) {
-      records.push(...partitionChanges(before, after));
-      changed.push(after);
-    }
-    if (standing.isLastInDoubt && before.replicas.length > 1) {
+    records.push(...partitionChanges(before, after));
+    if (standing.isLast && standing.isInDoubt && before.replicas.length > 1) {
       atRisk.push(`${topic}-${before.partition}`);
     }
   }
   const warnings = atRisk.length === 0 ? [] : [riskWarning(image, given, atRisk)];
-  return { records, changed, warnings };
+  return { records, warnings };
 }
 
 /** Yields each partition that has a replica on the node, with the name of its topic. */
@@ -122,11 +117,11 @@ function* replicasOn(image: MetadataImage, nodeId: NodeId): Iterable<[string, Pa
 function riskWarning(image: MetadataImage, given: Return, names: string[]): CommandWarning {
   const partitions = names.slice(0, NAMED_PARTITIONS_MAX);
   const cause = wasSetBack(image, given)
-    ? "because this broker's disk is out of date"
+    ? `because the disk of broker ${given.broker.nodeId} is out of date`
     : "with flush=os, if all their machines crashed or lost power";
   return {
     fields: { nodeId: given.broker.nodeId, partitionCount: names.length, partitions },
-    message: `the last in-sync replica has returned, and the longest of their logs leads. It may lack acknowledged records ${cause}`,
+    message: `the last in-sync replica has returned. The longest known log leads, and may lack acknowledged records ${cause}`,
   };
 }
 
@@ -136,8 +131,10 @@ interface Standing {
   readonly isLost: boolean;
   /** It is the only complete replica, and was on a disk that has now returned. */
   readonly isRegained: boolean;
-  /** It may lack records, and no other replica counts as complete. */
-  readonly isLastInDoubt: boolean;
+  /** It counts as complete, and no other replica does. */
+  readonly isLast: boolean;
+  /** It may lack records that it was counted for. */
+  readonly isInDoubt: boolean;
 }
 
 function standingsOf(image: MetadataImage, given: Return): (partition: PartitionImage) => Standing {
@@ -147,54 +144,58 @@ function standingsOf(image: MetadataImage, given: Return): (partition: Partition
   // A node that is alone goes on with what it has.
   const isAlone = image.brokers.size === (image.brokers.has(nodeId) ? 1 : 0);
   const isMissing = missingOn(disk);
-  const isInDoubt = doubtOf(image, given);
+  const mayLackRecords = doubtOf(image, given);
   return (partition) => {
+    const isInDoubt = mayLackRecords(partition);
     const complete = completeReplicas(partition);
     const hasOthers = complete.some((node) => node !== nodeId);
     const isRegained =
       !isMissing(partition) && complete.length === 0 && isStrandedOn(image, broker, partition);
     const isGone = !isRegained && (isNewDisk || isMissing(partition));
     const isLast = isRegained || (!isGone && !hasOthers && complete.length > 0);
-    return {
-      isLost: !isAlone && (isGone || (hasOthers && isInDoubt(partition))),
-      isRegained,
-      isLastInDoubt: isLast && isInDoubt(partition),
-    };
+    const isLost = !isAlone && (isGone || (hasOthers && isInDoubt));
+    return { isLost, isRegained, isLast, isInDoubt };
   };
 }
 
 interface ReturningReplica {
   readonly broker: BrokerImage;
+  readonly rules: ReplicationRules;
   readonly standing: Standing;
   /** Undefined if the broker has not reported the log. */
-  readonly comparison: Comparison | undefined;
+  readonly own: ReportedLog | undefined;
 }
 
 function proposalFor(
+  image: MetadataImage,
   partition: PartitionImage,
-  { broker, standing, comparison }: ReturningReplica,
+  { broker, own, rules, standing }: ReturningReplica,
 ): PartitionProposal | undefined {
   const { nodeId } = broker;
   const { isr, leader, replicasWithLog } = partition;
-  const longer = comparison && standing.isLastInDoubt ? longerReplicas(comparison) : [];
-  if (standing.isLost || longer.length > 0) {
-    return {
-      lost: [nodeId],
-      regained: longer,
-      replicasWithLog: without(replicasWithLog, [nodeId]),
-      ...(comparison && keepReport(comparison)),
-    };
+  const reports = currentReports(image, partition, nodeId);
+  const comparison = own && { rules, partition, own, reports };
+  // The winner of a comparison keeps its report until it leads, and is compared again until then.
+  const mayBeShorter = standing.isLast && (standing.isInDoubt || hasReported(partition, nodeId));
+  const longer = comparison && mayBeShorter ? longerReplicas(comparison) : [];
+  const isLost = standing.isLost || longer.length > 0;
+  const reportedLogs = comparison ? keptReports(comparison, isLost) : reports;
+  if (isLost) {
+    const listed = without(replicasWithLog, [nodeId]);
+    return { lost: [nodeId], regained: longer, replicasWithLog: listed, reportedLogs };
   }
   if (standing.isRegained) {
-    return { regained: [nodeId] };
+    return { regained: [nodeId], reportedLogs };
   }
   if (broker.isFenced) {
-    return { isr: without(isr, [nodeId]) };
+    return { isr: without(isr, [nodeId]), reportedLogs };
   }
-  const isComplete = completeReplicas(partition).includes(nodeId);
-  const compared = comparison && (isComplete ? compareComplete : keepReport)(comparison);
-  const needsElection = leader === nodeId || leader === -1;
-  return needsElection ? { ...compared, isNewLeadership: leader === nodeId } : compared;
+  const isNewLeadership = leader === nodeId;
+  if (comparison && leader !== -1 && completeReplicas(partition).includes(nodeId)) {
+    return { ...compareComplete(comparison), isNewLeadership };
+  }
+  const isChanged = isNewLeadership || !isEqual(reportedLogs, partition.reportedLogs ?? []);
+  return isChanged || leader === -1 ? { reportedLogs, isNewLeadership } : undefined;
 }
 
 /** Returns the broker's report of a replicated partition's log. */
@@ -237,7 +238,15 @@ function wasSetBack(image: MetadataImage, { broker, disk }: Return): boolean {
 function doubtOf(image: MetadataImage, given: Return): PartitionTest {
   const { disk, policy } = given;
   const isOld = wasSetBack(image, given);
-  return (partition) => isOld || (disk.isAfterUncleanStop === true && isFlushedByOs(partition));
+  const byTopic = new Map<string, boolean>();
+  return (partition) => {
+    const { topicId } = partition;
+    const isInDoubt =
+      byTopic.get(topicId) ??
+      (isOld || (disk.isAfterUncleanStop === true && isFlushedByOs(partition)));
+    byTopic.set(topicId, isInDoubt);
+    return isInDoubt;
+  };
 
   function isFlushedByOs({ topicId }: PartitionImage): boolean {
     const name = image.topicsById.get(topicId)?.name ?? "";

@@ -46,8 +46,8 @@ export interface IsrProposal {
    */
   readonly isr: readonly BrokerIncarnation[];
   /**
-   * Replicas whose logs are corrupt and will be rebuilt. They are not eligible either. Default
-   * none.
+   * Replicas whose logs are corrupt, or lack committed records. They are not eligible either.
+   * Default none.
    */
   readonly damaged?: readonly NodeId[];
 }
@@ -86,6 +86,8 @@ export function alterPartition(
         isr: withoutUnfit(rules, partition, without(isr, lost)),
         lost,
         isNewEpoch: true,
+        // The logs follow this leader, so their reports are out of date.
+        reportedLogs: [],
       };
       const after = changedPartition(rules, partition, proposed);
       changed.set(partition, after);

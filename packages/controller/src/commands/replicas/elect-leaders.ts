@@ -100,7 +100,11 @@ function electionResult(
   preferred: NodeId | undefined,
 ): ItemResult {
   if (after.leader === -1) {
-    return failure("ELIGIBLE_LEADERS_NOT_AVAILABLE", "none of its replicas is there");
+    const reason =
+      preferred === undefined
+        ? "none of its replicas is there"
+        : "none of its complete replicas is there; see millrace cluster health";
+    return failure("ELIGIBLE_LEADERS_NOT_AVAILABLE", reason);
   }
   if (preferred !== undefined && after.leader !== preferred) {
     const state = after.isr.includes(preferred)
