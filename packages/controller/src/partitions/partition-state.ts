@@ -18,7 +18,7 @@ import {
 } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { type Fitness, fitnessLevels, fitnessOf } from "./fitness.js";
-import { byLength, hasReported } from "./reported-logs.js";
+import { hasReported, newestFirst } from "./reported-logs.js";
 
 /**
  * The change that a command requests for a partition. An omitted field stays, or follows from the
@@ -84,10 +84,11 @@ export function* uncleanElections(
       const { leader, partition } = body;
       const topic = image.topicsById.get(body.topicId);
       const before = topic?.partitions[partition];
-      // A replica that wins a comparison of logs keeps its report. An unclean election keeps none.
+      // A comparison of logs keeps the report of its loser. An unclean election keeps none.
       const isComplete =
-        (before !== undefined && completeReplicas(before).includes(leader)) ||
-        hasReported(body, leader);
+        before !== undefined &&
+        (completeReplicas(before).includes(leader) ||
+          (hasReported(before, leader) && body.reportedLogs !== undefined));
       // A reassignment may hand over to a replica in the same change that adds it to the ISR.
       const hasCaughtUp = body.isr.length > 1 || body.replicas !== null;
       if (topic !== undefined && !isComplete && !hasCaughtUp) {
@@ -169,14 +170,14 @@ export function changedPartition(
   finishReassignment(rules, next);
   const members = [...completeReplicas(before), ...(proposed.regained ?? none)];
   next.eligibleLeaderReplicas = without(eligibleReplicas(rules, members, next), lost);
-  const reports = proposed.reportedLogs ?? remainingReports(before, next);
-  next.reportedLogs = reports?.length === 0 ? undefined : reports;
+  next.reportedLogs = proposed.reportedLogs ?? remainingReports(before, next);
   elect(rules, next, proposed);
   // An unclean election may have made the last of the new replicas the only one in sync.
   if (finishReassignment(rules, next)) {
     next.eligibleLeaderReplicas = eligibleReplicas(rules, next.eligibleLeaderReplicas, next);
     elect(rules, next, {});
   }
+  next.reportedLogs = withoutSoleLeader(next);
   const isNewLeader = next.leader !== before.leader || proposed.isNewLeadership === true;
   if (!isNewLeader && proposed.isNewEpoch !== true && isSame(before, next)) {
     return before;
@@ -197,6 +198,14 @@ function remainingReports(
       next.replicas.includes(nodeId) &&
       completeReplicas(before).includes(nodeId) === completeReplicas(next).includes(nodeId),
   );
+}
+
+/** A leader that is the only complete replica may commit alone, which outdates its report. */
+function withoutSoleLeader(next: PartitionImage): readonly ReportedLog[] | undefined {
+  const reports = next.reportedLogs?.filter(
+    ({ nodeId }) => nodeId !== next.leader || completeReplicas(next).length > 1,
+  );
+  return reports?.length === 0 ? undefined : reports;
 }
 
 function assertSound(partition: PartitionImage): void {
@@ -318,7 +327,7 @@ function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal
   const other =
     first(replicas, (node) => eligible.includes(node) && mayLead(node)) ??
     (proposed.isUnclean === true || rules.allowsUnclean?.(next) === true
-      ? (byLength(next).find(mayTakeOver) ?? first(unclean, mayLead))
+      ? (newestFirst(next).find(mayTakeOver) ?? first(unclean, mayLead))
       : undefined);
   next.leader = other ?? -1;
   if (other !== undefined) {

@@ -19,10 +19,10 @@ export function continues(longer: LogEnd, shorter: LogEnd): boolean {
   return longer.epoch > shorter.epoch && longer.epochStartOffset >= shorter.endOffset;
 }
 
-/** Returns the replicas that have reported their logs, the longest first. */
-export const byLength = ({ reportedLogs = [] }: PartitionImage): readonly NodeId[] =>
+/** Returns the replicas that have reported their logs, those with the newest records first. */
+export const newestFirst = ({ reportedLogs = [] }: PartitionImage): readonly NodeId[] =>
   reportedLogs
-    .toSorted((one, other) => other.endOffset - one.endOffset)
+    .toSorted((one, other) => other.epoch - one.epoch || other.endOffset - one.endOffset)
     .map(({ nodeId }) => nodeId);
 
 export const hasReported = (

@@ -119,13 +119,26 @@ describe("after a crash of all with flush=os", () => {
     expect(state().leader).toBe(2);
   });
 
-  it("also compares a replica that was fenced before the others", () => {
+  it("ignores a replica that was out of sync, and so may have missed a deletion", () => {
     const { back, cluster, state } = crashed("os");
     cluster.fence(1, 2, 3);
-    back(1, 10);
-    back(2, 5);
-    back(3, 5);
-    expect(state().leader).toBe(1);
+    back(1, 11);
+    back(2, 10);
+    back(3, 10);
+    expect(state().leader).toBe(3);
+  });
+
+  it.each([
+    { log: "on a new disk", start: ({ cluster }) => cluster.register(1, { disk: 1 }) },
+    { log: "with a damaged log", start: ({ back }) => back(1) },
+  ])("elects the next longest log if the winner returns $log", ({ start }) => {
+    const world = crashed("os");
+    world.back(1, 11);
+    world.back(2, 10);
+    world.cluster.fence(1);
+    world.back(3, 9);
+    start(world);
+    expect(world.state()).toMatchObject({ leader: 2, isr: [2] });
   });
 
   it("says in its health why the last replica is awaited", () => {
@@ -144,7 +157,6 @@ describe("after a crash of all with flush=os", () => {
     back(2, 2);
     cluster.fence(1);
     back(3, 10);
-    cluster.register(1, { disk: 1 });
     cluster.run("electLeaders", { electionType: "unclean", topics: null });
     expect(state().leader).toBe(3);
   });
@@ -231,8 +243,10 @@ describe("after a crash of all with flush=sync", () => {
 it("a leader that restarts alone leads again when its successor has checked its log", () => {
   const { back, cluster, state } = crashed("sync");
   back(1, 10);
-  cluster.run("balanceLeaders", null);
-  expect(state().leader).toBe(2);
+  const topics = [{ name: "t", partitions: null }];
+  expect(cluster.run("electLeaders", { electionType: "preferred", topics })).toMatchObject([
+    { leader: 2, message: "broker 1 has restarted, and the leader has not checked its log yet" },
+  ]);
   cluster.alterIsr("t", [1, 2, 3]);
   for (let second = 0; second < 10; second++) {
     cluster.heartbeat(1, 2, 3);

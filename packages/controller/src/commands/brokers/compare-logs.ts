@@ -9,7 +9,7 @@ import {
   type ReplicationRules,
   without,
 } from "../../partitions/partition-state.js";
-import { continues, hasReported } from "../../partitions/reported-logs.js";
+import { continues } from "../../partitions/reported-logs.js";
 
 export interface Comparison {
   readonly rules: ReplicationRules;
@@ -26,7 +26,8 @@ const nodesOf = (logs: readonly ReportedLog[]): readonly NodeId[] =>
 /**
  * Returns the other replicas' reports that still hold when this node registers. A log changes when
  * it leads or follows, which is possible while a complete replica runs. So a report ends if this
- * replica is complete and has run since. It also ends with the incarnation that has sent it.
+ * replica is complete and has run since: a broker's epoch is the offset of its registration, and
+ * heartbeats say how far a broker has the metadata. A report also ends with its incarnation.
  */
 export function currentReports(
   { brokers }: MetadataImage,
@@ -44,27 +45,37 @@ export function currentReports(
 }
 
 /**
- * Adds the broker's report if its log may turn out to be the longest. The replicas that were
- * complete most recently come last.
- * @param isLost the restart may have cost it records, and it does not count as complete afterwards
+ * Adds the broker's report if its replica counts as complete, or did so when it last reported. Any
+ * other log may have missed a deletion. The replicas that were complete most recently come last.
+ * @param isLeaving the replica stops counting as complete now
  */
 export function keptReports(
   { partition, own, reports }: Comparison,
-  isLost: boolean,
+  isLeaving: boolean,
 ): readonly ReportedLog[] {
   const complete = completeReplicas(partition);
   if (complete.includes(own.nodeId)) {
-    return isLost || complete.length > 1 ? [...reports, own] : reports;
+    return isLeaving || complete.length > 1 ? [...reports, own] : reports;
   }
-  const isKept = hasReported(partition, own.nodeId) || (isLost && partition.leader === -1);
-  return isKept ? [own, ...reports] : reports;
+  return (partition.reportedLogs ?? [])
+    .map((log) => (log.nodeId === own.nodeId ? own : log))
+    .filter((log) => log === own || reports.includes(log));
 }
 
-/** Returns the replicas that take the last complete one's place, because their logs continue its log. */
-export function longerReplicas({ own, reports }: Comparison): readonly NodeId[] {
-  const longest = reports.reduceRight((best, log) => (continues(log, best) ? log : best), own);
+/**
+ * Returns the replicas that take the last complete one's place, because their logs continue its log.
+ * @param own undefined if that log is gone or damaged
+ */
+export function longerReplicas(
+  own: ReportedLog | undefined,
+  reports: readonly ReportedLog[],
+): readonly NodeId[] {
+  const longest = reports.reduceRight(
+    (best, log) => (best === undefined || continues(log, best) ? log : best),
+    own,
+  );
   const isAsLong = ({ endOffset, epoch }: ReportedLog): boolean =>
-    endOffset === longest.endOffset && epoch === longest.epoch;
+    endOffset === longest?.endOffset && epoch === longest.epoch;
   return longest === own ? [] : nodesOf(reports.filter(isAsLong));
 }
 

@@ -87,14 +87,15 @@ export function returnChanges(image: MetadataImage, given: Return): ReturnChange
   const atRisk: string[] = [];
   for (const [topic, before] of replicasOn(image, nodeId)) {
     const standing = standingOf(before);
-    const proposed = proposalFor(image, before, { broker, rules, standing, own: logOf(before) });
+    const own = standing.isGone ? undefined : logOf(before);
+    const proposed = proposalFor(image, before, { broker, rules, standing, own });
     const after = proposed === undefined ? before : changedPartition(rules, before, proposed);
     const isStranded = after.leader === -1 && completeReplicas(before).includes(nodeId);
     if (formerDisk !== undefined && isStranded) {
       records.push(strandedRecord(formerDisk, after));
     }
     records.push(...partitionChanges(before, after));
-    if (standing.isLast && standing.isInDoubt && before.replicas.length > 1) {
+    if (standing.isLast && standing.isInDoubt && !standing.isGone && before.replicas.length > 1) {
       atRisk.push(`${topic}-${before.partition}`);
     }
   }
@@ -127,11 +128,13 @@ function riskWarning(image: MetadataImage, given: Return, names: string[]): Comm
 
 /** What the restart has made of a replica. */
 interface Standing {
-  /** It stops counting as complete. */
+  /** Its log is missing, or its disk is another one. */
+  readonly isGone: boolean;
+  /** It does not count as complete from now on, whatever the other logs hold. */
   readonly isLost: boolean;
   /** It is the only complete replica, and was on a disk that has now returned. */
   readonly isRegained: boolean;
-  /** It counts as complete, and no other replica does. */
+  /** It has counted as complete so far, and no other replica has. */
   readonly isLast: boolean;
   /** It may lack records that it was counted for. */
   readonly isInDoubt: boolean;
@@ -152,9 +155,9 @@ function standingsOf(image: MetadataImage, given: Return): (partition: Partition
     const isRegained =
       !isMissing(partition) && complete.length === 0 && isStrandedOn(image, broker, partition);
     const isGone = !isRegained && (isNewDisk || isMissing(partition));
-    const isLast = isRegained || (!isGone && !hasOthers && complete.length > 0);
+    const isLast = isRegained || (!hasOthers && complete.length > 0);
     const isLost = !isAlone && (isGone || (hasOthers && isInDoubt));
-    return { isLost, isRegained, isLast, isInDoubt };
+    return { isGone, isLost, isRegained, isLast, isInDoubt };
   };
 }
 
@@ -176,11 +179,11 @@ function proposalFor(
   const reports = currentReports(image, partition, nodeId);
   const comparison = own && { rules, partition, own, reports };
   // The winner of a comparison keeps its report until it leads, and is compared again until then.
-  const mayBeShorter = standing.isLast && (standing.isInDoubt || hasReported(partition, nodeId));
-  const longer = comparison && mayBeShorter ? longerReplicas(comparison) : [];
-  const isLost = standing.isLost || longer.length > 0;
-  const reportedLogs = comparison ? keptReports(comparison, isLost) : reports;
-  if (isLost) {
+  const mayBeShorter = hasReported(partition, nodeId) || (standing.isInDoubt && own !== undefined);
+  const longer = standing.isLast && mayBeShorter ? longerReplicas(own, reports) : [];
+  const isLeaving = standing.isLost || longer.length > 0;
+  const reportedLogs = comparison ? keptReports(comparison, isLeaving) : reports;
+  if (isLeaving) {
     const listed = without(replicasWithLog, [nodeId]);
     return { lost: [nodeId], regained: longer, replicasWithLog: listed, reportedLogs };
   }

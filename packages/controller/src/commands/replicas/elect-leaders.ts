@@ -12,6 +12,7 @@ import {
   partitionChanges,
   replicationRules,
 } from "../../partitions/partition-state.js";
+import { hasReported } from "../../partitions/reported-logs.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -107,14 +108,22 @@ function electionResult(
     return failure("ELIGIBLE_LEADERS_NOT_AVAILABLE", reason);
   }
   if (preferred !== undefined && after.leader !== preferred) {
-    const state = after.isr.includes(preferred)
-      ? "has a fault, or has just recovered from one; see millrace cluster health"
-      : "is not in sync";
+    const state = obstacleOf(after, preferred);
     return failure("PREFERRED_LEADER_NOT_AVAILABLE", `broker ${preferred} ${state}`);
   }
   return after === before
     ? failure("ELECTION_NOT_NEEDED", `broker ${after.leader} leads already`)
     : success;
+}
+
+/** Says why a replica does not lead. */
+function obstacleOf(partition: PartitionImage, nodeId: NodeId): string {
+  if (!partition.isr.includes(nodeId)) {
+    return "is not in sync";
+  }
+  return hasReported(partition, nodeId)
+    ? "has restarted, and the leader has not checked its log yet"
+    : "has a fault, or has just recovered from one; see millrace cluster health";
 }
 
 /**
