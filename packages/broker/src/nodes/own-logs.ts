@@ -1,4 +1,4 @@
-// What a broker tells the controller about its logs when it registers.
+// The facts about its logs that a broker sends to the controller when it registers.
 
 import {
   type ClusterMetadata,

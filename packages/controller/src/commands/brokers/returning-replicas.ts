@@ -126,7 +126,7 @@ function riskWarning(image: MetadataImage, given: Return, names: string[]): Comm
   };
 }
 
-/** What the restart has made of a replica. */
+/** The effect of the restart on a replica. */
 interface Standing {
   /** Its log is missing, or its disk is another one. */
   readonly isGone: boolean;
