@@ -130,7 +130,7 @@ async function watchedCluster(simulation: Simulation, topic: Record<string, stri
     expect(await state()).toMatchObject({ leaderId, isr: { length: 3 } });
     expect([...warningsOf("are lost"), ...warningsOf("unclean leader")]).toEqual([]);
   };
-  return { client, expectWhole, followers, leader, leaderId, startAll, warningsOf };
+  return { client, expectWhole, followers, leader, leaderId, startAll, state, warningsOf };
 }
 
 const segmentOf = ({ disk }: SimNode) => disk.peek("/data/t-0/00000000000000000000.log");
@@ -203,6 +203,68 @@ it.each(
     });
   },
 );
+
+/** Removes the partition's directory from a broker that is down. Its next start quarantines the log. */
+async function removeLog(machine: SimNode): Promise<void> {
+  await machine.runtime().fileSystem.removeDirectory("/data/t-0");
+  machine.disk.syncAll();
+  machine.crash();
+}
+
+/** Appends records before and after a checkpoint, so that a damaged log ends too early. */
+async function appendAroundCheckpoint(simulation: Simulation, client: ServerRuntime) {
+  await append(client);
+  await simulation.sleep(130_000);
+  await append(client);
+}
+
+it.each([
+  { victim: "leader", order: "all at once", flush: "sync" },
+  { victim: "follower", order: "all at once", flush: "sync" },
+  { victim: "follower", order: "first", flush: "sync" },
+  { victim: "leader", order: "last", flush: "os" },
+])(
+  "flush=$flush survives a crash of all, and a $victim that returns $order with a damaged log",
+  async ({ flush, order, victim }) => {
+    const simulation = new Simulation({ seed: 1 });
+    await simulation.run(async () => {
+      const cluster = await watchedCluster(simulation, { flush });
+      const { client, followers, leader, startAll } = cluster;
+      await appendAroundCheckpoint(simulation, client);
+      const machines = victim === "leader" ? [leader, ...followers] : [...followers, leader];
+      for (const machine of machines) {
+        machine.crash();
+      }
+      await removeLog(machines[0]);
+      for (const group of returns[order](...machines)) {
+        await startAll(group);
+      }
+      await cluster.expectWhole(2);
+    });
+  },
+);
+
+it("a replica keeps its records while the only in-sync replica leads with a damaged log", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  await simulation.run(async () => {
+    const cluster = await watchedCluster(simulation, {});
+    const { client, followers, leader, startAll, warningsOf } = cluster;
+    const [outOfSync, inSync] = followers;
+    await appendAroundCheckpoint(simulation, client);
+    outOfSync.crash();
+    await simulation.sleep(10_000);
+    const kept = segmentOf(outOfSync);
+    leader.crash();
+    inSync.crash();
+    await removeLog(leader);
+    await removeLog(inSync);
+    await startAll([inSync, outOfSync]);
+    await startAll([leader]);
+    expect(await cluster.state()).toMatchObject({ leaderId: cluster.leaderId, isr: { length: 1 } });
+    expect(Buffer.compare(segmentOf(outOfSync), kept)).toBe(0);
+    expect(warningsOf("are lost")).toEqual([]);
+  });
+});
 
 it("names the lost offsets after two brokers have started on old copies", async () => {
   const simulation = new Simulation({ seed: 1 });

@@ -402,10 +402,23 @@ const epochProblem = (partition: Partition, { currentLeaderEpoch }: Wanted): Wir
   partition.epochProblem(currentLeaderEpoch) ?? "NOT_LEADER_OR_FOLLOWER";
 
 /**
- * Why the follower gets no records: its log is not the beginning of the leader's, or ends where the
- * leader's has no more.
+ * Why the follower gets no records. A follower truncates its log after a mismatch, so a damaged leader
+ * reports none: the follower may have the only copy of those records.
  */
 function problemOf(
+  leader: ReplicaLeader,
+  nodeId: NodeId,
+  wanted: Wanted,
+): Partial<PartitionResponse> | undefined {
+  const mismatch = mismatchOf(leader, nodeId, wanted);
+  const { damage } = leader.log;
+  return mismatch === undefined || damage === undefined
+    ? mismatch
+    : refusal("PARTITION_QUARANTINED", `the leader's log is damaged: ${damage}`);
+}
+
+/** The follower's log is not the beginning of the leader's, or ends where the leader's has no more. */
+function mismatchOf(
   leader: ReplicaLeader,
   nodeId: NodeId,
   wanted: Wanted,

@@ -29,6 +29,23 @@ export function missingLogs(
   return missing;
 }
 
+/** Returns the partitions whose logs are quarantined. The damage can include the topic's id. */
+export function damagedLogs(
+  { image }: ClusterMetadata,
+  logs: Pick<LogManager, "logs">,
+): readonly PartitionsOfTopic[] {
+  const topics = new Map<string, number[]>();
+  for (const log of logs.logs()) {
+    const topicId = log.isTopicIdLost ? image.topicsByName.get(log.topic)?.topicId : log.topicId;
+    if (log.damage !== undefined && topicId !== undefined) {
+      const partitions = topics.get(topicId) ?? [];
+      partitions.push(log.partition);
+      topics.set(topicId, partitions);
+    }
+  }
+  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
+}
+
 /**
  * Returns the ends of the logs that could lead. It goes by the disk, because this node's metadata
  * may be out of date. A node that is alone has no logs to compare with.

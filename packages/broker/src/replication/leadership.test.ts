@@ -44,6 +44,25 @@ it.each([
   });
 });
 
+it("with a damaged log, lets no replica join, and none discard its own damaged log", () => {
+  const partition = {
+    replicas: [1, 2, 3, 4],
+    isr: [1, 2],
+    eligibleLeaderReplicas: [],
+    leaderEpoch: 2,
+    partitionEpoch: 2,
+  };
+  const start = { startOffset: 5, highWatermark: 5, minInsyncReplicas: 2 };
+  const leadership = new Leadership({ nodeId: 1, partition, ...start });
+  const sessionOf = (nodeId: number) => ({ nodeId, brokerEpoch: 1, number: 1, order: 1 });
+  leadership.fetched(sessionOf(3), { offset: 5, flushedOffset: 5 });
+  leadership.flushed(sessionOf(4), -1);
+  expect(leadership.mayStartAnew(4)).toBe(true);
+  leadership.ownLogIsDamaged();
+  expect(leadership.mayStartAnew(4)).toBe(false);
+  expect(leadership.propose(() => true)).toMatchObject({ isr: [{ nodeId: 2 }], damaged: [1] });
+});
+
 it.each([
   { follower: "lacks committed records", offset: 6, proposal: { isr: [1, 3], damaged: [2] } },
   { follower: "has all committed records", offset: 7 },

@@ -259,9 +259,11 @@ export class Leadership {
     // Perhaps the controller has added them by now, perhaps it will. Once it has taken this one, it
     // no longer can.
     const isUnsettled = this.#proposed.size > 0;
-    const joining = isUnsettled
-      ? []
-      : replicas.flatMap((nodeId) => (isr.includes(nodeId) ? [] : this.#ready(nodeId, isLive)));
+    // A replica that has all of a damaged log may still lack committed records.
+    const candidates = isUnsettled || this.#isDamaged ? [] : replicas;
+    const joining = candidates.flatMap((nodeId) =>
+      isr.includes(nodeId) ? [] : this.#ready(nodeId, isLive),
+    );
     const isChanged = staying.length < isr.length || damaged.length > 0 || joining.length > 0;
     // Eligible ones have all that was committed. Without them, the last one in sync has it, or what
     // is left of it.
@@ -285,11 +287,11 @@ export class Leadership {
   }
 
   /**
-   * Whether a replica that said its log is damaged may forget it: nothing counts on it, and nothing
-   * will.
+   * Whether a replica that said its log is damaged may forget it: nothing counts on it, nothing will,
+   * and this log can refill it.
    */
   mayStartAnew(nodeId: NodeId): boolean {
-    return this.#isDamagedReplica(nodeId) && !this.#isCounted(nodeId);
+    return this.#isDamagedReplica(nodeId) && !this.#isCounted(nodeId) && !this.#isDamaged;
   }
 
   /** Whether the replica is known to have no other records than this log below the high watermark. */

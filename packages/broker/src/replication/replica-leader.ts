@@ -198,6 +198,7 @@ export class ReplicaLeader {
     this.#leadership.flushed(session, flushedOffset);
     this.#announceMove(before);
     if (flushedOffset < 0) {
+      this.#noteDamage();
       this.#options.onIsrDue(this);
       return this.#leadership.mayStartAnew(session.nodeId);
     }
@@ -208,7 +209,6 @@ export class ReplicaLeader {
   /** Whether the log is damaged, and another replica in sync will lead in its place. */
   handsOver(): boolean {
     if (this.log.damage !== undefined) {
-      this.#leadership.ownLogIsDamaged();
       this.#options.onIsrDue(this);
     }
     return this.log.damage !== undefined && this.#partition.isr.length > 1;
@@ -217,12 +217,12 @@ export class ReplicaLeader {
   /** To be called now and then: finds replicas that are late, and damage of the log itself. */
   check(nowMs: number, lagMaxMs: number): void {
     const { writtenOffset } = this.log;
-    this.handsOver();
     this.#leadership.checkLag({ nowMs, writtenOffset, lagMaxMs });
     this.#options.onIsrDue(this);
   }
 
   propose(isLive: (follower: FollowerSession) => boolean): IsrProposal | undefined {
+    this.#noteDamage();
     return this.#isOver ? undefined : this.#leadership.propose(isLive);
   }
 
@@ -234,6 +234,13 @@ export class ReplicaLeader {
     this.followerStarts.end(notLeader());
     this.#tellFollowers();
     this.#followers.clear();
+  }
+
+  /** A log reports no event when it is quarantined, so each decision about the ISR looks first. */
+  #noteDamage(): void {
+    if (this.log.damage !== undefined) {
+      this.#leadership.ownLogIsDamaged();
+    }
   }
 
   #logMoved(): void {

@@ -26,7 +26,7 @@ import { AllNodes } from "../network/own-node.js";
 import { BrokerWatch } from "../nodes/broker-watch.js";
 import { FreshMetadata } from "../nodes/fresh-metadata.js";
 import { noNodes } from "../nodes/node-requests.js";
-import { logEnds, missingLogs } from "../nodes/own-logs.js";
+import { damagedLogs, logEnds, missingLogs } from "../nodes/own-logs.js";
 import { RefusedNodes } from "../nodes/refused-nodes.js";
 import { Registration } from "../nodes/registration.js";
 import { PartitionSet } from "../partitions/partition-set.js";
@@ -99,6 +99,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
       isAfterUncleanStop: !logs.wasCleanShutdown,
       isDiskFull: controller.image.brokers.size > 1 && logs.isDiskFull,
       missingLogs: missingLogs(controller, logs),
+      damagedLogs: damagedLogs(controller, logs),
       logEnds: logEnds(controller, logs),
       configuration: options.configuration,
     }),

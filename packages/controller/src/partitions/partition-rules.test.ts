@@ -97,6 +97,15 @@ class Model {
     }
   }
 
+  /** The broker returns with a quarantined log that has nothing to read. */
+  restartDamaged(node: number): void {
+    const { partition, topicId } = this.partition;
+    const state = { isAfterUncleanStop: true, damagedLogs: [{ topicId, partitions: [partition] }] };
+    this.logs[node] = [];
+    this.cluster.register(node, { disk: this.disks[node], state });
+    this.report(node);
+  }
+
   restart(node: number, isAfterUncleanStop = false): void {
     const { partition, topicId } = this.partition;
     const epochs = this.logs[node].map((record) => Number.parseInt(record, 10));
@@ -115,10 +124,11 @@ class Model {
   }
 
   /**
-   * All brokers crash, and return in this order. One has lost its newest records, as far as another
-   * replica that counts still has them. Then the followers catch up, as the guarantees require.
+   * All brokers crash, and return in this order. One has lost its newest records or is damaged,
+   * as far as another replica that counts still has them. Then the followers catch up, as the
+   * guarantees require.
    */
-  crashAll(order: readonly number[], victim: number, lostCount: number): void {
+  crashAll(order: readonly number[], victim: number, loss: number | "damage"): void {
     const { eligibleLeaderReplicas: eligible, isr } = this.partition;
     const counted = [...isr, ...eligible];
     if (!counted.some((node) => node !== victim) || isr.length === 0) {
@@ -128,11 +138,15 @@ class Model {
       this.report(node);
     }
     const log = this.logs[victim];
-    log.length = Math.max(0, log.length - lostCount);
+    log.length = loss === "damage" ? 0 : Math.max(0, log.length - loss);
     const isLast = order.findLast((node) => counted.includes(node)) === victim;
     this.rescueCount += isLast && log.length < this.committed.length ? 1 : 0;
     for (const node of order) {
-      this.restart(node, true);
+      if (node === victim && loss === "damage") {
+        this.restartDamaged(node);
+      } else {
+        this.restart(node, true);
+      }
     }
     this.#checkElection(this.logs[this.partition.leader] ?? []);
     for (const node of order) {
@@ -206,7 +220,7 @@ const steps = fc.array(
     step("fence", other, 4),
     step("heartbeat", other, 5),
     step("restart", node, 2),
-    step("crash", fc.tuple(order, node, fc.nat({ max: 5 })), 2),
+    step("crash", fc.tuple(order, node, fc.oneof(fc.nat({ max: 5 }), fc.constant("damage"))), 2),
     step("wipe", other, 1),
     step("shutdown", other, 1),
     step("drain", fc.tuple(other, fc.boolean()), 1),
@@ -235,7 +249,7 @@ function apply(model: Model, { name, value }: { name: string; value: unknown }):
     fence: () => cluster.fence(nodeId),
     heartbeat: () => cluster.heartbeat(nodeId),
     restart: () => model.restart(nodeId),
-    crash: () => model.crashAll(...(value as [number[], number, number])),
+    crash: () => model.crashAll(...(value as [number[], number, number | "damage"])),
     wipe: () => model.wipe(nodeId),
     shutdown: () => void cluster.run("controlledShutdown", cluster.incarnation(nodeId)),
     drain: () => {

@@ -18,7 +18,7 @@ import {
 } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { type Fitness, fitnessLevels, fitnessOf } from "./fitness.js";
-import { hasReported, newestFirst } from "./reported-logs.js";
+import { hasReported, newestReported } from "./reported-logs.js";
 
 /**
  * The change that a command requests for a partition. An omitted field stays, or follows from the
@@ -177,7 +177,7 @@ export function changedPartition(
     next.eligibleLeaderReplicas = eligibleReplicas(rules, next.eligibleLeaderReplicas, next);
     elect(rules, next, {});
   }
-  next.reportedLogs = withoutSoleLeader(next);
+  next.reportedLogs = validReports(rules, next);
   const isNewLeader = next.leader !== before.leader || proposed.isNewLeadership === true;
   if (!isNewLeader && proposed.isNewEpoch !== true && isSame(before, next)) {
     return before;
@@ -188,22 +188,26 @@ export function changedPartition(
   return next;
 }
 
-/** A report ends when its replica goes, becomes complete, or stops being so. */
+/** A report ends when its replica becomes complete, or stops being so. */
 function remainingReports(
   before: PartitionImage,
   next: PartitionImage,
 ): readonly ReportedLog[] | undefined {
   return before.reportedLogs?.filter(
     ({ nodeId }) =>
-      next.replicas.includes(nodeId) &&
       completeReplicas(before).includes(nodeId) === completeReplicas(next).includes(nodeId),
   );
 }
 
-/** A leader that is the only complete replica may commit alone, which outdates its report. */
-function withoutSoleLeader(next: PartitionImage): readonly ReportedLog[] | undefined {
+/** A report also ends when its replica goes, or leads and may commit alone. */
+function validReports(
+  rules: ReplicationRules,
+  next: PartitionImage,
+): readonly ReportedLog[] | undefined {
+  const mayCommitAlone = (nodeId: NodeId): boolean =>
+    nodeId === next.leader && next.isr.length === 1 && rules.minInsyncReplicas(next) <= 1;
   const reports = next.reportedLogs?.filter(
-    ({ nodeId }) => nodeId !== next.leader || completeReplicas(next).length > 1,
+    ({ nodeId }) => next.replicas.includes(nodeId) && !mayCommitAlone(nodeId),
   );
   return reports?.length === 0 ? undefined : reports;
 }
@@ -327,7 +331,7 @@ function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal
   const other =
     first(replicas, (node) => eligible.includes(node) && mayLead(node)) ??
     (proposed.isUnclean === true || rules.allowsUnclean?.(next) === true
-      ? (newestFirst(next).find(mayTakeOver) ?? first(unclean, mayLead))
+      ? (newestReported(next, mayTakeOver) ?? first(unclean, mayLead))
       : undefined);
   next.leader = other ?? -1;
   if (other !== undefined) {

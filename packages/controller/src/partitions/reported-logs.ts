@@ -19,11 +19,16 @@ export function continues(longer: LogEnd, shorter: LogEnd): boolean {
   return longer.epoch > shorter.epoch && longer.epochStartOffset >= shorter.endOffset;
 }
 
-/** Returns the replicas that have reported their logs, those with the newest records first. */
-export const newestFirst = ({ reportedLogs = [] }: PartitionImage): readonly NodeId[] =>
-  reportedLogs
-    .toSorted((one, other) => other.epoch - one.epoch || other.endOffset - one.endOffset)
-    .map(({ nodeId }) => nodeId);
+/** Returns the allowed replica whose reported log has the newest records. */
+export function newestReported(
+  { reportedLogs = [] }: PartitionImage,
+  isAllowed: (nodeId: NodeId) => boolean,
+): NodeId | undefined {
+  const isNewer = (one: LogEnd, other: LogEnd): boolean =>
+    continues(one, other) || (one.epoch > other.epoch && !continues(other, one));
+  const [first, ...others] = reportedLogs.filter(({ nodeId }) => isAllowed(nodeId));
+  return first && others.reduce((best, log) => (isNewer(log, best) ? log : best), first).nodeId;
+}
 
 export const hasReported = (
   { reportedLogs }: Pick<PartitionImage, "reportedLogs">,

@@ -24,13 +24,14 @@ it.each([
 });
 
 /** Brokers 1, 2 and 3 have the replicas, and have crashed together. Broker 1 was the leader. */
-function crashed(flush: string) {
+function crashed(flush: string, config = {}) {
   const cluster = TestCluster.of(4);
-  cluster.create("t", { replicas: 3, config: { flush } });
-  const partitions = [{ partition: 0, replicas: [1, 2, 3] }];
-  cluster.run("alterPartitionReassignments", {
-    topics: [{ name: "t", replicationFactor: -1, partitions }],
-  });
+  cluster.create("t", { replicas: 3, config: { flush, ...config } });
+  const moveTo = (replicas: number[]) =>
+    cluster.run("alterPartitionReassignments", {
+      topics: [{ name: "t", replicationFactor: -1, partitions: [{ partition: 0, replicas }] }],
+    });
+  moveTo([1, 2, 3]);
   cluster.alterIsr("t", cluster.partition("t").replicas);
   cluster.run("balanceLeaders", null);
   const back = (nodeId: number, endOffset?: number, isAfterUncleanStop = true) => {
@@ -38,6 +39,10 @@ function crashed(flush: string) {
     const ends = endOffset === undefined ? [] : [{ partition: 0, ...log(endOffset) }];
     const logEnds = [{ topicId, partitions: ends }];
     cluster.register(nodeId, { state: { isAfterUncleanStop, logEnds } });
+  };
+  const backDamaged = (nodeId: number) => {
+    const damagedLogs = [{ topicId: cluster.partition("t").topicId, partitions: [0] }];
+    cluster.register(nodeId, { state: { isAfterUncleanStop: true, damagedLogs } });
   };
   const state = () => {
     const { eligibleLeaderReplicas: eligible, isr, leader } = cluster.partition("t");
@@ -48,7 +53,7 @@ function crashed(flush: string) {
     const metadataOffset = cluster.records.length;
     cluster.run("brokerHeartbeat", { ...cluster.incarnation(nodeId), metadataOffset });
   };
-  return { back, cluster, hear, state };
+  return { back, backDamaged, cluster, hear, moveTo, state };
 }
 
 describe("after a crash of all with flush=os", () => {
@@ -128,17 +133,56 @@ describe("after a crash of all with flush=os", () => {
     expect(state().leader).toBe(3);
   });
 
-  it.each([
+  describe.each([
     { log: "on a new disk", start: ({ cluster }) => cluster.register(1, { disk: 1 }) },
-    { log: "with a damaged log", start: ({ back }) => back(1) },
+    { log: "with a damaged log", start: ({ backDamaged }) => backDamaged(1) },
+    { log: "without its log", start: ({ back }) => back(1) },
   ])("elects the next longest log if the winner returns $log", ({ start }) => {
-    const world = crashed("os");
-    world.back(1, 11);
-    world.back(2, 10);
-    world.cluster.fence(1);
-    world.back(3, 9);
-    start(world);
-    expect(world.state()).toMatchObject({ leader: 2, isr: [2] });
+    it.each([
+      { winner: "was fenced before its election", isHeard: false, isFenced: true },
+      { winner: "has sent a heartbeat before", isHeard: true, isFenced: true },
+      { winner: "was elected before it was missed", isHeard: true, isFenced: false },
+    ])("and $winner", ({ isFenced, isHeard }) => {
+      const world = crashed("os");
+      world.back(1, 11);
+      world.back(2, 10);
+      if (isHeard) {
+        world.hear(1);
+      }
+      if (isFenced) {
+        world.cluster.fence(1);
+      }
+      world.back(3, 9);
+      world.cluster.fence(1);
+      start(world);
+      expect(world.state()).toMatchObject({ leader: 2, isr: [2] });
+    });
+  });
+
+  it("elects the longest log if the last replica is damaged", () => {
+    const { back, backDamaged, state } = crashed("os");
+    back(1, 9);
+    back(2, 10);
+    backDamaged(3);
+    expect(state()).toEqual({ leader: 2, isr: [2], eligible: [] });
+  });
+
+  it("expects the winners' logs to be there at their next start", () => {
+    const { back, cluster } = crashed("os");
+    back(1, 10);
+    back(2, 10);
+    back(3, 9);
+    expect(cluster.partition("t").replicasWithLog).toEqual([1, 2]);
+  });
+
+  it("forgets the report of a replica that a move removes", () => {
+    const { back, moveTo, state } = crashed("os", { "min.insync.replicas": "1" });
+    back(2, 10);
+    back(3, 8);
+    moveTo([2, 3]);
+    back(1, 9);
+    back(2, 5);
+    expect(state()).toMatchObject({ leader: 3, isr: [3] });
   });
 
   it("says in its health why the last replica is awaited", () => {
@@ -159,6 +203,17 @@ describe("after a crash of all with flush=os", () => {
     back(3, 10);
     cluster.run("electLeaders", { electionType: "unclean", topics: null });
     expect(state().leader).toBe(3);
+  });
+
+  it("prefers a log that has deleted more than the other has in an unclean election", () => {
+    const { back, cluster, state } = crashed("os");
+    const partitions = [{ partition: 0, ...log(10, -1, -1) }];
+    const logEnds = [{ topicId: cluster.partition("t").topicId, partitions }];
+    back(1, 5);
+    cluster.register(2, { state: { isAfterUncleanStop: true, logEnds } });
+    cluster.fence(3);
+    cluster.run("electLeaders", { electionType: "unclean", topics: null });
+    expect(state().leader).toBe(2);
   });
 
   it("stores the reports, until a leader asks for an ISR", () => {
@@ -191,6 +246,22 @@ describe("after a crash of all with flush=sync", () => {
       back(Number(nodeId), nodeId === "1" ? 5 : 10);
     }
     expect(state()).toEqual({ leader: 2, isr: [2, 3], eligible: [] });
+  });
+
+  it.each(orders)("a damaged log neither leads nor stays in sync, in the order %s", (order) => {
+    const { back, backDamaged, state } = crashed("sync");
+    for (const nodeId of order) {
+      (nodeId === "1" ? backDamaged : back)(Number(nodeId), 10);
+    }
+    expect(state()).toEqual({ leader: 2, isr: [2, 3], eligible: [] });
+  });
+
+  it("the last complete replica leads although it is damaged", () => {
+    const { backDamaged, state } = crashed("sync");
+    for (const nodeId of [1, 2, 3]) {
+      backDamaged(nodeId);
+    }
+    expect(state()).toEqual({ leader: 3, isr: [3], eligible: [] });
   });
 
   it("two brokers go on when the session of the third has ended", () => {

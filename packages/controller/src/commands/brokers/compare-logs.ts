@@ -9,7 +9,7 @@ import {
   type ReplicationRules,
   without,
 } from "../../partitions/partition-state.js";
-import { continues } from "../../partitions/reported-logs.js";
+import { continues, hasReported } from "../../partitions/reported-logs.js";
 
 export interface Comparison {
   readonly rules: ReplicationRules;
@@ -28,14 +28,17 @@ const nodesOf = (logs: readonly ReportedLog[]): readonly NodeId[] =>
  * it leads or follows, which is possible while a complete replica runs. So a report ends if this
  * replica is complete and has run since: a broker's epoch is the offset of its registration, and
  * heartbeats say how far a broker has the metadata. A report also ends with its incarnation.
+ * The only complete replica has committed nothing while it keeps its own report, so it ends none.
  */
 export function currentReports(
   { brokers }: MetadataImage,
   partition: PartitionImage,
   nodeId: NodeId,
 ): readonly ReportedLog[] {
-  const isComplete = completeReplicas(partition).includes(nodeId);
-  const heardOffset = isComplete ? (brokers.get(nodeId)?.heardMetadataOffset ?? -1) : -1;
+  const complete = completeReplicas(partition);
+  const isUntried = complete.length === 1 && hasReported(partition, nodeId);
+  const mayHaveLed = complete.includes(nodeId) && !isUntried;
+  const heardOffset = mayHaveLed ? (brokers.get(nodeId)?.heardMetadataOffset ?? -1) : -1;
   return (partition.reportedLogs ?? []).filter(
     (log) =>
       log.nodeId !== nodeId &&

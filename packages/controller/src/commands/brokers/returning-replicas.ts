@@ -58,6 +58,8 @@ export interface DiskState {
   readonly isAfterUncleanStop?: boolean;
   /** Partitions whose logs should be there, and are not. Default none. */
   readonly missingLogs?: readonly PartitionsOfTopic[];
+  /** @internal Partitions whose logs are quarantined. Default none. */
+  readonly damagedLogs?: readonly PartitionsOfTopic[];
   /** @internal The ends of its undamaged logs. Default none: they are compared with no others. */
   readonly logEnds?: readonly LogEndsOfTopic[];
 }
@@ -130,6 +132,8 @@ function riskWarning(image: MetadataImage, given: Return, names: string[]): Comm
 interface Standing {
   /** Its log is missing, or its disk is another one. */
   readonly isGone: boolean;
+  /** Its log is quarantined, and may end before the committed records do. */
+  readonly isDamaged: boolean;
   /** It does not count as complete from now on, whatever the other logs hold. */
   readonly isLost: boolean;
   /** It is the only complete replica, and was on a disk that has now returned. */
@@ -146,7 +150,8 @@ function standingsOf(image: MetadataImage, given: Return): (partition: Partition
   const isNewDisk = image.brokers.get(nodeId)?.directoryId !== directoryId;
   // A node that is alone goes on with what it has.
   const isAlone = image.brokers.size === (image.brokers.has(nodeId) ? 1 : 0);
-  const isMissing = missingOn(disk);
+  const isMissing = listedIn(disk.missingLogs);
+  const hasDamage = listedIn(disk.damagedLogs);
   const mayLackRecords = doubtOf(image, given);
   return (partition) => {
     const isInDoubt = mayLackRecords(partition);
@@ -156,8 +161,9 @@ function standingsOf(image: MetadataImage, given: Return): (partition: Partition
       !isMissing(partition) && complete.length === 0 && isStrandedOn(image, broker, partition);
     const isGone = !isRegained && (isNewDisk || isMissing(partition));
     const isLast = isRegained || (!hasOthers && complete.length > 0);
-    const isLost = !isAlone && (isGone || (hasOthers && isInDoubt));
-    return { isGone, isLost, isRegained, isLast, isInDoubt };
+    const isDamaged = hasDamage(partition);
+    const isLost = !isAlone && (isGone || (hasOthers && (isInDoubt || isDamaged)));
+    return { isGone, isDamaged, isLost, isRegained, isLast, isInDoubt };
   };
 }
 
@@ -179,12 +185,14 @@ function proposalFor(
   const reports = currentReports(image, partition, nodeId);
   const comparison = own && { rules, partition, own, reports };
   // The winner of a comparison keeps its report until it leads, and is compared again until then.
-  const mayBeShorter = hasReported(partition, nodeId) || (standing.isInDoubt && own !== undefined);
+  const isComparable = own !== undefined || standing.isDamaged;
+  const mayBeShorter = hasReported(partition, nodeId) || (standing.isInDoubt && isComparable);
   const longer = standing.isLast && mayBeShorter ? longerReplicas(own, reports) : [];
   const isLeaving = standing.isLost || longer.length > 0;
   const reportedLogs = comparison ? keptReports(comparison, isLeaving) : reports;
   if (isLeaving) {
-    const listed = without(replicasWithLog, [nodeId]);
+    // A winner that returns without its log must be found out, although it has not confirmed it.
+    const listed = [...without(replicasWithLog, [nodeId, ...longer]), ...longer];
     return { lost: [nodeId], regained: longer, replicasWithLog: listed, reportedLogs };
   }
   if (standing.isRegained) {
@@ -218,11 +226,9 @@ function logsOn({ broker, disk }: Return): (partition: PartitionImage) => Report
 
 type PartitionTest = (partition: PartitionImage) => boolean;
 
-function missingOn({ missingLogs }: DiskState): PartitionTest {
-  const missing = new Map(
-    missingLogs?.map(({ topicId, partitions }) => [topicId, new Set(partitions)]),
-  );
-  return ({ partition, topicId }) => missing.get(topicId)?.has(partition) === true;
+function listedIn(topics: readonly PartitionsOfTopic[] = []): PartitionTest {
+  const listed = new Map(topics.map(({ topicId, partitions }) => [topicId, new Set(partitions)]));
+  return ({ partition, topicId }) => listed.get(topicId)?.has(partition) === true;
 }
 
 /** Whether the disk is older than the broker's last heartbeat. */
