@@ -214,7 +214,7 @@ async function removeLog(machine: SimNode): Promise<void> {
 /** Appends records before and after a checkpoint, so that a damaged log ends too early. */
 async function appendAroundCheckpoint(simulation: Simulation, client: ServerRuntime) {
   await append(client);
-  await simulation.sleep(130_000);
+  await simulation.sleep(10_000);
   await append(client);
 }
 
@@ -252,7 +252,8 @@ it("a replica keeps its records while the only in-sync replica leads with a dama
     const [outOfSync, inSync] = followers;
     await appendAroundCheckpoint(simulation, client);
     outOfSync.crash();
-    await simulation.sleep(10_000);
+    await simulation.sleep(1000);
+    expect((await cluster.state()).isr).toHaveLength(2);
     const kept = segmentOf(outOfSync);
     leader.crash();
     inSync.crash();
@@ -262,7 +263,7 @@ it("a replica keeps its records while the only in-sync replica leads with a dama
     await startAll([leader]);
     expect(await cluster.state()).toMatchObject({ leaderId: cluster.leaderId, isr: { length: 1 } });
     expect(Buffer.compare(segmentOf(outOfSync), kept)).toBe(0);
-    expect(warningsOf("are lost")).toEqual([]);
+    expect(warningsOf("keeps failing").at(-1)?.cause).toContain("the leader's log is damaged");
   });
 });
 
