@@ -12,6 +12,7 @@ import type { MetadataRecord } from "../../image/metadata-record.js";
 import { isSound, mayJoinIsr, takesRecords } from "../../partitions/fitness.js";
 import {
   changedPartition,
+  completeReplicas,
   partitionChanges,
   replicationRules,
   without,
@@ -111,7 +112,6 @@ function proposalProblem(
   },
 ): ItemResult | undefined {
   const { leader, leaderEpoch, partitionEpoch, replicas, isr } = partition;
-  const { eligibleLeaderReplicas: eligible } = partition;
   if (leader !== leaderId || leaderEpoch !== proposal.leaderEpoch) {
     return failure("FENCED_LEADER_EPOCH", `broker ${leader} leads since epoch ${leaderEpoch}`);
   }
@@ -125,7 +125,7 @@ function proposalProblem(
   const lost = [leaderId, ...(proposal.damaged ?? [])];
   const mayInherit = (nodeId: NodeId): boolean =>
     !lost.includes(nodeId) && takesRecords(image.brokers.get(nodeId));
-  if (nodes.length === 0 && ![...isr, ...eligible].some(mayInherit)) {
+  if (nodes.length === 0 && !completeReplicas(partition).some(mayInherit)) {
     return failure("INELIGIBLE_REPLICA", "no other replica that has all records is there");
   }
   const isBelowMinimum = isr.length < minInsyncReplicas(image, partition);
