@@ -29,7 +29,7 @@ export function missingLogs(
   return missing;
 }
 
-/** Returns the partitions whose logs are quarantined. The damage can include the topic's id. */
+/** Returns the partitions whose logs are quarantined. One that lost its topic id is matched by name. */
 export function damagedLogs(
   { image }: ClusterMetadata,
   logs: Pick<LogManager, "logs">,

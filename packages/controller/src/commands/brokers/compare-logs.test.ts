@@ -141,7 +141,7 @@ describe("after a crash of all with flush=os", () => {
     it.each([
       { winner: "was fenced before its election", isHeard: false, isFenced: true },
       { winner: "has sent a heartbeat before", isHeard: true, isFenced: true },
-      { winner: "was elected before it was missed", isHeard: true, isFenced: false },
+      { winner: "was elected before it was fenced", isHeard: true, isFenced: false },
     ])("and $winner", ({ isFenced, isHeard }) => {
       const world = crashed("os");
       world.back(1, 11);

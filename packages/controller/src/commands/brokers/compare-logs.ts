@@ -28,7 +28,8 @@ const nodesOf = (logs: readonly ReportedLog[]): readonly NodeId[] =>
  * it leads or follows, which is possible while a complete replica runs. So a report ends if this
  * replica is complete and has run since: a broker's epoch is the offset of its registration, and
  * heartbeats say how far a broker has the metadata. A report also ends with its incarnation.
- * The only complete replica has committed nothing while it keeps its own report, so it ends none.
+ * The only complete replica has committed nothing while it keeps its own report, so its heartbeats
+ * end no report.
  */
 export function currentReports(
   { brokers }: MetadataImage,

@@ -191,7 +191,7 @@ function proposalFor(
   const isLeaving = standing.isLost || longer.length > 0;
   const reportedLogs = comparison ? keptReports(comparison, isLeaving) : reports;
   if (isLeaving) {
-    // A winner that returns without its log must be found out, although it has not confirmed it.
+    // The winners are listed now, so that one that returns without its log reports it as missing.
     const listed = [...without(replicasWithLog, [nodeId, ...longer]), ...longer];
     return { lost: [nodeId], regained: longer, replicasWithLog: listed, reportedLogs };
   }
