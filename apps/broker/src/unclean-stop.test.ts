@@ -244,7 +244,7 @@ it.each([
   },
 );
 
-it("a replica keeps its records while the only in-sync replica leads with a damaged log", async () => {
+it("a replica keeps its records beside two damaged ones, and wins an unclean election", async () => {
   const simulation = new Simulation({ seed: 1 });
   await simulation.run(async () => {
     const cluster = await watchedCluster(simulation, {});
@@ -259,11 +259,20 @@ it("a replica keeps its records while the only in-sync replica leads with a dama
     inSync.crash();
     await removeLog(leader);
     await removeLog(inSync);
-    await startAll([inSync, outOfSync]);
-    await startAll([leader]);
+    const [, { nodeId: intactId }] = await startAll([inSync, outOfSync]);
+    const [damagedLeader] = await startAll([leader]);
     expect(await cluster.state()).toMatchObject({ leaderId: cluster.leaderId, isr: { length: 1 } });
     expect(Buffer.compare(segmentOf(outOfSync), kept)).toBe(0);
     expect(warningsOf("keeps failing").at(-1)?.cause).toContain("the leader's log is damaged");
+
+    await damagedLeader.stop();
+    await simulation.sleep(10_000);
+    const operator = new ClusterClient({ runtime: client, bootstrap: config.join });
+    const election = { electionType: "unclean", topics: null, timeoutMs: 5000 };
+    await operator.request({ nodeId: intactId }, "electLeaders", election);
+    await operator.close();
+    await simulation.sleep(10_000);
+    expect(await append(client)).toMatchObject({ leader: intactId, errorCode: 0, baseOffset: 2 });
   });
 });
 

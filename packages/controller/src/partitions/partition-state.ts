@@ -328,10 +328,11 @@ function elect(rules: ReplicationRules, next: Draft, proposed: PartitionProposal
   // Only an operator elects a half-made copy: that ends the move, and deletes the complete replica.
   const unclean = proposed.isUnclean === true ? replicas : without(replicas, next.addingReplicas);
   const mayTakeOver = (node: NodeId): boolean => unclean.includes(node) && mayLead(node);
+  const hasLog = (node: NodeId): boolean => next.replicasWithLog.includes(node) && mayLead(node);
   const other =
     first(replicas, (node) => eligible.includes(node) && mayLead(node)) ??
     (proposed.isUnclean === true || rules.allowsUnclean?.(next) === true
-      ? (newestReported(next, mayTakeOver) ?? first(unclean, mayLead))
+      ? (newestReported(next, mayTakeOver) ?? first(unclean, hasLog) ?? first(unclean, mayLead))
       : undefined);
   next.leader = other ?? -1;
   if (other !== undefined) {

@@ -10,6 +10,10 @@ const CONFIRMING = { operation: "confirming new logs to the controller" };
 
 type Hosted = (topicId: string, partition: number) => Partition | undefined;
 
+/** An unclean election prefers the confirmed logs, so a quarantined one waits until it is emptied. */
+const isSound = (partition: Partition | undefined): boolean =>
+  partition?.mayBeStale === false && partition.log.damage === undefined;
+
 export class ConfirmedLogs {
   readonly #controller: ClusterMetadata;
   readonly #stalls: StallMonitor | undefined;
@@ -87,7 +91,7 @@ export class ConfirmedLogs {
           ({ partition, replicas, replicasWithLog }) =>
             replicas.includes(nodeId) &&
             !replicasWithLog.includes(nodeId) &&
-            this.#hosted(topicId, partition)?.mayBeStale === false,
+            isSound(this.#hosted(topicId, partition)),
         )
         .map(({ partition }) => partition);
       if (partitions.length > 0) {
