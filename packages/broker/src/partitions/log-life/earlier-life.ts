@@ -3,11 +3,13 @@
 
 import type { ClusterMetadata, PartitionImage } from "@millrace/controller";
 import { hasReported, mirroredTopics } from "@millrace/controller/internal";
+import type { Log } from "@millrace/storage";
 
 /** Returns whether a log that this node found at its start may belong to a deleted topic. */
 export function mayBeOfEarlierLife(
   { image, nodeId, removalHistory }: ClusterMetadata,
   partition: PartitionImage,
+  log: Pick<Log, "damage">,
 ): boolean {
   const { eligibleLeaderReplicas, isr, replicasWithLog, topicId } = partition;
   if (!mirroredTopics(image).has(topicId) || replicasWithLog.includes(nodeId)) {
@@ -18,5 +20,7 @@ export function mayBeOfEarlierLife(
     isr.includes(nodeId) ||
     eligibleLeaderReplicas.includes(nodeId) ||
     hasReported(partition, nodeId);
-  return !isCountedOn || removalHistory?.sinceStart.has(topicId) === true;
+  // A quarantined log stays until a leader refills it. An empty one in its place would seem intact.
+  const isDispensable = !isCountedOn && log.damage === undefined;
+  return isDispensable || removalHistory?.sinceStart.has(topicId) === true;
 }

@@ -20,7 +20,7 @@ function verdictOn(log: Log, controller: ClusterMetadata): Verdict {
   const topic = log.isTopicIdLost ? topicsByName.get(log.topic) : topicsById.get(log.topicId);
   const partition = topic?.name === log.topic ? topic.partitions[log.partition] : undefined;
   const isReplica = partition?.replicas.includes(controller.nodeId) === true;
-  if (isReplica && log.logEndOffset > 0 && mayBeOfEarlierLife(controller, partition)) {
+  if (isReplica && log.logEndOffset > 0 && mayBeOfEarlierLife(controller, partition, log)) {
     return "earlier life";
   }
   if (log.topic === METADATA_TOPIC || isReplica) {
