@@ -5,18 +5,18 @@ import { readBarrier, roundsOf } from "@millrace/controller/internal";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import type { Work } from "@millrace/runtime/internal";
 import { hasSlept } from "../../util/has-slept.js";
+import { Archive } from "./archive/archive.js";
+import { WatchedStore } from "./archive/watched-store.js";
 import { backupAgeMs } from "./backup-age.js";
-import { Archive } from "./backups/archive.js";
 import { collectGarbage } from "./backups/collect-garbage.js";
 import { listBackups } from "./backups/list-backups.js";
 import { BackupRound } from "./backups/round.js";
 import { isRoundDue, type LastRound } from "./backups/round-due.js";
-import { type BackupContext, problemText, Uploader } from "./backups/uploader.js";
 import type { StorageBroker } from "./services.js";
 import { ReadFaults } from "./tiering/read-faults.js";
 import { TieringService } from "./tiering/tiering-service.js";
 import { TopicRestores } from "./topic-restore/topic-restores.js";
-import { WatchedStore } from "./watched-store.js";
+import { type BackupContext, problemText, Uploader } from "./uploads/uploader.js";
 
 const TICK_MS = 250;
 /** Garbage is collected this often within the snapshots' retention: hourly by default. */

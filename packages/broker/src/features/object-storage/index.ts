@@ -1,7 +1,8 @@
 // Everything that `loadBackups` loads.
 
+export { Archive, clusterSegment, isDamage, listSnapshots } from "./archive/archive.js";
+export { readManifest } from "./archive/chunk-list.js";
 export { BackupService } from "./backup-service.js";
-export { Archive, clusterSegment, isDamage, listSnapshots } from "./backups/archive.js";
 export {
   findBackup,
   incompleteOf,
@@ -11,5 +12,4 @@ export {
   sizeOf,
   verifyBackup,
 } from "./backups/backups.js";
-export { readManifest } from "./backups/chunk-list.js";
 export { restoreBackup } from "./restore/restore.js";

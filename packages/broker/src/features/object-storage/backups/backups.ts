@@ -16,11 +16,11 @@ import {
   isDamage,
   listSnapshots,
   type SnapshotName,
-} from "./archive.js";
-import { hasBlocks } from "./blocks.js";
-import type { Chunk, Page, Snapshot, SnapshotPartition } from "./formats.js";
-import { type FoundManifest, findManifest } from "./rebuild-manifest.js";
-import { PARALLEL_TRANSFERS } from "./uploader.js";
+} from "../archive/archive.js";
+import { hasBlocks } from "../archive/blocks.js";
+import type { Chunk, Page, Snapshot, SnapshotPartition } from "../archive/formats.js";
+import { type FoundManifest, findManifest } from "../archive/rebuild-manifest.js";
+import { PARALLEL_TRANSFERS } from "../uploads/uploader.js";
 
 export interface BackupQuery {
   /** Required if the store has the backups of several clusters. */

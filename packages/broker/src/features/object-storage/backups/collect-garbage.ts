@@ -12,11 +12,16 @@ import {
 } from "@millrace/controller/internal";
 import { assertInvariant } from "@millrace/runtime/internal";
 import { inParallel } from "../../../partitions/in-parallel.js";
-import { tiersOf } from "../tiers.js";
-import { type Archive, isDamage, type ListedObject, type PartitionFolder } from "./archive.js";
-import { readManifest } from "./chunk-list.js";
-import type { ObjectRef, Snapshot } from "./formats.js";
-import { PARALLEL_TRANSFERS } from "./uploader.js";
+import {
+  type Archive,
+  isDamage,
+  type ListedObject,
+  type PartitionFolder,
+} from "../archive/archive.js";
+import { readManifest } from "../archive/chunk-list.js";
+import type { ObjectRef, Snapshot } from "../archive/formats.js";
+import { tiersOf } from "../archive/tiers.js";
+import { PARALLEL_TRANSFERS } from "../uploads/uploader.js";
 
 const SNAPSHOTS_MIN = 2;
 

@@ -2,9 +2,9 @@
 
 import { MillraceError, type ResponseOf, reasonOf } from "@millrace/protocol";
 import { ObjectStoreError } from "@millrace/runtime";
-import { type Archive, isDamage, type SnapshotName } from "./archive.js";
+import { type Archive, isDamage, type SnapshotName } from "../archive/archive.js";
+import type { BackupContext } from "../uploads/uploader.js";
 import { incompleteOf, isOneMoment, openBackup, sizeOf } from "./backups.js";
-import type { BackupContext } from "./uploader.js";
 
 type Listing = ResponseOf<"listBackups">;
 

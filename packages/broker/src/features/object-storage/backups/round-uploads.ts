@@ -6,8 +6,8 @@ import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import { UPLOADED_PARTITIONS_MAX } from "@millrace/protocol/internal";
 import { randomUuid } from "@millrace/runtime";
 import { groupBy } from "@millrace/runtime/internal";
-import type { SnapshotPartition } from "./formats.js";
-import { type BackupContext, problemText } from "./uploader.js";
+import type { SnapshotPartition } from "../archive/formats.js";
+import { type BackupContext, problemText } from "../uploads/uploader.js";
 
 /** A partition that fails this often is named in the snapshot, with its previous copy. */
 const ATTEMPTS = 3;

@@ -12,11 +12,11 @@ import {
 } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import { Cut, canTakeCuts } from "../../../cuts/cut.js";
-import { recoverGeneration, tiersOf } from "../tiers.js";
-import { type Archive, vanishedDirectory } from "./archive.js";
-import type { SnapshotPartition } from "./formats.js";
+import { type Archive, vanishedDirectory } from "../archive/archive.js";
+import type { SnapshotPartition } from "../archive/formats.js";
+import { recoverGeneration, tiersOf } from "../archive/tiers.js";
+import type { BackupContext } from "../uploads/uploader.js";
 import { RoundUploads } from "./round-uploads.js";
-import type { BackupContext } from "./uploader.js";
 
 /** The last attempt makes a backup even if its cut lacks partitions, and names those. */
 const CUT_ATTEMPTS = 5;

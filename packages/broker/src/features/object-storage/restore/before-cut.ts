@@ -1,7 +1,7 @@
 // A partition's copy may go on after the backup's cut, because its upload began later.
 
 import { batchHeaders } from "@millrace/protocol";
-import type { SnapshotPartition } from "../backups/formats.js";
+import type { SnapshotPartition } from "../archive/formats.js";
 
 /** Returns the batches that belong to the backup. */
 export function beforeCut(batches: Uint8Array, { cutOffset }: SnapshotPartition): Uint8Array {

@@ -6,8 +6,8 @@ import type { Compute } from "@millrace/runtime";
 import { joined } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import { placeholderBatches } from "@millrace/storage/internal";
-import { blocksOf, openBlock } from "../backups/blocks.js";
-import type { Chunk, Page } from "../backups/formats.js";
+import { blocksOf, openBlock } from "../archive/blocks.js";
+import type { Chunk, Page } from "../archive/formats.js";
 import { flushed } from "./repair-state.js";
 
 export class GapFiller {

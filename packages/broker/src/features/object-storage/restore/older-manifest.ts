@@ -2,10 +2,10 @@
 // still there, and they are usually most of the partition.
 
 import { reasonOf } from "@millrace/protocol";
-import { isDamage } from "../backups/archive.js";
+import { isDamage } from "../archive/archive.js";
+import type { SnapshotPartition } from "../archive/formats.js";
+import { findManifest } from "../archive/rebuild-manifest.js";
 import type { Backup, Shortfall } from "../backups/backups.js";
-import type { SnapshotPartition } from "../backups/formats.js";
-import { findManifest } from "../backups/rebuild-manifest.js";
 
 export interface Substitute {
   readonly entry: SnapshotPartition;

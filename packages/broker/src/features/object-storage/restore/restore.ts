@@ -25,7 +25,9 @@ import type { ServerRuntime } from "@millrace/runtime";
 import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { RestoredLog } from "../../feature-state.js";
-import { isDamage } from "../backups/archive.js";
+import { isDamage } from "../archive/archive.js";
+import { batchesOf } from "../archive/blocks.js";
+import type { SnapshotPartition } from "../archive/formats.js";
 import {
   type Backup,
   incompleteOf,
@@ -35,9 +37,7 @@ import {
   sizeOf,
   topicDefaultsIn,
 } from "../backups/backups.js";
-import { batchesOf } from "../backups/blocks.js";
-import type { SnapshotPartition } from "../backups/formats.js";
-import { PARALLEL_TRANSFERS } from "../backups/uploader.js";
+import { PARALLEL_TRANSFERS } from "../uploads/uploader.js";
 import { beforeCut } from "./before-cut.js";
 import { GapFiller } from "./gap-filler.js";
 import { olderManifest } from "./older-manifest.js";

@@ -6,7 +6,7 @@ import { type AbortSignalLike, BufferPool, type Clock } from "@millrace/runtime"
 import { Budget, Mutex } from "@millrace/runtime/internal";
 import { Hold } from "@millrace/storage/internal";
 import type { DownloadKind, WholeLog } from "../../../partitions/whole-log.js";
-import type { OpenBlock, PlacedBlock } from "../backups/blocks.js";
+import type { OpenBlock, PlacedBlock } from "../archive/blocks.js";
 
 const CAPACITY_BYTES = new Budget("tier.cache.bytes", 64 * 1024 * 1024);
 /** The memory of evicted blocks that is kept for the next downloads. */

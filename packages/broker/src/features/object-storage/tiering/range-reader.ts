@@ -4,11 +4,11 @@ import { batchHeaders, type Offset } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import type { WholeSlice } from "../../../partitions/whole-log.js";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
-import type { PartitionFolder } from "../backups/archive.js";
-import type { PlacedBlock } from "../backups/blocks.js";
-import type { BackupContext } from "../backups/uploader.js";
-import { type BatchRange, type BlockLayouts, blockKey } from "./block-layouts.js";
-import { SizedCache } from "./sized-cache.js";
+import type { PartitionFolder } from "../archive/archive.js";
+import { type BatchRange, type BlockLayouts, blockKey } from "../archive/block-layouts.js";
+import type { PlacedBlock } from "../archive/blocks.js";
+import { SizedCache } from "../archive/sized-cache.js";
+import type { BackupContext } from "../uploads/uploader.js";
 
 /** The append that follows a read, and the repeat of a request, find their ranges in memory. */
 const CACHE_BYTES = new Budget("tier.ranges.bytes", 8 * 1024 * 1024);

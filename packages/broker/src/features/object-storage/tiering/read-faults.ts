@@ -2,8 +2,8 @@
 
 import { MillraceError, type Offset, reasonOf } from "@millrace/protocol";
 import { damageEndOf, type WholeLog } from "../../../partitions/whole-log.js";
-import { isDamage } from "../backups/archive.js";
-import type { BackupContext } from "../backups/uploader.js";
+import { isDamage } from "../archive/archive.js";
+import type { BackupContext } from "../uploads/uploader.js";
 
 const subjectOf = ({ local }: WholeLog): string => `${local.topic}-${local.partition}`;
 const reading = (log: WholeLog) => ({

@@ -4,10 +4,10 @@ import type { TieredCopy } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import { Budget } from "@millrace/runtime/internal";
 import { setNewest } from "../../../util/set-newest.js";
-import { type Archive, type PartitionFolder, withDamageEnd } from "../backups/archive.js";
-import { blocksOf, type PlacedBlock } from "../backups/blocks.js";
-import { readManifest } from "../backups/chunk-list.js";
-import type { Manifest, ObjectRef } from "../backups/formats.js";
+import { type Archive, type PartitionFolder, withDamageEnd } from "../archive/archive.js";
+import { blocksOf, type PlacedBlock } from "../archive/blocks.js";
+import { readManifest } from "../archive/chunk-list.js";
+import type { Manifest, ObjectRef } from "../archive/formats.js";
 
 /** The number of manifests and pages in memory, however long the histories are. */
 const DOCUMENTS_MAX = new Budget("tier.index.documents", 32);

@@ -10,11 +10,11 @@ import type {
   WholeLog,
   WholeSlice,
 } from "../../../partitions/whole-log.js";
-import { type PartitionFolder, withDamageEnd } from "../backups/archive.js";
-import { BLOCK_BYTES, type OpenBlock, openBlock, type PlacedBlock } from "../backups/blocks.js";
-import type { BackupContext } from "../backups/uploader.js";
+import { type PartitionFolder, withDamageEnd } from "../archive/archive.js";
+import type { BlockLayouts } from "../archive/block-layouts.js";
+import { BLOCK_BYTES, type OpenBlock, openBlock, type PlacedBlock } from "../archive/blocks.js";
+import type { BackupContext } from "../uploads/uploader.js";
 import { BlockCache, type CachedBlock } from "./block-cache.js";
-import type { BlockLayouts } from "./block-layouts.js";
 import { LookUpWaits } from "./look-up-waits.js";
 import { RANGES_PER_BLOCK, RangeReader } from "./range-reader.js";
 import type { ReadFaults } from "./read-faults.js";

@@ -4,8 +4,8 @@ import type { TieredCopy } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
-import type { Archive } from "../backups/archive.js";
-import { chunksOf } from "../backups/chunk-list.js";
+import type { Archive } from "../archive/archive.js";
+import { chunksOf } from "../archive/chunk-list.js";
 
 const isExpired = ({ config: { retentionMs } }: Log, newestMs: number, nowMs: number): boolean =>
   retentionMs >= 0 && nowMs - newestMs > retentionMs;

@@ -5,7 +5,7 @@ import type { Compute } from "@millrace/runtime";
 import type { TimestampOffset } from "@millrace/storage";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
-import type { PlacedBlock } from "../backups/blocks.js";
+import type { PlacedBlock } from "../archive/blocks.js";
 import type { TierReader } from "./tier-reader.js";
 
 export class TierTimes {

@@ -9,13 +9,13 @@ import type { Partition } from "../../../partitions/partition.js";
 import type { RemoteLogs } from "../../../partitions/whole-log.js";
 import { hasSlept } from "../../../util/has-slept.js";
 import { within } from "../../../util/within.js";
-import { type BackupContext, PARALLEL_TRANSFERS, type Uploader } from "../backups/uploader.js";
+import { hasBacklog } from "../uploads/upload-tier.js";
+import { type BackupContext, PARALLEL_TRANSFERS, type Uploader } from "../uploads/uploader.js";
 import type { ReadFaults } from "./read-faults.js";
 import { TierReader } from "./tier-reader.js";
 import { expiredInStore, expiredOnDisk } from "./tier-retention.js";
 import { TierTimes } from "./tier-times.js";
 import { truncateTier } from "./truncate-tier.js";
-import { hasBacklog } from "./upload-tier.js";
 
 const TICK_MS = 200;
 const RETRY_MS = 2_000;

@@ -4,11 +4,11 @@ import type { Offset } from "@millrace/protocol";
 import { assertInvariant } from "@millrace/runtime/internal";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
-import type { Archive, PartitionFolder } from "../backups/archive.js";
-import { hasBlocks } from "../backups/blocks.js";
-import { ChunkList } from "../backups/chunk-list.js";
-import { cutChunk } from "../backups/cut-chunk.js";
-import type { UploadContext } from "../backups/upload.js";
+import type { Archive, PartitionFolder } from "../archive/archive.js";
+import { hasBlocks } from "../archive/blocks.js";
+import { ChunkList } from "../archive/chunk-list.js";
+import { cutChunk } from "../archive/cut-chunk.js";
+import type { UploadContext } from "../uploads/upload.js";
 
 /** Commits a copy without the batches from the offset on. Returns the offset at which they began. */
 export async function truncateTier(

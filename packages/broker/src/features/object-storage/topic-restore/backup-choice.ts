@@ -4,9 +4,9 @@ import type { TopicImage } from "@millrace/controller";
 import { MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
 import { historyOf } from "../../../history/topic-history.js";
-import { type Archive, isDamage } from "../backups/archive.js";
+import { type Archive, isDamage } from "../archive/archive.js";
 import { type Backup, openBackup } from "../backups/backups.js";
-import type { BackupContext } from "../backups/uploader.js";
+import type { BackupContext } from "../uploads/uploader.js";
 import { entriesOf } from "./part.js";
 
 type Request = RequestOf<"restoreTopic">;

@@ -4,9 +4,9 @@
 import type { TopicRestore } from "@millrace/controller/internal";
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import type { Partition } from "../../../partitions/partition.js";
+import { batchesOf } from "../archive/blocks.js";
+import type { SnapshotPartition } from "../archive/formats.js";
 import { type Backup, readCopy } from "../backups/backups.js";
-import { batchesOf } from "../backups/blocks.js";
-import type { SnapshotPartition } from "../backups/formats.js";
 import { beforeCut } from "../restore/before-cut.js";
 import type { StorageBroker } from "../services.js";
 

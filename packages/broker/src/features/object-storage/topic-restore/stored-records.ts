@@ -4,8 +4,8 @@ import { batchHeaders, isCommitMarker, type ProducerId } from "@millrace/protoco
 import { Budget } from "@millrace/runtime/internal";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import type { ReadInternal } from "../../feature-state.js";
+import type { SnapshotPartition } from "../archive/formats.js";
 import type { Backup } from "../backups/backups.js";
-import type { SnapshotPartition } from "../backups/formats.js";
 import { endOf, entriesOf, isAtCut, readIntact } from "./part.js";
 
 const FIRST_WINDOW_OFFSETS = new Budget("restore.window.offsets", 4_096);

@@ -3,8 +3,8 @@
 import type { MetadataImage } from "@millrace/controller";
 import { copyOf, isTiered, type TieredCopy } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import { type Archive, isDamage, type PartitionFolder } from "./backups/archive.js";
-import { readManifest } from "./backups/chunk-list.js";
+import { type Archive, isDamage, type PartitionFolder } from "./archive.js";
+import { readManifest } from "./chunk-list.js";
 
 export type PlacedTier = TieredCopy & PartitionFolder & { readonly topic: string };
 

@@ -7,12 +7,12 @@ import { Budget, yieldToEventLoop } from "@millrace/runtime/internal";
 import type { Log, LogSlice } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
+import { type Archive, isDamage } from "../archive/archive.js";
+import type { BlockLayouts } from "../archive/block-layouts.js";
+import { blocksOf, encodeBlocks, noIndex, openBlock } from "../archive/blocks.js";
+import { bytesOf, ChunkList } from "../archive/chunk-list.js";
+import type { Chunk } from "../archive/formats.js";
 import type { StorageBroker } from "../services.js";
-import type { BlockLayouts } from "../tiering/block-layouts.js";
-import { type Archive, isDamage } from "./archive.js";
-import { blocksOf, encodeBlocks, noIndex, openBlock } from "./blocks.js";
-import { bytesOf, ChunkList } from "./chunk-list.js";
-import type { Chunk } from "./formats.js";
 
 /** What an upload must remove from the copy: see renewals.ts. */
 export interface Renewal {

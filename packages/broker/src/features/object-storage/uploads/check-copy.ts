@@ -11,10 +11,10 @@ import {
 import { type MillraceError, type Offset, reasonOf } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
-import { type Archive, isDamage, type PartitionFolder } from "./archive.js";
-import { chunksOf } from "./chunk-list.js";
-import { damaged } from "./formats.js";
-import { findManifest } from "./rebuild-manifest.js";
+import { type Archive, isDamage, type PartitionFolder } from "../archive/archive.js";
+import { chunksOf } from "../archive/chunk-list.js";
+import { damaged } from "../archive/formats.js";
+import { findManifest } from "../archive/rebuild-manifest.js";
 import { Upload, type UploadContext } from "./upload.js";
 
 const CHECK_INTERVAL_MS = 3_600_000;

@@ -7,7 +7,7 @@
 import type { Offset } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import { Budget, firstIndexWhere } from "@millrace/runtime/internal";
-import type { OpenBlock, PlacedBlock } from "../backups/blocks.js";
+import type { OpenBlock, PlacedBlock } from "./blocks.js";
 import { SizedCache } from "./sized-cache.js";
 
 /** The memory of the layouts that have every boundary. */

@@ -6,10 +6,10 @@ import { MillraceError, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/runtime/internal";
 import { placeholderBatches } from "@millrace/storage/internal";
 import type { Partition } from "../../../partitions/partition.js";
-import { encodeBlocks, hasBlocks } from "../backups/blocks.js";
-import type { ChunkList } from "../backups/chunk-list.js";
-import type { Chunk } from "../backups/formats.js";
-import { assertCaughtUp, isPrefixOf, Upload, type UploadContext } from "../backups/upload.js";
+import { encodeBlocks, hasBlocks } from "../archive/blocks.js";
+import type { ChunkList } from "../archive/chunk-list.js";
+import type { Chunk } from "../archive/formats.js";
+import { assertCaughtUp, isPrefixOf, Upload, type UploadContext } from "./upload.js";
 
 /** Whether the stable records from the offset on fill a chunk, or keep a sealed segment on disk. */
 export function hasBacklog(

@@ -6,8 +6,8 @@ import { copyOf, type PartitionCopy } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../../../partitions/partition.js";
-import { uploadTier } from "../tiering/upload-tier.js";
 import { assertCaughtUp, isPrefixOf, Upload, type UploadContext } from "./upload.js";
+import { uploadTier } from "./upload-tier.js";
 
 /**
  * Whether compaction calls for a new copy: the cleaner may have removed a tombstone that was never
