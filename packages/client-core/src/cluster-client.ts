@@ -22,10 +22,11 @@ import {
   type ClusterClientOptions,
   parseClusterClientOptions,
 } from "./cluster-client-options.js";
-import { parseBootstrap, parseBrokerUrl } from "./connection/bootstrap.js";
+import { parseBootstrap } from "./connection/bootstrap.js";
 import { ClusterIdentity } from "./connection/cluster-identity.js";
 import { ConnectionPool } from "./connection/connection-pool.js";
 import { CorrelationIds } from "./connection/correlation.js";
+import { DialAddresses } from "./connection/dial-addresses.js";
 import type { IdlePolls } from "./connection/idle-polls.js";
 import { AllFailed, inTurn } from "./connection/in-turn.js";
 import { shuffled } from "./connection/node-search.js";
@@ -50,6 +51,7 @@ export class ClusterClient {
   readonly idlePolls?: IdlePolls;
   readonly #config: ClusterClientConfig;
   readonly #bootstrapUrls: readonly string[];
+  readonly #addresses: DialAddresses;
   readonly #identity = new ClusterIdentity();
   readonly #backoff: Backoff;
   readonly #pool: ConnectionPool;
@@ -68,6 +70,7 @@ export class ClusterClient {
     this.runtime = runtime;
     this.#channel = runtime.diagnostics.channel("millrace:request");
     this.#bootstrapUrls = parseBootstrap(bootstrap);
+    this.#addresses = new DialAddresses(this.#bootstrapUrls, runtime.logger);
     this.#backoff = new Backoff({
       initialMs: this.#config.retryBackoffMs,
       maxMs: this.#config.retryBackoffMaxMs,
@@ -306,7 +309,7 @@ export class ClusterClient {
       });
     }
     try {
-      return parseBrokerUrl(url);
+      return this.#addresses.urlFor(url);
     } catch (error) {
       throw new MillraceError(
         "PROTOCOL_VIOLATION",
@@ -324,7 +327,7 @@ export class ClusterClient {
     const urls = new Set(this.#bootstrapUrls);
     for (const { url } of this.metadata.brokers) {
       try {
-        urls.add(parseBrokerUrl(url));
+        urls.add(this.#addresses.urlFor(url));
       } catch {
         // The address is unusable; a request for that node gets the error.
       }

@@ -4,6 +4,7 @@
  */
 
 export { LINK_MECHANISM, LinkLogin, splitLink } from "../auth/link-login.js";
+export { DialAddresses } from "../connection/dial-addresses.js";
 export { describeCauses, describeError } from "../error-text.js";
 export { FROZEN_FROM_MS, IdleTimer, isIdleTimeout, withIdleTimeouts } from "../idle-timeout.js";
 export { type KeyEvent, keyEventsIn } from "../keys/key-events.js";

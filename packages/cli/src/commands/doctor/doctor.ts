@@ -2,7 +2,8 @@
 // then what to do.
 
 import type { BrokerDescription, ClusterDescription } from "@millrace/client-admin";
-import { ClusterClient } from "@millrace/client-core";
+import { ClusterClient, parseBootstrap } from "@millrace/client-core";
+import { DialAddresses } from "@millrace/client-core/internal";
 import { counted } from "@millrace/runtime/internal";
 import { clientAccess } from "../../client-access.js";
 import type { ClientOptions, Definition } from "../../command.js";
@@ -153,13 +154,21 @@ function adviceOnAddress({ fault, nodeId, state }: BrokerDescription): string {
 async function examineAdvertised(
   examination: Examination,
   cluster: ClusterDescription,
-  { trust, timeoutMs }: { readonly trust: CommandDefaults["tls"]; readonly timeoutMs: number },
+  options: Pick<DoctorOptions, "bootstrap" | "timeout"> & {
+    readonly trust: CommandDefaults["tls"];
+  },
 ): Promise<void> {
+  const { bootstrap, timeout: timeoutMs, trust } = options;
+  const addresses = new DialAddresses(parseBootstrap(bootstrap));
   for (const broker of cluster.brokers) {
     await examination.step("advertised", async () => {
       const advice = adviceOnAddress(broker);
+      let { url } = broker;
       try {
-        const [address] = parseAddresses(broker.url, trust);
+        // `parseAddresses` explains an address that cannot be used.
+        parseAddresses(url, trust);
+        url = addresses.urlFor(url);
+        const [address] = parseAddresses(url, trust);
         if (address !== undefined) {
           await resolveHost(address);
           await connectTcp(address, timeoutMs);
@@ -168,16 +177,18 @@ async function examineAdvertised(
       } catch (error) {
         if (error instanceof Unhealthy && broker.state === "fenced") {
           // The cluster sends no client there.
-          return { found: false, message: `${broker.url}: ${error.message}`, warning: advice };
+          return { found: false, message: `${url}: ${error.message}`, warning: advice };
         }
         if (error instanceof Unhealthy) {
-          throw new Unhealthy(`${broker.url}: ${error.message}`, advice, { cause: error });
+          throw new Unhealthy(`${url}: ${error.message}`, advice, { cause: error });
         }
         throw error;
       }
+      const warning = `Records travel to that address without TLS: start node ${broker.nodeId} with --advertise wss://HOST.`;
       return {
         found: true,
-        message: `node ${broker.nodeId} is at ${broker.url}, reachable from here`,
+        message: `node ${broker.nodeId} is at ${url}, reachable from here`,
+        ...(addresses.isDowngrade(url) ? { warning } : {}),
       };
     });
   }
@@ -229,7 +240,7 @@ async function examineCluster(
       return { found, message, ...(controllerId < 0 ? { warning } : {}) };
     });
     if (cluster !== undefined) {
-      await examineAdvertised(examination, cluster, { trust: context.defaults.tls, timeoutMs });
+      await examineAdvertised(examination, cluster, { ...options, trust: context.defaults.tls });
     }
     if (topic !== undefined) {
       await examineTopic(examination, client, { topic, signal, timeoutMs });
