@@ -26,18 +26,21 @@ import { clientsPart } from "./wiring/clients.js";
 import { createServices, type Registered, register } from "./wiring/create-services.js";
 import { fitnessPart } from "./wiring/fitness.js";
 import { groupsPart } from "./wiring/groups.js";
-import { Housekeeping } from "./wiring/housekeeping.js";
+import { Housekeeping, type WaitFor } from "./wiring/housekeeping.js";
 import { membershipPart } from "./wiring/membership.js";
 import { monitoringPart } from "./wiring/monitoring.js";
-import type { Part, WaitFor } from "./wiring/part.js";
+import type { Part } from "./wiring/part.js";
 import { partitionsPart } from "./wiring/partitions.js";
 import { recordIdsPart } from "./wiring/record-ids.js";
 import { settingsPart } from "./wiring/settings.js";
 import { shardsPart } from "./wiring/shards.js";
+import { startPhase } from "./wiring/stop-phase.js";
 import { storagePart } from "./wiring/storage.js";
 
 /** The time that connections get to read their last responses. */
 const CLOSE_GRACE_MS = 1000;
+/** The time for periodic tasks and changes of logs to end, also in a stop that waits for no request. */
+const OWN_WORK_MS = 5_000;
 
 export class Broker {
   /** Resolves when the broker had to stop by itself: its storage or its metadata failed. Never rejects. */
@@ -258,20 +261,29 @@ export class Broker {
     for (const part of this.#parts) {
       part.drain?.();
     }
-    const waitFor: WaitFor = (work, problem) =>
-      within(runtime.clock, timeoutMs, work).catch(() => this.#logger.warn({}, problem));
-    await waitFor(this.#connections.whenIdle(), "timed out waiting for the requests in flight");
+    const phase = (ms: number): WaitFor => startPhase(runtime.clock, this.#logger, ms);
+    const idle = this.#connections.whenIdle();
+    await phase(timeoutMs)(idle, "timed out waiting for the requests in flight");
     await listener.close(hasFailed ? 0 : CLOSE_GRACE_MS);
-    for (const part of this.#parts) {
-      await part.close?.(waitFor);
-    }
-    await this.#housekeeping.stop();
-    this.#services.registration.stop();
-    await this.#services.partitions.close();
+    await this.#closeParts(phase(timeoutMs));
+    await this.#endOwnWork(phase(OWN_WORK_MS));
     if (!hasFailed) {
       this.#currentStatus = "stopped";
       this.#logger.info({}, "the broker has stopped");
     }
+  }
+
+  async #closeParts(waitFor: WaitFor): Promise<void> {
+    for (const part of this.#parts) {
+      await part.close?.(waitFor);
+    }
+  }
+
+  async #endOwnWork(waitFor: WaitFor): Promise<void> {
+    const { partitions, registration } = this.#services;
+    await this.#housekeeping.stop(waitFor);
+    registration.stop();
+    await waitFor(partitions.close(), "timed out waiting for logs to be created or removed");
   }
 
   /** The broker must acknowledge nothing after a failure of its storage or its metadata. */

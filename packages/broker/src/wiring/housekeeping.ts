@@ -15,12 +15,15 @@ export interface HousekeepingTask {
   run(): unknown;
 }
 
+/** Waits for work until the shutdown's timeout, and logs `problem` if the work is late. */
+export type WaitFor = (work: Promise<void>, problem: string) => Promise<void>;
+
 type HousekeepingRuntime = Pick<ServerRuntime, "clock" | "logger" | "stalls">;
 
 export class Housekeeping {
   readonly #runtime: HousekeepingRuntime;
   readonly #timers = new Map<HousekeepingTask, Timer>();
-  readonly #running = new Set<Promise<void>>();
+  readonly #running = new Map<HousekeepingTask, Promise<void>>();
   readonly #startedAtMs: number;
   #isStopped = false;
 
@@ -35,21 +38,25 @@ export class Housekeeping {
     }
     const timer = (task.clock ?? this.#runtime.clock).setTimer(this.#delayOf(task), () => {
       const round = this.#runOnce(task).finally(() => {
-        this.#running.delete(round);
+        this.#running.delete(task);
         this.start(task);
       });
-      this.#running.add(round);
+      this.#running.set(task, round);
     });
     this.#timers.set(task, timer);
   }
 
   /** Starts no further round and waits for those under way. */
-  async stop(): Promise<void> {
+  async stop(waitFor: WaitFor): Promise<void> {
     this.#isStopped = true;
     for (const timer of this.#timers.values()) {
       timer.cancel();
     }
-    await Promise.all(this.#running);
+    await Promise.all(
+      Array.from(this.#running, ([{ name }, round]) =>
+        waitFor(round, `timed out waiting for the periodic task "${name}"`),
+      ),
+    );
   }
 
   /** Tasks with intervals of whole seconds stay in step, so that they share one wake-up of the process. */
@@ -68,6 +75,10 @@ export class Housekeeping {
       await task.run();
       stalls?.resolved(work);
     } catch (error) {
+      if (this.#isStopped) {
+        logger.debug({ task: task.name, error }, "housekeeping failed while the broker stops");
+        return;
+      }
       stalls?.[task.intervalMs <= RETRY_LOOP_MS_MAX ? "retrying" : "blocked"](work, error);
       logger.error({ task: task.name, error }, "housekeeping failed; it is tried again");
     }

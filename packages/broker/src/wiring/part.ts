@@ -6,7 +6,7 @@ import type { BrokerServices } from "../broker-services.js";
 import type { Route } from "../http/route.js";
 import type { BrokerStatus } from "../monitoring/health.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
-import type { HousekeepingTask } from "./housekeeping.js";
+import type { HousekeepingTask, WaitFor } from "./housekeeping.js";
 
 export interface PartContext extends BrokerServices {
   readonly logs: LogManager;
@@ -25,9 +25,6 @@ export interface Part {
   disconnectClients?(): void;
   /** Ends the part's long polls, before the broker waits for the requests in flight. */
   drain?(): void;
-  /** Runs after the connections have closed, the features before the core. */
+  /** Runs after the connections have closed, the features before the core. It waits only through `waitFor`. */
   close?(waitFor: WaitFor): Promise<void>;
 }
-
-/** Waits for work until the shutdown's timeout, and logs `problem` if the work is late. */
-export type WaitFor = (work: Promise<void>, problem: string) => Promise<void>;

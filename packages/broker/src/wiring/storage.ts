@@ -62,7 +62,7 @@ export function storagePart(broker: PartContext): Part {
     ],
     metrics: (text) => addStorage(text, broker),
     drain: () => cuts.close(),
-    close: () => logs.cleaner.stop(),
+    close: (waitFor) => waitFor(logs.cleaner.stop(), "timed out waiting for the log cleaner"),
   };
 }
 
