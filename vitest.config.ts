@@ -43,7 +43,7 @@ export const allTests = [
  * crash points, thousands of drawn cases, and real loads. Their subjects also have cheaper tests.
  */
 const longTests = [
-  "packages/broker/src/features/queues/limits/model.test.ts",
+  "packages/broker/src/features/queues/delivery/model.test.ts",
   "packages/client-producer/src/delivery-model.test.ts",
   "packages/controller/src/quorum/quorum-storm.test.ts",
   "packages/runtime/src/sim/storm.test.ts",

@@ -28,17 +28,17 @@ it("keeps features out of the broker's core, and orders them among each other", 
   const layout = JSON.parse(rules).folders["@millrace/broker"];
   const isRefused = (from: string, to: string) => folderProblem(layout, from, to) !== undefined;
   for (const folder of layout.order.filter((each: string) => each !== "features")) {
-    expect(isRefused(`${folder}/any.ts`, "features/queues/queues.js"), folder).toBe(true);
+    expect(isRefused(`${folder}/any.ts`, "features/queues/delivery/queues.js"), folder).toBe(true);
   }
-  expect(isRefused("broker-services.ts", "features/queues/queues.js")).toBe(true);
+  expect(isRefused("broker-services.ts", "features/queues/delivery/queues.js")).toBe(true);
   expect(isRefused("broker.ts", "features/start-features.js")).toBe(false);
-  expect(isRefused("features/queues/queues.ts", "partitions/partition.js")).toBe(false);
+  expect(isRefused("features/queues/delivery/queues.ts", "partitions/partition.js")).toBe(false);
   expect(isRefused("features/mirrors/topics.ts", "features/queues/shared.js")).toBe(false);
-  expect(isRefused("features/mirrors/topics.ts", "features/queues/queues.js")).toBe(true);
-  expect(isRefused("features/queues/queues.ts", "features/mirrors/shared.js")).toBe(true);
+  expect(isRefused("features/mirrors/topics.ts", "features/queues/delivery/queues.js")).toBe(true);
+  expect(isRefused("features/queues/delivery/queues.ts", "features/mirrors/shared.js")).toBe(true);
   // The files at the top are no way around the order.
   expect(isRefused("features/feature-state.ts", "features/mirrors/shared.js")).toBe(true);
-  expect(isRefused("features/queues/queues.ts", "features/states.js")).toBe(true);
+  expect(isRefused("features/queues/delivery/queues.ts", "features/states.js")).toBe(true);
   expect(isRefused("features/mirrors/topics.ts", "features/states.js")).toBe(false);
-  expect(isRefused("features/queues/queues.ts", "features/list.js")).toBe(true);
+  expect(isRefused("features/queues/delivery/queues.ts", "features/list.js")).toBe(true);
 });

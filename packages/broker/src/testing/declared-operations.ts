@@ -5,8 +5,8 @@ import * as balancing from "../features/balancing/operations.js";
 import * as keys from "../features/keys/operations.js";
 import * as mirrors from "../features/mirrors/operations.js";
 import * as objectStorage from "../features/object-storage/operations.js";
-import * as shareGroups from "../features/queues/kafka/operations.js";
 import * as queues from "../features/queues/operations.js";
+import * as shareGroups from "../features/queues/requests/kafka/operations.js";
 import * as registry from "../features/registry/operations.js";
 import * as scheduling from "../features/scheduling/operations.js";
 import {

@@ -6,19 +6,23 @@ import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
-import { forgetDeletedQueues } from "./control/queue-object.js";
-import { RateLimits } from "./control/rate-limits.js";
-import { describeGroupQueues, newFigureReads, type QueueFigures } from "./figures/queue-figures.js";
-import * as kafkaOperations from "./kafka/operations.js";
-import { limitCheck } from "./limits/single-partition.js";
+import {
+  describeGroupQueues,
+  newFigureReads,
+  type QueueFigures,
+} from "./answers/leader/queue-figures.js";
+import { SESSION_IDLE_MS, WaitSessions } from "./answers/waits/wait-sessions.js";
+import { Queues } from "./delivery/queues.js";
 import * as operations from "./operations.js";
-import { queueFrom } from "./progress/move-forward.js";
-import { QueueSettings } from "./queue-settings.js";
-import { Queues } from "./queues.js";
-import { RecentChanges } from "./recent-changes.js";
+import { RecentChanges } from "./requests/jobs/recent-changes.js";
+import * as kafkaOperations from "./requests/kafka/operations.js";
+import { limitCheck } from "./requests/settings/single-partition.js";
+import { UniqueTurns } from "./requests/unique/unique-turns.js";
 import type { QueueBroker } from "./services.js";
-import { UniqueTurns } from "./unique/unique-turns.js";
-import { SESSION_IDLE_MS, WaitSessions } from "./waits/wait-sessions.js";
+import { forgetDeletedQueues } from "./settings/queue-object.js";
+import { QueueSettings } from "./settings/queue-settings.js";
+import { RateLimits } from "./settings/rate-limits.js";
+import { queueFrom } from "./storage/move-forward.js";
 
 /** A scrape waits this long for a group's figures, and omits them afterwards. */
 const SCRAPE_MS = 3_000;

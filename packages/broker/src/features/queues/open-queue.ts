@@ -3,13 +3,13 @@
 import type { Offset } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Isolation, Partition } from "../../partitions/partition.js";
-import type { QueueGate } from "./control/queue-gate.js";
-import type { AttemptHistory } from "./figures/attempt-history.js";
-import type { QueueNotes } from "./notes/job-notes.js";
-import type { QueueStore } from "./progress/queue-store.js";
-import type { QueueHolder } from "./queue-holder.js";
-import type { QueueSettings } from "./queue-settings.js";
-import type { QueueWindow } from "./window/queue-window.js";
+import type { AttemptHistory } from "./jobs/attempt-history.js";
+import type { QueueNotes } from "./jobs/job-notes.js";
+import type { QueueHolder } from "./jobs/queue-holder.js";
+import type { QueueWindow } from "./jobs/queue-window.js";
+import type { QueueGate } from "./settings/queue-gate.js";
+import type { QueueSettings } from "./settings/queue-settings.js";
+import type { QueueStore } from "./storage/queue-store.js";
 
 /** The outcomes of records, as the broker's metrics count them. */
 export type QueueCounts = Record<

@@ -17,35 +17,45 @@ import { ofGroup } from "../../requests/authorization.js";
 import type { Call } from "../../requests/operation.js";
 import { allSliced } from "../../requests/slices.js";
 import { itemError } from "../../util/wire-error.js";
-import { applyRecord } from "./claims/acknowledged-record.js";
-import { holdRenewal } from "./claims/held-renewal.js";
-import { readerRights } from "./control/rights.js";
-import { PartitionRanks } from "./delivery/partition-ranks.js";
-import { attachQueue, PARTITION_NAME_BYTES, pollQueues } from "./delivery/queue-poll.js";
-import { describeGroupQueues, describeLedQueues } from "./figures/queue-figures.js";
-import { shareHeartbeat, whenStored } from "./member-requests.js";
-import { takeNotes } from "./notes/take-notes.js";
-import { admitPages } from "./parking/copied-pages.js";
-import type { QueueHolder } from "./queue-holder.js";
-import { listJobs } from "./queue-jobs.js";
-import type { QueuePartition } from "./queue-partition.js";
-import { QueueSettings } from "./queue-settings.js";
-import { endRemovedJobs, type Refused, verifyRemovals } from "./removal/running-jobs.js";
+import { describeGroupQueues, describeLedQueues } from "./answers/leader/queue-figures.js";
+import { listJobs } from "./answers/leader/queue-jobs.js";
+import { applyRecord } from "./delivery/acknowledged-record.js";
+import type { QueuePartition } from "./delivery/queue-partition.js";
+import type { QueueHolder } from "./jobs/queue-holder.js";
+import { readerRights } from "./requests/rights.js";
+import { holdRenewal } from "./requests/workers/held-renewal.js";
+import { shareHeartbeat, whenStored } from "./requests/workers/member-requests.js";
+import { PartitionRanks } from "./requests/workers/partition-ranks.js";
+import { attachQueue, PARTITION_NAME_BYTES, pollQueues } from "./requests/workers/queue-poll.js";
+import { endRemovedJobs, type Refused, verifyRemovals } from "./requests/workers/running-jobs.js";
+import { takeNotes } from "./requests/workers/take-notes.js";
 import type { QueueBroker } from "./services.js";
+import { QueueSettings } from "./settings/queue-settings.js";
+import { admitPages } from "./storage/copied-pages.js";
 
-export { changeJob, countJobs, findJob, recallChange, sweepJobs } from "./answers/operations.js";
-export { createQueue } from "./control/create-queue.js";
-export { alterQueueSettings, describeQueueSettings, queuePermits } from "./control/operations.js";
-export { claimQueueTopic } from "./control/queue-object.js";
-export { readFailures } from "./figures/read-failures.js";
-export { limitQueue, listLimitedKeys } from "./limits/operations.js";
-export { listEndedJobs } from "./lists/list-ended.js";
-export { readEndedJobs } from "./lists/read-ended.js";
-export { changeQueueJobs, sweepQueue } from "./removal/operations.js";
-export { readJobs } from "./search/read-jobs.js";
-export { searchRecords } from "./search/search-records.js";
-export { addUniqueJobs } from "./unique/operations.js";
-export { awaitJobs } from "./waits/operations.js";
+export { readFailures } from "./answers/leader/read-failures.js";
+export { readJobs } from "./answers/leader/read-jobs.js";
+export { searchRecords } from "./answers/leader/search-records.js";
+export { listEndedJobs } from "./answers/lists/list-ended.js";
+export { readEndedJobs } from "./answers/lists/read-ended.js";
+export { awaitJobs } from "./answers/waits/operations.js";
+export { changeQueueJobs, sweepQueue } from "./requests/jobs/leader-operations.js";
+export {
+  changeJob,
+  countJobs,
+  findJob,
+  recallChange,
+  sweepJobs,
+} from "./requests/jobs/operations.js";
+export { createQueue } from "./requests/settings/create-queue.js";
+export { limitQueue, listLimitedKeys } from "./requests/settings/limit-operations.js";
+export {
+  alterQueueSettings,
+  describeQueueSettings,
+  queuePermits,
+} from "./requests/settings/operations.js";
+export { addUniqueJobs } from "./requests/unique/operations.js";
+export { claimQueueTopic } from "./settings/queue-object.js";
 
 export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> = {
   authorize: memberAuthorization,

@@ -1,10 +1,10 @@
 // The services that the operations of queues use.
 
 import type { Needs } from "../../broker-services.js";
-import type { RateLimits } from "./control/rate-limits.js";
-import type { FigureReads } from "./figures/figure-reads.js";
-import type { Queues } from "./queues.js";
-import type { RecentChanges } from "./recent-changes.js";
+import type { Queues } from "./delivery/queues.js";
+import type { RecentChanges } from "./requests/jobs/recent-changes.js";
+import type { RateLimits } from "./settings/rate-limits.js";
+import type { FigureReads } from "./storage/figure-reads.js";
 
 export type QueueBroker = Needs<
   | "advertisedUrl"

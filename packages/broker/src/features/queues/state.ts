@@ -2,8 +2,8 @@
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import type { FeatureState } from "../feature-state.js";
-import { restoreGroups, rewindGroups } from "./progress/promoted-groups.js";
-import { loadGroups, repairGroups } from "./progress/restored-groups.js";
+import { restoreGroups, rewindGroups } from "./storage/promoted-groups.js";
+import { loadGroups, repairGroups } from "./storage/restored-groups.js";
 
 export const queuesState: FeatureState = {
   onRestore: { repair: repairGroups },

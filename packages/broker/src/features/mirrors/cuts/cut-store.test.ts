@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { pageWith } from "../../queues/parking/job-page.js";
-import { ParkedJobs } from "../../queues/parking/parked-jobs.js";
-import { positionOf, windowOf } from "../../queues/progress/queue-progress.js";
-import { QueueWindow } from "../../queues/window/queue-window.js";
+import { pageWith } from "../../queues/jobs/job-page.js";
+import { ParkedJobs } from "../../queues/jobs/parked-jobs.js";
+import { QueueWindow } from "../../queues/jobs/queue-window.js";
+import { positionOf, windowOf } from "../../queues/storage/queue-progress.js";
 import { CUT_BYTES_MAX } from "./cut-machine.js";
 import { CutStore } from "./cut-store.js";
 

@@ -1,7 +1,7 @@
 import { MillraceError } from "@millrace/protocol";
 import { expect, it } from "vitest";
-import { positionOf } from "../../queues/progress/queue-progress.js";
-import { QueueWindow } from "../../queues/window/queue-window.js";
+import { QueueWindow } from "../../queues/jobs/queue-window.js";
+import { positionOf } from "../../queues/storage/queue-progress.js";
 import { causeOf } from "../problems.js";
 import { GroupFollower } from "./follow-groups.js";
 

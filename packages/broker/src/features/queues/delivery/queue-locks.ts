@@ -3,8 +3,7 @@
 import type { Offset } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
 import { jobClock } from "@millrace/runtime/internal";
-import type { OpenQueue } from "../open-queue.js";
-import type { QueueHolder } from "../queue-holder.js";
+import type { QueueHolder } from "../jobs/queue-holder.js";
 import {
   culpritDelayMs,
   interrupted,
@@ -12,7 +11,8 @@ import {
   type QueueRange,
   type RangeState,
   type Span,
-} from "../window/queue-window.js";
+} from "../jobs/queue-window.js";
+import type { OpenQueue } from "../open-queue.js";
 
 const INTERRUPTED =
   "The attempt ended without an outcome: its worker stopped, or its lock expired.";

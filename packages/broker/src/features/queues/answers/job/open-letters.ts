@@ -1,0 +1,106 @@
+// Tells which dead letters are open: neither retried, replayed nor dropped.
+
+import { errorFromItem } from "@millrace/client-core";
+import type { TopicImage } from "@millrace/controller";
+import { visibleTopic } from "@millrace/controller/internal";
+import {
+  deadLetterMarksGroup,
+  deadLetterTopicOf,
+  finishedLetters,
+  HAS_RETRIES,
+  type LetterSpan,
+} from "@millrace/protocol/internal";
+import { within } from "../../../../util/within.js";
+import type { QueueBroker } from "../../services.js";
+import { askNode, leaderOf } from "./peer-requests.js";
+import type { QueueReader } from "./queue-reader.js";
+import type { Letter } from "./side-records.js";
+
+/** The other counts of a queue wait no longer for that of its failed jobs. */
+const COUNT_TIMEOUT_MS = 2_000;
+
+interface Marks {
+  /** The finished offsets of each partition. */
+  readonly finished: ReadonlyMap<number, LetterSpan[]>;
+  readonly hasRetries: boolean;
+}
+
+interface FailedCount {
+  readonly count: number;
+  /** The part of `count` that may be no failed jobs. */
+  readonly unread: number;
+}
+
+export async function marksOf(broker: QueueBroker, topic: TopicImage): Promise<Marks> {
+  const groupId = deadLetterMarksGroup(topic);
+  const coordinator = await broker.groups.locate(groupId);
+  const request = { groupId, partitions: null, withProgress: true };
+  const { partitions } = await askNode(broker, coordinator, "offsetFetch", request);
+  const own = partitions.filter(({ topicId }) => topicId === topic.topicId);
+  const refused = own.find(({ errorCode }) => errorCode !== 0);
+  if (refused !== undefined) {
+    throw errorFromItem(refused);
+  }
+  return {
+    finished: new Map(own.map((marks) => [marks.partition, finishedLetters(marks)])),
+    hasRetries: own.some(({ metadata }) => metadata === HAS_RETRIES),
+  };
+}
+
+/**
+ * Resolves to whether the letter's failure is the last outcome of its job's id. The job of a finished
+ * letter may have run again with success. Any replay keeps a job's own id, and the marks tell
+ * whether one has kept a generated id.
+ */
+export async function isLastOutcome(
+  { access, broker }: QueueReader,
+  { offset, partition, topic }: Letter,
+  { hasRecord, isGeneratedId }: { readonly hasRecord: boolean; readonly isGeneratedId: boolean },
+): Promise<boolean> {
+  // A later run would lie behind the job's record, and would have been found.
+  if (
+    hasRecord &&
+    (isGeneratedId || !access.may("describe", "group", deadLetterMarksGroup(topic)))
+  ) {
+    return true;
+  }
+  const { finished, hasRetries } = await marksOf(broker, topic);
+  const isOpen = !finished.get(partition)?.some(({ from, to }) => from <= offset && offset < to);
+  return isOpen || (isGeneratedId && !hasRetries);
+}
+
+async function countOpen(
+  broker: QueueBroker,
+  queue: string,
+  topic: TopicImage,
+): Promise<FailedCount> {
+  const { finished } = await marksOf(broker, topic);
+  const responses = await Promise.all(
+    topic.partitions.map(async ({ partition }) => {
+      const request = {
+        queue,
+        topicId: topic.topicId,
+        partition,
+        finished: finished.get(partition) ?? [],
+      };
+      return await askNode(broker, leaderOf(broker, topic, partition), "readFailures", request);
+    }),
+  );
+  // Two letters of one failure can lie in different partitions.
+  const jobs = new Set(responses.flatMap(({ fingerprints }) => fingerprints));
+  const unread = responses.reduce((sum, { unreadCount }) => sum + unreadCount, 0);
+  return { count: jobs.size + unread, unread };
+}
+
+/** Counts a defined queue's jobs that have an open letter. Resolves to undefined while a leader is away. */
+export async function countFailed(
+  broker: QueueBroker,
+  queue: string,
+): Promise<FailedCount | undefined> {
+  const topic = visibleTopic(broker.controller.image, deadLetterTopicOf(queue));
+  return topic === undefined
+    ? { count: 0, unread: 0 }
+    : await within(broker.runtime.clock, COUNT_TIMEOUT_MS, countOpen(broker, queue, topic)).catch(
+        () => undefined,
+      );
+}

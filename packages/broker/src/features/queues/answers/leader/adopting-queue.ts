@@ -1,0 +1,26 @@
+// Opens a queue without workers, so that it can adopt the result of a worker that has died.
+
+import type { Partition } from "../../../../partitions/partition.js";
+import { QueueHolder } from "../../jobs/queue-holder.js";
+import type { QueueBroker } from "../../services.js";
+import { QueueStore } from "../../storage/queue-store.js";
+
+/** Runs the work while the queue is open. One that is new or was reset stays closed, as it has delivered nothing. */
+export async function withAdoptingQueue<Result>(
+  broker: QueueBroker,
+  groupId: string,
+  partition: Partition,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const isOpen = broker.queues.find(groupId, partition)?.window !== undefined;
+  if (isOpen || (await new QueueStore(broker, groupId, partition).read()).formerLeaderEpoch < 0) {
+    return await work();
+  }
+  const holder = new QueueHolder({ groupId, memberId: "" }, false);
+  try {
+    await broker.queues.attach(holder, partition);
+    return await work();
+  } finally {
+    holder.close();
+  }
+}

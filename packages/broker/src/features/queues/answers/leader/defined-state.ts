@@ -1,0 +1,28 @@
+// The state of a queue of `defineQueue`. Its jobs can precede its group, which a sender may lack the
+// right to create.
+
+import { isMillraceError } from "@millrace/protocol";
+import type { Partition } from "../../../../partitions/partition.js";
+import type { QueueHolder } from "../../jobs/queue-holder.js";
+import { QueueWindow } from "../../jobs/queue-window.js";
+import { workerDefaults } from "../../requests/settings/create-queue.js";
+import type { QueueBroker } from "../../services.js";
+import type { QueueDefaults } from "../../settings/queue-settings.js";
+import { currentState } from "./queue-figures.js";
+
+export const isMissingGroup = (error: unknown): boolean =>
+  isMillraceError(error) && error.code === "GROUP_ID_NOT_FOUND";
+
+/** Like `currentState`. Before the queue's group has started, all jobs wait. */
+export async function definedState(
+  broker: QueueBroker,
+  partition: Partition,
+): Promise<{ defaults: QueueDefaults; window: QueueWindow<QueueHolder> }> {
+  const state = await currentState(broker, partition.topic, partition).catch((error: unknown) =>
+    isMissingGroup(error) ? undefined : Promise.reject(error),
+  );
+  return {
+    defaults: state?.defaults ?? workerDefaults,
+    window: state?.window ?? new QueueWindow(partition.logStartOffset),
+  };
+}

@@ -1,0 +1,311 @@
+// The jobs of a queue in a partition that this node leads: their states from the window, and their
+// contents from the log.
+
+import {
+  type DecodedRecord,
+  MillraceError,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import {
+  asJobToken,
+  countsFor,
+  JOB_PREVIEW_BYTES,
+  JOB_TOKEN_HEADER,
+  jobStates,
+  LASTING_PRODUCER_EPOCH,
+  priorityIn,
+  RECORD_COPY_HEADER,
+  RECORD_ID_BYTES_MAX,
+  RECORD_ID_HEADER,
+} from "@millrace/protocol/internal";
+import { type Clock, createTextDecoder } from "@millrace/runtime";
+import { Budget, jobClock } from "@millrace/runtime/internal";
+import { BatchCursor, type OpenBatch } from "../../../../partitions/batch-cursor.js";
+import type { Isolation, Partition } from "../../../../partitions/partition.js";
+import type { JobNote, QueueNotes } from "../../jobs/job-notes.js";
+import type { QueueHolder } from "../../jobs/queue-holder.js";
+import type { QueueRange, QueueWindow } from "../../jobs/queue-window.js";
+import type { QueueBroker } from "../../services.js";
+import { QueueSettings, UNCOMMITTED } from "../../settings/queue-settings.js";
+import { definedState } from "./defined-state.js";
+import { bytesOf, type JobContent, LIST_BYTES, listedContentOf } from "./job-content.js";
+import { jobName, visitNamed } from "./named-records.js";
+import { currentState } from "./queue-figures.js";
+
+type Page = ResponseOf<"listQueueJobs">;
+type Job = Page["jobs"][number];
+type Status = Pick<
+  Job,
+  | "attempts"
+  | "memberId"
+  | "retryAt"
+  | "state"
+  | "isRemoved"
+  | "isHeldBack"
+  | "startedAt"
+  | "worker"
+  | keyof JobNote
+>;
+type Window = QueueWindow<QueueHolder>;
+
+/** The leader's view of a queue's jobs. */
+export interface QueueView {
+  readonly window: Window;
+  readonly notes: QueueNotes;
+  readonly clock: Clock;
+}
+
+const READ_BYTES = new Budget("queue.list.read.bytes", 32 * 1024);
+/** One request opens at most this many batches, which keeps its work short. */
+const BATCHES_MAX = new Budget("queue.list.batches", 100);
+const DONE = jobStates.indexOf("done");
+const WAITING = jobStates.indexOf("waiting");
+const RETRYING = jobStates.indexOf("retrying");
+const NEVER = Number.POSITIVE_INFINITY;
+
+const decoder = createTextDecoder();
+
+export const inState = (name: (typeof jobStates)[number], attempts: number | null): Status => ({
+  state: jobStates.indexOf(name),
+  attempts,
+  memberId: null,
+  retryAt: null,
+});
+
+/** Clients up to 0.5.0 know no state for it, and read `failed`. */
+const REMOVED: Status = { ...inState("failed", null), isRemoved: true };
+
+function statusIn(range: QueueRange<QueueHolder>, clock: Clock): Status {
+  const { attempts, holder, startedAt, untilMs } = range;
+  if (holder !== undefined) {
+    const { memberId, worker } = holder;
+    return { ...inState("running", attempts), memberId, worker, startedAt };
+  }
+  const delayMs = untilMs - clock.monotonicMs();
+  return delayMs > 0
+    ? { ...inState("retrying", attempts), retryAt: Math.round(clock.nowMs() + delayMs) }
+    : inState("waiting", attempts);
+}
+
+/** Returns undefined for a finished record whose outcome is unknown. */
+export function statusOf(
+  record: DecodedRecord,
+  { clock, notes, window }: QueueView,
+): Status | undefined {
+  const { offset } = record;
+  if (window.removed.isPendingFor(record)) {
+    return REMOVED;
+  }
+  if (offset >= window.next) {
+    return inState("waiting", 0);
+  }
+  const parked = window.parked.find(offset);
+  const range = window.find(offset) ?? parked;
+  if (range !== undefined) {
+    const isHeldBack = parked?.isHeldBack === true || undefined;
+    return { ...statusIn(range, clock), ...notes.get(offset), isHeldBack };
+  }
+  if (window.removed.has(offset)) {
+    return REMOVED;
+  }
+  const outcome = window.outcomes.of(offset);
+  if (outcome === "unknown") {
+    return undefined;
+  }
+  return outcome === "done" ? inState("done", null) : inState("failed", outcome.attempts);
+}
+
+/** Returns the first offset from `from` on that is in the state; infinity for none. */
+function firstIn(window: Window, state: number, from: Offset, clock: Clock): Offset {
+  const range = window.ranges.find(
+    (each) => each.last >= from && statusIn(each, clock).state === state,
+  );
+  const undelivered = state === WAITING ? window.next : NEVER;
+  const parked = firstParkedIn(window, state, from, clock.monotonicMs());
+  return Math.max(from, Math.min(range?.first ?? undelivered, parked));
+}
+
+function firstParkedIn({ parked }: Window, state: number, from: Offset, nowMs: number): Offset {
+  if (state === WAITING) {
+    return parked.firstDueWithin(from, -NEVER, nowMs);
+  }
+  return state === RETRYING ? parked.firstDueWithin(from, nowMs, NEVER) : NEVER;
+}
+
+export function jobOf(
+  { headers, key, offset, timestamp, value }: DecodedRecord,
+  status: Status,
+): Job {
+  const id = headers.findLast((header) => header.key === RECORD_ID_HEADER)?.value;
+  const token = headers.findLast((header) => header.key === JOB_TOKEN_HEADER)?.value;
+  // A copy frees the batch.
+  const preview = (bytes: Uint8Array | null) =>
+    bytes && new Uint8Array(bytes.subarray(0, JOB_PREVIEW_BYTES));
+  return {
+    ...status,
+    offset,
+    timestamp,
+    recordId: id ? decoder.decode(id.subarray(0, RECORD_ID_BYTES_MAX)) : null,
+    token: asJobToken(token && decoder.decode(token.subarray(0, RECORD_ID_BYTES_MAX))),
+    priority: priorityIn(headers),
+    key: preview(key),
+    value: preview(value),
+    valueBytes: value?.length ?? 0,
+  };
+}
+
+/** Collects the jobs of one response. */
+class PageBuilder {
+  readonly #request: RequestOf<"listQueueJobs">;
+  readonly #topic: string;
+  readonly #jobs: Job[] = [];
+  readonly #contents: (JobContent | null)[] = [];
+  readonly #copies: Offset[] = [];
+  #bytes = 0;
+
+  constructor(request: RequestOf<"listQueueJobs">, topic: string) {
+    this.#request = request;
+    this.#topic = topic;
+  }
+
+  get hasRoom(): boolean {
+    return this.#jobs.length < this.#request.limit && this.#bytes < LIST_BYTES.limit;
+  }
+
+  add({ header }: OpenBatch, record: DecodedRecord, status: Status): void {
+    const { groupId, withContent, withCopies } = this.#request;
+    if (withCopies && !countsFor({ kind: "group", groupId }, record, this.#topic)) {
+      return;
+    }
+    const job = jobOf(record, status);
+    const content = withContent ? listedContentOf(record) : undefined;
+    this.#jobs.push(job);
+    this.#contents.push(content ?? null);
+    this.#bytes += bytesOf(content);
+    const isVouchedFor =
+      (job.recordId !== null || header.producerEpoch === LASTING_PRODUCER_EPOCH) &&
+      !record.headers.some(({ key }) => key === RECORD_COPY_HEADER);
+    if ((job.recordId ?? job.token) !== undefined && !isVouchedFor) {
+      this.#copies.push(job.offset);
+    }
+  }
+
+  finish(nextOffset: Offset | null): Page {
+    const { withContent, withCopies } = this.#request;
+    return {
+      jobs: this.#jobs,
+      nextOffset,
+      contents: withContent ? this.#contents : undefined,
+      copies: withCopies ? this.#copies : undefined,
+    };
+  }
+}
+
+/** Only `queue.jobs` asks for copies. Other lists report a missing group. */
+function stateToList(
+  broker: QueueBroker,
+  { groupId, withCopies }: RequestOf<"listQueueJobs">,
+  partition: Partition,
+): ReturnType<typeof currentState | typeof definedState> {
+  return withCopies === true && groupId === partition.topic
+    ? definedState(broker, partition)
+    : currentState(broker, groupId, partition);
+}
+
+/** @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_LEADER_OR_FOLLOWER`, ... */
+export async function listJobs(
+  broker: QueueBroker,
+  request: RequestOf<"listQueueJobs">,
+): Promise<Page> {
+  const { groupId, state } = request;
+  const { compute } = broker.runtime;
+  const clock = jobClock(broker.runtime.clock);
+  const partition = broker.partitions.led(request.topicId, request.partition);
+  if (partition.leader?.isCaughtUp === false) {
+    throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
+  }
+  const { defaults, window } = await stateToList(broker, request, partition);
+  if (window === undefined) {
+    return { jobs: [], nextOffset: null };
+  }
+  const isolation = new QueueSettings(groupId, broker).isolation(defaults);
+  const view = { window, notes: broker.queues.notes.of(groupId, partition), clock };
+  if (request.search) {
+    return await searchJobs(broker, request, { partition, view, isolation, ...request.search });
+  }
+  const readableEnd = partition.readableEnd(isolation);
+  // A job behind an open transaction is found by its offset, although no list has it yet.
+  const end = state === null ? Math.min(request.offset + 1, partition.highWatermark) : readableEnd;
+  const seek = (from: Offset): Offset =>
+    state === null ? from : firstIn(window, state, from, clock);
+  const cursor = new BatchCursor(partition, compute, READ_BYTES.limit);
+  const page = new PageBuilder(request, partition.topic);
+  let offset = seek(Math.max(request.offset, partition.logStartOffset));
+  for (let count = 0; count < BATCHES_MAX.limit && offset < end && page.hasRoom; count++) {
+    const batch: OpenBatch = await cursor.get(
+      offset,
+      offset < readableEnd ? isolation : UNCOMMITTED,
+    );
+    const batchEnd = Math.min(batch.header.lastOffset + 1, end);
+    // The window may have changed during the read.
+    offset = seek(offset);
+    while (offset < batchEnd && page.hasRoom) {
+      const record = batch.record(offset);
+      const status = record && statusOf(record, view);
+      if (
+        record !== undefined &&
+        status !== undefined &&
+        status.state === (state ?? status.state)
+      ) {
+        page.add(batch, record, status);
+      }
+      offset = seek(batch.offsets[batch.indexOf(offset + 1)] ?? batchEnd);
+    }
+  }
+  return page.finish(offset < end ? offset : null);
+}
+
+interface Search extends NonNullable<RequestOf<"listQueueJobs">["search"]> {
+  readonly partition: Partition;
+  readonly view: QueueView;
+  readonly isolation: Isolation;
+}
+
+/** Lists the jobs with an id or a token, also replays and those older than the window of record ids. */
+async function searchJobs(
+  broker: QueueBroker,
+  { groupId, limit, offset }: RequestOf<"listQueueJobs">,
+  { finishedSince, isolation, partition, recordId, view }: Search,
+): Promise<Page> {
+  const { clock, window } = view;
+  const withFinished = finishedSince !== null;
+  const finishedFrom = Math.min(
+    withFinished ? await startOfWindow(partition, finishedSince, clock.nowMs()) : NEVER,
+    finishedSince === 0 ? (window.outcomes.recent?.from ?? NEVER) : NEVER,
+  );
+  const skip = (from: Offset): Offset =>
+    Math.max(from, Math.min(finishedFrom, window.firstUnfinished(from)));
+  const jobs: Job[] = [];
+  const query = { partition, isolation, name: jobName(recordId), offset, skip };
+  const nextOffset = await visitNamed(broker, query, (record) => {
+    const status = statusOf(record, view);
+    const isWanted = status !== undefined && (withFinished || status.state < DONE);
+    if (isWanted && countsFor({ kind: "group", groupId }, record, partition.topic)) {
+      jobs.push(jobOf(record, status));
+    }
+    return jobs.length === limit;
+  });
+  return { jobs, nextOffset };
+}
+
+/** Returns an offset before the records since a time, which a sender may have chosen freely. */
+export function startOfWindow(
+  { log, wholeLog }: Partition,
+  sinceMs: number,
+  nowMs: number,
+): Promise<Offset> {
+  const windowStartMs = Math.max(0, nowMs - (log.config.deduplicationWindowMs ?? 0));
+  return wholeLog.searchStart(sinceMs > nowMs ? windowStartMs : Math.max(sinceMs, windowStartMs));
+}

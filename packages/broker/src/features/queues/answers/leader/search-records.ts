@@ -1,0 +1,85 @@
+// Finds a record of any age by its name and a header. Clients find a job's result and its dead
+// letter this way.
+
+import { textBytes } from "@millrace/client-core";
+import { type DecodedRecord, MillraceError, type ResponseOf } from "@millrace/protocol";
+import { cutBatch, LETTER_OFFSET_HEADER } from "@millrace/protocol/internal";
+import { type Compute, createTextDecoder } from "@millrace/runtime";
+import type { NativeOperation } from "../../../../handlers/base/handler.js";
+import type { OpenBatch } from "../../../../partitions/batch-cursor.js";
+import { COMMITTED } from "../../../../partitions/partition.js";
+import type { QueueBroker } from "../../services.js";
+import { CONTENT_BYTES_MAX } from "./job-content.js";
+import { hasHeader, jobName, lastOffsetsOfJobs, letterName, visitNamed } from "./named-records.js";
+
+type Found = NonNullable<ResponseOf<"searchRecords">["record"]>;
+
+const HEADERS_MAX = 64;
+const HEADER_BYTES_MAX = 4_096;
+
+const decoder = createTextDecoder();
+
+export function foundOf(record: DecodedRecord, maxBytes: number): Found {
+  const { headers, key, offset, timestamp, value } = record;
+  // A copy frees the batch.
+  const startOf = (bytes: Uint8Array | null): Uint8Array | null =>
+    bytes && new Uint8Array(bytes.subarray(0, maxBytes));
+  const own = headers.filter((it) => it.key.startsWith("__") && it.key.length <= HEADER_BYTES_MAX);
+  return {
+    offset,
+    timestamp,
+    key: startOf(key),
+    value: startOf(value),
+    valueBytes: value?.length ?? 0,
+    headers: own.slice(0, HEADERS_MAX).map((header) => ({
+      key: header.key,
+      value: header.value ? decoder.decode(header.value.subarray(0, HEADER_BYTES_MAX)) : "",
+    })),
+  };
+}
+
+interface Match {
+  readonly record: DecodedRecord;
+  readonly batch: OpenBatch;
+}
+
+function batchOf({ batch, record }: Match, compute: Compute): Uint8Array | undefined {
+  const index = batch.indexOf(record.offset);
+  const part = batch.cut(index, index + 1);
+  return part.length > CONTENT_BYTES_MAX
+    ? undefined
+    : cutBatch(batch.bytes, { parts: [part], recordCount: 1 }, compute);
+}
+
+export const searchRecords: NativeOperation<"searchRecords", QueueBroker> = {
+  authorize: { topic: "read", whole: ({ topicId }) => [{ topicId }] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request) {
+    const { header, maxBytes, sinceMs, wantsLast } = request;
+    const partition = broker.partitions.led(request.topicId, request.partition);
+    if (partition.leader?.isCaughtUp === false) {
+      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
+    }
+    const start = sinceMs < 0 ? 0 : await partition.wholeLog.searchStart(sinceMs);
+    const offset = Math.max(start, request.offset);
+    if (request.names !== undefined) {
+      const lastOffsets = await lastOffsetsOfJobs(broker, partition, request.names, offset);
+      return { body: { record: null, nextOffset: null, lastOffsets } };
+    }
+    const wanted = textBytes(header?.value ?? "");
+    let found: Match | undefined;
+    const letter = header?.key === LETTER_OFFSET_HEADER ? letterName(header.value) : undefined;
+    const name = request.name === null ? letter : jobName(request.name);
+    const query = { partition, isolation: COMMITTED, name, offset } as const;
+    const nextOffset = await visitNamed(broker, query, (record, batch) => {
+      if (record.timestamp < sinceMs || (header && !hasHeader(record, header.key, wanted))) {
+        return false;
+      }
+      found = { record, batch };
+      return !wantsLast;
+    });
+    const batch = found && request.withBatch ? batchOf(found, broker.runtime.compute) : undefined;
+    return { body: { record: found ? foundOf(found.record, maxBytes) : null, nextOffset, batch } };
+  },
+};

@@ -1,0 +1,261 @@
+// Applies a user's changes to the jobs of an open queue: makes retrying jobs due, and removes jobs.
+// The methods change the state in memory. Their caller stores it before it answers.
+
+import { type DecodedRecord, MillraceError, type Offset } from "@millrace/protocol";
+import { changeResults, jobChanges } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
+import { BatchCursor } from "../../../partitions/batch-cursor.js";
+import type { QueueHolder } from "../jobs/queue-holder.js";
+import { lengthOf, type Span } from "../jobs/queue-window.js";
+import { PENDING_REMOVALS_MAX } from "../jobs/removed-jobs.js";
+import type { OpenQueue } from "../open-queue.js";
+import { UNCOMMITTED } from "../settings/queue-settings.js";
+import { countBacklogGaps } from "../storage/backlog-gaps.js";
+import { countGapsAmong, unreadOffsets } from "../storage/unread-gaps.js";
+import type { JobEndings } from "./job-endings.js";
+
+export interface NamedJob {
+  readonly offset: Offset;
+  /** Null fits any record. */
+  readonly timestamp: number | null;
+}
+
+/** The offsets from `from` up to, and without, `end`. */
+export interface OffsetRange {
+  readonly from: Offset;
+  readonly end: Offset;
+}
+
+export interface Sweep {
+  /** One of `jobChanges`. */
+  readonly change: number;
+  readonly waiting: boolean;
+  readonly retrying: boolean;
+}
+
+const READ_BYTES = new Budget("queue.change.read.bytes", 32 * 1024);
+/** The time for which a sweep reads a backlog to count its jobs. */
+const COUNT_TIME_LIMIT_MS = 1_000;
+/** One step of a sweep changes this many pages, so that one write holds it. */
+const SWEPT_PAGES_MAX = new Budget("queue.sweep.pages", 16);
+
+const LETTER_CHECK_MS = 10;
+
+const one = (offset: Offset): Span => ({ first: offset, last: offset });
+
+export class JobChanges {
+  readonly #queue: OpenQueue;
+  readonly #endings: JobEndings;
+
+  constructor(queue: OpenQueue, endings: JobEndings) {
+    this.#endings = endings;
+    this.#queue = queue;
+  }
+
+  /** The end of the offsets that the queue can deliver now. */
+  get readableEnd(): Offset {
+    return this.#queue.partition.readableEnd(this.#queue.isolation());
+  }
+
+  /**
+   * Returns one of `changeResults` for each job.
+   * @throws MillraceError if a record cannot be read, or too many removals are pending
+   */
+  async apply(change: number, jobs: readonly NamedJob[]): Promise<number[]> {
+    const { window } = this.#queue;
+    const results: number[] = jobs.map(() => changeResults.unchanged);
+    const cursor = this.#newCursor();
+    const inOrder = [...jobs.entries()].sort(([, a], [, b]) => a.offset - b.offset);
+    for (const [index, { offset, timestamp }] of inOrder) {
+      const mayMatter = window.isUnfinished(offset) || window.removed.has(offset);
+      const record = mayMatter ? await this.#read(cursor, offset) : undefined;
+      if (record !== undefined && record.timestamp === (timestamp ?? record.timestamp)) {
+        await this.#makeRoom();
+        while (this.#endings.awaitsLetter(offset)) {
+          await this.#queue.runtime.clock.sleep(LETTER_CHECK_MS);
+        }
+        results[index] = change === jobChanges.remove ? this.#remove(record) : this.#retry(record);
+      }
+    }
+    return results;
+  }
+
+  /** Changes the jobs at the start of the stretch. Returns their number, and where to go on. */
+  async sweep(sweep: Sweep, { end, from }: OffsetRange): Promise<{ count: number; from: Offset }> {
+    await this.#makeRoom();
+    const { counts, window } = this.#queue;
+    const removes = sweep.change === jobChanges.remove;
+    const step = {
+      from,
+      end: Math.min(end, window.parked.endOfPages(from, SWEPT_PAGES_MAX.limit)),
+    };
+    const pendingBefore = window.pendingRemovals().length;
+    const unread = removes && sweep.waiting ? unreadOffsets(window, this.#queue.nowMs()) : [];
+    const spans = this.#sweepDelivered(sweep, step);
+    const undelivered = { first: window.next, last: step.end - 1 };
+    const takesUndelivered = removes && sweep.waiting && lengthOf(undelivered) > 0;
+    if (takesUndelivered) {
+      window.set(undelivered, undefined);
+      spans.push(undelivered);
+    }
+    let count = spans.reduce((sum, span) => sum + lengthOf(span), 0);
+    if (removes) {
+      // The jobs with a pending removal have been counted before.
+      count -= pendingBefore - window.pendingRemovals().length;
+      window.removed.addFinished(spans);
+      this.#keepBound();
+      count -= await this.#countGapsAmong(unread.filter((it) => from <= it && it < step.end));
+      count = Math.max(0, count - (takesUndelivered ? await this.#countGaps(undelivered) : 0));
+      counts.removed += count;
+    }
+    return { count, from: step.end };
+  }
+
+  /** Drops the pending removals of these offsets that were meant for other records. */
+  async verify(offsets: readonly Offset[]): Promise<void> {
+    const cursor = this.#newCursor();
+    for (const offset of offsets) {
+      const record = await this.#read(cursor, offset);
+      if (record !== undefined) {
+        this.#queue.window.removed.isPendingFor(record);
+      }
+    }
+  }
+
+  /**
+   * Returns whether a job that a worker names was removed, and then ends that worker's lock. A
+   * pending removal that this leader has loaded must pass `verify` first.
+   */
+  endIfRemoved({ memberId }: QueueHolder, offset: Offset): boolean {
+    const { notes, window } = this.#queue;
+    const { removed } = window;
+    if (!removed.pending.has(offset)) {
+      return removed.has(offset) && !window.isUnfinished(offset);
+    }
+    if (window.find(offset)?.holder?.memberId === memberId) {
+      window.set(one(offset), undefined);
+      removed.complete(offset);
+      notes.endAttempt(one(offset), true);
+    }
+    return true;
+  }
+
+  #remove(record: DecodedRecord): number {
+    const { counts, notes, window } = this.#queue;
+    const { offset } = record;
+    const { removed } = window;
+    if (!window.isUnfinished(offset)) {
+      return removed.has(offset) ? changeResults.removedBefore : changeResults.unchanged;
+    }
+    if (removed.isPendingFor(record)) {
+      return changeResults.removedBefore;
+    }
+    const range = window.find(offset);
+    if (offset > window.next || range?.holder !== undefined) {
+      this.#assertRoomForPending();
+      removed.addPending(record);
+    } else {
+      if (range === undefined && offset < window.next) {
+        window.parked.change({ from: offset, end: offset + 1 }, () => true, undefined);
+      } else {
+        window.set(one(offset), undefined);
+      }
+      // With its fingerprint, the removal also holds if the queue's position is shortened or lost.
+      removed.addPending(record);
+      removed.complete(offset);
+    }
+    this.#keepBound();
+    notes.endAttempt(one(offset), true);
+    counts.removed += 1;
+    return changeResults.changed;
+  }
+
+  #retry(record: DecodedRecord): number {
+    const sweep = { change: jobChanges.retry, waiting: false, retrying: true };
+    const stretch = { from: record.offset, end: record.offset + 1 };
+    const isChanged =
+      !this.#queue.window.removed.isPendingFor(record) &&
+      this.#sweepDelivered(sweep, stretch).length > 0;
+    return isChanged ? changeResults.changed : changeResults.unchanged;
+  }
+
+  /** Changes the released and the parked jobs of the stretch, and returns them. */
+  #sweepDelivered({ change, retrying, waiting }: Sweep, stretch: OffsetRange): Span[] {
+    const { window } = this.#queue;
+    const nowMs = this.#queue.nowMs();
+    const removes = change === jobChanges.remove;
+    const isChosen = ({ untilMs }: { readonly untilMs: number }): boolean =>
+      untilMs > nowMs ? retrying : waiting && removes;
+    const ranges = window.ranges
+      .filter(({ first, last }) => last >= stretch.from && first < stretch.end)
+      .filter((range) => range.holder === undefined && isChosen(range))
+      .map((range) => ({
+        ...range,
+        first: Math.max(range.first, stretch.from),
+        last: Math.min(range.last, stretch.end - 1),
+      }));
+    for (const range of ranges) {
+      window.set(range, removes ? undefined : { ...range, untilMs: nowMs });
+    }
+    const parked = window.parked.change(stretch, isChosen, removes ? undefined : nowMs);
+    return [...ranges, ...parked.map(one)];
+  }
+
+  #assertRoomForPending(): void {
+    const { window } = this.#queue;
+    const mayBeFull = window.removed.pending.size >= PENDING_REMOVALS_MAX;
+    if (mayBeFull && window.pendingRemovals().length >= PENDING_REMOVALS_MAX) {
+      throw new MillraceError(
+        "POLICY_VIOLATION",
+        `${PENDING_REMOVALS_MAX} jobs of this partition were removed before their turn, which is the most; let the workers get past them, or clear the queue`,
+      );
+    }
+  }
+
+  #keepBound(): void {
+    const { outcomes, removed } = this.#queue.window;
+    outcomes.forgetBefore(removed.trim());
+  }
+
+  /** @throws MillraceError if the queue has closed */
+  async #makeRoom(): Promise<void> {
+    const { parked, removed } = this.#queue.window;
+    if (parked.needsWrite || removed.needsWrite) {
+      await this.#queue.storeNow();
+    }
+    this.#queue.assertOpen();
+  }
+
+  #countGaps({ first, last }: Span): Promise<number> {
+    const { partition, runtime } = this.#queue;
+    const backlog = { partition, isolation: this.#queue.isolation(), from: first, end: last + 1 };
+    return countBacklogGaps(runtime, backlog, COUNT_TIME_LIMIT_MS).then(
+      ({ gaps }) => gaps,
+      () => 0,
+    );
+  }
+
+  #countGapsAmong(offsets: readonly Offset[]): Promise<number> {
+    const { partition, runtime } = this.#queue;
+    const options = { compute: runtime.compute, isolation: this.#queue.isolation() };
+    return countGapsAmong(partition, offsets, options).then(
+      ({ gaps }) => gaps,
+      () => 0,
+    );
+  }
+
+  #newCursor(): BatchCursor {
+    return new BatchCursor(this.#queue.partition, this.#queue.runtime.compute, READ_BYTES.limit);
+  }
+
+  /** Also finds a job behind an open transaction. */
+  async #read(cursor: BatchCursor, offset: Offset): Promise<DecodedRecord | undefined> {
+    const { partition } = this.#queue;
+    if (offset < partition.logStartOffset || offset >= partition.highWatermark) {
+      return undefined;
+    }
+    const isolation = this.#queue.isolation();
+    const isReadable = offset < partition.readableEnd(isolation);
+    return (await cursor.get(offset, isReadable ? isolation : UNCOMMITTED)).record(offset);
+  }
+}

@@ -1,0 +1,41 @@
+import { readFileSync } from "node:fs";
+import { priorityIn } from "@millrace/protocol/internal";
+import { expect, it } from "vitest";
+import { ParkedJobs } from "../jobs/parked-jobs.js";
+import { PriorityLanes } from "./priority-lanes.js";
+
+const file = new URL("../../../../../protocol/vectors/ranked-jobs.json", import.meta.url);
+const vector = JSON.parse(readFileSync(file, "utf8"));
+
+const headersOf = (text) => [{ key: "__job.priority", value: Buffer.from(text) }];
+const recordAt = (offset) => {
+  const { key, priority } = vector.records[offset];
+  return { offset, key: key && Buffer.from(key), headers: headersOf(priority) };
+};
+
+it("writes the vector of a page with ranked jobs", () => {
+  const parked = new ParkedJobs();
+  const lanes = new PriorityLanes(parked, { isSet: true, isAtLimit: () => true });
+  for (const offset of vector.records.keys()) {
+    const keyHash = lanes.laneOfRetry(recordAt(offset));
+    parked.holdBack([{ offset, attempts: 0, interruptions: 0, keyHash }], 0);
+  }
+  expect(lanes.confirm(lanes.next(), recordAt)).toBe(false);
+  expect(Buffer.from(parked.pages[0].jobs).toString("hex")).toBe(vector.page);
+});
+
+it("reads that vector in the order of its priorities", () => {
+  const parked = new ParkedJobs([{ number: 0, jobs: Buffer.from(vector.page, "hex") }]);
+  const lanes = new PriorityLanes(parked, { isSet: true, isAtLimit: () => false });
+  const started = [];
+  for (let lane = lanes.next(); lane !== undefined; lane = lanes.next()) {
+    if (lanes.confirm(lane, recordAt)) {
+      started.push(parked.take(parked.oldestHeldBack(lane)).first);
+    }
+  }
+  expect(started).toEqual([1, 2, 0]);
+});
+
+it.each(["", "-1", "1024", "1.5", "1e2", " 1", "00001"])("takes the header %j for none", (text) => {
+  expect(priorityIn(headersOf(text))).toBeUndefined();
+});

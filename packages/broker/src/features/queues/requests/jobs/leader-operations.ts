@@ -1,0 +1,134 @@
+// The requests that retry and remove jobs. They go to the leader of the jobs' partition.
+
+import {
+  brokerWithout,
+  hasMark,
+  readOnlyReason,
+  removedJobsMark,
+} from "@millrace/controller/internal";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
+import { changeResults, jobChanges } from "@millrace/protocol/internal";
+import type { NativeOperation } from "../../../../handlers/base/handler.js";
+import { groupText } from "../../../../requests/audit-texts.js";
+import type { QueuePartition } from "../../delivery/queue-partition.js";
+import { QueueHolder } from "../../jobs/queue-holder.js";
+import type { QueueBroker } from "../../services.js";
+import { definedTopicOf } from "../../settings/queue-object.js";
+import { QueueStore } from "../../storage/queue-store.js";
+import { workerRights } from "../rights.js";
+import { whenStored } from "../workers/member-requests.js";
+
+type Target = Pick<RequestOf<"sweepQueue">, "change" | "groupId" | "partition" | "topicId">;
+
+/** A sweep begins no step after this time, and leaves the rest to the next request. */
+const SWEEP_TIME_LIMIT_MS = 2_000;
+
+const auditText = ({ change, groupId, partition }: Target, jobs: string): string[] => [
+  `${groupText(groupId)} ${change === jobChanges.remove ? "remove" : "retry"} ${jobs} of partition ${partition}`,
+];
+
+/** Raises `metadata.version` before the first removal. */
+async function enableRemovals({ controller }: QueueBroker): Promise<void> {
+  if (hasMark(controller.image, removedJobsMark)) {
+    return;
+  }
+  const older = brokerWithout(controller.image, "jobControl");
+  if (older !== undefined) {
+    const message = `broker ${older.nodeId} runs a release that would run a removed job; upgrade all brokers first`;
+    throw new MillraceError("UNSUPPORTED_VERSION", message);
+  }
+  await controller.submit("enableRemovedJobs", {});
+}
+
+/** @throws MillraceError `POLICY_VIOLATION` if another cluster runs the jobs, whatever happens here */
+export function demandOwn({ controller }: QueueBroker, { topicId }: Pick<Target, "topicId">): void {
+  const readOnly = readOnlyReason(controller.image, topicId);
+  if (readOnly !== undefined) {
+    throw new MillraceError("POLICY_VIOLATION", `the jobs cannot be changed here: ${readOnly}`);
+  }
+}
+
+/**
+ * Opens the queue, also if it has no worker, and resolves when the work's changes are durable.
+ * Resolves to undefined if the queue does not read the topic.
+ */
+async function withQueue<Result>(
+  broker: QueueBroker,
+  target: Target,
+  work: (queue: QueuePartition) => Promise<Result>,
+): Promise<Result | undefined> {
+  const { groupId } = target;
+  const partition = broker.partitions.led(target.topicId, target.partition);
+  if (partition.leader?.isCaughtUp === false) {
+    throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
+  }
+  demandOwn(broker, target);
+  // Opening a queue would fix its start in a topic that it does not read.
+  const { position, readsTopic } = await new QueueStore(broker, groupId, partition).read();
+  if (
+    position === null &&
+    readsTopic !== true &&
+    definedTopicOf(broker.controller.image, groupId) !== target.topicId
+  ) {
+    return undefined;
+  }
+  if (target.change === jobChanges.remove) {
+    await enableRemovals(broker);
+  }
+  const holder = new QueueHolder({ groupId, memberId: "" }, false);
+  try {
+    const queue = await broker.queues.attach(holder, target);
+    queue.dropDeleted();
+    const result = await work(queue);
+    await whenStored(broker, queue);
+    queue.announceChanges();
+    // A switch-over that began meanwhile may have copied the queue without this change.
+    demandOwn(broker, target);
+    return result;
+  } finally {
+    holder.close();
+  }
+}
+
+export const changeQueueJobs: NativeOperation<"changeQueueJobs", QueueBroker> = {
+  authorize: workerRights,
+  audit: (request) => auditText(request, `${request.jobs.length} jobs`),
+  quota: "time",
+  async handle(broker, request) {
+    const { change, jobs } = request;
+    const results = await withQueue(broker, request, (queue) => queue.changes.apply(change, jobs));
+    return { body: { results: results ?? jobs.map(() => changeResults.unchanged) } };
+  },
+};
+
+export const sweepQueue: NativeOperation<"sweepQueue", QueueBroker> = {
+  authorize: workerRights,
+  audit(request) {
+    const states = (["waiting", "retrying"] as const).filter((state) => request[state]);
+    return auditText(request, `all ${states.join(" and ")} jobs`);
+  },
+  quota: "time",
+  async handle(broker, request) {
+    const { clock } = broker.runtime;
+    const swept = await withQueue(broker, request, async (queue) => {
+      if (queue.awaitsClaims) {
+        const message = "the new leader does not know yet which jobs are running";
+        throw new MillraceError("OFFSET_NOT_AVAILABLE", message);
+      }
+      const deadlineMs = clock.monotonicMs() + SWEEP_TIME_LIMIT_MS;
+      const end = Math.min(
+        request.rest?.end ?? Number.POSITIVE_INFINITY,
+        queue.changes.readableEnd,
+      );
+      let from = request.rest?.from ?? 0;
+      let count = 0;
+      do {
+        const step = await queue.changes.sweep(request, { from, end });
+        from = step.from;
+        count += step.count;
+      } while (from < end && clock.monotonicMs() < deadlineMs);
+      return { count, rest: from < end ? { from, end } : null };
+    });
+    return { body: swept ?? { count: 0, rest: null } };
+  },
+};

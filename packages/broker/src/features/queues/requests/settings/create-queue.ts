@@ -1,0 +1,90 @@
+// Creates a queue's group without a member, and fixes its start in each partition of a topic. Jobs
+// are then counted and watched from the first `add` on, before any worker has run.
+
+import { EARLIEST_TIMESTAMP, MillraceError, type RequestOf } from "@millrace/protocol";
+import { groupBy } from "@millrace/runtime/internal";
+import type { NativeOperation } from "../../../../handlers/base/handler.js";
+import { enableQueuesAndStreams } from "../../../../nodes/enable-queues-and-streams.js";
+import { inParallel } from "../../../../partitions/in-parallel.js";
+import { COMMITTED } from "../../../../partitions/partition.js";
+import type { Caller } from "../../../../requests/caller.js";
+import { mapSliced } from "../../../../requests/slices.js";
+import { QueueHolder } from "../../jobs/queue-holder.js";
+import type { QueueBroker } from "../../services.js";
+import { recordSubscriptions } from "../../settings/queue-object.js";
+import { workerRights } from "../rights.js";
+
+type Request = RequestOf<"createQueue">;
+
+const LEADER_TIMEOUT_MS = 10_000;
+const PARTITIONS_AT_ONCE = 64;
+
+/** The defaults of a worker of the SDK: no job is skipped, and only committed ones run. */
+export const workerDefaults = {
+  startTimestamp: EARLIEST_TIMESTAMP,
+  isolationLevel: COMMITTED,
+  startOnlyFor: null,
+};
+
+export const createQueue: NativeOperation<"createQueue", QueueBroker> = {
+  authorize: workerRights,
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, { caller }) {
+    await (request.partitions === null
+      ? createGroup(broker, request)
+      : startPartitions(broker, { ...request, partitions: request.partitions }, caller));
+    return { body: {} };
+  },
+};
+
+/** Runs on the group's coordinator. */
+async function createGroup(broker: QueueBroker, { groupId, topicId }: Request): Promise<void> {
+  const topic = broker.controller.image.topicsById.get(topicId);
+  if (topic === undefined) {
+    throw new MillraceError("UNKNOWN_TOPIC_ID");
+  }
+  await enableQueuesAndStreams(broker);
+  const groups = broker.groups.of(groupId);
+  await groups.createQueue(groupId, workerDefaults);
+  await recordSubscriptions(broker, groupId, [topic.name]);
+  const all = await groups.queuePartitions(groupId);
+  const started = new Set(all.filter((it) => it.topicId === topicId).map((it) => it.partition));
+  const missing = [...topic.partitions.keys()].filter((partition) => !started.has(partition));
+  const byLeader = [...groupBy(missing, (partition) => topic.partitions[partition]?.leader ?? -1)];
+  const options = { channel: "control", timeoutMs: LEADER_TIMEOUT_MS } as const;
+  await Promise.all(
+    byLeader.map(([leaderId, partitions]) =>
+      broker.nodes
+        .request(leaderId, "createQueue", { groupId, topicId, partitions }, options)
+        .catch((cause: unknown) => {
+          // The client turns to an older leader itself, and repeats the request after other failures.
+          const isOlder = (cause as Partial<MillraceError>).code === "UNSUPPORTED_VERSION";
+          throw isOlder
+            ? cause
+            : new MillraceError("LEADER_NOT_AVAILABLE", String(cause), { cause });
+        }),
+    ),
+  );
+}
+
+/** Runs on the partitions' leader. Opening a queue stores its start. */
+async function startPartitions(
+  { partitions: replicas, queues }: QueueBroker,
+  { groupId, partitions, topicId }: Request & { readonly partitions: readonly number[] },
+  caller: Caller,
+): Promise<void> {
+  // The first partition that this broker does not lead ends the request, however long its list is.
+  await mapSliced(partitions, caller, (partition) => replicas.led(topicId, partition));
+  const holder = new QueueHolder({ groupId, memberId: "" }, false);
+  try {
+    const steps = caller.steps();
+    const start = async (partition: number): Promise<void> => {
+      await steps.next();
+      await queues.attach(holder, { topicId, partition });
+    };
+    await inParallel([...new Set(partitions)], start, PARTITIONS_AT_ONCE);
+  } finally {
+    holder.close();
+  }
+}

@@ -1,0 +1,110 @@
+// The requests that set a queue's limits of running jobs or make it prioritized, and that list
+// the keys at their limit.
+
+import {
+  brokerWithout,
+  groupConfig,
+  LIMITED_TOPIC_KEY,
+  MAX_RUNNING_KEY,
+  MAX_RUNNING_PER_KEY_KEY,
+  PRIORITIZED_KEY,
+} from "@millrace/controller/internal";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
+import { JOB_PREVIEW_BYTES } from "@millrace/protocol/internal";
+import { Budget } from "@millrace/runtime/internal";
+import type { NativeOperation } from "../../../../handlers/base/handler.js";
+import { BatchCursor } from "../../../../partitions/batch-cursor.js";
+import { groupText } from "../../../../requests/audit-texts.js";
+import { ofGroup } from "../../../../requests/authorization.js";
+import type { QueueBroker } from "../../services.js";
+import { UNCOMMITTED } from "../../settings/queue-settings.js";
+import { readerRights } from "../rights.js";
+import { assertQueue, whenApplied } from "./operations.js";
+import { partitionsText, topicsOfQueue } from "./single-partition.js";
+
+const LISTED_KEYS_MAX = 100;
+const READ_BYTES = new Budget("queue.limits.read.bytes", 32 * 1024);
+
+const needs = {
+  limits: {
+    feature: "jobControl",
+    subject: "a limit of running jobs",
+    remedy: "use a topic with one partition, or a rate limit",
+  },
+  priorities: {
+    feature: "jobPriorities",
+    subject: "the order by priority",
+    remedy: "use a topic with one partition",
+  },
+} as const;
+
+/** A removed limit is stored as 0, so that a mirror copies it even after its own restart. */
+const changesOf = ({ maxRunning, maxRunningPerKey, prioritized }: RequestOf<"limitQueue">) =>
+  [
+    { key: MAX_RUNNING_KEY, limit: maxRunning },
+    { key: MAX_RUNNING_PER_KEY_KEY, limit: maxRunningPerKey },
+    { key: PRIORITIZED_KEY, limit: prioritized ?? null },
+  ].flatMap(({ key, limit }) => (limit === null ? [] : { key, value: String(limit) }));
+
+export const limitQueue: NativeOperation<"limitQueue", QueueBroker> = {
+  authorize: { group: "alterConfigs", whole: ofGroup },
+  audit: (request) =>
+    changesOf(request).map(({ key, value }) => `${groupText(request.groupId)} ${key}=${value}`),
+  quota: "time",
+  async handle(broker, request) {
+    const { groupId, maxRunning, maxRunningPerKey, prioritized } = request;
+    await assertQueue(broker, groupId);
+    await broker.freshMetadata.whenCurrent();
+    // Removing a limit that is not set must not raise `metadata.version`.
+    const config = groupConfig(broker.controller.image, groupId);
+    const changes = changesOf(request).filter(
+      ({ key, value }) => (value !== "0" && value !== "false") || config?.has(key),
+    );
+    if (changes.length === 0) {
+      return { body: { prioritized } };
+    }
+    const { feature, remedy, subject } = prioritized === true ? needs.priorities : needs.limits;
+    const older = brokerWithout(broker.controller.image, feature);
+    if (older !== undefined) {
+      const message = `broker ${older.nodeId} runs a release that would ignore ${subject}; upgrade all brokers first`;
+      throw new MillraceError("UNSUPPORTED_VERSION", message);
+    }
+    if (prioritized === true || (maxRunning ?? 0) > 0 || (maxRunningPerKey ?? 0) > 0) {
+      const topics = await topicsOfQueue(broker, groupId);
+      const several = partitionsText(topics);
+      if (several !== undefined) {
+        const message = `${subject} needs a queue of one partition, but ${groupId} reads ${several}; ${remedy}`;
+        throw new MillraceError("INVALID_CONFIG", message);
+      }
+      // The controller does not know which topic a group reads.
+      changes.push(...topics.map(({ name }) => ({ key: LIMITED_TOPIC_KEY, value: name })));
+    }
+    await broker.controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
+    await whenApplied(broker, groupId);
+    return { body: { prioritized } };
+  },
+};
+
+export const listLimitedKeys: NativeOperation<"listLimitedKeys", QueueBroker> = {
+  authorize: readerRights,
+  audit: "none",
+  quota: "time",
+  async handle({ partitions, queues, runtime }, request) {
+    const partition = partitions.led(request.topicId, request.partition);
+    const queue = queues.find(request.groupId, partition);
+    const atLimit = queue?.window === undefined ? [] : await queue.keysAtLimit();
+    const cursor = new BatchCursor(partition, runtime.compute, READ_BYTES.limit);
+    const keys = [];
+    for (const { offset, ...counts } of atLimit
+      .toSorted((one, other) => other.waiting - one.waiting)
+      .slice(0, LISTED_KEYS_MAX)
+      .filter(({ offset }) => offset >= partition.logStartOffset)) {
+      const key = (await cursor.get(offset, UNCOMMITTED)).record(offset)?.key;
+      if (key) {
+        // A copy frees the batch.
+        keys.push({ key: new Uint8Array(key.subarray(0, JOB_PREVIEW_BYTES)), ...counts });
+      }
+    }
+    return { body: { keys } };
+  },
+};

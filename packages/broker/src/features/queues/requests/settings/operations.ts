@@ -1,0 +1,123 @@
+// The requests that set, read and enforce a queue's pause and rate limit.
+
+import {
+  brokersInService,
+  PAUSED_KEY,
+  RATE_LIMIT_KEY,
+  rateLimitText,
+} from "@millrace/controller/internal";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
+import type { NativeOperation } from "../../../../handlers/base/handler.js";
+import { groupText } from "../../../../requests/audit-texts.js";
+import { ofGroup } from "../../../../requests/authorization.js";
+import type { QueueBroker } from "../../services.js";
+import { createdTopicsOf } from "../../settings/queue-object.js";
+import { QueueSettings } from "../../settings/queue-settings.js";
+
+/** A broker that does not confirm a change within this time applies it when it has caught up. */
+const CONFIRM_TIMEOUT_MS = 2_000;
+
+/** A default is stored and not deleted, so that a mirror copies it even after its own restart. */
+function changesOf({ paused, rateLimit, removesRateLimit }: RequestOf<"alterQueueSettings">) {
+  const changes: { key: string; value: string }[] = [];
+  if (paused !== null) {
+    changes.push({ key: PAUSED_KEY, value: String(paused) });
+  }
+  if (rateLimit !== null || removesRateLimit) {
+    changes.push({ key: RATE_LIMIT_KEY, value: rateLimitText(rateLimit) });
+  }
+  return changes;
+}
+
+/** Resolves when every broker that can be reached applies the group's current settings. */
+export async function whenApplied(
+  { controller, nodes }: QueueBroker,
+  groupId: string,
+): Promise<void> {
+  const options = { channel: "control", timeoutMs: CONFIRM_TIMEOUT_MS } as const;
+  const confirmations = brokersInService(controller.image)
+    .filter((nodeId) => nodeId !== controller.nodeId)
+    .map((nodeId) =>
+      nodes.request(nodeId, "describeQueueSettings", { groupId, catchesUp: true }, options),
+    );
+  await Promise.allSettled(confirmations);
+}
+
+/** @throws MillraceError `GROUP_ID_NOT_FOUND` for an ordinary group */
+export async function assertQueue(broker: QueueBroker, groupId: string): Promise<void> {
+  const groups = (await broker.groups.whenLoaded(groupId)).overview();
+  if ([...groups].some((group) => group.groupId === groupId && group.type !== "share")) {
+    const message = `${groupId} is an ordinary group; only a queue has a pause and limits`;
+    throw new MillraceError("GROUP_ID_NOT_FOUND", message);
+  }
+}
+
+export const alterQueueSettings: NativeOperation<"alterQueueSettings", QueueBroker> = {
+  authorize: { group: "alterConfigs", whole: ofGroup },
+  audit: (request) =>
+    changesOf(request).map(({ key, value }) => `${groupText(request.groupId)} ${key}=${value}`),
+  quota: "time",
+  async handle(broker, request) {
+    const { groupId } = request;
+    await assertQueue(broker, groupId);
+    const settings = new QueueSettings(groupId, broker);
+    if (settings.rateLimit === null && request.rateLimit !== null) {
+      await broker.rateLimits.begin(groupId, request.rateLimit);
+    }
+    try {
+      const changes = changesOf(request);
+      await broker.controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
+    } finally {
+      if (settings.rateLimit === null) {
+        await broker.rateLimits.forget(groupId);
+      }
+    }
+    await whenApplied(broker, groupId);
+    return { body: {} };
+  },
+};
+
+export const describeQueueSettings: NativeOperation<"describeQueueSettings", QueueBroker> = {
+  authorize: { group: "describe", whole: ofGroup },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { catchesUp, groupId }, { access }) {
+    if (catchesUp) {
+      await broker.freshMetadata.whenCurrent();
+    }
+    const {
+      isPaused: paused,
+      isPrioritized,
+      maxRunning,
+      maxRunningPerKey,
+      rateLimit,
+    } = new QueueSettings(groupId, broker);
+    const createdTopics = createdTopicsOf(broker.controller.image, groupId).filter((name) =>
+      access.shows("topic", name),
+    );
+    return {
+      body: {
+        paused,
+        rateLimit,
+        maxRunning,
+        maxRunningPerKey,
+        prioritized: isPrioritized || undefined,
+        createdTopics: createdTopics.length > 0 ? createdTopics : undefined,
+      },
+    };
+  },
+};
+
+export const queuePermits: NativeOperation<"queuePermits", QueueBroker> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle({ fitness, rateLimits, registration }, request) {
+    // Another broker may be the coordinator by now, and the two would grant twice the limit.
+    if (fitness.mayBeReplaced(registration.isControllerSilent) || fitness.isOutdated) {
+      throw new MillraceError("NOT_COORDINATOR");
+    }
+    const permits = rateLimits.grant(request);
+    return permits instanceof Promise ? permits.then((body) => ({ body })) : { body: permits };
+  },
+};

@@ -1,0 +1,193 @@
+// Applies a group's pause and rate limit to all its queues on this node. Under a limit, one fetch at
+// a time gets permits from the coordinator, and uses them at once. The gate also keeps the limits of
+// running jobs and `isPrioritized` at hand, and wakes the queues when those change.
+
+import { rateLimitText } from "@millrace/controller/internal";
+import type { ResponseOf } from "@millrace/protocol";
+import type { Timer } from "@millrace/runtime";
+import { jobClock } from "@millrace/runtime/internal";
+import { within } from "../../../util/within.js";
+import type { QueueStoreServices } from "../storage/queue-store.js";
+import type { QueueSettings } from "./queue-settings.js";
+
+export interface GatedQueue {
+  /** Returns whether a fetch was woken. */
+  wake(): boolean;
+}
+
+type Permits = ResponseOf<"queuePermits">;
+
+const REQUEST_TIMEOUT_MS = 1_000;
+const RETRY_MS = 100;
+
+export class QueueGate {
+  /** The limits of running jobs; infinite for none. */
+  maxRunning: number = Number.POSITIVE_INFINITY;
+  maxRunningPerKey: number = Number.POSITIVE_INFINITY;
+  isPrioritized: boolean;
+  readonly #services: QueueStoreServices;
+  readonly #groupId: string;
+  readonly #settings: QueueSettings;
+  readonly #work: { readonly operation: string; readonly subject: string };
+  /** The open queues. The one that was served last comes last. */
+  readonly #queues = new Set<GatedQueue>();
+  #isPaused: boolean;
+  #limit: QueueSettings["rateLimit"];
+  #isBusy = false;
+  /** Runs until the coordinator has permits again. */
+  #rest: Timer | undefined;
+  #unreturned = 0;
+
+  constructor(services: QueueStoreServices, groupId: string, settings: QueueSettings) {
+    this.#services = services;
+    this.#groupId = groupId;
+    this.#settings = settings;
+    this.#work = { operation: "getting permits of a queue's rate limit", subject: groupId };
+    this.#isPaused = settings.isPaused;
+    this.isPrioritized = settings.isPrioritized;
+    this.#limit = settings.rateLimit;
+    this.#refreshRunningLimits();
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  get isLimited(): boolean {
+    return this.#limit !== null;
+  }
+
+  /** Whether a fetch may try to take records. The gate wakes the queues when it opens. */
+  get isOpen(): boolean {
+    return !this.#isPaused && (!this.isLimited || (!this.#isBusy && this.#rest === undefined));
+  }
+
+  get isUnused(): boolean {
+    return this.#queues.size === 0;
+  }
+
+  add(queue: GatedQueue): void {
+    this.#queues.add(queue);
+  }
+
+  remove(queue: GatedQueue): void {
+    this.#queues.delete(queue);
+    if (this.isUnused) {
+      this.#services.runtime.stalls?.resolved(this.#work);
+    }
+  }
+
+  /** Reads the settings again. */
+  refresh(): void {
+    this.#refreshRunningLimits();
+    const { isPaused, isPrioritized, rateLimit } = this.#settings;
+    if (isPrioritized !== this.isPrioritized) {
+      this.isPrioritized = isPrioritized;
+      this.#wake();
+    }
+    if (isPaused === this.#isPaused && rateLimitText(rateLimit) === rateLimitText(this.#limit)) {
+      return;
+    }
+    this.#isPaused = isPaused;
+    this.#limit = rateLimit;
+    this.#services.runtime.stalls?.resolved(this.#work);
+    this.#endRest();
+  }
+
+  /** Moves the queue behind the others. */
+  served(queue: GatedQueue): void {
+    if (this.isLimited && this.#queues.delete(queue)) {
+      this.#queues.add(queue);
+    }
+  }
+
+  /** Returns those of the queues that are open, the one that has waited longest first. */
+  inTurn<Queue extends GatedQueue>(queues: readonly Queue[]): Queue[] {
+    const given = new Set<GatedQueue>(queues);
+    return [...this.#queues].filter((queue): queue is Queue => given.has(queue));
+  }
+
+  /**
+   * Asks for permits, and calls `use` with their number. `use` resolves to the number of records
+   * that it has locked. The gate is closed meanwhile.
+   */
+  async withPermits(wanted: number, use: (granted: number) => Promise<number>): Promise<void> {
+    this.#isBusy = true;
+    try {
+      const { granted, waitMs } = await this.#ask(wanted, 0);
+      if (waitMs > 0) {
+        this.#rest = jobClock(this.#services.runtime.clock).setTimer(waitMs, () => this.#endRest());
+      }
+      this.giveBack(granted - (await use(granted)));
+    } finally {
+      this.#isBusy = false;
+      this.#wake();
+    }
+  }
+
+  /** Returns permits that started no job. Those of one turn of the event loop share a request. */
+  giveBack(count: number): void {
+    if (count === 0 || !this.isLimited) {
+      return;
+    }
+    if (this.#unreturned === 0) {
+      this.#services.runtime.clock.defer(() => {
+        void this.#ask(0, this.#unreturned).then(() => this.#endRest());
+        this.#unreturned = 0;
+      });
+    }
+    this.#unreturned += count;
+  }
+
+  #refreshRunningLimits(): void {
+    const { maxRunning = Number.POSITIVE_INFINITY, maxRunningPerKey = Number.POSITIVE_INFINITY } =
+      this.#settings;
+    if (maxRunning !== this.maxRunning || maxRunningPerKey !== this.maxRunningPerKey) {
+      this.maxRunning = maxRunning;
+      this.maxRunningPerKey = maxRunningPerKey;
+      this.#wake();
+    }
+  }
+
+  #endRest(): void {
+    this.#rest?.cancel();
+    this.#rest = undefined;
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const queue of this.#queues) {
+      if (queue.wake() && this.isLimited) {
+        return;
+      }
+    }
+  }
+
+  /** Never rejects: without the coordinator there are no permits. */
+  async #ask(wanted: number, returned: number): Promise<Permits> {
+    try {
+      const { clock } = this.#services.runtime;
+      const permits = await within(clock, REQUEST_TIMEOUT_MS, this.#request(wanted, returned));
+      this.#services.runtime.stalls?.resolved(this.#work);
+      return permits;
+    } catch (error) {
+      if (wanted > 0 && !this.isUnused) {
+        this.#services.runtime.stalls?.retrying(this.#work, error);
+      }
+      return { granted: 0, waitMs: RETRY_MS };
+    }
+  }
+
+  async #request(wanted: number, returned: number): Promise<Permits> {
+    const { controller, groups, nodes } = this.#services;
+    const groupId = this.#groupId;
+    const rateLimit = this.#limit;
+    if (rateLimit === null) {
+      return { granted: wanted, waitMs: 0 };
+    }
+    const request = { groupId, nodeId: controller.nodeId, rateLimit, wanted, returned };
+    const options = { channel: "control", timeoutMs: REQUEST_TIMEOUT_MS } as const;
+    const coordinatorId = await groups.locate(groupId);
+    return (await nodes.request(coordinatorId, "queuePermits", request, options)).body;
+  }
+}

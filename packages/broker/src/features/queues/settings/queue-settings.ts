@@ -1,0 +1,158 @@
+// The settings in effect for a share group: its configuration, then what its first member chose,
+// then the broker's defaults.
+
+import type { ClusterMetadata } from "@millrace/controller";
+import {
+  type GroupConfigKeyName,
+  groupConfig,
+  MAX_RUNNING_KEY,
+  MAX_RUNNING_PER_KEY_KEY,
+  PAUSED_KEY,
+  PRIORITIZED_KEY,
+  parseRateLimit,
+  RATE_LIMIT_KEY,
+  type RateLimit,
+  resetDurationMs,
+} from "@millrace/controller/internal";
+import {
+  EARLIEST_TIMESTAMP,
+  LATEST_TIMESTAMP,
+  MillraceError,
+  type Offset,
+  type ResponseOf,
+} from "@millrace/protocol";
+import type { BrokerConfig } from "../../../config/broker-config.js";
+import { COMMITTED, type Isolation, type Partition } from "../../../partitions/partition.js";
+
+export type QueueDefaults = ResponseOf<"queueState">["defaults"];
+
+export const UNCOMMITTED: Isolation = 0;
+
+/** The defaults of a group that a Kafka client creates. */
+export const kafkaDefaults: QueueDefaults = {
+  startTimestamp: LATEST_TIMESTAMP,
+  isolationLevel: UNCOMMITTED,
+  startOnlyFor: null,
+};
+
+export class QueueSettings {
+  readonly #groupId: string;
+  readonly #config: BrokerConfig;
+  readonly #controller: Pick<ClusterMetadata, "image">;
+
+  constructor(
+    groupId: string,
+    broker: { readonly config: BrokerConfig; readonly controller: Pick<ClusterMetadata, "image"> },
+  ) {
+    this.#groupId = groupId;
+    this.#config = broker.config;
+    this.#controller = broker.controller;
+  }
+
+  get isPaused(): boolean {
+    return this.#own(PAUSED_KEY) === "true";
+  }
+
+  get isPrioritized(): boolean {
+    return this.#own(PRIORITIZED_KEY) === "true";
+  }
+
+  get rateLimit(): RateLimit | null {
+    return parseRateLimit(this.#own(RATE_LIMIT_KEY) ?? "");
+  }
+
+  /** The most jobs that run at once; undefined for no limit. */
+  get maxRunning(): number | undefined {
+    return Number(this.#own(MAX_RUNNING_KEY) ?? 0) || undefined;
+  }
+
+  /** The most jobs with one key that run at once; undefined for no limit. */
+  get maxRunningPerKey(): number | undefined {
+    return Number(this.#own(MAX_RUNNING_PER_KEY_KEY) ?? 0) || undefined;
+  }
+
+  get lockMs(): number {
+    const own = this.#own("share.record.lock.duration.ms");
+    return Number(own ?? this.#config["group.share.record.lock.duration.ms"]);
+  }
+
+  /** How long a worker whose connection broke keeps its locks. */
+  get disconnectGraceMs(): number {
+    return this.#config.groups.disconnectGraceMs;
+  }
+
+  get deliveryLimit(): number {
+    const own = this.#own("share.delivery.count.limit");
+    return Number(own ?? this.#config["group.share.delivery.count.limit"]);
+  }
+
+  get locksMax(): number {
+    const own = this.#own("share.partition.max.record.locks");
+    return Number(own ?? this.#config["group.share.partition.max.record.locks"]);
+  }
+
+  /** The heartbeat interval of Kafka's clients. */
+  get heartbeatIntervalMs(): number {
+    const own = this.#own("share.heartbeat.interval.ms");
+    return Number(own ?? this.#config["group.consumer.heartbeat.interval.ms"]);
+  }
+
+  /** The session timeout of a member that asks for none; 0 for the broker's default. */
+  get sessionTimeoutMs(): number {
+    const own = this.#own("share.session.timeout.ms");
+    if (own === undefined) {
+      return 0;
+    }
+    const minMs = this.#config["group.consumer.min.session.timeout.ms"];
+    const maxMs = this.#config["group.consumer.max.session.timeout.ms"];
+    return Math.min(Math.max(Number(own), minMs), maxMs);
+  }
+
+  isolation({ isolationLevel }: QueueDefaults): Isolation {
+    const own = this.#own("share.isolation.level");
+    return own === undefined ? isolationLevel : own === "read_committed" ? COMMITTED : UNCOMMITTED;
+  }
+
+  /**
+   * Returns the offset at which the group starts in a partition that it has not read yet.
+   * @throws MillraceError `OFFSET_NOT_AVAILABLE` while a new leader does not know the end
+   */
+  async startOffset(partition: Partition, defaults: QueueDefaults, nowMs: number): Promise<Offset> {
+    const timestamp = this.#configuredStart(nowMs) ?? defaultStart(partition, defaults);
+    if (timestamp === EARLIEST_TIMESTAMP) {
+      return partition.logStartOffset;
+    }
+    if (partition.leader?.isCaughtUp === false) {
+      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
+    }
+    const end = partition.readableEnd(this.isolation(defaults));
+    const found =
+      timestamp === LATEST_TIMESTAMP
+        ? undefined
+        : await partition.wholeLog.offsetForTimestamp(timestamp);
+    return Math.min(found?.offset ?? end, end);
+  }
+
+  #configuredStart(nowMs: number): number | undefined {
+    const own = this.#own("share.auto.offset.reset");
+    if (own === undefined) {
+      return undefined;
+    }
+    const durationMs = resetDurationMs(own);
+    if (durationMs !== undefined) {
+      return Math.max(0, Math.floor(nowMs - durationMs));
+    }
+    return own === "earliest" ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
+  }
+
+  #own(key: GroupConfigKeyName): string | undefined {
+    return groupConfig(this.#controller.image, this.#groupId)?.get(key);
+  }
+}
+
+function defaultStart(replica: Partition, { startOnlyFor, startTimestamp }: QueueDefaults): number {
+  const isCovered = startOnlyFor?.some(
+    ({ partitions, topicId }) => topicId === replica.topicId && replica.partition < partitions,
+  );
+  return isCovered === false ? EARLIEST_TIMESTAMP : startTimestamp;
+}
