@@ -2,8 +2,8 @@
 
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { DeliveryLane, ScheduleCounts, SchedulerServices } from "./delivery/lane.js";
-import type { Loser } from "./labels/conflicts.js";
 import type { ScheduleLog } from "./log/schedule-log.js";
+import type { Loser } from "./waiting/conflicts.js";
 import type { Section } from "./waiting/section.js";
 import type { WaitingRecords } from "./waiting/waiting-records.js";
 

@@ -9,7 +9,7 @@ import { type FeatureContext, type RunningFeature, withServices } from "../featu
 import { writeMetrics } from "./metrics.js";
 import * as operations from "./operations.js";
 import { checkEnvelopes } from "./requests/envelope-check.js";
-import { Schedulers, type SchedulingShares } from "./schedulers.js";
+import { Schedulers, type SchedulingShares } from "./scheduler/schedulers.js";
 
 export function scheduling(core: FeatureContext): RunningFeature<keyof typeof operations> {
   const schedulers = new Schedulers(core);

@@ -2,7 +2,7 @@
 
 import type { Needs } from "../../broker-services.js";
 import { within } from "../../util/within.js";
-import type { Schedulers } from "./schedulers.js";
+import type { Schedulers } from "./scheduler/schedulers.js";
 
 export type SchedulingBroker = Needs<
   "controller" | "extensions" | "freshMetadata" | "limits" | "partitions" | "runtime"

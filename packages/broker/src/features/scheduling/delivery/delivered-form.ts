@@ -11,7 +11,7 @@ import {
   TTL_HEADER,
 } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
-import { type Entry, originOf, withMovedExpiry } from "../log/entry.js";
+import { type Entry, originOf, withMovedExpiry } from "../waiting/entry.js";
 
 type Headers = Entry["headers"];
 

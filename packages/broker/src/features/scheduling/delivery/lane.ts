@@ -21,6 +21,7 @@ import type { ProducerIds } from "../../../partitions/producers/producer-ids.js"
 import type { PartitionName } from "../../../util/partition-map.js";
 import { within } from "../../../util/within.js";
 import { tombstoneOfDuplicate } from "../log/dropped-duplicates.js";
+import { type Delivery, type ScheduleLog, tombstoneOf } from "../log/schedule-log.js";
 import {
   type Entry,
   enclose,
@@ -28,8 +29,7 @@ import {
   newKey,
   openEnvelope,
   receiptOf,
-} from "../log/entry.js";
-import { type Delivery, type ScheduleLog, tombstoneOf } from "../log/schedule-log.js";
+} from "../waiting/entry.js";
 import { Section, type SectionContext } from "../waiting/section.js";
 import { deliveredAt, ownHeaders } from "./delivered-form.js";
 import { DueRecords } from "./due-records.js";

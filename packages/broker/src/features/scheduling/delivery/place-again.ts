@@ -5,8 +5,15 @@ import type { Offset } from "@millrace/protocol";
 import type { InternalTopicServices } from "../../../partitions/internal-topic.js";
 import { partitionCountOf } from "../../../partitions/record-ids/other-partitions.js";
 import type { PartitionName } from "../../../util/partition-map.js";
-import { type Entry, enclose, moved, type NewRecord, newKey, openEnvelope } from "../log/entry.js";
 import { type ScheduleLog, tombstoneOf } from "../log/schedule-log.js";
+import {
+  type Entry,
+  enclose,
+  moved,
+  type NewRecord,
+  newKey,
+  openEnvelope,
+} from "../waiting/entry.js";
 import type { WaitingRecords } from "../waiting/waiting-records.js";
 import { partitionAmong } from "./delivered-form.js";
 

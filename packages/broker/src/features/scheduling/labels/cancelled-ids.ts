@@ -13,7 +13,7 @@ import {
   type NewRecord,
   newKey,
   originOf,
-} from "../log/entry.js";
+} from "../waiting/entry.js";
 
 const NOTE_MS = 30 * 86_400_000;
 /** An application repeats its lost sends soon after the promotion, so the earliest notes stay. */

@@ -6,6 +6,15 @@ import { murmur2, type Offset } from "@millrace/protocol";
 import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import { tombstoneOfDuplicate } from "../log/dropped-duplicates.js";
+import { tombstoneOf } from "../log/schedule-log.js";
+import {
+  type Circumstances,
+  type Doubt,
+  judgeRecords,
+  judgeSchedules,
+  type Loser,
+  type Verdict,
+} from "../waiting/conflicts.js";
 import {
   type EntryHead,
   enclose,
@@ -17,17 +26,8 @@ import {
   openEnvelope,
   ownNameOf,
   waitingSince,
-} from "../log/entry.js";
-import { tombstoneOf } from "../log/schedule-log.js";
+} from "../waiting/entry.js";
 import { CancelledIds } from "./cancelled-ids.js";
-import {
-  type Circumstances,
-  type Doubt,
-  judgeRecords,
-  judgeSchedules,
-  type Loser,
-  type Verdict,
-} from "./conflicts.js";
 import { EnvelopeHashTable } from "./envelope-hash-table.js";
 import type { ReceiptChecks } from "./receipt-checks.js";
 

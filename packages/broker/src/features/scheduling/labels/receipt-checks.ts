@@ -7,7 +7,7 @@ import type { Offset, TopicId } from "@millrace/protocol";
 import { decodeDuplicates } from "@millrace/protocol/internal";
 import { Budget, groupBy, retry, stallReport } from "@millrace/runtime/internal";
 import type { SchedulerContext } from "../context.js";
-import type { Doubt } from "./conflicts.js";
+import type { Doubt } from "../waiting/conflicts.js";
 
 const IDS_PER_REQUEST = new Budget("delay.check.ids", 1_000);
 const TIMEOUT_MS = 5_000;

@@ -15,7 +15,7 @@ import {
   tuple,
   uuid,
 } from "@millrace/protocol";
-import { type EntryHead, type NewRecord, originOf } from "./entry.js";
+import { type EntryHead, type NewRecord, originOf } from "../waiting/entry.js";
 import { tombstoneWith } from "./schedule-log.js";
 
 const DUPLICATE_HEADER = "duplicate";

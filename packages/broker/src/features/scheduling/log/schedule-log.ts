@@ -42,8 +42,8 @@ import { BatchCursor } from "../../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../../partitions/partition.js";
 import { InternalProducer } from "../../../partitions/producers/internal-producer.js";
 import type { PartitionName } from "../../../util/partition-map.js";
+import type { EntryHead, NewRecord } from "../waiting/entry.js";
 import { type CheckpointPage, checkpointKind, pageIn, storedForm } from "./checkpoint.js";
-import type { EntryHead, NewRecord } from "./entry.js";
 import { LiveRecords } from "./live-records.js";
 
 /** A batch for a target. Repeating it under the same producer id and sequence stores it once. */

@@ -15,8 +15,8 @@ import { type StoredCut, topicsAtCut } from "../../../cuts/stored-cut.js";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import { STORED } from "../../../partitions/partition.js";
 import type { Switch } from "../../feature-state.js";
+import { digestOf } from "../copies/schedule-copies.js";
 import type { OwnSchedule } from "./own-schedule.js";
-import { digestOf } from "./schedule-copies.js";
 
 interface Deliveries {
   /** The number of delivered records with each digest. */

@@ -5,8 +5,8 @@ import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { StoredCut } from "../../../cuts/stored-cut.js";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { Switch } from "../../feature-state.js";
-import type { SchedulingShares } from "../schedulers.js";
-import type { ScheduleEnd } from "./schedule-changes.js";
+import type { ScheduleEnd } from "../copies/schedule-changes.js";
+import type { SchedulingShares } from "../scheduler/schedulers.js";
 
 type Request = RequestOf<"followSchedule">;
 type Response = ResponseOf<"followSchedule">;

@@ -22,6 +22,9 @@ import { sameBytes } from "../../../util/same-bytes.js";
 import type { SchedulerContext } from "../context.js";
 import type { Names } from "../labels/names.js";
 import type { Plan, Rounds } from "../labels/rounds.js";
+import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
+import { isReadOnly } from "../waiting/backlog.js";
+import { type Authorize, demandWritable } from "../waiting/change-checks.js";
 import {
   type Entry,
   type EntryContent,
@@ -29,10 +32,7 @@ import {
   nameOf,
   newKey,
   openEnvelope,
-} from "../log/entry.js";
-import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
-import { type Authorize, demandWritable } from "../requests/change-checks.js";
-import { isReadOnly } from "../waiting/backlog.js";
+} from "../waiting/entry.js";
 import { firstRunOf, refuseMisread } from "./recurrence.js";
 import { afterRun, firstTimes, isAhead, type RunTimes, rewound } from "./run-times.js";
 

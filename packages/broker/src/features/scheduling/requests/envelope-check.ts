@@ -26,9 +26,9 @@ import { demandPlacement } from "../../../partitions/names/key-placement.js";
 import type { Access } from "../../../security/access.js";
 import { ownHeaders } from "../delivery/delivered-form.js";
 import { enableLabels } from "../log/enable-labels.js";
-import { isDeliverable, MOVE_BYTES, marksReplacement } from "../log/entry.js";
 import type { SchedulingBroker } from "../services.js";
-import { demandKey, demandWritable } from "./change-checks.js";
+import { demandKey, demandWritable } from "../waiting/change-checks.js";
+import { isDeliverable, MOVE_BYTES, marksReplacement } from "../waiting/entry.js";
 
 /** A client checks the limit by its own clock, which may be this far ahead. */
 const SKEW_MS = 86_400_000;

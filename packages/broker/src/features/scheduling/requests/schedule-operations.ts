@@ -14,7 +14,7 @@ import { enableLabels } from "../log/enable-labels.js";
 import { firstRunOf } from "../recurring/recurrence.js";
 import { type Definition, runHeaders } from "../recurring/schedules.js";
 import { inTime, type SchedulingBroker } from "../services.js";
-import { asWriter, demandKey } from "./change-checks.js";
+import { asWriter, demandKey } from "../waiting/change-checks.js";
 import { checkName, targetTopic } from "./envelope-check.js";
 
 /** One batch holds a schedule's record twice: in the run and in the successor. */

@@ -15,10 +15,10 @@ import {
 } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Access } from "../../../security/access.js";
-import { headFrom } from "../log/entry.js";
+import type { SentJob } from "../records/unique-ids.js";
 import type { SchedulingBroker } from "../services.js";
+import { headFrom } from "../waiting/entry.js";
 import { checkEnvelopes } from "./envelope-check.js";
-import type { SentJob } from "./unique-ids.js";
 
 const invalid = (problem: string): MillraceError =>
   new MillraceError("INVALID_REQUEST", `unique jobs need ${problem}`);

@@ -17,6 +17,8 @@ import { inParallel } from "../../../partitions/in-parallel.js";
 import { demandFeature } from "../../../util/missing-feature.js";
 import type { TopicPart } from "../../feature-state.js";
 import { enableLabels } from "../log/enable-labels.js";
+import type { Scheduler } from "../scheduler/scheduler.js";
+import type { SchedulingShares } from "../scheduler/schedulers.js";
 import {
   copiedHeaders,
   type Entry,
@@ -26,9 +28,7 @@ import {
   nameOf,
   originOf,
   ownNameOf,
-} from "../log/entry.js";
-import type { Scheduler } from "../scheduler.js";
-import type { SchedulingShares } from "../schedulers.js";
+} from "../waiting/entry.js";
 import { readSchedule, readWaiting } from "./stored-delays.js";
 
 /** The content that is in memory at once: from the backup, and from the running schedule. */

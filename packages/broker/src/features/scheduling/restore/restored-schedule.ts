@@ -8,13 +8,13 @@ import { Budget } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import type { PartitionName } from "../../../util/partition-map.js";
 import type { RestoredCluster } from "../../feature-state.js";
-import { type EntryHead, enclose, newKey, receiptOf } from "../log/entry.js";
 import {
   type Delivery,
   replayBatches,
   type ScheduleListener,
   tombstoneOf,
 } from "../log/schedule-log.js";
+import { type EntryHead, enclose, newKey, receiptOf } from "../waiting/entry.js";
 
 const READ_BYTES = new Budget("delay.restore.bytes", 1024 * 1024);
 

@@ -4,8 +4,8 @@ import { type DecodedRecord, type Offset, readBatch } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { TopicPart } from "../../feature-state.js";
-import { type EntryHead, headOf, receiptOf } from "../log/entry.js";
 import { type Delivery, replayBatches, type ScheduleListener } from "../log/schedule-log.js";
+import { type EntryHead, headOf, receiptOf } from "../waiting/entry.js";
 
 /** Passes on the batches of the part's partition of the schedule. */
 export function readSchedule(

@@ -10,7 +10,7 @@ import type { Offset, TopicId } from "@millrace/protocol";
 import type { EnvelopeLabel } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/runtime/internal";
 import type { PartitionName } from "../../../util/partition-map.js";
-import { isDeliverable } from "../log/entry.js";
+import { isDeliverable } from "./entry.js";
 import type { WaitingRecords } from "./waiting-records.js";
 
 export type SectionContent = "records" | "schedules" | "notes";

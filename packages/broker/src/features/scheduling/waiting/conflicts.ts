@@ -3,7 +3,7 @@
 // is only a hint: the topic decides whether a delivered id is still taken.
 
 import { copyOriginOf } from "@millrace/protocol/internal";
-import { type EntryHead, isCancellationNote, originOf } from "../log/entry.js";
+import { type EntryHead, isCancellationNote, originOf } from "./entry.js";
 
 export interface Verdict {
   /** The record that has the id, or else the receipt of the last one. */

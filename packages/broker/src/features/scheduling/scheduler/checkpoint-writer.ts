@@ -4,7 +4,7 @@ import type { Offset } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import { Budget, retry, stallReport } from "@millrace/runtime/internal";
 import type { SchedulerContext } from "../context.js";
-import { pagesOf } from "./checkpoint.js";
+import { pagesOf } from "../log/checkpoint.js";
 
 /** A checkpoint follows each tombstone within this time for each of its pages. */
 const CHECKPOINT_MS = 300_000;

@@ -22,8 +22,8 @@ import type { Compute } from "@millrace/runtime";
 import { Budget, joined } from "@millrace/runtime/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/appending/compressed-contents.js";
 import type { Partition } from "../../../partitions/partition.js";
-import { openEnvelope } from "../log/entry.js";
 import { finishedOffsetOf } from "../log/schedule-log.js";
+import { openEnvelope } from "../waiting/entry.js";
 
 export type ScheduleEnd = Infer<typeof scheduleEnd>;
 export type ScheduleChanges = ResponseOf<"readMirrorSchedule">;

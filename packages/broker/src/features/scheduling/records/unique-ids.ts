@@ -5,11 +5,11 @@
 import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
 import { labelOf, tokenOf } from "@millrace/protocol/internal";
 import type { SchedulerContext } from "../context.js";
-import type { LabelledEntries } from "../labels/labelled-entries.js";
 import { holderOf } from "../log/dropped-duplicates.js";
-import { type Entry, enclose, isUniqueJob, type NewRecord, nameOf } from "../log/entry.js";
 import type { ScheduledEnvelope } from "../log/schedule-log.js";
-import { demandWritable } from "./change-checks.js";
+import { demandWritable } from "../waiting/change-checks.js";
+import { type Entry, enclose, isUniqueJob, type NewRecord, nameOf } from "../waiting/entry.js";
+import type { LabelledEntries } from "./labelled-entries.js";
 import { RecentCalls } from "./recent-calls.js";
 import type { RecordRequests } from "./record-requests.js";
 

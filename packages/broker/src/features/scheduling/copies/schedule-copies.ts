@@ -25,6 +25,8 @@ import { lastingHeaders, partitionAmong } from "../delivery/delivered-form.js";
 import type { DeliveryLane } from "../delivery/lane.js";
 import type { Names } from "../labels/names.js";
 import { enableLabels } from "../log/enable-labels.js";
+import { tombstone, tombstoneOf } from "../log/schedule-log.js";
+import { nextRunOf } from "../recurring/recurrence.js";
 import {
   type EntryHead,
   enclose,
@@ -33,9 +35,7 @@ import {
   isUniqueJob,
   openEnvelope,
   ownNameOf,
-} from "../log/entry.js";
-import { tombstone, tombstoneOf } from "../log/schedule-log.js";
-import { nextRunOf } from "../recurring/recurrence.js";
+} from "../waiting/entry.js";
 import { type ScheduleEnd, visitAtCut, type WaitingCopy } from "./schedule-changes.js";
 
 type Request = RequestOf<"followSchedule">;

@@ -4,7 +4,7 @@ import type { MetadataImage } from "@millrace/controller";
 import { readOnlyReason } from "@millrace/controller/internal";
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import type { Access } from "../../../security/access.js";
-import type { Entry } from "../log/entry.js";
+import type { Entry } from "./entry.js";
 
 /** @throws MillraceError if the caller may not change the entry */
 export type Authorize = (entry: Pick<Entry, "key" | "topicId">) => void;

@@ -30,28 +30,28 @@ import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { Budget, jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
-import type { Partition } from "../../partitions/partition.js";
-import type { SchedulerContext } from "./context.js";
+import type { Partition } from "../../../partitions/partition.js";
+import type { SchedulerContext } from "../context.js";
+import { ScheduleCopies } from "../copies/schedule-copies.js";
 import {
   DeliveryLane,
   type LaneContext,
   type ScheduleCounts,
   type SchedulerServices,
-} from "./delivery/lane.js";
-import { LabelledEntries } from "./labels/labelled-entries.js";
-import { type CheckpointPage, finishedBy } from "./log/checkpoint.js";
-import { CheckpointWriter } from "./log/checkpoint-writer.js";
-import { type EntryHead, headOf, openEnvelope } from "./log/entry.js";
-import type { LiveRecords } from "./log/live-records.js";
-import { type ScheduleListener, ScheduleLog } from "./log/schedule-log.js";
-import { ScheduleCopies } from "./mirroring/schedule-copies.js";
-import { ClockCheck } from "./recurring/clock-check.js";
-import { Listing, type PageQuery } from "./requests/listing.js";
-import { type Preview, previewOf } from "./requests/preview.js";
-import { RecordRequests } from "./requests/record-requests.js";
-import { UniqueIds } from "./requests/unique-ids.js";
-import { Section, type SectionKey, sectionKeyOf } from "./waiting/section.js";
-import { WaitingRecords } from "./waiting/waiting-records.js";
+} from "../delivery/lane.js";
+import { type CheckpointPage, finishedBy } from "../log/checkpoint.js";
+import type { LiveRecords } from "../log/live-records.js";
+import { type ScheduleListener, ScheduleLog } from "../log/schedule-log.js";
+import { LabelledEntries } from "../records/labelled-entries.js";
+import { Listing, type PageQuery } from "../records/listing.js";
+import { type Preview, previewOf } from "../records/preview.js";
+import { RecordRequests } from "../records/record-requests.js";
+import { UniqueIds } from "../records/unique-ids.js";
+import { ClockCheck } from "../recurring/clock-check.js";
+import { type EntryHead, headOf, openEnvelope } from "../waiting/entry.js";
+import { Section, type SectionKey, sectionKeyOf } from "../waiting/section.js";
+import { WaitingRecords } from "../waiting/waiting-records.js";
+import { CheckpointWriter } from "./checkpoint-writer.js";
 
 /** The wall clock may jump, so it is read at least this often while records wait. */
 const LOOK_MS = 500;

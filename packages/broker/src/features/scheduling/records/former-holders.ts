@@ -4,10 +4,10 @@
 import type { DecodedRecord, Offset, TopicId } from "@millrace/protocol";
 import { KeyedSemaphore } from "../../../util/keyed-semaphore.js";
 import type { SchedulerContext } from "../context.js";
+import { visitAtCut } from "../copies/schedule-changes.js";
 import { dropIn, type Holder, idHashOf } from "../log/dropped-duplicates.js";
-import { type EntryHead, originOf } from "../log/entry.js";
 import { finishedOffsetOf } from "../log/schedule-log.js";
-import { visitAtCut } from "../mirroring/schedule-changes.js";
+import { type EntryHead, originOf } from "../waiting/entry.js";
 
 /** Each read takes up to 1 MiB. */
 const READS_MAX = 64;

@@ -5,10 +5,12 @@ import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { copyOriginOf, idTokenOf } from "@millrace/protocol/internal";
 import { canTakeCuts } from "../../../cuts/cut.js";
 import type { SchedulerContext } from "../context.js";
-import { lastEndAmong } from "../labels/conflicts.js";
-import type { LabelledEntries } from "../labels/labelled-entries.js";
+import type { ScheduleCopies } from "../copies/schedule-copies.js";
 import { tombstoneOfDuplicate } from "../log/dropped-duplicates.js";
 import { enableLabels, enableReplacements } from "../log/enable-labels.js";
+import { tombstoneOf, tombstoneOfCall } from "../log/schedule-log.js";
+import { type Authorize, demandWritable } from "../waiting/change-checks.js";
+import { lastEndAmong } from "../waiting/conflicts.js";
 import {
   type Entry,
   type EntryHead,
@@ -22,12 +24,10 @@ import {
   originOf,
   receiptOf,
   removalOf,
-} from "../log/entry.js";
-import { tombstoneOf, tombstoneOfCall } from "../log/schedule-log.js";
-import type { ScheduleCopies } from "../mirroring/schedule-copies.js";
-import { type Authorize, demandWritable } from "./change-checks.js";
+} from "../waiting/entry.js";
 import { type FormerHolders, findFormerHolders } from "./former-holders.js";
 import { hurriedJob } from "./hurried-jobs.js";
+import type { LabelledEntries } from "./labelled-entries.js";
 import { RecentCalls } from "./recent-calls.js";
 import { RESPONSE_TIMEOUT_MS, takenIds, topicEndsOf } from "./topic-questions.js";
 

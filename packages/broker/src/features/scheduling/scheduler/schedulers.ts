@@ -9,10 +9,10 @@ import {
   type TopicId,
 } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import { createInternalTopic, takenByUser } from "../../partitions/internal-topic.js";
-import type { Leaderships } from "../../partitions/leaderships.js";
-import type { ScheduleCounts, SchedulerServices } from "./delivery/lane.js";
-import { TOMBSTONE_RETENTION_MS } from "./log/schedule-log.js";
+import { createInternalTopic, takenByUser } from "../../../partitions/internal-topic.js";
+import type { Leaderships } from "../../../partitions/leaderships.js";
+import type { ScheduleCounts, SchedulerServices } from "../delivery/lane.js";
+import { TOMBSTONE_RETENTION_MS } from "../log/schedule-log.js";
 import { Scheduler } from "./scheduler.js";
 
 const scheduleTopic = {

@@ -3,7 +3,7 @@
 import type { MetadataImage } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
 import { priorityIn } from "@millrace/protocol/internal";
-import { type Entry, shownTokenOf } from "../log/entry.js";
+import { type Entry, shownTokenOf } from "../waiting/entry.js";
 
 export type Preview = ResponseOf<"listScheduled">["records"][number];
 

@@ -4,14 +4,14 @@
 import type { Offset, TopicId } from "@millrace/protocol";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { SchedulerContext } from "../context.js";
-import { headOf, jobTokenIn } from "../log/entry.js";
+import { Names } from "../labels/names.js";
+import { ReceiptChecks } from "../labels/receipt-checks.js";
+import { Rounds, type Upkeep } from "../labels/rounds.js";
 import { type ScheduledEnvelope, tombstoneOf } from "../log/schedule-log.js";
 import { Schedules } from "../recurring/schedules.js";
 import { Backlog } from "../waiting/backlog.js";
+import { headOf, jobTokenIn } from "../waiting/entry.js";
 import type { SectionContent } from "../waiting/section.js";
-import { Names } from "./names.js";
-import { ReceiptChecks } from "./receipt-checks.js";
-import { Rounds, type Upkeep } from "./rounds.js";
 
 const ROUND_ENTRIES = 10_000;
 const PARALLEL_RUNS = 64;
